@@ -38,8 +38,8 @@ export function waiting(product: RoundTrip, backoffMs: () => number): ReceiverTi
     suppresses: true,
     backoffMs,
     timeoutMs: round => product.timeoutMs(round),
-    repaired: ms => product.repaired(ms),
-    timedOut: () => product.timedOut(),
+    onRepaired: ms => product.onRepaired(ms),
+    onTimeout: () => product.onTimeout(),
   }
 }
 
@@ -82,7 +82,7 @@ export class SuppressionExperiment {
     this.#random = new SeededRandom(seed)
     const roundTrip = () => {
       const measured = new RoundTrip(receivers + 1, () => this.#random.next())
-      measured.measured(ROUND_TRIP_MS)
+      measured.addSample(ROUND_TRIP_MS)
       return measured
     }
     this.#repair = new Repair(SENDER, roundTrip())
@@ -105,7 +105,7 @@ export class SuppressionExperiment {
       receiver.hasReceivedNack = false
     }
     for (const receiver of losing) {
-      receiver.nacks.gap(SENDER, receiver.window)
+      receiver.nacks.onGap(SENDER, receiver.window)
       this.#turn(receiver)
     }
     while (this.#step());
@@ -146,7 +146,7 @@ export class SuppressionExperiment {
 
   #nack(from: LossyReceiver, round: number, ranges: number[], nowMs: number): void {
     const sent = { released: 0, last: this.#last, has: () => true }
-    this.#repair.requested(SENDER, sent, 1 + this.#receivers.indexOf(from), round, ranges, nowMs)
+    this.#repair.onNack(SENDER, sent, 1 + this.#receivers.indexOf(from), round, ranges, nowMs)
     this.#repair.due(nowMs, (_, seq, to) => {
       const reached = to === null ? this.#receivers : [this.#receivers[to - 1]]
       this.#arrivals.push({ atMs: nowMs + ONE_WAY_MS, deliver: atMs => this.#repaired(reached, seq, atMs) })
@@ -154,7 +154,7 @@ export class SuppressionExperiment {
     for (const receiver of this.#receivers) {
       if (receiver === from) continue
       receiver.hasReceivedNack = true
-      receiver.nacks.heard(SENDER, round, ranges, nowMs)
+      receiver.nacks.onNack(SENDER, round, ranges, nowMs)
     }
   }
 
@@ -162,7 +162,7 @@ export class SuppressionExperiment {
     for (const receiver of reached) {
       if (!receiver.window.hasGap) continue
       receiver.window.insert(seq, NOT_REUSED, 0)
-      receiver.nacks.filled(SENDER, seq, nowMs)
+      receiver.nacks.onFilled(SENDER, seq, nowMs)
       receiver.recoveredAtMs = nowMs
     }
   }

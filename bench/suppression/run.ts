@@ -31,7 +31,7 @@ function table(head: string[], rows: (string | number)[][]): void {
 function sizedBy(losers: number): (product: RoundTrip) => ReceiverTiming {
   const random = new SeededRandom(SEED)
   const sized = new RoundTrip(losers + 1, () => random.next())
-  sized.measured(ROUND_TRIP_MS)
+  sized.addSample(ROUND_TRIP_MS)
   return product => waiting(product, () => sized.backoffMs())
 }
 

@@ -121,7 +121,7 @@ export class GroupStream {
   noteArrival(rank: number, bytes: number, isRequest: boolean, nowMs: number): void {
     this.#receivedBytes += bytes
     this.#streams.arrivedBytes += bytes
-    if (isRequest) this.#streams.note(streamOfRank(rank), nowMs)
+    if (isRequest) this.#streams.markActive(streamOfRank(rank), nowMs)
   }
 
   reported(peer: ByzantinePeer, report: ByzantineReport, nowMs: number): void {
@@ -199,7 +199,7 @@ export class GroupStream {
   #follow(peer: ByzantinePeer, nowMs: number): void {
     if (nowMs < (this.#leftOutUntilMs.get(peer.rank) ?? 0)) return
     const stream = this.#host.newStream(peer, this.#streams)
-    stream.control.path.estimate.bound(this.#watch.baseMsOf(peer.rank))
+    stream.control.path.estimate.updateMin(this.#watch.baseMsOf(peer.rank))
     this.#stragglers.set(peer.rank, {
       peer,
       stream,

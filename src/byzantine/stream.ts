@@ -85,7 +85,7 @@ export class PacketStream implements SentPackets {
   reported(rank: number, { seen, missed }: ByzantineReport, nowMs: number): void {
     const reports = this.#reports
     if (!reports.add(rank, this.#count - aheadOf(this.last, seen), missed, this.#count)) return
-    this.control.flight.reported(0, reports.seen | 0, { missed: reports.missed | 0 }, nowMs)
+    this.control.flight.onReport(0, reports.seen | 0, { missed: reports.missed | 0 }, nowMs)
     this.#ends.splice(0, this.#ends.length - 1 - (this.#count - reports.seen))
     this.#probeAtMs = Number.POSITIVE_INFINITY
     this.#probes = 0
@@ -109,12 +109,12 @@ export class PacketStream implements SentPackets {
     if (!isStalled) this.#probeAtMs = Number.POSITIVE_INFINITY
     else if (isDue || this.#probeAtMs === Number.POSITIVE_INFINITY)
       this.#probeAtMs = nowMs + Math.min(Math.max(PROBE_MS_MIN, control.reportsMs) * 2 ** this.#probes, PROBE_MS_MAX)
-    control.sent(nowMs)
+    control.onSent(nowMs)
     return isDue
   }
 
   #spend(bytes: number): boolean {
-    const isRequest = this.control.closing(bytes)
+    const isRequest = this.control.onPacketClosed(bytes)
     this.packedBytes += bytes
     return isRequest
   }

@@ -52,7 +52,7 @@ export class ByzantineSurveys extends SurveyProtocol {
     const body = isControl && (stableOf(bytes, 0) & 0xffff) <= FRAGMENTS_MAX ? this.#reader.read(bytes, 0, from) : null
     const { survey, surveyed, approve } = body ?? {}
     if (survey) this.answer(survey, lengthOf(bytes, 0), from, nowMs)
-    else if (surveyed) this.received(surveyed, from)
+    else if (surveyed) this.onReport(surveyed, from)
     else if (approve?.padding?.length === APPROVAL_ANSWER_BYTES_MAX) {
       const answer = this.#engine.approve(decodeApproval(approve), nowMs)
       this.#sender.reply(from, APPROVAL_ANSWER_BYTES_MAX, encodeAnswer(answer, approve.nonce ?? 0))

@@ -146,7 +146,7 @@ export class Transmitter {
   backlogOf(peer: ByzantinePeer, to: Endpoint, nowMs: number): RepairBacklog {
     const backlog = this.#backlogs.get(peer.rank) ?? new RepairBacklog(this.#newStreamTo(peer, this.#streams), to)
     this.#backlogs.set(peer.rank, backlog)
-    backlog.stream.control.path.estimate.bound(this.#quorum.control.path.estimate.leastMs)
+    backlog.stream.control.path.estimate.updateMin(this.#quorum.control.path.estimate.leastMs)
     backlog.to = to
     backlog.requestedAtMs = nowMs
     return backlog
@@ -161,7 +161,7 @@ export class Transmitter {
   /** A DATA packet of that member has arrived. If it requests a report, the member shares the network with this one. */
   noteArrival(rank: number, bytes: number, isRequest: boolean, nowMs: number): void {
     this.#streams.arrivedBytes += bytes
-    if (isRequest) this.#streams.note(streamOfRank(rank), nowMs)
+    if (isRequest) this.#streams.markActive(streamOfRank(rank), nowMs)
     this.#group.noteArrival(rank, bytes, isRequest, nowMs)
   }
 

@@ -18,7 +18,7 @@ export class BulkStreams {
   #sweptAtMs = Number.NEGATIVE_INFINITY
 
   /** Counts packets that have arrived from another member. */
-  received(packets: number, bytes: number): void {
+  onReceived(packets: number, bytes: number): void {
     this.#turnPackets += packets
     this.arrivedBytes += bytes
   }
@@ -30,7 +30,7 @@ export class BulkStreams {
   }
 
   /** Marks a stream as active, because one of its packets requests a report. */
-  note(stream: number, nowMs: number): void {
+  markActive(stream: number, nowMs: number): void {
     this.#activeAtMs.set(stream, nowMs)
   }
 

@@ -9,7 +9,7 @@ const PACING_GAIN = 1.25
 /** Timers tick once a millisecond, and may be a tick late. */
 const BURST_MS = 2
 /** A sender that has not been blocked for a round trip plus this time is application-limited, and is not paced. */
-const RESTED_MS = 10
+const APP_LIMITED_MS = 10
 /** A report is overdue after OVERDUE_DELAYS times the network delay, plus OVERDUE_MS for a late timer. */
 const OVERDUE_DELAYS = 2
 const OVERDUE_MS = 2
@@ -54,7 +54,7 @@ export class CongestionControl {
   /** Number of streams at the receiver, if there is only one and it has reported that. */
   streamsAtReceiver = 1
   /** Some receiver's application blocks its event loop. More packets would only bury the heartbeats in its socket. */
-  hasBusyReader = false
+  hasBlockingReader = false
   readonly #options: CongestionControlOptions
   readonly #packets: SentPackets
   readonly #packetBytes: number
@@ -79,7 +79,7 @@ export class CongestionControl {
   #hasBurst = false
   /** For the current round; see `Round`. */
   #wasLimited = false
-  #hasRested = false
+  #wasAppLimited = false
   #turnAtMs = 0
   #heldAtMs = Number.NEGATIVE_INFINITY
 
@@ -100,7 +100,7 @@ export class CongestionControl {
   admitsPacket(): boolean {
     const hasRoom = this.#packets.packedBytes <= this.#packedBytesMax
     if (hasRoom && this.#pacer.hasCredit) return true
-    this.#hasBurst ||= !hasRoom && this.#turnAtMs < this.flight.owedSinceMs + FIRST_OVERDUE_MS / 2
+    this.#hasBurst ||= !hasRoom && this.#turnAtMs < this.flight.unansweredSinceMs + FIRST_OVERDUE_MS / 2
     this.#wasLimited = true
     return false
   }
@@ -149,7 +149,7 @@ export class CongestionControl {
     if (!this.#pacer.hasCredit) return this.#pacer.readyAtMs
     if (!this.awaitsReports) return Number.POSITIVE_INFINITY
     const creditMs = Math.max(1, this.#wakeBytes / this.#silentBytesPerMs)
-    return Math.max(this.#turnAtMs, this.flight.owedSinceMs + this.#overdueMs) + creditMs
+    return Math.max(this.#turnAtMs, this.flight.unansweredSinceMs + this.#overdueMs) + creditMs
   }
 
   get repairAtMs(): number {
@@ -170,7 +170,7 @@ export class CongestionControl {
   }
 
   /** Accounts for a new packet. Returns whether it should request a report. */
-  closing(bytes: number): boolean {
+  onPacketClosed(bytes: number): boolean {
     const { packedBytes } = this.#packets
     const { seenBytes } = this.flight
     this.#pacer.spend(bytes)
@@ -183,15 +183,15 @@ export class CongestionControl {
   }
 
   /** Accounts for a retransmission. It is also charged to the pacer of new packets, which gives repairs priority. */
-  repaired(bytes: number): void {
+  onRepairSent(bytes: number): void {
     this.#repairPacer.spend(bytes)
     this.#pacer.spend(bytes)
-    this.flight.repaired(bytes)
+    this.flight.onRepairSent(bytes)
   }
 
   /** Called when the closed packets have been handed to the network. */
-  sent(nowMs: number): void {
-    if (this.flight.sent(nowMs)) this.#options.streams.note(this.#options.stream, nowMs)
+  onSent(nowMs: number): void {
+    if (this.flight.onSent(nowMs)) this.#options.streams.markActive(this.#options.stream, nowMs)
   }
 
   /** Updates the window and the pacers from new reports and elapsed time. @param isHeld  the sender is blocked */
@@ -199,13 +199,13 @@ export class CongestionControl {
     const { path, flight } = this
     this.#turnAtMs = nowMs
     if (isHeld) this.#heldAtMs = nowMs
-    this.#hasRested ||= this.#isRested
-    this.sent(nowMs)
+    this.#wasAppLimited ||= this.#isAppLimited
+    this.onSent(nowMs)
     this.#streams = Math.max(this.#options.streams.count(nowMs), this.streamsAtReceiver)
     this.#options.streams.arrivedBytes += flight.arrivedBytes - this.#arrivedBytes
     this.#arrivedBytes = flight.arrivedBytes
     const roundTripMs = flight.evaluate(nowMs, this.#options.streams.isBehind)
-    if (roundTripMs >= 0) path.estimate.measured(roundTripMs)
+    if (roundTripMs >= 0) path.estimate.addSample(roundTripMs)
     const round = flight.takeRound()
     if (round !== null) this.#endRound(round, nowMs)
     if (this.#isBaseProbeDue) this.#baseProbedAtMs = nowMs
@@ -218,23 +218,23 @@ export class CongestionControl {
     const { arrivedBytes } = this.#options.streams
     const durationMs = Math.max(ROUND_TRIP_MS_MIN, nowMs - this.#roundAtMs)
     const bytesPerMs = (arrivedBytes - this.#roundArrivedBytes) / durationMs
-    this.path.estimate.bound(this.flight.baseMs)
+    this.path.estimate.updateMin(this.flight.baseMs)
     const load = { streams: this.#streams, knowsAllStreams: this.streamsAtReceiver === 1 }
-    const sender = { wasLimited: this.#wasLimited, hasRested: this.#hasRested }
+    const sender = { wasLimited: this.#wasLimited, wasAppLimited: this.#wasAppLimited }
     this.path.endRound({ bytesPerMs, durationMs, ...load, ...sender, ...round }, this.#bytesMax)
-    this.#wasLimited = this.#hasRested = false
+    this.#wasLimited = this.#wasAppLimited = false
     this.#roundAtMs = nowMs
     this.#roundArrivedBytes = arrivedBytes
   }
 
-  get #isRested(): boolean {
-    return this.#turnAtMs - this.#heldAtMs > this.path.estimate.delayMs + RESTED_MS
+  get #isAppLimited(): boolean {
+    return this.#turnAtMs - this.#heldAtMs > this.path.estimate.delayMs + APP_LIMITED_MS
   }
 
   get #bytesMax(): number {
     const bytesMax = this.#flowBytesMax
     // Behind the standing queue of cross traffic, packets wait at the switch and not in a receive buffer.
-    return this.path.controller.hasForeignDelay
+    return this.path.controller.hasExternalDelay
       ? bytesMax
       : Math.min(bytesMax, this.#options.bufferBytes / this.#streams)
   }
@@ -258,7 +258,7 @@ export class CongestionControl {
     const bytes = Math.max(FLIGHT_PACKETS_MIN * packetBytes, Math.min(path.controller.windowBytes, this.#bytesMax))
     this.#flightBytesMax = bytes
     // New packets keep half of the window, because only their reports show that the repairs have arrived.
-    this.#packedBytesMax = this.#leftBytes(nowMs) + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
+    this.#packedBytesMax = this.#drainedBytes(nowMs) + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
     const packets = bytes / packetBytes
     this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS)))
   }
@@ -266,7 +266,7 @@ export class CongestionControl {
   /** The time after which an unanswered report request is overdue. */
   get #overdueMs(): number {
     const { delayMs, stallMs } = this.path.estimate
-    if (!this.#options.isTrusting || this.hasBusyReader) return Number.POSITIVE_INFINITY
+    if (!this.#options.isTrusting || this.hasBlockingReader) return Number.POSITIVE_INFINITY
     // Several streams can overflow a port, which then drops their requests. Sending more would make that worse.
     if (delayMs === 0) return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
     return OVERDUE_DELAYS * delayMs + (this.#streams > 1 && stallMs < OVERDUE_MS ? SHARED_OVERDUE_MS : OVERDUE_MS)
@@ -274,31 +274,31 @@ export class CongestionControl {
 
   /** The rate at which the stream continues while a receiver is silent. */
   get #silentBytesPerMs(): number {
-    const { isProven, provenBytesPerMs, controller, estimate } = this.path
+    const { hasDeliveryRate, deliveredBytesPerMs, controller, estimate } = this.path
     // The first window can fill a slow port, where it also holds up the ARP reply that a receiver needs to answer.
-    if (this.#hasBurst && !isProven) return 0
-    return Math.min(provenBytesPerMs, controller.windowBytes / estimate.delayMs)
+    if (this.#hasBurst && !hasDeliveryRate) return 0
+    return Math.min(deliveredBytesPerMs, controller.windowBytes / estimate.delayMs)
   }
 
   /** How many bytes of the stream are no longer in flight. */
-  #leftBytes(nowMs: number): number {
+  #drainedBytes(nowMs: number): number {
     const { flight } = this
     const overdueMs = this.#overdueMs
-    if (!flight.hasAbsent && nowMs <= flight.owedSinceMs + overdueMs) return flight.seenBytes
+    if (!flight.hasSilent && nowMs <= flight.unansweredSinceMs + overdueMs) return flight.seenBytes
     const sizes = { windowBytes: this.#flightBytesMax, bufferBytes: this.#options.bufferBytes / this.#streams }
-    return flight.leftBytes({ overdueMs, bytesPerMs: this.#silentBytesPerMs, ...sizes }, nowMs)
+    return flight.drainedBytes({ overdueMs, bytesPerMs: this.#silentBytesPerMs, ...sizes }, nowMs)
   }
 
   #refill(nowMs: number): void {
     const { windowBytes } = this.path.controller
     const bytesPerMsMax = this.#options.isTrusting ? this.path.controller.bytesPerMsMax : Number.POSITIVE_INFINITY
-    const { delayMs, roundTripMs, isBusy } = this.path.estimate
+    const { delayMs, roundTripMs, isCpuBound } = this.path.estimate
     // CPU-bound processes handle large bursts best, and their delay says nothing about the bandwidth of the path.
-    const pathMs = Math.max(ROUND_TRIP_MS_MIN, isBusy ? 0 : delayMs)
+    const pathMs = Math.max(ROUND_TRIP_MS_MIN, isCpuBound ? 0 : delayMs)
     const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
     // Pacing by the round trip to the farthest member would delay each burst of a light feed for the near ones too.
-    const restedBytes = this.#isRested ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
-    this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, restedBytes), nowMs)
+    const unpacedBytes = this.#isAppLimited ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
+    this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, unpacedBytes), nowMs)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
     this.#repairPacer.refill(Math.min(windowBytes / windowMs, bytesPerMsMax), this.#flightBytesMax, nowMs)
   }

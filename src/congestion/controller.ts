@@ -12,7 +12,7 @@ export interface Round extends Measurement {
   /** The sender had more to send than the window or its pace allowed. */
   readonly wasLimited: boolean
   /** The sender was application-limited: for some time, neither congestion control nor flow control blocked it. */
-  readonly hasRested: boolean
+  readonly wasAppLimited: boolean
 }
 
 /**
@@ -28,7 +28,7 @@ export interface Controller {
   /** The fraction of packets that the path loses regardless of the sending rate. */
   readonly randomLossRate: number
   /** Whether cross traffic or a longer route adds delay. More packets can then be in flight than a buffer holds. */
-  readonly hasForeignDelay: boolean
+  readonly hasExternalDelay: boolean
   /**
    * Called after the `PathEstimate` has been updated. Returns whether the round had congestion loss.
    * @param bytesMax  the largest window that the stream could use

@@ -1,5 +1,5 @@
 import type { Controller, Round } from './controller.js'
-import { ForeignDelay } from './foreign-delay.js'
+import { ExternalDelay } from './external-delay.js'
 import { type PathEstimate, STALL_MS_MAX } from './path-estimate.js'
 import { PolicerLimit } from './policer-limit.js'
 import { RandomLoss } from './random-loss.js'
@@ -18,9 +18,9 @@ const NOISE_MS = 1
  * The target queue as a fraction of the external delay. Flows share a link as they share its queue, so this wins about
  * 40 % of the link.
  */
-const CLAIM = 0.3
+const QUEUE_SHARE = 0.3
 /** The sender stops competing for the queue at this total delay, because heartbeats wait in the same queue. */
-const FOREIGN_MS_MAX = 150
+const EXTERNAL_MS_MAX = 150
 /** Delay up to this multiple of the jitter is not queueing: a delayed packet also holds up the ones behind it. */
 const JITTERS = 6
 /** The jitter that the bursts of several streams cause on any link. */
@@ -50,7 +50,7 @@ export class DelayController implements Controller {
   windowBytes: number
   readonly #packetBytes: number
   readonly #estimate: PathEstimate
-  readonly #foreign = new ForeignDelay()
+  readonly #external = new ExternalDelay()
   readonly #randomLoss = new RandomLoss()
   readonly #policer = new PolicerLimit()
   /** The window and the goodput in the last round with congestion loss, or 0 if there was none. */
@@ -59,12 +59,12 @@ export class DelayController implements Controller {
   /** The packets sent and lost in that round. */
   #peakSent = 0
   #peakLost = 0
-  #isStarting = true
+  #isSlowStart = true
   /** The window has just decreased, and the next round's measurements will still reflect the old one. */
   #isRecovering = false
   /** Whether the previous round had a queue, and whether that exceeded the target. */
   #hadQueue = false
-  #wasLong = false
+  #wasAboveTarget = false
 
   constructor(initialBytes: number, packetBytes: number, estimate: PathEstimate) {
     this.windowBytes = initialBytes
@@ -80,22 +80,22 @@ export class DelayController implements Controller {
     return this.#randomLoss.rate
   }
 
-  get hasForeignDelay(): boolean {
-    return this.#foreign.ms > NOISE_MS
+  get hasExternalDelay(): boolean {
+    return this.#external.ms > NOISE_MS
   }
 
   endRound(round: Round, bytesMax: number): boolean {
     const bytesMin = this.#bytesMin(round)
     const isRecovering = this.#isRecovering
     this.#isRecovering = false
-    this.#judgeDelay(round)
-    const isOverflow = this.#judgeLoss(round, isRecovering)
+    this.#updateExternalDelay(round)
+    const isOverflow = this.#detectCongestionLoss(round, isRecovering)
     this.#policer.endRound(round, round.leastDelayMs - this.#estimate.leastMs, this.windowBytes <= 2 * bytesMin)
     let bytes = this.windowBytes
     if (isOverflow) bytes = this.#afterLoss(round)
     else if (round.wasLimited) bytes = this.#afterDelay(round, isRecovering)
     // A sender that flow control blocks can cause a queue without filling the window, which must still shrink.
-    else if (!round.hasRested) bytes = Math.min(bytes, this.#afterDelay(round, isRecovering))
+    else if (!round.wasAppLimited) bytes = Math.min(bytes, this.#afterDelay(round, isRecovering))
     // Under a policer's cap, nothing else stops the window's growth. It would flood the path once the cap is lifted.
     const usableBytes = Math.min(bytesMax, 2 * this.bytesPerMsMax * Math.max(NOISE_MS, this.#estimate.delayMs))
     this.windowBytes = Math.max(bytesMin, Math.min(bytes, usableBytes))
@@ -108,37 +108,37 @@ export class DelayController implements Controller {
 
   /** The queueing delay that this member's streams have caused. */
   get #queueMs(): number {
-    return this.#estimate.delayMs - this.#estimate.leastMs - this.#foreign.ms
+    return this.#estimate.delayMs - this.#estimate.leastMs - this.#external.ms
   }
 
   /**
    * Queueing delay up to this value is attributed to host stalls, not to congestion. It is capped, because long stalls
    * would otherwise hide a full port, and the sender would starve TCP.
    */
-  get #excusedMs(): number {
+  get #stallAllowanceMs(): number {
     const { stallMs } = this.#estimate
     return this.#randomLoss.rate > LOSSY ? stallMs : Math.min(stallMs, QUEUE_MS)
   }
 
-  #judgeDelay(round: Round): void {
-    this.#foreign.endRound(round, this.#estimate)
+  #updateExternalDelay(round: Round): void {
+    this.#external.endRound(round, this.#estimate)
     // A sole sender that is application-limited causes no queue, so any added delay is external.
-    const wasLight = round.streams === 1 && round.hasRested
-    const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#foreign.ms
-    if (wasLight && addedMs > QUEUE_MS) this.#foreign.accept(round.leastDelayMs, this.#estimate, round.wasLimited)
+    const wasLight = round.streams === 1 && round.wasAppLimited
+    const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#external.ms
+    if (wasLight && addedMs > QUEUE_MS) this.#external.accept(round.leastDelayMs, this.#estimate, round.wasLimited)
   }
 
   /** Updates the estimate of random loss. Returns whether the round lost more than that explains. */
-  #judgeLoss(round: Round, isRecovering: boolean): boolean {
+  #detectCongestionLoss(round: Round, isRecovering: boolean): boolean {
     const { sent, lost } = round
-    const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#excusedMs)
+    const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs)
     const isAlone = round.streams === 1
     // Loss in an uncongested round is random. Only another stream could have filled a queue within that round.
-    const isCalm = !isRecovering && !this.#hadQueue && (isAlone || !hasQueue) && this.#hasBackedOff(round)
+    const isUncongested = !isRecovering && !this.#hadQueue && (isAlone || !hasQueue) && this.#hasBackedOff(round)
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
-    this.#randomLoss.add(sent, lost, isCalm)
+    this.#randomLoss.add(sent, lost, isUncongested)
     this.#hadQueue = hasQueue
-    return isExcessive && !isRecovering && !(isCalm && isAlone && round.stallMs < BURST_STALL_MS)
+    return isExcessive && !isRecovering && !(isUncongested && isAlone && round.stallMs < BURST_STALL_MS)
   }
 
   /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */
@@ -160,7 +160,7 @@ export class DelayController implements Controller {
   #afterDelay(round: Round, isRecovering: boolean): number {
     const bytes = this.windowBytes
     const { delayMs, stallMs } = this.#estimate
-    const queueMs = this.#queueMs - this.#slackMs(round)
+    const queueMs = this.#queueMs - this.#jitterAllowanceMs(round)
     const targetMs = this.#targetMs(round)
     // The queue must outlast host stalls, or the link goes idle. But if the port cannot hold that much, insisting on
     // such a queue starves TCP.
@@ -168,21 +168,21 @@ export class DelayController implements Controller {
     const excessMs = mayBeFull
       ? this.#queueMs - 2 * targetMs
       : queueMs - Math.max(targetMs, stallMs) * this.#toleranceOf(round)
-    const foreign = this.#foreign
+    const external = this.#external
     // A small window has few requests per round, so one host stall can inflate the delay. Wait for a second round.
-    const isDoubtful = !this.#wasLong && round.streams > 1 && round.jitterMs > NOISE_MS
-    this.#wasLong = excessMs > 0
+    const mayBeStall = !this.#wasAboveTarget && round.streams > 1 && round.jitterMs > NOISE_MS
+    this.#wasAboveTarget = excessMs > 0
     if (excessMs <= 0) {
-      foreign.settle()
+      external.endBackOff()
       return bytes + this.#increase(round, queueMs, targetMs)
     }
-    if (isRecovering || isDoubtful) return bytes
-    const isInVain = foreign.isInVain(round, bytes)
-    if (!isInVain && bytes > this.#bytesMin(round)) return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
-    const { yieldedBytes } = foreign
-    foreign.accept(delayMs, this.#estimate)
+    if (isRecovering || mayBeStall) return bytes
+    const isFutile = external.isFutile(round, bytes)
+    if (!isFutile && bytes > this.#bytesMin(round)) return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
+    const { priorWindowBytes } = external
+    external.accept(delayMs, this.#estimate)
     // Restore the window if backing off was futile. Otherwise it is at its minimum, which may itself fill a slow link.
-    return isInVain && foreign.ms < FOREIGN_MS_MAX ? yieldedBytes : bytes
+    return isFutile && external.ms < EXTERNAL_MS_MAX ? priorWindowBytes : bytes
   }
 
   /** The factor on the target queue. It is higher for a stream below its fair share, so the others back off first. */
@@ -193,28 +193,28 @@ export class DelayController implements Controller {
   }
 
   /** The delay that jitter explains, without the jitter from packet serialization and from other streams' bursts. */
-  #slackMs({ streams, jitterMs, bytesPerMs }: Round): number {
+  #jitterAllowanceMs({ streams, jitterMs, bytesPerMs }: Round): number {
     const netMs =
       jitterMs - (Math.max(1, streams / 2) * this.#packetBytes) / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
-    return Math.max(0, JITTERS * netMs - this.#foreign.ms)
+    return Math.max(0, JITTERS * netMs - this.#external.ms)
   }
 
   /** The target queueing delay of this member's streams, before any allowance for host stalls. */
   #targetMs({ streams }: Round): number {
-    const { isBusy, leastMs } = this.#estimate
-    const foreignMs = this.#foreign.ms
-    const claimMs = Math.min((CLAIM * foreignMs) / streams, FOREIGN_MS_MAX - foreignMs)
-    return Math.max(isBusy ? STALL_MS_MAX : QUEUE_MS - foreignMs, 2 * NOISE_MS, leastMs / 4, claimMs)
+    const { isCpuBound, leastMs } = this.#estimate
+    const externalMs = this.#external.ms
+    const shareMs = Math.min((QUEUE_SHARE * externalMs) / streams, EXTERNAL_MS_MAX - externalMs)
+    return Math.max(isCpuBound ? STALL_MS_MAX : QUEUE_MS - externalMs, 2 * NOISE_MS, leastMs / 4, shareMs)
   }
 
   /** Additive increase: one packet for all streams together, like one TCP flow, and more while the queue is short. */
-  #increase({ streams, sentBytes, hasRested }: Round, queueMs: number, targetMs: number): number {
+  #increase({ streams, sentBytes, wasAppLimited }: Round, queueMs: number, targetMs: number): number {
     const bytes = this.windowBytes
     let fastBytes = 0
-    const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#excusedMs) / 2)
-    if (this.#isStarting && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = hasRested ? sentBytes : bytes
+    const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#stallAllowanceMs) / 2)
+    if (this.#isSlowStart && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = wasAppLimited ? sentBytes : bytes
     else if (queueMs < shortMs) fastBytes = bytes / (queueMs <= NOISE_MS ? 4 : 8)
-    if (this.#isPeakReal(streams === 1)) {
+    if (this.#wasLossCongestion(streams === 1)) {
       const creepBytes = bytes * Math.max(CREEP_MIN, this.#estimate.delayMs / CREEP_MS)
       fastBytes = Math.min(fastBytes, Math.max(creepBytes, Math.abs(bytes - this.#peakBytes) / 4))
     }
@@ -222,7 +222,7 @@ export class DelayController implements Controller {
   }
 
   /** Whether the last decrease still looks like congestion, given what is now known about random loss. */
-  #isPeakReal(isAlone: boolean): boolean {
+  #wasLossCongestion(isAlone: boolean): boolean {
     return !this.#mayBeBurst(isAlone) && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, isAlone)
   }
 
@@ -231,7 +231,7 @@ export class DelayController implements Controller {
   }
 
   #decrease(factor: number): number {
-    this.#isStarting = false
+    this.#isSlowStart = false
     this.#isRecovering = true
     return Math.max(DECREASE_MAX, factor) * this.windowBytes
   }

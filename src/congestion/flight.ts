@@ -2,7 +2,7 @@ import { LowWater } from '../multicast/stability.js'
 import { distance, later, plus } from '../wire/seqno.js'
 import { UNTIMED } from './host-delay.js'
 import { Jitter } from './jitter.js'
-import { type Patience, SilentReceivers } from './silent-receivers.js'
+import { type SilencePolicy, SilentReceivers } from './silent-receivers.js'
 
 /** Random loss at one receiver rarely exceeds twice the median of all receivers plus this many packets per round. */
 const CHANCE_PACKETS = 2
@@ -27,7 +27,7 @@ interface Request {
 }
 
 /** A silent receiver answered again at `atMs`, and took `drainMs` to answer the requests up to packet `upTo`. */
-interface Return {
+interface CatchUp {
   readonly atMs: number
   readonly upTo: number
   drainMs: number
@@ -50,7 +50,7 @@ export interface Measurement {
   /** As in `Jitter`. */
   readonly jitterMs: number
   /** The delay was measured while a process had stalled or had a backlog in its socket. */
-  readonly isBusy: boolean
+  readonly isCpuBound: boolean
   /** In packets. */
   readonly sent: number
   readonly lost: number
@@ -80,7 +80,7 @@ export class Flight {
   /** Like `#delaysMs`, without host delay and the waits caused by lost reports. */
   readonly #netDelaysMs: Float64Array
   /** The receivers that have answered again in this round after being silent. */
-  readonly #returns = new Map<number, Return>()
+  readonly #catchUps = new Map<number, CatchUp>()
   readonly #jitter: Jitter
   /** By receiver: the shortest network round trip sampled in this turn, or Infinity. */
   readonly #samplesMs: Float64Array
@@ -91,14 +91,14 @@ export class Flight {
   /** By receiver: 1 if its last report said that it has a backlog in its socket. */
   readonly #isBehind: Uint8Array
   /** By receiver: 1 if either end had a backlog or had stalled when `#delaysMs` was sampled. */
-  readonly #isBusy: Uint8Array
+  readonly #isCpuBound: Uint8Array
   /** By receiver: when it last answered a request. */
   readonly #answeredAtMs: Float64Array
   #answeredByAllAtMs = Number.NEGATIVE_INFINITY
   #awaitedMs = 0
   #stallMs = 0
   /** The receivers that have reported a loss in this turn. */
-  readonly #losers = new Set<number>()
+  readonly #lossReporters = new Set<number>()
   /** By receiver: how many packets it has missed, now and when the round began. */
   readonly #missed: Int32Array
   readonly #missedBefore: Int32Array
@@ -120,7 +120,7 @@ export class Flight {
     this.#leastSamplesMs = this.#delaysMs.slice()
     this.#heldMs = new Float64Array(receivers)
     this.#isBehind = new Uint8Array(receivers)
-    this.#isBusy = new Uint8Array(receivers)
+    this.#isCpuBound = new Uint8Array(receivers)
     this.#answeredAtMs = new Float64Array(receivers)
     this.#missed = new Int32Array(receivers)
     this.#missedBefore = new Int32Array(receivers)
@@ -156,28 +156,31 @@ export class Flight {
   }
 
   /** When the oldest unanswered request was sent, or Infinity. */
-  get owedSinceMs(): number {
+  get unansweredSinceMs(): number {
     const sentMs = this.#requests[0]?.sentMs
     return sentMs === undefined || Number.isNaN(sentMs) ? Number.POSITIVE_INFINITY : sentMs
   }
 
   /** Whether a receiver is silent, or is still catching up after a silence. */
-  get hasAbsent(): boolean {
+  get hasSilent(): boolean {
     return !this.#silent.isEmpty
   }
 
   /** How many bytes of the stream are no longer in flight, including an estimate for silent receivers. */
-  leftBytes(patience: Patience, nowMs: number): number {
+  drainedBytes(policy: SilencePolicy, nowMs: number): number {
     const { packedBytes } = this.#packets
-    let leftBytes = packedBytes
+    let drainedBytes = packedBytes
     for (let receiver = 0; receiver < this.#missed.length; receiver++) {
       const seen = this.seen.of(receiver)
       const seenBytes = this.#packets.bytesUpTo(seen)
-      const owedSinceMs = Math.max(this.#answeredAtMs[receiver], this.#requests[this.#countUpTo(seen)]?.sentMs ?? nowMs)
-      const bytes = this.#silent.leftBytesOf(receiver, seenBytes, packedBytes, owedSinceMs, patience, nowMs)
-      leftBytes = Math.min(leftBytes, bytes)
+      const unansweredSinceMs = Math.max(
+        this.#answeredAtMs[receiver],
+        this.#requests[this.#countUpTo(seen)]?.sentMs ?? nowMs,
+      )
+      const bytes = this.#silent.drainedBytesOf(receiver, seenBytes, packedBytes, unansweredSinceMs, policy, nowMs)
+      drainedBytes = Math.min(drainedBytes, bytes)
     }
-    return leftBytes
+    return drainedBytes
   }
 
   /** Records that the next packet requests a report. */
@@ -185,12 +188,12 @@ export class Flight {
     this.#requests.push({ seq: plus(this.#packets.last, 1), repairedBytes: this.#repairedBytes, sentMs: Number.NaN })
   }
 
-  repaired(bytes: number): void {
+  onRepairSent(bytes: number): void {
     this.#repairedBytes += bytes
   }
 
   /** Stamps new requests with their send time. Returns whether there were any. */
-  sent(nowMs: number): boolean {
+  onSent(nowMs: number): boolean {
     const requests = this.#requests
     let i = requests.length
     while (i > 0 && Number.isNaN(requests[i - 1].sentMs)) requests[--i].sentMs = nowMs
@@ -198,7 +201,7 @@ export class Flight {
   }
 
   /** Records a receiver's report. @param promptAtMs  see `HostDelay.promptAtMs` */
-  reported(receiver: number, seen: number, details: ReportDetails | undefined, promptAtMs: number): void {
+  onReport(receiver: number, seen: number, details: ReportDetails | undefined, promptAtMs: number): void {
     const packets = this.#packets
     if (distance(seen, packets.last) > 0) seen = packets.last
     const before = this.seen.of(receiver)
@@ -206,7 +209,7 @@ export class Flight {
     const missed = details?.missed
     if (missed != null && distance(missed, this.#missed[receiver]) > 0) {
       this.#missed[receiver] = missed
-      this.#losers.add(receiver)
+      this.#lossReporters.add(receiver)
     }
     const heldMs = details?.held ?? 0
     this.#isBehind[receiver] = details?.behind ? 1 : 0
@@ -236,7 +239,7 @@ export class Flight {
     for (const [receiver, before] of this.#seenBefore) this.#measure(receiver, before, nowMs, isBehind)
     // `clear` would allocate the new table in the old generation, in every turn.
     this.#seenBefore = new Map()
-    if (this.#losers.size > 0) this.#losers.clear()
+    if (this.#lossReporters.size > 0) this.#lossReporters.clear()
     const done = this.#requests.splice(0, this.#countUpTo(this.seen.min))
     const answered = done.at(-1)
     if (answered === undefined) return Number.NaN
@@ -258,8 +261,8 @@ export class Flight {
     const from = this.#countUpTo(before)
     const to = this.#countUpTo(this.seen.of(receiver))
     if (to === from) return
-    if (!this.#silent.isEmpty || this.#returns.size > 0) this.#noteReturn(receiver, before, nowMs)
-    const hasStalled = to - from > 1 && !this.#losers.has(receiver)
+    if (!this.#silent.isEmpty || this.#catchUps.size > 0) this.#timeCatchUp(receiver, before, nowMs)
+    const hasStalled = to - from > 1 && !this.#lossReporters.has(receiver)
     const delayMs = nowMs - (requests[hasStalled ? to : to - 1]?.sentMs ?? nowMs)
     const silentMs = nowMs - Math.max(this.#answeredAtMs[receiver], requests[from].sentMs)
     const sampleMs = this.#samplesMs[receiver]
@@ -277,22 +280,22 @@ export class Flight {
     this.#answeredAtMs[receiver] = nowMs
     if (delayMs >= this.#delaysMs[receiver]) return
     this.#delaysMs[receiver] = delayMs
-    this.#isBusy[receiver] = isBehind || hasStalled ? 1 : this.#isBehind[receiver]
+    this.#isCpuBound[receiver] = isBehind || hasStalled ? 1 : this.#isBehind[receiver]
   }
 
   /**
    * Times how long a formerly silent receiver takes to catch up, and extends the round until it has. That time replaces
    * its stale round trips: a receiver that was paused catches up at once, and one behind a queue does not.
    */
-  #noteReturn(receiver: number, before: number, nowMs: number): void {
+  #timeCatchUp(receiver: number, before: number, nowMs: number): void {
     const seen = this.seen.of(receiver)
-    const wasSilent = this.#silent.answered(receiver, this.#packets.bytesUpTo(seen))
-    const known = this.#returns.get(receiver)
+    const wasSilent = this.#silent.onAnswer(receiver, this.#packets.bytesUpTo(seen))
+    const known = this.#catchUps.get(receiver)
     if (known !== undefined) {
       if (distance(known.upTo, before) > 0) known.drainMs = Math.min(nowMs - known.atMs, this.#samplesMs[receiver])
     } else if (wasSilent) {
       const upTo = this.#requests.findLast(({ sentMs }) => sentMs <= nowMs - FRESH_MS)?.seq ?? seen
-      this.#returns.set(receiver, { atMs: nowMs, upTo, drainMs: 0 })
+      this.#catchUps.set(receiver, { atMs: nowMs, upTo, drainMs: 0 })
       this.#roundUpTo = later(this.#roundUpTo, plus(upTo, -1))
     }
   }
@@ -319,28 +322,38 @@ export class Flight {
   takeRound(): Measurement | null {
     if (!this.#isRoundOver) return null
     const sent = distance(this.seen.min, this.#roundFrom)
-    let [delayMs, leastDelayMs, lost, isBusy] = [0, 0, 0, true]
+    let [delayMs, leastDelayMs, lost, isCpuBound] = [0, 0, 0, true]
     const chanceMax = this.#lostByChanceMax()
     for (let receiver = 0; receiver < this.#missed.length; receiver++) {
       const missed = distance(this.#missed[receiver], this.#missedBefore[receiver])
       let ms = this.#netDelaysMs[receiver]
       if (Number.isFinite(ms)) leastDelayMs = Math.max(leastDelayMs, ms)
-      ms = this.#returns.get(receiver)?.drainMs ?? ms
+      ms = this.#catchUps.get(receiver)?.drainMs ?? ms
       if (missed > chanceMax && !Number.isFinite(ms)) ms = this.#delaysMs[receiver]
-      if (Number.isFinite(ms) && ms > delayMs) [delayMs, isBusy] = [ms, this.#isBusy[receiver] === 1]
+      if (Number.isFinite(ms) && ms > delayMs) [delayMs, isCpuBound] = [ms, this.#isCpuBound[receiver] === 1]
       lost = Math.max(lost, missed)
     }
     const sentBytes = this.arrivedBytes - this.#roundFromBytes
     const [stallMs, jitterMs, awaitedMs] = [this.#stallMs, this.#jitter.ms, this.#awaitedMs]
     this.#beginRound()
-    return { delayMs, leastDelayMs, stallMs, jitterMs, isBusy, sent, lost: Math.min(lost, sent), sentBytes, awaitedMs }
+    return {
+      delayMs,
+      leastDelayMs,
+      stallMs,
+      jitterMs,
+      isCpuBound,
+      sent,
+      lost: Math.min(lost, sent),
+      sentBytes,
+      awaitedMs,
+    }
   }
 
   #beginRound(): void {
     this.#stallMs = this.#awaitedMs = 0
     this.#delaysMs.fill(Number.POSITIVE_INFINITY)
     this.#netDelaysMs.fill(Number.POSITIVE_INFINITY)
-    if (this.#returns.size > 0) this.#returns.clear()
+    if (this.#catchUps.size > 0) this.#catchUps.clear()
     this.#missedBefore.set(this.#missed)
     this.#isRoundOver = false
     this.#roundFrom = this.seen.min

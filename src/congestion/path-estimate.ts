@@ -13,15 +13,15 @@ export class PathEstimate {
   /** The smoothed length of event-loop stalls at the sender and its receivers. */
   stallMs = 0
   /** Whether the delay comes from processes that cannot read fast enough, rather than from the network. */
-  isBusy = false
+  isCpuBound = false
 
-  bound(ms: number): void {
+  updateMin(ms: number): void {
     this.leastMs = Math.min(this.leastMs, ms)
   }
 
   /** Records the time that all receivers together took to answer a request. */
-  measured(ms: number): void {
-    this.bound(ms)
+  addSample(ms: number): void {
+    this.updateMin(ms)
     this.roundTripMs = this.roundTripMs === 0 ? ms : this.roundTripMs + (ms - this.roundTripMs) / 8
   }
 

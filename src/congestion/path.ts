@@ -8,13 +8,13 @@ const INITIAL_PACKETS_MIN = 8
 /** Above gigabit Ethernet, processors limit a stream before a link does. */
 const LINK_BYTES_PER_MS_MAX = 160_000
 /** A slower stream is link-limited even if CPU-bound: padding saves little, and bursts overflow a 100 Mbit/s link. */
-const BUSY_BYTES_PER_MS_MIN = 20_000
+const CPU_BOUND_BYTES_PER_MS_MIN = 20_000
 /** Added to the time over which the delivery rate is measured, so that a few quick packets cannot inflate it. */
 const PRIOR_MS = 1
 /** The delivery rate that is assumed until the initial window has arrived: 12 Mbit/s. */
-const UNPROVEN_BYTES_PER_MS = 1_500
+const INITIAL_BYTES_PER_MS = 1_500
 /** The weight that earlier rounds keep in the delivery rate after each new one. */
-const PROOF_KEPT = 0.75
+const RATE_DECAY = 0.75
 
 /** The congestion state of the path from a sender to its receivers. It carries over from view to view. */
 export class Path {
@@ -27,47 +27,47 @@ export class Path {
   /** The fractions of recent rounds that were that slow, link-limited, and CPU-bound. */
   #slowShare = 0
   #linkShare = 0
-  #busyShare = 0
+  #cpuBoundShare = 0
   /** How much of the initial window has yet to arrive. */
-  #unprovenBytes: number
-  #provenBytes = 0
-  #provenMs = 0
+  #initialBytesLeft: number
+  #deliveredBytes = 0
+  #deliveryMs = 0
 
   /** @param shareBytes  this member's share of the smallest receive buffer */
   constructor(shareBytes: number, packetBytes: number) {
     const packets = Math.max(INITIAL_PACKETS_MIN, Math.min(shareBytes / packetBytes, INITIAL_PACKETS_MAX))
-    this.#unprovenBytes = packets * packetBytes
+    this.#initialBytesLeft = packets * packetBytes
     this.controller = new DelayController(packets * packetBytes, packetBytes, this.estimate)
   }
 
   /** Whether the initial window has arrived. */
-  get isProven(): boolean {
-    return this.#unprovenBytes <= 0
+  get hasDeliveryRate(): boolean {
+    return this.#initialBytesLeft <= 0
   }
 
   /** The recent delivery rate to all receivers, measured only while reports were outstanding. */
-  get provenBytesPerMs(): number {
-    return this.isProven ? this.#provenBytes / (this.#provenMs + PRIOR_MS) : UNPROVEN_BYTES_PER_MS
+  get deliveredBytesPerMs(): number {
+    return this.hasDeliveryRate ? this.#deliveredBytes / (this.#deliveryMs + PRIOR_MS) : INITIAL_BYTES_PER_MS
   }
 
   /** @param bytesMax  this stream's share of the receive buffers */
   endRound(round: Round, bytesMax: number): void {
     this.estimate.endRound(round)
-    this.#provenBytes = PROOF_KEPT * this.#provenBytes + round.sentBytes * (1 - round.lost / round.sent)
-    this.#unprovenBytes -= round.sentBytes
-    this.#provenMs = PROOF_KEPT * this.#provenMs + round.awaitedMs
+    this.#deliveredBytes = RATE_DECAY * this.#deliveredBytes + round.sentBytes * (1 - round.lost / round.sent)
+    this.#initialBytesLeft -= round.sentBytes
+    this.#deliveryMs = RATE_DECAY * this.#deliveryMs + round.awaitedMs
     const isOverflow = this.controller.endRound(round, bytesMax)
-    if (round.wasLimited) this.#judgeLimit(round.bytesPerMs, round.isBusy && !isOverflow)
+    if (round.wasLimited) this.#updateBottleneck(round.bytesPerMs, round.isCpuBound && !isOverflow)
   }
 
   /** A CPU is the bottleneck if the rate exceeds common links, or if processes lag and no queue overflows. */
-  #judgeLimit(bytesPerMs: number, isBusy: boolean): void {
-    const isLink = bytesPerMs < (isBusy ? BUSY_BYTES_PER_MS_MIN : LINK_BYTES_PER_MS_MAX)
+  #updateBottleneck(bytesPerMs: number, isCpuBound: boolean): void {
+    const isLink = bytesPerMs < (isCpuBound ? CPU_BOUND_BYTES_PER_MS_MIN : LINK_BYTES_PER_MS_MAX)
     this.#linkShare += ((isLink ? 1 : 0) - this.#linkShare) / 8
     this.#slowShare += ((bytesPerMs < LINK_BYTES_PER_MS_MAX ? 1 : 0) - this.#slowShare) / 8
     this.isSlow = this.#slowShare > (this.isSlow ? 0.2 : 0.5)
-    this.#busyShare += ((isBusy ? 1 : 0) - this.#busyShare) / 8
+    this.#cpuBoundShare += ((isCpuBound ? 1 : 0) - this.#cpuBoundShare) / 8
     this.isLinkLimited = this.#linkShare > (this.isLinkLimited ? 0.2 : 0.5)
-    this.estimate.isBusy = !this.isLinkLimited && this.#busyShare > 0.3
+    this.estimate.isCpuBound = !this.isLinkLimited && this.#cpuBoundShare > 0.3
   }
 }

@@ -30,7 +30,7 @@ const NONE = Number.POSITIVE_INFINITY
 export class PolicerLimit {
   /** The cap on the sending rate, or Infinity if no policer has been detected. */
   bytesPerMs = NONE
-  #interval = { sent: 0, lost: 0, bytes: 0, ms: 0, hasRested: false }
+  #interval = { sent: 0, lost: 0, bytes: 0, ms: 0, wasAppLimited: false }
   #evidence = 0
   /** The delivery rate when the policer was detected. */
   #foundBytesPerMs = 0
@@ -41,20 +41,20 @@ export class PolicerLimit {
    * @param queueMs  how long the round's quickest packet has waited in queues
    * @param isWindowSmall  a smaller window cannot end the loss
    */
-  endRound({ sent, lost, sentBytes, durationMs, hasRested }: Round, queueMs: number, isWindowSmall: boolean): void {
+  endRound({ sent, lost, sentBytes, durationMs, wasAppLimited }: Round, queueMs: number, isWindowSmall: boolean): void {
     if (!Number.isFinite(durationMs)) return
     const interval = this.#interval
     interval.sent += sent
     interval.lost += queueMs > QUEUE_MS_MAX ? 0 : lost
-    interval.hasRested ||= hasRested
+    interval.wasAppLimited ||= wasAppLimited
     interval.bytes += sentBytes
     interval.ms += durationMs
     if (interval.sent < INTERVAL_PACKETS) return
-    this.#interval = { sent: 0, lost: 0, bytes: 0, ms: 0, hasRested: false }
+    this.#interval = { sent: 0, lost: 0, bytes: 0, ms: 0, wasAppLimited: false }
     const [lossRate, bytesPerMs] = [interval.lost / interval.sent, interval.bytes / Math.max(1, interval.ms)]
     if (this.bytesPerMs !== NONE) return this.#follow(lossRate, bytesPerMs)
     // An application-limited sender wastes little, and a cap would only delay its messages for all receivers.
-    const isHeavy = !interval.hasRested && lossRate > (isWindowSmall ? HEAVY : EXCESSIVE)
+    const isHeavy = !interval.wasAppLimited && lossRate > (isWindowSmall ? HEAVY : EXCESSIVE)
     this.#evidence = isHeavy ? this.#evidence + lossRate : 0
     if (this.#evidence < 1) return
     this.#evidence = 0

@@ -7,7 +7,7 @@ const MEMORY_PACKETS = 1_000
 /** Prior: a new path counts as having delivered this many packets without loss. */
 const PRIOR_PACKETS = 50
 /** Decay: a round that may be congested counts as loss-free, with this weight. */
-const FADING = 0.035
+const DECAY = 0.035
 /** The burst length is averaged over about this many lost packets. */
 const BURST_MEMORY_PACKETS = 30
 /** A mean burst length above this cannot come from independent losses. */
@@ -30,27 +30,27 @@ class LossRate {
 
 /** Estimates how many packets a path loses whatever the sender does, to tell congestion from random loss (C23). */
 export class RandomLoss {
-  readonly #calm = new LossRate()
+  readonly #uncongested = new LossRate()
   /** The loss rate of all rounds. It lowers the estimate once the path has recovered and no back-off samples it. */
   readonly #overall = new LossRate()
   /** The mean number of packets that are lost together. Longer bursts raise the variance of a round's loss. */
   #burstPackets = 1
 
   /** @param isUncongested  the link had spare capacity, so the sender has not caused these losses */
-  add(sent: number, lost: number, isCalm: boolean): void {
+  add(sent: number, lost: number, isUncongested: boolean): void {
     this.#overall.add(sent, lost)
-    if (isCalm && lost > 0) {
+    if (isUncongested && lost > 0) {
       const together = Math.max(1, lost - sent * this.rate)
       this.#burstPackets += ((together - this.#burstPackets) * lost) / (lost + BURST_MEMORY_PACKETS)
     }
     // Without the decay, losses that other flows once caused would count as random for ever.
-    if (isCalm) this.#calm.add(sent, lost)
-    else this.#calm.add(FADING * sent, 0)
+    if (isUncongested) this.#uncongested.add(sent, lost)
+    else this.#uncongested.add(DECAY * sent, 0)
   }
 
   /** The share of the packets that are lost at random. */
   get rate(): number {
-    return Math.min(RANDOM_MAX, this.#calm.value, this.#overall.value)
+    return Math.min(RANDOM_MAX, this.#uncongested.value, this.#overall.value)
   }
 
   get isBursty(): boolean {

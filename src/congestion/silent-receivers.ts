@@ -7,7 +7,7 @@ const CATCH_UP = 0.5
 const BRIEF_MS = 100
 
 /** How a sender treats a receiver that does not answer. */
-export interface Patience {
+export interface SilencePolicy {
   /** The time after which a report is overdue. */
   readonly overdueMs: number
   /** The rate at which packets to a silent receiver are assumed to leave the network. */
@@ -17,12 +17,12 @@ export interface Patience {
   readonly bufferBytes: number
 }
 
-interface Absence {
+interface Silence {
   readonly sinceMs: number
   isSilent: boolean
   /** How many bytes of the stream are assumed to have left the network by `drainedAtMs`. */
-  leftBytes: number
-  leftAtMs: number
+  drainedBytes: number
+  drainedAtMs: number
   seenBytes: number
 }
 
@@ -34,20 +34,20 @@ interface Absence {
  *   answering ── overdue ──▶ silent ── answers ──▶ catching up ── has caught up ──▶ answering
  */
 export class SilentReceivers {
-  readonly #absences = new Map<number, Absence>()
+  readonly #silences = new Map<number, Silence>()
 
   get isEmpty(): boolean {
-    return this.#absences.size === 0
+    return this.#silences.size === 0
   }
 
   /** Records that a receiver has answered a request. Returns whether it was silent until now. */
-  answered(receiver: number, seenBytes: number): boolean {
-    const absence = this.#absences.get(receiver)
-    if (absence === undefined) return false
-    const wasSilent = absence.isSilent
-    if (!wasSilent) absence.leftBytes += CATCH_UP * (seenBytes - absence.seenBytes)
-    absence.isSilent = false
-    absence.seenBytes = seenBytes
+  onAnswer(receiver: number, seenBytes: number): boolean {
+    const silence = this.#silences.get(receiver)
+    if (silence === undefined) return false
+    const wasSilent = silence.isSilent
+    if (!wasSilent) silence.drainedBytes += CATCH_UP * (seenBytes - silence.seenBytes)
+    silence.isSilent = false
+    silence.seenBytes = seenBytes
     return wasSilent
   }
 
@@ -55,32 +55,32 @@ export class SilentReceivers {
    * How many of the stream's `packedBytes` are no longer in flight to a receiver.
    * @param unansweredSinceMs  since when a report from it has been outstanding
    */
-  leftBytesOf(
+  drainedBytesOf(
     receiver: number,
     seenBytes: number,
     packedBytes: number,
-    owedSinceMs: number,
-    { overdueMs, bytesPerMs, windowBytes, bufferBytes }: Patience,
+    unansweredSinceMs: number,
+    { overdueMs, bytesPerMs, windowBytes, bufferBytes }: SilencePolicy,
     nowMs: number,
   ): number {
-    let absence = this.#absences.get(receiver)
-    if (absence === undefined) {
-      const sinceMs = owedSinceMs + overdueMs
+    let silence = this.#silences.get(receiver)
+    if (silence === undefined) {
+      const sinceMs = unansweredSinceMs + overdueMs
       if (nowMs <= sinceMs) return seenBytes
-      absence = { sinceMs, isSilent: true, leftBytes: seenBytes, leftAtMs: sinceMs, seenBytes }
-      this.#absences.set(receiver, absence)
+      silence = { sinceMs, isSilent: true, drainedBytes: seenBytes, drainedAtMs: sinceMs, seenBytes }
+      this.#silences.set(receiver, silence)
     }
-    if (absence.isSilent) {
-      const isBrief = nowMs - absence.sinceMs < BRIEF_MS
+    if (silence.isSilent) {
+      const isBrief = nowMs - silence.sinceMs < BRIEF_MS
       const bytesMax = isBrief ? seenBytes + bufferBytes - windowBytes : packedBytes
-      absence.leftBytes = Math.min(absence.leftBytes + bytesPerMs * (nowMs - absence.leftAtMs), bytesMax)
-      absence.leftAtMs = nowMs
+      silence.drainedBytes = Math.min(silence.drainedBytes + bytesPerMs * (nowMs - silence.drainedAtMs), bytesMax)
+      silence.drainedAtMs = nowMs
     }
-    const leftBytes = Math.max(seenBytes, Math.min(absence.leftBytes, packedBytes))
-    absence.leftBytes = leftBytes
+    const drainedBytes = Math.max(seenBytes, Math.min(silence.drainedBytes, packedBytes))
+    silence.drainedBytes = drainedBytes
     // The packets after the last request stay unreported, so a receiver that is close behind has caught up too.
-    if (!absence.isSilent && seenBytes >= Math.min(leftBytes, packedBytes - windowBytes / 2))
-      this.#absences.delete(receiver)
-    return leftBytes
+    if (!silence.isSilent && seenBytes >= Math.min(drainedBytes, packedBytes - windowBytes / 2))
+      this.#silences.delete(receiver)
+    return drainedBytes
   }
 }

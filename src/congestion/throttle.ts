@@ -16,7 +16,7 @@ export class Throttle {
   /** As in `Path`. */
   isLinkLimited = false
   /** Whether bandwidth is the bottleneck, so that padding and duplicate repairs would displace messages. */
-  areBytesScarce: boolean
+  isBandwidthLimited: boolean
   /**
    * The grant: how many bytes may be sent without calling `congestion`, and how many of them remain. Most packets thus
    * cost one comparison of small integers, and V8 does not deoptimize the send path when a number changes its type.
@@ -35,7 +35,7 @@ export class Throttle {
   constructor(allowance: Allowance | null, isLocal = false) {
     this.allowance = allowance
     this.#isLocal = isLocal
-    this.areBytesScarce = allowance !== null
+    this.isBandwidthLimited = allowance !== null
   }
 
   /** The stream's smoothed round trip, or 0 if it sends too little to measure one. */
@@ -83,7 +83,7 @@ export class Throttle {
   }
 
   /** Accounts for a new packet. Returns whether it should request a report. */
-  closing(bytes: number): boolean {
+  onPacketClosed(bytes: number): boolean {
     if (bytes >= this.#freeBytes) return this.#charge(bytes)
     this.#freeBytes -= bytes
     return false
@@ -92,7 +92,7 @@ export class Throttle {
   #charge(bytes: number): boolean {
     this.#settle()
     this.allowance?.spend(bytes)
-    const isRequest = this.congestion?.closing(bytes) ?? false
+    const isRequest = this.congestion?.onPacketClosed(bytes) ?? false
     this.#isRequesting ||= isRequest
     return isRequest
   }
@@ -110,9 +110,9 @@ export class Throttle {
   }
 
   /** Accounts for a retransmission of any member's packet, to all members or to one. */
-  repaired(bytes: number, isToAll: boolean): void {
+  onRepairSent(bytes: number, isToAll: boolean): void {
     if (!this.isClosing) this.allowance?.spend(bytes, isToAll)
-    this.congestion?.repaired(bytes)
+    this.congestion?.onRepairSent(bytes)
   }
 
   /** @param isHeld  messages wait for a window */
@@ -123,13 +123,14 @@ export class Throttle {
     congestion?.beginTurn(nowMs, isHeld)
     this.isLinkLimited = congestion?.path.isLinkLimited === true
     // Packets from another host arrive one by one, so even a CPU-bound receiver gains nothing from padding.
-    this.areBytesScarce = allowance !== null || (this.#isLocal ? this.isLinkLimited : congestion?.path.isSlow === true)
+    this.isBandwidthLimited =
+      allowance !== null || (this.#isLocal ? this.isLinkLimited : congestion?.path.isSlow === true)
   }
 
   /** Called when the turn's packets have been sent. */
   endTurn(nowMs: number): void {
     this.allowance?.endTurn()
-    this.congestion?.sent(nowMs)
+    this.congestion?.onSent(nowMs)
     if (!this.#isRequesting) return
     this.#isRequesting = false
     this.#requestedBeforeMs = this.#requestedAtMs

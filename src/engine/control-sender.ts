@@ -61,7 +61,7 @@ export class ControlSender {
   }
 
   /** Notes the size of a beacon or status that a request to join may answer. A long request needs several of them. */
-  beaconReceived(bytes: number): void {
+  onBeacon(bytes: number): void {
     this.#beaconBytes = bytes
   }
 

@@ -94,7 +94,7 @@ export class DirectStreams {
     if (this.#streams.size === 0 && !this.#isSelfAwaited) return NOBODY
     const peers = this.#isSelfAwaited ? [this.#options.self] : []
     for (const { out, peer } of this.#streams.values())
-      if (laggingReadersOf(out).length + out.busyReaders.length > 0) peers.push(peer)
+      if (laggingReadersOf(out).length + out.blockingReaders.length > 0) peers.push(peer)
     return peers
   }
 
@@ -105,7 +105,7 @@ export class DirectStreams {
     this.#published = published
     if (this.#streams.size === 0) return
     const staying = new Set(view.members.map(({ incarnation }) => incarnation))
-    for (const incarnation of this.#streams.keys()) if (!staying.has(incarnation)) this.#part(incarnation)
+    for (const incarnation of this.#streams.keys()) if (!staying.has(incarnation)) this.#closeStream(incarnation)
     for (const stream of this.#streams.values()) stream.adopt(view)
   }
 
@@ -123,7 +123,7 @@ export class DirectStreams {
   /** This member has left the lineage, to which all its direct streams belong. */
   close(): void {
     this.#view = null
-    for (const incarnation of this.#streams.keys()) this.#part(incarnation)
+    for (const incarnation of this.#streams.keys()) this.#closeStream(incarnation)
   }
 
   /** The position of the stream to that member. */
@@ -131,7 +131,7 @@ export class DirectStreams {
     return this.#streams.get(incarnation)?.progress
   }
 
-  #part(incarnation: string): void {
+  #closeStream(incarnation: string): void {
     const { received, throttle } = this.#streams.get(incarnation)!.out
     throttle.allowance?.release()
     this.#streams.delete(incarnation)
@@ -186,7 +186,7 @@ export class DirectStreams {
   }
 
   /** The application has read parked messages of that member. */
-  unparked(incarnation: string): void {
+  onUnparked(incarnation: string): void {
     const stream = this.#streams.get(incarnation)
     if (stream !== undefined) stream.incoming.isReportWanted = true
     this.#wakeSelf()
@@ -236,7 +236,7 @@ export class DirectStreams {
           counters.messagesIn += count
           return last.add(seq, offset, end, count)
         }
-        reader.delivered(seq)
+        reader.onDelivered(seq)
         const delivery = this.#deliver(
           peer,
           count,

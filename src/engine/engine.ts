@@ -18,8 +18,8 @@ import { highestBallot } from '../membership/restart/restart-rules.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
 import type { DiskFault, Endpoint, ExclusionReason, MemberReport, Sealing, Sending, Standing } from '../types.js'
-import type { BusyWatch } from '../view/busy-watch.js'
 import { environmentOf } from '../view/environment.js'
+import type { EventLoopWatch } from '../view/event-loop-watch.js'
 import { ParkedBytes } from '../view/parked-bytes.js'
 import { blockReasonOf, type WaitReason, waitReasonOf } from '../view/send-limit.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
@@ -30,9 +30,9 @@ import { NO_RANK } from '../wire/header.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
 import { BlockWatch } from './block-watch.js'
 import { ControlSender } from './control-sender.js'
-import { LEAVE_MS_MAX, LeaveProcedure, UNSENT_ON_LEAVE } from './departure.js'
 import { DirectStreams } from './direct-streams.js'
 import { Instructions } from './instructions.js'
+import { LEAVE_MS_MAX, LeaveProcedure, UNSENT_ON_LEAVE } from './leave-procedure.js'
 import { MemberStatus } from './member-status.js'
 import { Router } from './router.js'
 import { SendMeter } from './send-meter.js'
@@ -71,7 +71,7 @@ export class Engine {
   readonly #views: Views
   readonly #direct: DirectStreams
   readonly #bulkStreams: BulkStreams
-  readonly #reading: BusyWatch
+  readonly #eventLoop: EventLoopWatch
   readonly #router: Router
   readonly #sender: ControlSender
   readonly #sends: SendWatch
@@ -80,7 +80,7 @@ export class Engine {
   /** The largest packet size that this member has had. */
   #packetBytesMax: number
   /** The current streams while the rest of the engine is idle, so that the short path applies; otherwise null. */
-  #calm: ViewStreams | null = null
+  #shortPath: ViewStreams | null = null
   /** After `endShortTurn`: the earliest deadline that it may have brought forward. */
   shortDeadlineMs = Number.POSITIVE_INFINITY
   #isResized = false
@@ -125,7 +125,7 @@ export class Engine {
     const environment = environmentOf(config, counters, outbox, parked)
     const { groupTag, hostDelay } = environment
     this.#bulkStreams = environment.bulkStreams
-    this.#reading = environment.reading
+    this.#eventLoop = environment.eventLoop
     const sender = new ControlSender(groupTag, config, outbox)
     this.#sender = sender
     const control = (to: Endpoint, tag: number, body: ControlBody) => sender.send(to, tag, NO_RANK, body)
@@ -181,7 +181,7 @@ export class Engine {
         presumed: dead => outbox.events.push({ type: 'presumed', dead }),
         abandon: () => this.#abandon(),
         persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
-        excluded: cut => this.#excluded(cut),
+        excluded: cut => this.#onExcluded(cut),
         closed: (code, reason) => this.#close(code as ErrorCode | undefined, reason),
       },
       nowMs,
@@ -262,7 +262,7 @@ export class Engine {
   }
 
   #submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
-    if (to !== null) this.#calm = null
+    if (to !== null) this.#shortPath = null
     if (to === this.self.incarnation) return this.#direct.sendToSelf(data, messageClass, lane) ? TAKEN : REFUSED
     const out = to === null ? this.#views.current?.out : this.#direct.to(to)?.out
     if (out === undefined) {
@@ -280,10 +280,10 @@ export class Engine {
   consume(delivery: Delivery): void {
     const { type, from, rank, first } = delivery
     delivery.release()
-    this.#reading.read()
+    this.#eventLoop.onRead()
     const { current } = this.#views
     if (type === 'told') {
-      this.#calm = null
+      this.#shortPath = null
       this.#direct.consume(delivery)
       // Compares the member objects, because each belongs to one view alone. The number of a view can repeat in another
       // lineage.
@@ -304,13 +304,13 @@ export class Engine {
     this.#unparkedAtMs = this.#nowMs
     if (!this.#parked.remove(delivery, bytes)) return
     const { type, from } = delivery
-    if (type === 'told') this.#direct.unparked(from.incarnation)
-    else this.#current?.unparked(from.incarnation)
+    if (type === 'told') this.#direct.onUnparked(from.incarnation)
+    else this.#current?.onUnparked(from.incarnation)
   }
 
   /** The host of a member reports that no process listens at `endpoint`. */
   refused(endpoint: Endpoint, nowMs: number): void {
-    if (!this.#isClosed) this.#membership.watch?.refused(endpoint, nowMs)
+    if (!this.#isClosed) this.#membership.watch?.onPortClosed(endpoint, nowMs)
   }
 
   /** Others reach this member at `endpoint` from now on. */
@@ -318,7 +318,7 @@ export class Engine {
     if (this.#isClosed) return
     this.self.endpoint = endpoint
     this.#nowMs = nowMs
-    this.#membership.moved(nowMs)
+    this.#membership.onMoved(nowMs)
   }
 
   /** Applies a new MTU. The current view keeps its packet size, and the next one takes the new size. */
@@ -328,12 +328,12 @@ export class Engine {
     this.#packetBytesMax = Math.max(this.#packetBytesMax, packetBytes)
     this.#isResized = true
     this.#sender.resize(packetBytes)
-    this.#membership.watch?.resized(nowMs)
+    this.#membership.watch?.onResized(nowMs)
   }
 
   /** The host was suspended, and the clock stood still meanwhile. */
   resumed(nowMs: number): void {
-    this.#membership.watch?.resumed(nowMs)
+    this.#membership.watch?.onResumed(nowMs)
   }
 
   /** Founds a new lineage with this member alone, unless the group has excluded it in this turn. */
@@ -390,10 +390,10 @@ export class Engine {
 
   /**
    * @param doSendsWait  whether refused messages still wait
-   * @param isGiving  whether joiners still receive the state from this member
+   * @param isProviding  whether joiners still receive the state from this member
    */
-  leave(nowMs: number, doSendsWait = () => true, isGiving = () => false): void {
-    this.#departure.begin(nowMs, doSendsWait, isGiving)
+  leave(nowMs: number, doSendsWait = () => true, isProviding = () => false): void {
+    this.#departure.begin(nowMs, doSendsWait, isProviding)
   }
 
   /** This host has dropped datagrams, because the receive buffer was full. */
@@ -402,11 +402,11 @@ export class Engine {
   }
 
   endTurn(nowMs: number): void {
-    this.#calm = null
-    this.#router.hasOtherNews = false
+    this.#shortPath = null
+    this.#router.needsFullTurn = false
     if (this.#isClosed) return
     this.#nowMs = nowMs
-    this.#reading.beginTurn(nowMs)
+    this.#eventLoop.beginTurn(nowMs)
     this.#tryLeave(nowMs)
     if (!this.#isClosed) this.#membership.due(nowMs)
     if (this.#isClosed) return
@@ -426,13 +426,13 @@ export class Engine {
     }
     this.#current?.out.emitDrain()
     this.#watchBlocks(nowMs)
-    this.outbox.events.push(...this.status.look(nowMs))
+    this.outbox.events.push(...this.status.update(nowMs))
     this.#sends.endTurn(this.#current, nowMs)
-    if (this.#isSettled && this.#blocks.reported === null && !this.#direct.isHeld) this.#calm = this.#current
+    if (this.#isSettled && this.#blocks.reported === null && !this.#direct.isHeld) this.#shortPath = this.#current
   }
 
   get #isSettled(): boolean {
-    return !this.#departure.hasBegun && this.status.isSettled && this.#membership.watch?.isPeaceful === true
+    return !this.#departure.hasBegun && this.status.isSettled && this.#membership.watch?.isSteady === true
   }
 
   /**
@@ -441,12 +441,17 @@ export class Engine {
    * `endTurn` must follow.
    */
   endShortTurn(nowMs: number): boolean {
-    const streams = this.#calm
-    if (streams === null || this.#router.hasOtherNews || streams.isTroubled || !this.#membership.endShortTurn(nowMs))
+    const streams = this.#shortPath
+    if (
+      streams === null ||
+      this.#router.needsFullTurn ||
+      streams.needsFullTurn ||
+      !this.#membership.endShortTurn(nowMs)
+    )
       return false
     this.#nowMs = nowMs
-    this.#reading.beginTurn(nowMs)
-    this.status.ran(nowMs)
+    this.#eventLoop.beginTurn(nowMs)
+    this.status.onTurn(nowMs)
     this.#bulkStreams.endTurn()
     if (streams.endExpectedTurn(nowMs)) {
       if (this.outbox.bytes.length > 0) this.#sends.endTurn(streams, nowMs)
@@ -454,7 +459,7 @@ export class Engine {
       return true
     }
     streams.endTurn(nowMs)
-    if (streams.isTroubled) return false
+    if (streams.needsFullTurn) return false
     streams.out.emitDrain()
     this.#watchBlocks(nowMs)
     this.#sends.endTurn(streams, nowMs)
@@ -473,10 +478,10 @@ export class Engine {
    */
   endQuietTurn(nowMs: number): boolean {
     if (this.#isClosed || this.#departure.hasBegun || !this.status.isSettled) return false
-    this.#reading.beginTurn(nowMs)
-    this.status.ran(nowMs)
-    this.#router.hasOtherNews = !this.#membership.probe(nowMs)
-    return !this.#router.hasOtherNews
+    this.#eventLoop.beginTurn(nowMs)
+    this.status.onTurn(nowMs)
+    this.#router.needsFullTurn = !this.#membership.probe(nowMs)
+    return !this.#router.needsFullTurn
   }
 
   /** How this member has sent in the last second. */
@@ -502,7 +507,7 @@ export class Engine {
   /** The application has received the group's state, so this member may vote. */
   stateReceived(nowMs: number): void {
     this.self.state = 'held'
-    this.#membership.watch?.stateReceived(nowMs)
+    this.#membership.watch?.onStateReceived(nowMs)
   }
 
   /** The answers of `mayVote` may have changed. */
@@ -518,7 +523,7 @@ export class Engine {
   #install(view: AgreedView, index: number | null, departures: Departures): ViewStreams {
     const streams = this.#views.install(view, index, departures, this.#nowMs)
     if (view.members[streams.rank].state === 'held') this.self.state = 'held'
-    this.#history.tokens.entered(view.tokenBase, streams)
+    this.#history.tokens.onInstalled(view.tokenBase, streams)
     return streams
   }
 
@@ -532,14 +537,15 @@ export class Engine {
     this.#views.abandon()
   }
 
-  #excluded(cut: readonly number[] | null): void {
+  #onExcluded(cut: readonly number[] | null): void {
     this.#isClosed = true
     this.counters.exclusions++
     this.outbox.events.push(...this.#blocks.end())
     const { hasQuorum, pauses } = this.#membership
-    const isLagging = !this.#parked.isEmpty || this.#reading.isBusy || this.#nowMs < this.#unparkedAtMs + CAUGHT_UP_MS
+    const isLagging =
+      !this.#parked.isEmpty || this.#eventLoop.isBlocked || this.#nowMs < this.#unparkedAtMs + CAUGHT_UP_MS
     const reason = reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs)
-    this.#views.exclude(cut, this.#membership.watch?.hasSteppedOut(this.#nowMs) ? 'disk' : reason)
+    this.#views.exclude(cut, this.#membership.watch?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason)
   }
 
   /** The state for the next incarnation, after the group has excluded this one. */
@@ -580,7 +586,7 @@ export class Engine {
     this.#isClosed = true
     let error = code === undefined ? undefined : new TuttiError(code, reason ?? '')
     if (error !== undefined && this.#current !== null) this.#views.abandon()
-    else if (!error && this.#departure.isCurtailed) error = new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', UNSENT_ON_LEAVE)
+    else if (!error && this.#departure.hasUnsent) error = new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', UNSENT_ON_LEAVE)
     this.#direct.close()
     this.#sends.endTurn(null, this.#nowMs)
     this.outbox.events.push({ type: 'closed', error })

@@ -58,7 +58,7 @@ export class Instructions {
   }
 
   /** A request arrived in a packet of `bytes`. */
-  received(request: tutti.Instruct.$Properties, bytes: number, from: Endpoint, nowMs: number): void {
+  onRequest(request: tutti.Instruct.$Properties, bytes: number, from: Endpoint, nowMs: number): void {
     const { nonce } = request
     const ticket = this.#ticketFor(`${keyOf(from)} ${nonce}`, nowMs)
     if (toHex(request.ticket ?? new Uint8Array()) !== ticket.id)

@@ -18,7 +18,7 @@ export interface Blocker {
 }
 
 /** Interval at which leader and quorum are re-evaluated. */
-const LOOK_MS = 50
+const UPDATE_MS = 50
 /** A working member sends several status messages in this time. */
 const QUIET_MS = 1_000
 
@@ -30,7 +30,7 @@ export class MemberStatus {
   readonly #views: Views
   /** When the engine last ran. */
   #nowMs = 0
-  #lookAtMs = 0
+  #updateAtMs = 0
   #leader: Member | undefined
   #hadQuorum = false
   #hadLocks = false
@@ -130,15 +130,15 @@ export class MemberStatus {
   }
 
   /** Records that the engine ran, without re-evaluating leader and quorum. */
-  ran(nowMs: number): void {
+  onTurn(nowMs: number): void {
     this.#nowMs = nowMs
   }
 
   /** Re-evaluates leader, quorum and locks if that is due. Returns an event for each change. */
-  look(nowMs: number): EngineEvent[] {
+  update(nowMs: number): EngineEvent[] {
     this.#nowMs = nowMs
     const view = this.#views.current?.view
-    if (nowMs < this.#lookAtMs && view === this.#view) return []
+    if (nowMs < this.#updateAtMs && view === this.#view) return []
     this.#view = view
     const leader = this.leader(nowMs)
     const hasQuorum = this.hasQuorum(nowMs)
@@ -147,10 +147,10 @@ export class MemberStatus {
     const untilMs = hasQuorum ? watch!.leadership.leaseEndMs(nowMs) : this.#locksEndMs(nowMs)
     const hasLocks = nowMs < untilMs
     this.deadlineMs = hasLocks ? untilMs : Number.POSITIVE_INFINITY
-    this.#lookAtMs = Math.min(nowMs + LOOK_MS, this.deadlineMs)
+    this.#updateAtMs = Math.min(nowMs + UPDATE_MS, this.deadlineMs)
     // Time alone can bring a leader or a lease, and the turns of an idle member are too far apart to notice that.
     const isAwaiting = (leader === undefined || !hasQuorum) && this.#receivesQuorum(nowMs) && view!.members.length > 1
-    if (isAwaiting) this.deadlineMs = this.#lookAtMs
+    if (isAwaiting) this.deadlineMs = this.#updateAtMs
     const events: EngineEvent[] = []
     if (this.#hadLocks && !hasLocks) events.push({ type: 'lapsed' })
     if (hasQuorum !== this.#hadQuorum) events.push({ type: 'quorum', hasQuorum })

@@ -19,7 +19,7 @@ import {
 } from '../wire/header.js'
 import { Train } from '../wire/train.js'
 
-export interface ArrivalsOptions {
+export interface PacketParserOptions {
   readonly groupTag: number
   /** Size of the packets of a train. */
   packetBytes(): number
@@ -48,10 +48,10 @@ export interface ArrivalsOptions {
  * Malformed packets are counted and dropped.
  */
 export class PacketParser {
-  readonly #options: ArrivalsOptions
+  readonly #options: PacketParserOptions
   readonly #train = new Train()
 
-  constructor(options: ArrivalsOptions) {
+  constructor(options: PacketParserOptions) {
     this.#options = options
   }
 

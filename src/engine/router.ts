@@ -40,10 +40,10 @@ export class Router {
   /** Whether the last datagram was nothing but a probe or the answer to one. */
   wasProbe = false
   /** Whether a packet has arrived that concerns more than the current view's streams. The engine resets this. */
-  hasOtherNews = false
+  needsFullTurn = false
   readonly #options: RouterOptions
   readonly #to: Destinations
-  readonly #arrivals: PacketParser
+  readonly #parser: PacketParser
   readonly #controls = new ControlReader()
   #nowMs = 0
   #datagramBytes = 0
@@ -52,20 +52,20 @@ export class Router {
     this.#options = options
     this.#to = to
     const { groupTag, incarnation, counters, hostDelay, packetBytes, isOpen } = options
-    this.#arrivals = new PacketParser({
+    this.#parser = new PacketParser({
       groupTag,
       packetBytes: () => to.views.current?.view.packetBytes ?? packetBytes(),
       counters,
       hostDelay,
       isOpen,
       received: (bytes, at, from) => this.#isAllowed(bytes, at, from),
-      data: train => this.#data(train),
-      control: (bytes, at, from) => this.#control(bytes, at, from),
-      tell: (slab, at, from) => this.#tell(slab, at, from),
+      data: train => this.#onData(train),
+      control: (bytes, at, from) => this.#onControl(bytes, at, from),
+      tell: (slab, at, from) => this.#onTell(slab, at, from),
       foreign: (bytes, at, end, from) => to.sender.answerForeign(bytes, at, end, incarnation, from),
       otherVersion: (version, from) => {
-        this.hasOtherNews = true
-        to.membership.otherVersionReceived(version, from, this.#nowMs)
+        this.needsFullTurn = true
+        to.membership.onOtherVersion(version, from, this.#nowMs)
       },
     })
   }
@@ -75,33 +75,33 @@ export class Router {
     this.#nowMs = nowMs
     this.#datagramBytes = datagram.length
     this.wasProbe = false
-    this.#arrivals.take(datagram, slab, from)
+    this.#parser.take(datagram, slab, from)
   }
 
   #isAllowed(bytes: Uint8Array, at: number, from: Endpoint): boolean {
     const { current } = this.#to.views
     if (current === null || viewTagOf(bytes, at) !== current.view.tag) return true
-    return current.contacts.received(rankOf(bytes, at), kindOf(bytes, at) === DATA, from, this.#nowMs)
+    return current.contacts.onPacket(rankOf(bytes, at), kindOf(bytes, at) === DATA, from, this.#nowMs)
   }
 
-  #data(train: Train): void {
+  #onData(train: Train): void {
     const { current } = this.#to.views
-    if (current !== null && (current.view.tag | 0) === train.tag) return current.data(train, this.#nowMs)
-    this.hasOtherNews = true
+    if (current !== null && (current.view.tag | 0) === train.tag) return current.onData(train, this.#nowMs)
+    this.needsFullTurn = true
     countDrop(this.#options.counters, 'view', train.count)
     // NO_RANK, because late data alone is no reason to send the decision to its sender. A sender that does not know the
     // next view sends control frames too.
-    this.#to.membership.otherViewReceived(train.tag >>> 0, NO_RANK, this.#nowMs)
+    this.#to.membership.onOtherView(train.tag >>> 0, NO_RANK, this.#nowMs)
   }
 
-  #tell(slab: Slab, at: number, from: Endpoint): void {
-    this.hasOtherNews = true
+  #onTell(slab: Slab, at: number, from: Endpoint): void {
+    this.needsFullTurn = true
     const stream = this.#to.direct.of(viewTagOf(slab.bytes, at), from)
     if (stream === undefined) countDrop(this.#options.counters, 'view')
-    else stream.data(slab, at, this.#nowMs)
+    else stream.onData(slab, at, this.#nowMs)
   }
 
-  #control(bytes: Uint8Array, at: number, from: Endpoint): void {
+  #onControl(bytes: Uint8Array, at: number, from: Endpoint): void {
     const { counters, incarnation, packetBytes } = this.#options
     const { views, direct, membership, sender, surveys, instructions } = this.#to
     // Invitations and their answers are the longest ones, and fit the packets of both sides.
@@ -116,31 +116,31 @@ export class Router {
     const isOurs = current !== null && current.view.tag === tag
     // A status without a stamp is a report to all members. The stamps of heartbeats extend leases.
     if (!isOurs || !(body.report || body.ack || body.announce || (body.beat && !body.beat.stamp)))
-      this.hasOtherNews = true
+      this.needsFullTurn = true
     const stream = isOurs ? undefined : direct.of(tag, from)
-    if (stream !== undefined) return stream.control(tag, body, nowMs)
+    if (stream !== undefined) return stream.onControl(tag, body, nowMs)
     if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)
-    if (body.surveyed) return surveys.received(body.surveyed, from)
-    if (body.instruct) return instructions.received(body.instruct, lengthOf(bytes, at), from, nowMs)
+    if (body.surveyed) return surveys.onReport(body.surveyed, from)
+    if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)
     this.wasProbe = (body.body === 'probe' || body.body === 'alive') && lengthOf(bytes, at) === this.#datagramBytes
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
-    if (body.hail || body.beat) sender.beaconReceived(lengthOf(bytes, at))
+    if (body.hail || body.beat) sender.onBeacon(lengthOf(bytes, at))
     if (isOurs) {
       const isRank = rank < current.view.members.length && rank !== current.rank
       if (!isRank && !body.alive) return countDrop(counters, 'rank')
       const { contacts } = current
       // A probe's nonce is usually the rank, which saves the search.
       const isMember = contacts.isFrom(body.alive?.nonce ?? rank, from) || (body.alive && contacts.isMember(from))
-      if (!isMember && !membership.watch?.believes(body.decide)) return countDrop(counters, 'source')
+      if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return countDrop(counters, 'source')
     }
-    if (isOurs && current.control(rank, body, nowMs)) return
+    if (isOurs && current.onControl(rank, body, nowMs)) return
     // A member that has left a view keeps its packets for a while, but takes no part in the decision about the next
     // one.
-    const isSound =
+    const isValid =
       isOurs && membership.watch !== null
-        ? membership.viewFrame(rank, body, nowMs)
-        : membership.otherFrame(tag, rank, body, from, nowMs)
-    if (!isSound) countDrop(counters, 'malformed')
+        ? membership.onViewFrame(rank, body, nowMs)
+        : membership.onOtherFrame(tag, rank, body, from, nowMs)
+    if (!isValid) countDrop(counters, 'malformed')
     else if (body.body === undefined) countDrop(counters, 'unknown')
     else if (!isOurs && tag !== 0) countDrop(counters, 'view')
   }

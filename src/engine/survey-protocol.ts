@@ -39,7 +39,7 @@ export abstract class SurveyProtocol {
     this.#sender.reply(from, bytesMax, encodeReport(this.report(nowMs), nonce ?? 0, bytesMax))
   }
 
-  received(surveyed: tutti.Surveyed.$Properties, from: Endpoint): void {
+  onReport(surveyed: tutti.Surveyed.$Properties, from: Endpoint): void {
     const report = this.#surveyor.read(surveyed, from)
     if (report !== undefined) this.#outbox.events.push({ type: 'report', report })
   }

@@ -24,7 +24,7 @@ export class FlowControl {
   }
 
   /** Every member has consumed the first `consumedBytes` of the stream. */
-  consumed(consumedBytes: number): void {
+  onConsumed(consumedBytes: number): void {
     this.#consumedBytes = consumedBytes
   }
 

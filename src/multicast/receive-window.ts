@@ -63,7 +63,7 @@ export class ReceiveWindow extends PacketRing {
   }
 
   /** The origin has sent packets up to `last`. Returns false if that is impossible. */
-  exists(last: number): boolean {
+  extendTo(last: number): boolean {
     if (distance(last, this.next) < 0) return true
     if (this.#isBeyond(last)) return false
     if (distance(last, this.last) > 0) this.last = last

@@ -79,7 +79,7 @@ export class Repair {
   /** By origin and requester. */
   readonly #budgets = new Map<number, Budget>()
   // Recent repairs. They expire by `atMs`, because the cache's own time to live would read the real clock.
-  #lingering: LRUCache<number, PendingRepair> | null = null
+  #recent: LRUCache<number, PendingRepair> | null = null
 
   constructor(self: number, timing: RepairTiming) {
     this.#self = self
@@ -101,7 +101,7 @@ export class Repair {
   }
 
   /** The member `requester` misses `ranges` (first, count, ...) of origin `rank`. `source` has the origin's packets. */
-  requested(
+  onNack(
     rank: number,
     source: RepairSource,
     requester: number,
@@ -161,7 +161,7 @@ export class Repair {
       pending.round = Math.max(pending.round, round)
       return
     }
-    const answered = this.#lingering?.get(key)
+    const answered = this.#recent?.get(key)
     if (answered !== undefined && this.#wasAskedBefore(answered, round, nowMs)) {
       if (answered.to === null || answered.to === requester) return
       // The repair went to one other member only, so several members miss the packet.
@@ -180,11 +180,11 @@ export class Repair {
   }
 
   /** Packet `seq` of origin `rank` arrived again, so another member has resent it. */
-  seen(rank: number, seq: number, nowMs: number): void {
+  onDuplicate(rank: number, seq: number, nowMs: number): void {
     if (this.#pending.size === 0) return
     const key = rank * 2 ** 32 + seq
     const answer = this.#pending.get(key)
-    if (answer !== undefined) this.#answered(key, answer, nowMs)
+    if (answer !== undefined) this.#markSent(key, answer, nowMs)
   }
 
   /**
@@ -203,16 +203,16 @@ export class Repair {
         this.deadlineMs = admitsAtMs()
         return
       }
-      this.#answered(key, answer, nowMs)
+      this.#markSent(key, answer, nowMs)
       emit(answer.rank, answer.seq, answer.to, answer.round)
     }
   }
 
-  #answered(key: number, answer: PendingRepair, nowMs: number): void {
+  #markSent(key: number, answer: PendingRepair, nowMs: number): void {
     this.#pending.delete(key)
     answer.atMs = nowMs
     // Created with the first repair, because it allocates memory for all of them, and most views lose no packet.
-    this.#lingering ??= new LRUCache({ max: REPAIRS_MAX })
-    this.#lingering.set(key, answer)
+    this.#recent ??= new LRUCache({ max: REPAIRS_MAX })
+    this.#recent.set(key, answer)
   }
 }

@@ -74,7 +74,7 @@ export class RoundTrip {
    * round of status messages from all members lowers the estimate by at most a quarter. The estimate therefore stays
    * near the peak (RFC 5401, section 3.7).
    */
-  measured(ms: number): void {
+  addSample(ms: number): void {
     const weight = ms > this.#groupMs ? 0.75 : 0.25 / this.#measuredPaths
     this.#groupMs = this.#isMeasured ? this.#groupMs + weight * (ms - this.#groupMs) : ms
     this.#isMeasured = true
@@ -96,7 +96,7 @@ export class RoundTrip {
    * rule). A time that is longer than any path can need is ignored: this process slept between the request and the
    * repair.
    */
-  repaired(ms: number): void {
+  onRepaired(ms: number): void {
     if (ms > REPAIR_MS_MAX) return
     if (this.#smoothedMs === 0) {
       this.#smoothedMs = ms
@@ -115,7 +115,7 @@ export class RoundTrip {
    * many timeouts pass and no first request is answered in time, the timeout is too short for this path. Packets that
    * were requested twice cannot be measured, so only a longer timeout lets the estimate learn (RFC 6298, section 5).
    */
-  timedOut(): void {
+  onTimeout(): void {
     this.#timeouts++
   }
 

@@ -46,7 +46,7 @@ export class LowWater {
  */
 export class Stability {
   readonly #self: number
-  readonly #told: Int32Array
+  readonly #announced: Int32Array
   /**
    * By origin: the packets that the other members hold. The origin and this member are left out, because they hold the
    * stream anyway.
@@ -59,7 +59,7 @@ export class Stability {
    */
   constructor(members: number, self: number, before: number, hearsAll: boolean) {
     this.#self = self
-    this.#told = new Int32Array(members).fill(before)
+    this.#announced = new Int32Array(members).fill(before)
     const others = (origin: number) => members - (origin === self ? 1 : 2)
     this.#held = hearsAll
       ? Array.from({ length: members }, (_, origin) =>
@@ -69,17 +69,17 @@ export class Stability {
   }
 
   /** The sender of a stream reports that all members hold it up to `upTo`. */
-  told(origin: number, upTo: number): void {
-    if (distance(upTo, this.#told[origin]) > 0) this.#told[origin] = upTo
+  onStable(origin: number, upTo: number): void {
+    if (distance(upTo, this.#announced[origin]) > 0) this.#announced[origin] = upTo
   }
 
   /** The highest stable number that has been announced for that stream. */
   of(origin: number): number {
-    return this.#told[origin]
+    return this.#announced[origin]
   }
 
   /** `member` holds the stream of `origin` up to `upTo`. */
-  holds(member: number, origin: number, upTo: number): void {
+  onReport(member: number, origin: number, upTo: number): void {
     if (this.#held === null || member === origin || member === this.#self) return
     const self = this.#self
     const place = member - (member > origin ? 1 : 0) - (self !== origin && member > self ? 1 : 0)
@@ -88,7 +88,7 @@ export class Stability {
 
   /** Whether all others hold packet `seq` of `origin`. */
   isStable(origin: number, seq: number): boolean {
-    if (distance(this.#told[origin], seq) >= 0) return true
+    if (distance(this.#announced[origin], seq) >= 0) return true
     if (this.#held === null) return false
     const held = this.#held[origin]
     return held === null || distance(held.min, seq) >= 0

@@ -34,7 +34,7 @@ export class TailProbe {
    * @param isHeld  its window is closed, and the probe requests the reports that open it
    * @param reportsMs  how long these reports may take without a probe
    */
-  sent(nowMs: number, isHeld = false, reportsMs = 0): void {
+  onSent(nowMs: number, isHeld = false, reportsMs = 0): void {
     this.#lossyUntilMs ??= nowMs + UNTRIED_MS
     const feedMs = FEED_INTERVALS * Math.max(this.#intervalMs, nowMs - this.#sentAtMs)
     this.#intervalMs = nowMs - this.#sentAtMs
@@ -45,7 +45,7 @@ export class TailProbe {
   }
 
   /** A receiver has requested packets. */
-  nacked(nowMs: number): void {
+  onNack(nowMs: number): void {
     this.#lossyUntilMs = nowMs + LOSSY_MS
   }
 

@@ -29,10 +29,10 @@ export class Contacts implements SignsOfLife {
    * endpoint, and is no sign that its original sender is alive. Returns false for data from an endpoint that no member
    * has.
    */
-  received(rank: number, isData: boolean, from: Endpoint, nowMs: number): boolean {
+  onPacket(rank: number, isData: boolean, from: Endpoint, nowMs: number): boolean {
     if (!this.isFrom(rank, from)) return !isData || this.isMember(from)
     this.receivedAtMs[rank] = nowMs
-    if (isData) this.multicast(rank, nowMs)
+    if (isData) this.onMulticast(rank, nowMs)
     return true
   }
 
@@ -48,17 +48,17 @@ export class Contacts implements SignsOfLife {
   }
 
   /** Records a multicast from the member, unless full-size packets currently fail to reach it. */
-  multicast(rank: number, nowMs: number): void {
+  onMulticast(rank: number, nowMs: number): void {
     if (!this.stuck.isStuck(rank, nowMs)) this.multicastAtMs[rank] = nowMs
   }
 
   /** The member has received the status message that this one sent at `sentAtMs`. */
-  echoed(rank: number, sentAtMs: number, nowMs: number): void {
+  onEcho(rank: number, sentAtMs: number, nowMs: number): void {
     if (sentAtMs <= nowMs) this.echoedAtMs[rank] = Math.max(this.echoedAtMs[rank], sentAtMs)
   }
 
   /** The echo of a heartbeat has measured the round trip to the member. */
-  measured(rank: number, ms: number): void {
+  addRoundTrip(rank: number, ms: number): void {
     const knownMs = this.#roundTripsMs[rank]
     this.#roundTripsMs[rank] = knownMs < 0 ? ms : knownMs + (ms - knownMs) / 4
   }

@@ -106,7 +106,7 @@ export class DirectStream {
     this.out = new SendStream(
       { ...shape, frame, receivers: 1, windowBytes: windowBytesTo(peer), unreadBytes, to: endpoint, pool, throttle },
       outbox,
-      { closed: () => {}, consumed: () => this.out.window.last },
+      { onClosed: () => {}, lastConsumed: () => this.out.window.last },
       null,
     )
     this.#recovery = new LossRecovery({
@@ -162,38 +162,38 @@ export class DirectStream {
     return Math.min(this.#tailProbe.deadlineMs, this.#recovery.deadlineMs, this.out.deadlineMs)
   }
 
-  data(slab: Slab, at: number, nowMs: number): void {
+  onData(slab: Slab, at: number, nowMs: number): void {
     const { bytes } = slab
     const { incoming } = this
     // A network can return this member's own packets.
     if (viewTagOf(bytes, at) !== this.inTag) return countDrop(this.#environment.counters, 'own')
-    incoming.stable(stableOf(bytes, at))
+    incoming.onStable(stableOf(bytes, at))
     if (flagsOf(bytes, at) & ARRIVAL_REQUEST) {
       this.#isRequested = true
-      incoming.requested(seqOf(bytes, at), nowMs)
+      incoming.onReportRequest(seqOf(bytes, at), nowMs)
     }
     incoming.receivePacket(seqOf(bytes, at), slab, at, nowMs)
-    this.#environment.bulkStreams.received(1, lengthOf(bytes, at))
+    this.#environment.bulkStreams.onReceived(1, lengthOf(bytes, at))
     this.#read()
   }
 
   /** Handles a control frame of either direction. */
-  control(tag: number, { announce, report, nack }: tutti.Control, nowMs: number): void {
+  onControl(tag: number, { announce, report, nack }: tutti.Control, nowMs: number): void {
     if (tag === this.inTag) {
       if (announce == null) return
-      this.incoming.exists(serial(announce.last ?? 0), true)
+      this.incoming.onAnnounced(serial(announce.last ?? 0), true)
       this.incoming.isReportWanted = true
       this.#watchGap(nowMs)
     } else if (report != null) {
       const { received, consumed, streams } = report
       const { congestion } = this.out.throttle
       if (congestion !== null && streams) congestion.streamsAtReceiver = Math.min(streams, MEMBERS_MAX)
-      this.out.noteBusy(0, report.busy === true)
+      this.out.setBlocking(0, report.busy === true)
       const promptAtMs = this.#environment.hostDelay.promptAtMs(report.waited, nowMs)
-      if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report, promptAtMs)) this.#packed()
+      if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report, promptAtMs)) this.#onPacked()
     } else if (nack != null) {
-      this.#tailProbe.nacked(nowMs)
-      this.#recovery.nacked(PEER, nack, nowMs)
+      this.#tailProbe.onNack(nowMs)
+      this.#recovery.onNack(PEER, nack, nowMs)
     }
   }
 
@@ -202,24 +202,24 @@ export class DirectStream {
    */
   endTurn(nowMs: number, isLeaving = false): void {
     const { out, incoming } = this
-    const { control, bulkStreams, reading } = this.#environment
-    if (out.beginTurn(nowMs)) this.#packed()
+    const { control, bulkStreams, eventLoop } = this.#environment
+    if (out.beginTurn(nowMs)) this.#onPacked()
     out.closePacket()
     out.emit()
     if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
       this.#probed = out.window.last
       const dueMs = this.#tailProbe.deadlineMs
-      this.#tailProbe.sent(nowMs, out.isHeld || isLeaving, out.reportsMs)
+      this.#tailProbe.onSent(nowMs, out.isHeld || isLeaving, out.reportsMs)
       if (isLeaving) this.#tailProbe.deadlineMs = Math.min(dueMs, this.#tailProbe.deadlineMs)
     }
     this.#recovery.due(nowMs)
     out.throttle.endTurn(nowMs)
-    if (this.#isRequested) bulkStreams.note(this.inTag, nowMs)
+    if (this.#isRequested) bulkStreams.markActive(this.inTag, nowMs)
     if (this.#isRequested || incoming.isReportDue) {
       const streams = this.#isRequested ? bulkStreams.count(nowMs) : undefined
-      const report = { streams, behind: bulkStreams.isBehind, busy: reading.isBusy, ...incoming.report(nowMs) }
+      const report = { streams, behind: bulkStreams.isBehind, busy: eventLoop.isBlocked, ...incoming.report(nowMs) }
       control(this.peer.endpoint, this.inTag, { report })
-      incoming.reported()
+      incoming.onReportSent()
       this.#isRequested = false
     }
     if (this.#tailProbe.due(nowMs)) {
@@ -243,12 +243,12 @@ export class DirectStream {
     while (distance(window.received, reader.upTo) > 0) {
       const seq = plus(reader.upTo, 1)
       reader.upTo = seq
-      const isSound = reader.read(FIFO, window.slabOf(seq), window.offsetOf(seq), seq)
-      if (!isSound) countDrop(this.#environment.counters, 'malformed')
+      const isValid = reader.read(FIFO, window.slabOf(seq), window.offsetOf(seq), seq)
+      if (!isValid) countDrop(this.#environment.counters, 'malformed')
     }
   }
 
-  #packed(): void {
+  #onPacked(): void {
     const { progress, peer } = this
     this.#environment.outbox.events.push({ type: 'packed', progress, to: peer.incarnation })
   }

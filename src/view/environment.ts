@@ -15,7 +15,7 @@ import { CONGESTION, hasFeature } from '../wire/features.js'
 import { Assembly } from '../wire/fragments.js'
 import { trainSlabs } from '../wire/packer.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
-import { BusyWatch } from './busy-watch.js'
+import { EventLoopWatch } from './event-loop-watch.js'
 import type { ParkedBytes } from './parked-bytes.js'
 
 /** Size and number of the slabs in which messages are assembled that arrive in several packets. */
@@ -35,7 +35,7 @@ export interface Environment {
   readonly counters: Counters
   readonly outbox: Outbox
   readonly parked: ParkedBytes
-  readonly reading: BusyWatch
+  readonly eventLoop: EventLoopWatch
   /** Slabs for packets that are sent. */
   readonly pool: SlabPool
   readonly assembly: Assembly
@@ -60,7 +60,7 @@ export function environmentOf(
     counters,
     outbox,
     parked,
-    reading: new BusyWatch(),
+    eventLoop: new EventLoopWatch(),
     pool: trainSlabs(),
     assembly: new Assembly(assembled),
     random,
@@ -98,7 +98,7 @@ export function congestionControlOf(
   if (receivers === 1 || !hasFeature(view, CONGESTION)) return null
   // A window that was never used is sized anew for this view.
   const path = last?.estimate.roundTripMs ? last : new Path(bufferBytes / receivers, packetBytes)
-  if (last !== undefined) path.estimate.bound(last.estimate.leastMs)
+  if (last !== undefined) path.estimate.updateMin(last.estimate.leastMs)
   const stream = { receivers, bufferBytes, streams: bulkStreams, stream: streamOfRank(rank), isTrusting: true }
   return new CongestionControl({ path, packets, packetBytes, bytesMax: windowBytes, ...stream })
 }

@@ -7,8 +7,8 @@ import type { TailProbe } from '../multicast/tail-probe.js'
 import type { Endpoint } from '../types.js'
 import type { Control, ControlBody } from '../wire/control-codec.js'
 import type { Topology } from '../wire/topology.js'
-import type { BusyWatch } from './busy-watch.js'
 import type { Contacts } from './contacts.js'
+import type { EventLoopWatch } from './event-loop-watch.js'
 import type { OrderedDelivery } from './ordered-delivery.js'
 import type { ReceiveStreams } from './receive-stream.js'
 import type { ArrivalReport, SendStream } from './send-stream.js'
@@ -21,11 +21,11 @@ import type { ArrivalReport, SendStream } from './send-stream.js'
 export interface Feedback {
   readonly deadlineMs: number
   /** Packets of `origin` have arrived, or are known to exist. */
-  heard(origin: number): void
+  onActivity(origin: number): void
   /** Schedules a report to `origin` for when packet `seq` has been consumed. */
-  requested(origin: number, seq: number): void
+  reportWhenConsumed(origin: number, seq: number): void
   /** Schedules an immediate report to `origin`: a packet has requested one, or its parked messages were read. */
-  arrived(origin: number): void
+  reportNow(origin: number): void
   /** Handles a control frame from member `rank`. Returns false if it is of another kind. */
   receive(rank: number, body: Control, nowMs: number): boolean
   /** The report to append to a train of this many packets, if one is due now or soon. */
@@ -55,13 +55,13 @@ export interface FeedbackOptions {
   readonly roundTrip: RoundTrip
   readonly bulkStreams: BulkStreams
   readonly hostDelay: HostDelay
-  readonly reading: BusyWatch
+  readonly eventLoop: EventLoopWatch
   readonly counters: Counters
   readonly random: () => number
   /** The last packet of `origin` that this member holds in sequence. */
   received(origin: number): number
   /** The parked bytes that count against each of these senders' windows, or undefined if there are none. */
-  parked(origins: readonly number[]): number[] | undefined
+  parkedBytesOf(origins: readonly number[]): number[] | undefined
   /** Member `origin` has sent packets up to `last`, according to member `source`. */
   exists(origin: number, last: number, source: number): void
   /** Member `rank` has received and read this one's stream up to these packets. See `SendStream.acknowledge`. */

@@ -64,7 +64,7 @@ export class Heartbeats {
   }
 
   /** Handles a heartbeat from another member of the core. */
-  received(rank: number, { stamp, echoes }: tutti.Beat.$Properties, nowMs: number): void {
+  onHeartbeat(rank: number, { stamp, echoes }: tutti.Beat.$Properties, nowMs: number): void {
     const { contacts } = this.#options
     // An echo promises not to exclude the member for a while (membership/quorum/survivor.ts). A member that may be
     // excluded gets none.
@@ -73,7 +73,7 @@ export class Heartbeats {
       this.#stampedAtMs[rank] = nowMs
     }
     if (stamp && rank === 0 && this.#isInPhase) this.#followSenior(nowMs)
-    for (const echo of echoes ?? []) if (echo.rank === this.#options.rank) this.#returned(rank, echo, nowMs)
+    for (const echo of echoes ?? []) if (echo.rank === this.#options.rank) this.#onEcho(rank, echo, nowMs)
   }
 
   /** The senior's heartbeat has arrived. This member sends its own now, unless it has just done so. */
@@ -81,16 +81,16 @@ export class Heartbeats {
     this.atMs = nowMs - this.#sentAtMs <= LEAD_MS_MAX ? nowMs + IN_PHASE_MS : nowMs
   }
 
-  #returned(rank: number, { stamp, held }: tutti.Echo.$Properties, nowMs: number): void {
+  #onEcho(rank: number, { stamp, held }: tutti.Echo.$Properties, nowMs: number): void {
     const { contacts, roundTrip } = this.#options
-    contacts.echoed(rank, stamp!, nowMs)
+    contacts.onEcho(rank, stamp!, nowMs)
     const roundTripMs = nowMs - (stamp ?? 0) - (held ?? 0)
     // NaN fails both comparisons. A longer time is that of a process that stalled, not of a network.
     if (!(roundTripMs >= 0 && roundTripMs <= STATUS_MS)) return
-    contacts.measured(rank, roundTripMs)
+    contacts.addRoundTrip(rank, roundTripMs)
     // Timeouts are a multiple of the group's round trip, so the weight of one outlier is limited. A network that has
     // become slower shows that more than once.
-    roundTrip.measured(Math.min(roundTripMs, OUTLIER * roundTrip.groupMs))
+    roundTrip.addSample(Math.min(roundTripMs, OUTLIER * roundTrip.groupMs))
   }
 
   #takeEchoes(nowMs: number): tutti.Echo.$Properties[] {

@@ -66,8 +66,8 @@ export class LossRecovery {
   }
 
   /** Packets of `rank` are missing in `window`. */
-  gap(rank: number, window: GapSource): void {
-    this.#nacks.gap(rank, window)
+  onGap(rank: number, window: GapSource): void {
+    this.#nacks.onGap(rank, window)
   }
 
   /**
@@ -82,18 +82,18 @@ export class LossRecovery {
   }
 
   /** A missing packet arrived. */
-  filled(rank: number, seq: number, nowMs: number): void {
-    this.#nacks.filled(rank, seq, nowMs)
-    this.#repair.seen(rank, seq, nowMs)
+  onFilled(rank: number, seq: number, nowMs: number): void {
+    this.#nacks.onFilled(rank, seq, nowMs)
+    this.#repair.onDuplicate(rank, seq, nowMs)
   }
 
   /** A packet arrived again, so another member has resent it. */
-  seen(rank: number, seq: number, nowMs: number): void {
-    this.#repair.seen(rank, seq, nowMs)
+  onDuplicate(rank: number, seq: number, nowMs: number): void {
+    this.#repair.onDuplicate(rank, seq, nowMs)
   }
 
   /** Member `rank` requests packets. */
-  nacked(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
+  onNack(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
     const { endpoints, counters, windowOf, throttle } = this.#options
     this.#repair.queuedMs = throttle.congestion?.repairMs ?? 0
     const gaps = gapsOf(nack)
@@ -103,9 +103,9 @@ export class LossRecovery {
         countDrop(counters, 'malformed')
         continue
       }
-      if (this.#nacks.heard(origin, round ?? 0, ranges, nowMs)) counters.nacksSuppressed++
+      if (this.#nacks.onNack(origin, round ?? 0, ranges, nowMs)) counters.nacksSuppressed++
       if (!this.#leavesToOthers(origin, round ?? 0)) {
-        this.#repair.requested(origin, windowOf(origin), rank, round ?? 0, ranges, nowMs)
+        this.#repair.onNack(origin, windowOf(origin), rank, round ?? 0, ranges, nowMs)
       }
     }
   }
@@ -123,7 +123,7 @@ export class LossRecovery {
     const admitsAtMs = (): number => throttle.repairAtMs(nowMs)
     const emit: RepairEmit = (origin, seq, to, round) => {
       this.#resend(origin, seq, to)
-      if (round > 0 && !throttle.areBytesScarce) again.push(() => this.#resend(origin, seq, to))
+      if (round > 0 && !throttle.isBandwidthLimited) again.push(() => this.#resend(origin, seq, to))
     }
     this.#repair.due(nowMs, emit, admitsAtMs)
     // A packet that was lost twice delays everything behind it, in total order the messages of all senders. A second
@@ -168,7 +168,7 @@ export class LossRecovery {
     if (bytes === undefined) return
     counters.repairsSent++
     if (origin !== rank) counters.repairsForOthers++
-    throttle.repaired(lengthOf(bytes, window.offsetOf(seq)), to === null)
+    throttle.onRepairSent(lengthOf(bytes, window.offsetOf(seq)), to === null)
     this.#trains.add(to === null ? everyone : endpoints[to], bytes, window.offsetOf(seq))
   }
 }

@@ -16,7 +16,7 @@ import { CAUSAL, FIFO, ORDER_RUNS, ORDERS, TOTAL } from '../wire/order.js'
 import { readRuns } from '../wire/order-runs.js'
 import { PADDING, PREFIX_BYTES } from '../wire/packer.js'
 import { distance, earlier, isMilestone, plus } from '../wire/seqno.js'
-import { AnswerDelay } from './answer-delay.js'
+import { DelayedAck } from './delayed-ack.js'
 import { OpenDeliveries } from './open-deliveries.js'
 import { StreamReader } from './reader.js'
 
@@ -68,7 +68,7 @@ export class OrderedDelivery implements DeliverySink {
   hasSafeNews = false
   /** Whether a packet is queued for ordering, or has been since the last `endTurn`. */
   hasWaiting = false
-  readonly answers = new AnswerDelay()
+  readonly delayedAck = new DelayedAck()
   /** Becomes `hasSafeNews` once the delayed acknowledgement is due. */
   #hasSafeArrived = false
   readonly #options: OrderedDeliveryOptions
@@ -214,7 +214,7 @@ export class OrderedDelivery implements DeliverySink {
     if (order === FIFO && !isSafe && !this.#fifo.holds(rank)) {
       this.#order = FIFO
       this.#safe = false
-      if (!reader.read(FIFO, slab, at, seq)) this.#malformed()
+      if (!reader.read(FIFO, slab, at, seq)) this.#countMalformed()
       return
     }
     this.hasWaiting = true
@@ -222,10 +222,10 @@ export class OrderedDelivery implements DeliverySink {
     const awaitsRun = this.#options.view.confirm !== undefined && order === TOTAL && !this.#total.isPlaced(rank, seq)
     const isSafeNews = isSafe && rank !== this.#options.rank && !awaitsRun
     if (isSafeNews) this.#hasSafeArrived = true
-    if (isSafeNews || (order === TOTAL && this.#isSequencer)) this.answers.owe((flags & BULK) !== 0)
-    if (order === ORDER_RUNS) return this.#orderRuns(rank, seq, bytes, at)
-    if (order >= ORDERS.length || (order === CAUSAL && behindVector(bytes, at) < 0)) return this.#malformed()
-    reader.waits(seq)
+    if (isSafeNews || (order === TOTAL && this.#isSequencer)) this.delayedAck.schedule((flags & BULK) !== 0)
+    if (order === ORDER_RUNS) return this.#onOrderRuns(rank, seq, bytes, at)
+    if (order >= ORDERS.length || (order === CAUSAL && behindVector(bytes, at) < 0)) return this.#countMalformed()
+    reader.onQueued(seq)
     this.#waiting++
     if (isSafe) this.#safeWaiting++
     this.#orders[order].add(rank, seq, isSafe)
@@ -233,19 +233,19 @@ export class OrderedDelivery implements DeliverySink {
   }
 
   /** Whether this turn sends the pending order runs and reports on safe packets. */
-  isAnswering(nowMs: number): boolean {
-    if (this.answers.holds(nowMs)) return false
+  isAckDue(nowMs: number): boolean {
+    if (this.delayedAck.isDelaying(nowMs)) return false
     this.hasSafeNews ||= this.#hasSafeArrived
     this.#hasSafeArrived = false
     return true
   }
 
-  #orderRuns(rank: number, seq: number, bytes: Uint8Array, at: number): void {
+  #onOrderRuns(rank: number, seq: number, bytes: Uint8Array, at: number): void {
     const place = (sender: number, last: number) => {
       if (this.#total.place(sender, last, seq)) this.#options.onPlaced(sender, last)
-      else this.#malformed()
+      else this.#countMalformed()
     }
-    if (rank !== 0 || !readRuns(bytes, at, place)) this.#malformed()
+    if (rank !== 0 || !readRuns(bytes, at, place)) this.#countMalformed()
   }
 
   /**
@@ -295,16 +295,16 @@ export class OrderedDelivery implements DeliverySink {
       this.#safeWaiting--
       counters[this.#isClosing ? 'safeAtClose' : 'safeDelivered']++
     }
-    if (!reader.read(order, source.slabOf(seq), source.offsetOf(seq), seq)) this.#malformed()
+    if (!reader.read(order, source.slabOf(seq), source.offsetOf(seq), seq)) this.#countMalformed()
     reader.consume(seq)
   }
 
   #addVector(rank: number, seq: number, sums: Float64Array): void {
     const source = this.#options.source(rank)
-    if (!addVector(source.slabOf(seq).bytes, source.offsetOf(seq), sums)) this.#malformed()
+    if (!addVector(source.slabOf(seq).bytes, source.offsetOf(seq), sums)) this.#countMalformed()
   }
 
-  #malformed(): void {
+  #countMalformed(): void {
     countDrop(this.#options.counters, 'malformed')
   }
 
@@ -351,6 +351,6 @@ export class OrderedDelivery implements DeliverySink {
     delivery.add(seq, offset, end, count)
     this.#open.push(delivery)
     // The application reads a delivery as a whole. Until then its first packet is the one that counts as not consumed.
-    reader.delivered(seq)
+    reader.onDelivered(seq)
   }
 }

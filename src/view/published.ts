@@ -42,14 +42,14 @@ export function changeOf(
   view: View,
   isFirst: boolean,
   reasons: ReadonlyMap<string, DepartureReason>,
-  isCompany = false,
+  entersWithOthers = false,
 ): ViewChange {
   const old = last?.published.members ?? []
   const { members } = view
   const [before, now] = [byIncarnation(old), byIncarnation(members)]
   // After the end of a lineage each member joins another one by itself, and does not know which others were there until
   // the end.
-  const isShared = last?.isOver === true && (isCompany || last.published.lineage === view.lineage)
+  const isShared = last?.isOver === true && (entersWithOthers || last.published.lineage === view.lineage)
   const left = old.filter(({ incarnation }) => !now.has(incarnation))
   return {
     joined: members.filter(({ incarnation }) => !before.has(incarnation)),

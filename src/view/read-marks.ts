@@ -47,7 +47,7 @@ export class ReadMarks {
     return this.#parked[rank] > 0
   }
 
-  reported(rank: number, consumedBytes: number, parkedBytes: number): void {
+  onReport(rank: number, consumedBytes: number, parkedBytes: number): void {
     this.#parked[rank] = Math.min(parkedBytes, UNREAD_BYTES_MAX)
     this.#marks.raise(rank, (consumedBytes - this.#parked[rank]) | 0)
   }

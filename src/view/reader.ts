@@ -52,7 +52,7 @@ export class StreamReader implements SwitchSink {
   }
 
   /** Packet `seq` has been queued for ordering. */
-  waits(seq: number): void {
+  onQueued(seq: number): void {
     this.#mark(seq, 1)
   }
 
@@ -88,7 +88,7 @@ export class StreamReader implements SwitchSink {
   }
 
   /** Messages that end in packet `seq` go to the application. */
-  delivered(seq: number): void {
+  onDelivered(seq: number): void {
     this.#mark(seq, 1)
   }
 

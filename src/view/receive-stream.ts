@@ -47,7 +47,7 @@ export class ReceiveStream {
   /** Last packet of the last report. */
   #reported: number
   /** Last packet received when the last turn ended. */
-  #turned: number
+  #receivedAtTurnEnd: number
 
   constructor(options: ReceiveStreamOptions, reader: StreamReader) {
     this.window = new ReceiveWindow(options.firstSeq, options.capacity)
@@ -55,15 +55,15 @@ export class ReceiveStream {
     this.reader = reader
     this.#options = options
     this.#reported = plus(options.firstSeq, -1)
-    this.#turned = this.#seen = this.#reported
+    this.#receivedAtTurnEnd = this.#seen = this.#reported
   }
 
   /** Adds the packets of a train. */
   receive(train: Train, nowMs: number): void {
     const { window } = this
     const { first, count, offsets, slab } = train
-    this.stable(train.stable)
-    if (train.flags & ARRIVAL_REQUEST) this.requested(plus(first, count - 1), nowMs)
+    this.onStable(train.stable)
+    if (train.flags & ARRIVAL_REQUEST) this.onReportRequest(plus(first, count - 1), nowMs)
     const appended = window.append(train)
     if (appended > 0) this.#seen = window.last
     if (first <= 0 && first + appended > 0) this.#options.counters.sequenceWraps++
@@ -72,7 +72,7 @@ export class ReceiveStream {
   }
 
   /** Packet `seq` is about to be added, and requests a report. A resent packet says nothing about the path's delay. */
-  requested(seq: number, nowMs: number): void {
+  onReportRequest(seq: number, nowMs: number): void {
     if (distance(seq, this.#seen) > 0) this.#requestedAtMs = this.#options.hostDelay.arrivedAtMs(nowMs)
   }
 
@@ -94,20 +94,20 @@ export class ReceiveStream {
     if (fate === BEYOND) return countDrop(counters, 'window')
     if (fate === DUPLICATE) {
       counters.duplicates++
-      return recovery.seen(rank, seq, nowMs)
+      return recovery.onDuplicate(rank, seq, nowMs)
     }
     if (distance(seq, this.#seen) > 0) {
-      this.#passed(plus(seq, -1))
+      this.#markMissed(plus(seq, -1))
       this.#seen = seq
     }
     if (seq === 0) counters.sequenceWraps++
     if (!isLate) return
     this.wasRepaired = true
-    recovery.filled(rank, seq, nowMs)
+    recovery.onFilled(rank, seq, nowMs)
   }
 
   /** Counts the unseen packets up to `seq` as missed. */
-  #passed(seq: number): void {
+  #markMissed(seq: number): void {
     const skipped = distance(seq, this.#seen)
     if (skipped <= 0) return
     this.missed = plus(this.missed, skipped)
@@ -123,21 +123,21 @@ export class ReceiveStream {
    * Learns that packets up to `last` exist, and requests the missing ones.
    * @param isFromSender  the sender itself says so, and its frame cannot have overtaken those packets
    */
-  exists(last: number, isFromSender: boolean): void {
+  onAnnounced(last: number, isFromSender: boolean): void {
     const { counters, capacity } = this.#options
     const before = this.window.last
     if (distance(last, this.reader.upTo) > capacity) return countDrop(counters, 'window')
     // A sender is never a whole ring ahead of the slowest receiver. So packets that far back are stable, even if every
     // packet that reported it was lost. Without this rule the ring would have no room to request the new ones.
-    this.stable(plus(last, -capacity))
-    if (!this.window.exists(last)) return countDrop(counters, 'window')
-    if (isFromSender) this.#passed(last)
+    this.onStable(plus(last, -capacity))
+    if (!this.window.extendTo(last)) return countDrop(counters, 'window')
+    if (isFromSender) this.#markMissed(last)
     if (this.window.last !== before) counters.tailsRecovered++
     this.#requestGaps()
   }
 
   #requestGaps(): void {
-    if (this.window.hasGap) this.#options.recovery.gap(this.#options.rank, this.window)
+    if (this.window.hasGap) this.#options.recovery.onGap(this.#options.rank, this.window)
   }
 
   /**
@@ -145,11 +145,11 @@ export class ReceiveStream {
    * received.
    */
   get isTurnDue(): boolean {
-    return distance(this.window.received, this.#turned) >= this.#options.reportPackets
+    return distance(this.window.received, this.#receivedAtTurnEnd) >= this.#options.reportPackets
   }
 
-  turnEnded(): void {
-    this.#turned = this.window.received
+  endTurn(): void {
+    this.#receivedAtTurnEnd = this.window.received
   }
 
   get isReportDue(): boolean {
@@ -174,7 +174,7 @@ export class ReceiveStream {
     return { received: window.received, consumed: reader.consumed, ahead, missed, parked, waited }
   }
 
-  reported(): void {
+  onReportSent(): void {
     this.#reported = this.reader.consumed
     invariant(distance(this.window.received, this.#reported) >= 0, 'a member consumes only what it has received')
     this.isReportWanted = false
@@ -187,7 +187,7 @@ export class ReceiveStream {
   }
 
   /** Releases the packets up to the stable number `seq`, as far as the application has read them. */
-  stable(seq: number): void {
+  onStable(seq: number): void {
     // Members report what they have received, so only a forged report leads to this.
     if (distance(seq, this.window.received) > 0) this.isBroken = true
     this.window.release(earlier(seq, this.reader.consumed))

@@ -50,12 +50,12 @@ export class Reports implements Feedback {
   }
 
   /** Nothing to do: every status lists all streams. */
-  heard(): void {}
+  onActivity(): void {}
 
   /** Nothing to do: windows are constant, so each receiver knows when to report. */
-  requested(): void {}
+  reportWhenConsumed(): void {}
 
-  arrived(origin: number): void {
+  reportNow(origin: number): void {
     this.#options.incoming.open(origin).isReportWanted = true
   }
 
@@ -73,20 +73,20 @@ export class Reports implements Feedback {
     if (report) {
       const promptAtMs = hostDelay.promptAtMs(report.waited, nowMs)
       acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0), report, promptAtMs)
-      this.#options.out.noteBusy(rank, report.busy === true)
+      this.#options.out.setBlocking(rank, report.busy === true)
       if (report.asks) this.#safe.isStableWanted = true
     } else if (announce) {
       exists(rank, serial(announce.last ?? 0), rank)
       if (announce.waiting?.includes(this.#options.rank)) incoming.open(rank).isReportWanted = true
-      if (announce.stable != null) stability.told(rank, serial(announce.stable))
-    } else if (beat) this.#status(rank, beat, nowMs)
+      if (announce.stable != null) stability.onStable(rank, serial(announce.stable))
+    } else if (beat) this.#onStatus(rank, beat, nowMs)
     else if (tally) countDrop(this.#options.counters, 'malformed')
     else return false
     return true
   }
 
   /** Handles a heartbeat or an urgent report from member `rank`. */
-  #status(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
+  #onStatus(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
     const { received, consumed, ahead, missed, behind, parked, waited } = status
     const { topology, counters, exists, stability, acknowledge, hostDelay, rank: self } = this.#options
     const { size } = topology
@@ -94,19 +94,19 @@ export class Reports implements Feedback {
     // A member that is cut off from a sender learns here which packets exist, and which member can resend them.
     for (const [origin, last] of received.entries()) {
       exists(origin, serial(last), rank)
-      stability.holds(rank, origin, serial(last))
+      stability.onReport(rank, origin, serial(last))
     }
     const arrivals = { ahead: ahead?.[self], missed: missed?.[self], behind, parked: parked?.[self] }
     const promptAtMs = hostDelay.promptAtMs(waited?.[self], nowMs)
     acknowledge(rank, serial(received[self]), serial(consumed[self]), arrivals, promptAtMs)
-    this.#options.out.noteBusy(rank, status.busy === true)
+    this.#options.out.setBlocking(rank, status.busy === true)
     if (status.asks) this.#safe.isRequested = true
-    this.#heartbeats.received(rank, status, nowMs)
+    this.#heartbeats.onHeartbeat(rank, status, nowMs)
   }
 
   piggybackFor(packets: number): ((nowMs: number) => ControlBody) | null {
     const { delivery, incoming, out } = this.#options
-    if (!this.#areToAll || packets < PIGGYBACK_PACKETS_MIN || out.throttle.areBytesScarce) return null
+    if (!this.#areToAll || packets < PIGGYBACK_PACKETS_MIN || out.throttle.isBandwidthLimited) return null
     if (!this.#isPiggybacked && (delivery.hasSafeNews || this.#safe.isRequested)) return this.#piggyback
     for (const each of incoming.all) if (each.isReportNear) return this.#piggyback
     return null
@@ -151,9 +151,9 @@ export class Reports implements Feedback {
       const isAwaited = isSafeDue && !stability.isStable(rank, window.received)
       if (!each.isReportDue && !isAwaited) continue
       const asks = isAwaited && safe.asks
-      const busy = this.#options.reading.isBusy
+      const busy = this.#options.eventLoop.isBlocked
       control(contacts.endpoints[rank], { report: { asks, behind: bulkStreams.isBehind, busy, ...each.report(nowMs) } })
-      each.reported()
+      each.onReportSent()
     }
   }
 
@@ -164,9 +164,9 @@ export class Reports implements Feedback {
     const consumed = received.map((_, rank) => delivery.reader(rank).consumed)
     const origins = [...received.keys()]
     const waited = incoming.waits(origins, nowMs)
-    for (const each of incoming.all) each.reported()
-    const parked = this.#options.parked(origins)
-    const busy = this.#options.reading.isBusy
+    for (const each of incoming.all) each.onReportSent()
+    const parked = this.#options.parkedBytesOf(origins)
+    const busy = this.#options.eventLoop.isBlocked
     return { received, consumed, parked, waited, behind: bulkStreams.isBehind, busy, ...incoming.arrivals(origins) }
   }
 }

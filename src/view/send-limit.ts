@@ -9,7 +9,7 @@ const NOBODY: readonly number[] = []
 
 /** Why the messages of a stream wait. The caller has checked that they do. */
 export function causeOf(out: SendStream): SendLimit {
-  if (out.busyReaders.length > 0) return 'reader'
+  if (out.blockingReaders.length > 0) return 'reader'
   if (out.isFlowHeld) return isMostlyUnread(out) ? 'reader' : 'network'
   return out.throttle.allowance?.admitsPacket === false ? 'cap' : 'network'
 }

@@ -54,9 +54,9 @@ export interface ArrivalReport extends ReportDetails {
 
 /** How the sender receives its own packets. */
 export interface SendStreamEffects {
-  closed(seq: number, slab: Slab, at: number): void
+  onClosed(seq: number, slab: Slab, at: number): void
   /** The last packet that this member's own application has read. Later packets must be kept. */
-  consumed(): number
+  lastConsumed(): number
 }
 
 /** A message that was accepted but is not completely packed yet. */
@@ -100,7 +100,7 @@ export class SendStream {
   /** Class of the last message in the open packet. */
   #class = 0
   /** Ranks of the members that have reported a blocked event loop: see `EventLoopWatch`. */
-  readonly #busy = new Set<number>()
+  readonly #blocking = new Set<number>()
   readonly #packer: Packer
   readonly #packetBytes: number
   readonly #outbox: Outbox
@@ -142,7 +142,7 @@ export class SendStream {
   }
 
   /** Whether the short path applies: nothing is blocked, and any open packet is plain FIFO within the grant. */
-  get isLight(): boolean {
+  get allowsShortPath(): boolean {
     if (this.isHeld) return false
     if (!this.#packer.isOpen) return true
     const isFifo = orderOfClass(this.#class) === FIFO && (this.#class & SAFE_CLASS) === 0
@@ -161,19 +161,19 @@ export class SendStream {
   }
 
   /** Ranks of the members that hold up this stream because their applications block their event loops. */
-  get busyReaders(): readonly number[] {
-    return this.hasBusy ? this.waitingFor.filter(rank => this.#busy.has(rank)) : NOBODY
+  get blockingReaders(): readonly number[] {
+    return this.hasBlockingReader ? this.waitingFor.filter(rank => this.#blocking.has(rank)) : NOBODY
   }
 
-  get hasBusy(): boolean {
-    return this.#busy.size > 0
+  get hasBlockingReader(): boolean {
+    return this.#blocking.size > 0
   }
 
-  noteBusy(rank: number, isBusy: boolean): void {
-    if (isBusy) this.#busy.add(rank)
-    else if (this.hasBusy) this.#busy.delete(rank)
+  setBlocking(rank: number, isBlocked: boolean): void {
+    if (isBlocked) this.#blocking.add(rank)
+    else if (this.hasBlockingReader) this.#blocking.delete(rank)
     const { congestion } = this.throttle
-    if (congestion !== null) congestion.hasBusyReader = this.hasBusy
+    if (congestion !== null) congestion.hasBlockingReader = this.hasBlockingReader
   }
 
   /** The bytes that some receiver is not known to have read. */
@@ -224,7 +224,7 @@ export class SendStream {
     const packer = this.#packer
     const length = data.length | 0
     if (!packer.isOpen || packer.room < length + 2 * PREFIX_BYTES || messageClass !== this.#class) return false
-    if (this.isPaused || this.#pending !== null || this.#isUnfit(messageClass) || !this.#lanes.mayShare(lane))
+    if (this.isPaused || this.#pending !== null || this.#needsNewPacket(messageClass) || !this.#lanes.mayShare(lane))
       return false
     packer.begin(length)
     packer.write(data, 0)
@@ -233,7 +233,7 @@ export class SendStream {
 
   submit(data: Uint8Array, messageClass: number, lane: Lane = APPLICATION): number {
     const packer = this.#packer
-    if (packer.isOpen && this.#isUnfit(messageClass)) this.#fill()
+    if (packer.isOpen && this.#needsNewPacket(messageClass)) this.#fill()
     let switchBytes = packer.isOpen && messageClass !== this.#class ? SWITCH_BYTES : 0
     if (switchBytes > 0 && packer.room < SWITCH_BYTES + PREFIX_BYTES) {
       // Pad even if bandwidth is the bottleneck: a packet that is a few bytes short would end its train.
@@ -245,7 +245,7 @@ export class SendStream {
       return this.#refuse(lane)
     // As a signed 32-bit integer: V8 would otherwise calculate with floating-point numbers from here on.
     const length = data.length | 0
-    if (packer.isBetterNext(switchBytes + length) && !this.throttle.areBytesScarce) {
+    if (packer.isBetterNext(switchBytes + length) && !this.throttle.isBandwidthLimited) {
       this.#fill()
       if (!this.#makeRoom(messageClass, lane)) return this.#refuse(lane)
     } else if (switchBytes > 0) {
@@ -363,18 +363,18 @@ export class SendStream {
     const isKept = (seq: number) => distance(last, seq) >= 0 && distance(last, seq) <= capacity
     if (!isKept(received) || !isKept(consumed)) return false
     const seen = plus(received, Math.min(arrivals?.ahead ?? 0, capacity))
-    this.throttle.congestion?.flight.reported(rank, seen, arrivals, promptAtMs)
+    this.throttle.congestion?.flight.onReport(rank, seen, arrivals, promptAtMs)
     this.received.raise(rank, received)
     const hasRisen = this.consumed.raise(rank, consumed)
     invariant(distance(last, this.received.min) >= 0, 'only packets that were sent count as received')
     invariant(distance(this.received.min, this.consumed.min) >= 0, 'only received packets count as consumed')
-    if (this.consumed.of(rank) === consumed) this.read.reported(rank, window.bytesUpTo(consumed), arrivals?.parked ?? 0)
+    if (this.consumed.of(rank) === consumed) this.read.onReport(rank, window.bytesUpTo(consumed), arrivals?.parked ?? 0)
     if (distance(this.received.min, window.released) > 0) {
-      window.release(earlier(this.received.min, this.#effects.consumed()))
+      window.release(earlier(this.received.min, this.#effects.lastConsumed()))
     }
     if (!hasRisen) return false
-    this.flow.consumed(window.bytesUpTo(this.consumed.min))
-    this.share?.consumed(this.consumed.min)
+    this.flow.onConsumed(window.bytesUpTo(this.consumed.min))
+    this.share?.onConsumed(this.consumed.min)
     return this.#pending !== null && !this.isWedged && this.#pump()
   }
 
@@ -382,7 +382,7 @@ export class SendStream {
    * Whether a message needs a new packet: its class differs by more than a channel switch, or the open packet's causal
    * vector is stale.
    */
-  #isUnfit(messageClass: number): boolean {
+  #needsNewPacket(messageClass: number): boolean {
     if (messageClass !== this.#class && !(this.writesSwitches && areAlikeButForChannel(messageClass, this.#class)))
       return true
     return orderOfClass(messageClass) === CAUSAL && this.#stamp!.isStale
@@ -392,14 +392,15 @@ export class SendStream {
   #makeRoom(messageClass: number, lane: Lane): boolean {
     const packer = this.#packer
     if (packer.isOpen) return this.#lanes.mayShare(lane)
-    if (orderOfClass(messageClass) !== CAUSAL) return this.#open(messageClass, lane) && this.#mark(messageClass)
+    if (orderOfClass(messageClass) !== CAUSAL)
+      return this.#open(messageClass, lane) && this.#writeChannelTag(messageClass)
     const entriesMax = entriesIn((this.#packetBytes - HEADER_BYTES) / 2)
     // In a large group the causal vector may not fit into one packet. Packets with parts of the vector alone go first.
     while (this.#open(messageClass, lane)) {
       const { entries } = this.#stamp!
       const at = packer.reserve(vectorBytes(Math.min(entries, entriesMax)))
       this.#stamp!.write(packer.slab.bytes, at, Math.min(entries, entriesMax))
-      this.#mark(messageClass)
+      this.#writeChannelTag(messageClass)
       if (entries <= entriesMax) return true
       // Without padding: the packet may stand in the middle of a message, and padding would count as bytes of that
       // message.
@@ -420,7 +421,7 @@ export class SendStream {
   }
 
   /** Writes the tag of the channel, if the first message of the open packet belongs to one. */
-  #mark(messageClass: number): true {
+  #writeChannelTag(messageClass: number): true {
     const packer = this.#packer
     if (messageClass & CHANNEL_CLASS) writeTag(packer.slab.bytes, packer.reserve(TAG_BYTES), messageClass)
     return true
@@ -449,10 +450,10 @@ export class SendStream {
    * end of its train.
    */
   #fill(): void {
-    const { areBytesScarce } = this.throttle
-    if (!areBytesScarce) this.#packer.pad()
+    const { isBandwidthLimited } = this.throttle
+    if (!isBandwidthLimited) this.#packer.pad()
     this.#close()
-    if (areBytesScarce) this.emit()
+    if (isBandwidthLimited) this.emit()
   }
 
   #close(): void {
@@ -462,12 +463,12 @@ export class SendStream {
     if (this.share?.requestsReport()) packer.addFlags(REPORT_REQUEST)
     const { window, throttle } = this
     const counted = orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.closedBytes
-    if (counted > 0 && throttle.closing(counted)) packer.addFlags(ARRIVAL_REQUEST)
+    if (counted > 0 && throttle.onPacketClosed(counted)) packer.addFlags(ARRIVAL_REQUEST)
     if (counted === this.#packetBytes && throttle.isLinkLimited) packer.addFlags(BULK)
     packer.close()
     window.push(packer.slab, at, counted)
     if (this.#class & SAFE_CLASS && !this.commitsByMajority) this.lastSafe = window.last
     else if (isMilestone(window.last)) this.lastSafe = later(this.lastSafe, plus(window.last, -window.capacity))
-    this.#effects.closed(window.last, packer.slab, at)
+    this.#effects.onClosed(window.last, packer.slab, at)
   }
 }

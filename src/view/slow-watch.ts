@@ -58,10 +58,10 @@ export class SlowWatch {
   }
 
   get deadlineMs(): number {
-    return this.isCounting ? this.#nextLookMs : Number.POSITIVE_INFINITY
+    return this.isCounting ? this.#nextUpdateMs : Number.POSITIVE_INFINITY
   }
 
-  get #nextLookMs(): number {
+  get #nextUpdateMs(): number {
     return Math.min(this.counts.naming.deadlineMs, this.counts.exclusion.deadlineMs)
   }
 
@@ -80,18 +80,18 @@ export class SlowWatch {
   }
 
   endTurn(nowMs: number): void {
-    const { isFlowHeld, hasBusy } = this.#out
-    if (isFlowHeld || hasBusy || this.isCounting) this.#look(isFlowHeld, nowMs)
+    const { isFlowHeld, hasBlockingReader } = this.#out
+    if (isFlowHeld || hasBlockingReader || this.isCounting) this.#update(isFlowHeld, nowMs)
   }
 
-  #look(isFlowHeld: boolean, nowMs: number): void {
+  #update(isFlowHeld: boolean, nowMs: number): void {
     const { consumed } = this.#out
     this.isCounting = isFlowHeld
     if (!isFlowHeld || consumed.min !== this.#consumed) this.#closedAtMs = nowMs
     this.#consumed = isFlowHeld ? consumed.min : Number.NaN
     this.#isStalled = nowMs - this.#closedAtMs >= STALL_MS
     const ranks = this.#readers
-    if (ranks.length === 0 && this.#nextLookMs === Number.POSITIVE_INFINITY) return
+    if (ranks.length === 0 && this.#nextUpdateMs === Number.POSITIVE_INFINITY) return
     this.isCounting = true
     // The counts hardly fall during a view change, and while it is not yet known whose messages are unread.
     const isClosed =
@@ -104,11 +104,11 @@ export class SlowWatch {
   get #readers(): readonly number[] {
     const out = this.#out
     if (out.isWedged || out.isPaused) return NOBODY
-    const { busyReaders } = out
-    if (!out.isFlowHeld) return busyReaders
+    const { blockingReaders } = out
+    if (!out.isFlowHeld) return blockingReaders
     const ranks = this.#isStalled ? slowReadersOf(out) : laggingReadersOf(out)
     const known = ranks.filter(rank => rank === this.#self || this.#isExact(rank))
-    return busyReaders.length === 0 ? known : [...new Set([...known, ...busyReaders])]
+    return blockingReaders.length === 0 ? known : [...new Set([...known, ...blockingReaders])]
   }
 
   /** While this member's own reader keeps the window closed, no exclusion would open it. */

@@ -50,14 +50,14 @@ export class StuckWatch {
     return this.#stuck.keys()
   }
 
-  nacked(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
+  onNack(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
     for (const { rank: origin, ranges } of gapsOf(nack) ?? []) {
       if (origin == null || origin >= this.#size || !ranges?.length) continue
-      this.#requested(rank, origin, serial(ranges[0]), nowMs)
+      this.#onRequest(rank, origin, serial(ranges[0]), nowMs)
     }
   }
 
-  #requested(rank: number, origin: number, seq: number, nowMs: number): void {
+  #onRequest(rank: number, origin: number, seq: number, nowMs: number): void {
     if (!this.#requests.has(rank)) this.#requests.set(rank, new Map())
     const requests = this.#requests.get(rank)!
     const lowest = requests.get(origin)

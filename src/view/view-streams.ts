@@ -125,8 +125,8 @@ export class ViewStreams {
       source: rank => this.#windowOf(rank),
       isCommitted: (rank, seq) => this.#isStable(rank, seq) || this.#commits?.has(rank, seq) === true,
       onPlaced: (rank, seq) => this.#commits?.onHeld(0, rank, seq),
-      assembled: rank => this.#assembled(rank),
-      requested: (rank, seq) => this.#feedback.requested(rank, seq),
+      assembled: rank => this.#onAssembled(rank),
+      requested: (rank, seq) => this.#feedback.reportWhenConsumed(rank, seq),
     })
     const reader = this.delivery.reader(this.rank)
     const flags = checkBodies ? BODY_CHECKED : 0
@@ -136,8 +136,8 @@ export class ViewStreams {
       { ...shape, frame, receivers: size, windowBytes, unreadBytes, to: null, pool, throttle },
       outbox,
       {
-        closed: (seq, slab, at) => this.delivery.packet(this.rank, seq, slab, at),
-        consumed: () => reader.consumed,
+        onClosed: (seq, slab, at) => this.delivery.packet(this.rank, seq, slab, at),
+        lastConsumed: () => reader.consumed,
       },
       new CausalStamp(this.delivery.causal, this.rank),
     )
@@ -183,12 +183,13 @@ export class ViewStreams {
       roundTrip: recovery.roundTrip,
       bulkStreams: environment.bulkStreams,
       hostDelay: environment.hostDelay,
-      reading: environment.reading,
+      eventLoop: environment.eventLoop,
       counters,
       random: environment.random,
       received: origin => this.#received(origin),
-      parked: origins => (environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin))),
-      exists: (origin, last, source) => this.#exists(origin, last, source === origin),
+      parkedBytesOf: origins =>
+        environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin)),
+      exists: (origin, last, source) => this.#onAnnounced(origin, last, source === origin),
       acknowledge: this.#acknowledge.bind(this),
       control,
     }
@@ -205,7 +206,7 @@ export class ViewStreams {
     const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs, this.slow.deadlineMs)
     if (this.isWedged) return atMs
     const majorityAtMs = Math.min(this.#commits?.deadlineMs ?? atMs, this.#lags?.deadlineMs ?? atMs)
-    return Math.min(atMs, majorityAtMs, this.out.deadlineMs, this.delivery.answers.deadlineMs)
+    return Math.min(atMs, majorityAtMs, this.out.deadlineMs, this.delivery.delayedAck.deadlineMs)
   }
 
   /** See ClosableStreams. */
@@ -220,22 +221,22 @@ export class ViewStreams {
   }
 
   /** Data packets of this view. */
-  data(train: Train, nowMs: number): void {
+  onData(train: Train, nowMs: number): void {
     const { counters } = this.#environment
     const { rank, count, stable } = train
     if (rank === this.rank) return countDrop(counters, 'own', count)
     if (rank >= this.topology.size) return countDrop(counters, 'rank', count)
     // No member could resend such a packet, because it fits into no train of this view.
     if (train.longest > this.view.packetBytes) return countDrop(counters, 'malformed', count)
-    this.#stability.told(rank, stable)
-    this.#environment.bulkStreams.received(count, count * train.longest)
+    this.#stability.onStable(rank, stable)
+    this.#environment.bulkStreams.onReceived(count, count * train.longest)
     const incoming = this.incoming.open(rank)
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     const isNew = !incoming.window.has(train.first) || train.count > 1
     if (train.first !== incoming.window.next || train.flags & ANSWERED) this.#isExpected = false
     incoming.receive(train, nowMs)
     if (train.flags & ARRIVAL_REQUEST && isNew && this.#requesting.at(-1) !== rank) this.#requesting.push(rank)
-    this.#feedback.heard(rank)
+    this.#feedback.onActivity(rank)
     if (incoming.isBroken) this.isBroken = true
     if (this.isWedged) return
     incoming.handOver(incoming.window.received, this.delivery)
@@ -243,46 +244,48 @@ export class ViewStreams {
   }
 
   /** Handles a control frame of the reliable multicast. Returns false if it is of another kind. */
-  control(rank: number, body: Control, nowMs: number): boolean {
+  onControl(rank: number, body: Control, nowMs: number): boolean {
     const { nack, announce, beat, suspect, ack, lag } = body
     this.#isExpected = false
     if (ack || lag) {
-      const isSound = ack ? this.#commits?.onAck(rank, ack) : this.#lags?.onLag(rank, lag!, nowMs)
-      if (!isSound) countDrop(this.#environment.counters, 'malformed')
+      const isValid = ack ? this.#commits?.onAck(rank, ack) : this.#lags?.onLag(rank, lag!, nowMs)
+      if (!isValid) countDrop(this.#environment.counters, 'malformed')
       return true
     }
-    if (announce || beat || suspect) this.contacts.multicast(rank, nowMs)
+    if (announce || beat || suspect) this.contacts.onMulticast(rank, nowMs)
     // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
-    if (beat) this.out.throttle.congestion?.path.estimate.bound(this.#reportTrips * this.recovery.roundTrip.measuredMs)
+    if (beat)
+      this.out.throttle.congestion?.path.estimate.updateMin(this.#reportTrips * this.recovery.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
-    this.#tailProbe.nacked(nowMs)
-    this.contacts.stuck.nacked(rank, nack, nowMs)
-    this.recovery.nacked(rank, nack, nowMs)
+    this.#tailProbe.onNack(nowMs)
+    this.contacts.stuck.onNack(rank, nack, nowMs)
+    this.recovery.onNack(rank, nack, nowMs)
     return true
   }
 
   /** Member `rank` has sent packets up to `last`. @param isFromSender  it says so itself */
-  #exists(rank: number, last: number, isFromSender: boolean): void {
+  #onAnnounced(rank: number, last: number, isFromSender: boolean): void {
     if (rank === this.rank || (last === BEFORE && this.incoming.of(rank) === undefined)) return
     const incoming = this.incoming.open(rank)
     const before = incoming.window.last
-    incoming.exists(last, isFromSender)
+    incoming.onAnnounced(last, isFromSender)
     if (incoming.isBroken) this.isBroken = true
-    if (incoming.window.last !== before) this.#feedback.heard(rank)
+    if (incoming.window.last !== before) this.#feedback.onActivity(rank)
   }
 
   /** Whether these streams rule out the engine's short path. */
-  get isTroubled(): boolean {
+  get needsFullTurn(): boolean {
     return this.isBroken || this.isWedged || this.slow.isCounting
   }
 
   /** Ends a turn in which `endTurn` would only send a lone FIFO packet, or do nothing. Otherwise returns false. */
   endExpectedTurn(nowMs: number): boolean {
     const { out, delivery } = this
-    if (!this.#isExpected || delivery.hasWaiting || out.window.last !== this.#probed || !out.isLight) return false
+    if (!this.#isExpected || delivery.hasWaiting || out.window.last !== this.#probed || !out.allowsShortPath)
+      return false
     const streams = this.incoming.all
     for (let i = 0; i < streams.length; i++) if (streams[i].isReportDue) return false
-    while (this.#receiving.length > 0) this.#receiving.pop()!.turnEnded()
+    while (this.#receiving.length > 0) this.#receiving.pop()!.endTurn()
     this.isTurnDue = false
     if (out.isPacking) {
       out.closePacket()
@@ -303,18 +306,18 @@ export class ViewStreams {
   #noteSent(nowMs: number): void {
     const { out } = this
     this.#probed = out.window.last
-    if (this.view.members.length > 1) this.#tailProbe.sent(nowMs, out.isHeld, out.reportsMs)
+    if (this.view.members.length > 1) this.#tailProbe.onSent(nowMs, out.isHeld, out.reportsMs)
   }
 
   /** Ends a turn: sends what was packed, requests what is missing, and resends what was requested. */
   endTurn(nowMs: number): void {
     const { out, delivery } = this
     this.isTurnDue = false
-    while (this.#receiving.length > 0) this.#receiving.pop()!.turnEnded()
+    while (this.#receiving.length > 0) this.#receiving.pop()!.endTurn()
     // After deliveries, `endTurn` runs again. Waiting for that lets one report cover both arrival and reading.
     const isReportEarly = this.#environment.outbox.deliveries.length > 0
     if (!isReportEarly) this.#answerRequests(nowMs)
-    if (out.beginTurn(nowMs)) this.#packed()
+    if (out.beginTurn(nowMs)) this.#onPacked()
     if (!this.isWedged) {
       // A member that consumes its own packets may open its own window for the rest of a large message. If it is alone,
       // no report would do that later.
@@ -346,8 +349,8 @@ export class ViewStreams {
   #answerRequests(nowMs: number): void {
     while (this.#requesting.length > 0) {
       const rank = this.#requesting.pop()!
-      this.#environment.bulkStreams.note(streamOfRank(rank), nowMs)
-      this.#feedback.arrived(rank)
+      this.#environment.bulkStreams.markActive(streamOfRank(rank), nowMs)
+      this.#feedback.reportNow(rank)
     }
   }
 
@@ -356,11 +359,11 @@ export class ViewStreams {
     const { out, delivery } = this
     const { sequencer } = delivery
     const isOrdering = this.rank === 0 && out.isOrdered
-    const isAnswering = delivery.isAnswering(nowMs) || isOrdering
+    const isAckDue = delivery.isAckDue(nowMs) || isOrdering
     const status = this.#isQuiet ? null : this.#feedback.piggybackFor(out.trainPackets)
     const hasStatus = status !== null
-    out.closePacket(hasStatus || isOrdering || (isAnswering && sequencer.hasNews))
-    while (isAnswering && sequencer.hasNews && out.hasRoomForRuns) {
+    out.closePacket(hasStatus || isOrdering || (isAckDue && sequencer.hasNews))
+    while (isAckDue && sequencer.hasNews && out.hasRoomForRuns) {
       const { ranks, lasts, isSafe } = sequencer.take(out.runsMax)
       out.packRuns(ranks, lasts, isSafe, hasStatus || sequencer.hasNews)
       this.#environment.counters.orderRuns += ranks.length
@@ -399,7 +402,7 @@ export class ViewStreams {
   /** See ClosableStreams. */
   fill(cut: readonly number[], standIns?: ReadonlyMap<number, number>): void {
     if (standIns) this.recovery.replaceSenders(standIns, rank => this.incoming.open(rank).window)
-    for (const [rank, last] of cut.entries()) this.#exists(rank, last, false)
+    for (const [rank, last] of cut.entries()) this.#onAnnounced(rank, last, false)
   }
 
   /** Whether this member holds every packet up to the cut. */
@@ -431,9 +434,9 @@ export class ViewStreams {
   }
 
   /** The application has read parked messages of that member, which may be waiting for a report of it. */
-  unparked(incarnation: string): void {
+  onUnparked(incarnation: string): void {
     const rank = this.view.members.findIndex(member => member.incarnation === incarnation)
-    if (rank >= 0 && rank !== this.rank) this.#feedback.arrived(rank)
+    if (rank >= 0 && rank !== this.rank) this.#feedback.reportNow(rank)
   }
 
   get progress(): SendProgress {
@@ -463,7 +466,7 @@ export class ViewStreams {
   }
 
   /** A message of `rank` was assembled from several packets. */
-  #assembled(rank: number): void {
+  #onAssembled(rank: number): void {
     const incoming = this.incoming.of(rank)
     if (!incoming?.wasRepaired) return
     incoming.wasRepaired = false
@@ -472,9 +475,9 @@ export class ViewStreams {
 
   #acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport, promptAtMs?: number): void {
     const isPacked = this.out.acknowledge(rank, received, consumed, arrivals, promptAtMs)
-    this.#stability.told(this.rank, this.out.received.min)
+    this.#stability.onStable(this.rank, this.out.received.min)
     if (rank !== this.rank) this.#commits?.onReport(rank)
-    if (isPacked) this.#packed()
+    if (isPacked) this.#onPacked()
   }
 
   /** This member is a receiver of its own stream. */
@@ -485,7 +488,7 @@ export class ViewStreams {
   }
 
   /** The rest of a large message has been packed. */
-  #packed(): void {
+  #onPacked(): void {
     this.#environment.outbox.events.push({ type: 'packed', progress: this.progress, to: null })
   }
 

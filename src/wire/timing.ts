@@ -25,6 +25,6 @@ export const SEARCH_MS = 300
 /** How long a survivor that could continue listens for a newer one. A link that has just come up brings a beacon. */
 export const SURVIVOR_LISTEN_MS = 700
 /** With seats: how long after the beacon of a group with a quorum a member begins no ballot for a restart. */
-export const SEATS_REST_MS = 700
+export const SEATS_DEFER_MS = 700
 /** How long a request to join or a beacon shows that its sender is there. */
 export const PRESENT_MS = 1_500

@@ -120,8 +120,8 @@ export class BareView {
     this.#arrivals.delete(this.#tick)
     for (let i = 0; i < arrivals.length; i += 2) {
       const [host, packet] = [arrivals[i] as Host, arrivals[i + 1] as Packet]
-      if (packet instanceof Train) host.streams.data(packet, this.nowMs)
-      else host.streams.control(packet.rank, packet.body, this.nowMs)
+      if (packet instanceof Train) host.streams.onData(packet, this.nowMs)
+      else host.streams.onControl(packet.rank, packet.body, this.nowMs)
       host.isTurnDue = true
     }
     for (const host of this.hosts) if (host.isTurnDue || host.deadlineMs <= this.nowMs) this.#turn(host)
@@ -154,11 +154,11 @@ export class BareView {
     const bytes = packets.reduce((sum, packet) => sum + bytesOf(packet), 0)
     from.sentAtMs = Math.max(from.sentAtMs, this.nowMs) + bytes / LINK_BYTES_PER_MS
     if (to !== null) from.resolvedAtMs ??= from.passedAtMs
-    const leftAtMs = Math.max(from.sentAtMs, to === null ? 0 : from.resolvedAtMs!)
+    const drainedAtMs = Math.max(from.sentAtMs, to === null ? 0 : from.resolvedAtMs!)
     for (const host of to === null ? this.hosts : [this.hosts[to.port]]) {
       if (host === from) continue
       // The delay of a path is constant, so that it keeps the order: 0.1 to 0.5 ms.
-      const atMs = leftAtMs + TICK_MS * (1 + ((from.streams.rank + host.streams.rank) % 5))
+      const atMs = drainedAtMs + TICK_MS * (1 + ((from.streams.rank + host.streams.rank) % 5))
       for (const packet of packets) if (!this.#random.chance(host.loss)) this.#pass(host, packet, atMs)
     }
   }

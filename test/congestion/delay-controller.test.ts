@@ -14,9 +14,9 @@ function roundOf(sentBytes: number, delayMs: number, changes: Partial<Round> = {
   return {
     ...times,
     ...load,
-    isBusy: false,
+    isCpuBound: false,
     wasLimited: true,
-    hasRested: false,
+    wasAppLimited: false,
     streams: 1,
     knowsAllStreams: true,
     ...changes,
@@ -35,13 +35,13 @@ class Link {
   burstPackets = 1
   stallMs = 0
   jitterMs = 0
-  isBusy = false
+  isCpuBound = false
   wasLimited = true
   readonly #random = new SeededRandom(1)
 
   constructor(changes: Partial<Link> = {}) {
     Object.assign(this, changes)
-    this.path.estimate.measured(this.baseMs)
+    this.path.estimate.addSample(this.baseMs)
     this.path.endRound(roundOf(PACKET, this.baseMs), BYTES_MAX)
   }
 
@@ -53,7 +53,7 @@ class Link {
   run(rounds: number) {
     const sums = { share: 0, delayMs: 0, dropped: 0 }
     for (let i = 0; i < rounds; i++) {
-      const { path, bytesPerMs, stallMs, jitterMs, isBusy, wasLimited, burstPackets } = this
+      const { path, bytesPerMs, stallMs, jitterMs, isCpuBound, wasLimited, burstPackets } = this
       const bytes = Math.min(this.windowBytes, path.controller.bytesPerMsMax * this.baseMs)
       const all = bytes + this.foreignBytes
       const passed = Math.min(all, bytesPerMs * this.baseMs + this.queueBytes)
@@ -66,13 +66,13 @@ class Link {
       sums.dropped += lost / sent / rounds
       for (let left = sent - lost; left > 0; left--)
         if (this.#random.chance(this.loss / burstPackets)) lost += burstPackets
-      path.estimate.measured(delayMs)
+      path.estimate.addSample(delayMs)
       const times = { stallMs, jitterMs, durationMs: trips * delayMs, bytesPerMs: bytes / delayMs }
       const round = roundOf(trips * bytes, delayMs, {
-        isBusy,
+        isCpuBound,
         lost: Math.min(lost, sent),
         wasLimited,
-        hasRested: !wasLimited,
+        wasAppLimited: !wasLimited,
         ...times,
       })
       path.endRound(round, BYTES_MAX)
@@ -171,7 +171,7 @@ describe('the congestion window', () => {
 
   test('does not learn random loss from a port that holds less than a stall', () => {
     const path = new Path(Infinity, PACKET)
-    path.estimate.measured(0.5)
+    path.estimate.addSample(0.5)
     path.endRound(roundOf(PACKET, 0.5), BYTES_MAX)
     for (let round = 0; round < 100; round++) {
       const changes = { stallMs: 40, sent: 100, lost: round < 10 ? 0 : 2 }
@@ -183,7 +183,7 @@ describe('the congestion window', () => {
   /** A sender that has backed off after an overflow, so that a slow round counts as calm. */
   function backedOff() {
     const path = new Path(Infinity, PACKET)
-    path.estimate.measured(0.5)
+    path.estimate.addSample(0.5)
     /** Returns whether the window has shrunk. */
     const shrinksAfter = (delayMs: number, changes: Partial<Round>) => {
       const bytes = path.controller.windowBytes
@@ -210,7 +210,7 @@ describe('the congestion window', () => {
 
   test('drains its queue although flow control holds the backlog before the window does', () => {
     const path = new Path(Infinity, PACKET)
-    path.estimate.measured(0.5)
+    path.estimate.addSample(0.5)
     for (let i = 0; i < 10; i++) path.endRound(roundOf(path.controller.windowBytes, 0.5), BYTES_MAX)
     expect(path.controller.windowBytes).toBe(BYTES_MAX)
     for (let i = 0; i < 20; i++) {
@@ -254,25 +254,25 @@ describe('the congestion window', () => {
     expect(Number.isFinite(path.controller.bytesPerMsMax)).toBe(isPolicer)
   })
 
-  test('takes the delay of a burst for foreign only until the sender has a lasting backlog', () => {
+  test('takes the delay of a burst for external only until the sender has a lasting backlog', () => {
     const path = new Path(Infinity, PACKET)
     const { controller } = path
-    path.estimate.measured(20)
-    for (const hasRested of [true, true, false]) {
-      path.endRound(roundOf(controller.windowBytes, 200, { hasRested }), BYTES_MAX)
-      expect(controller.hasForeignDelay).toBe(hasRested)
+    path.estimate.addSample(20)
+    for (const wasAppLimited of [true, true, false]) {
+      path.endRound(roundOf(controller.windowBytes, 200, { wasAppLimited }), BYTES_MAX)
+      expect(controller.hasExternalDelay).toBe(wasAppLimited)
     }
   })
 
   test.each([
     [200, false],
     [130, true],
-  ])('has backed off in vain if half the window lowers a rate of 255 to %i: %s', (bytesPerMs, isInVain) => {
+  ])('has backed off in vain if half the window lowers a rate of 255 to %i: %s', (bytesPerMs, isFutile) => {
     const path = new Path(Infinity, PACKET)
-    path.estimate.measured(9)
+    path.estimate.addSample(9)
     for (const rate of [255, bytesPerMs, bytesPerMs])
       path.endRound(roundOf(path.controller.windowBytes, 150, { bytesPerMs: rate }), BYTES_MAX)
-    expect(path.controller.hasForeignDelay).toBe(isInVain)
+    expect(path.controller.hasExternalDelay).toBe(isFutile)
   })
 
   test('does not grow while the sender leaves it unused', () => {
@@ -283,7 +283,7 @@ describe('the congestion window', () => {
     expect(link.path.isLinkLimited).toBe(false)
   })
 
-  test.each([{ bytesPerMs: 1_000_000 }, { bytesPerMs: 50_000, isBusy: true }])(
+  test.each([{ bytesPerMs: 1_000_000 }, { bytesPerMs: 50_000, isCpuBound: true }])(
     'opens fully and leaves the padding on where processors are the limit: %o',
     changes => {
       const link = new Link({ ...changes, queueBytes: 8_388_608 })

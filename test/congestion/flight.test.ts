@@ -13,12 +13,12 @@ function sendTen(nowMs: number): void {
   count += 9
   flight.request()
   count++
-  flight.sent(nowMs)
+  flight.onSent(nowMs)
 }
 
 /** @param waitedMs  how long the request and the report have waited in the hosts; infinite: it answers no request */
 function report(receiver: number, seen: number, nowMs: number, missed = 0, { held = 0, waitedMs = 0 } = {}): number {
-  flight.reported(receiver, seq(seen), { missed, held }, nowMs - waitedMs)
+  flight.onReport(receiver, seq(seen), { missed, held }, nowMs - waitedMs)
   return flight.evaluate(nowMs)
 }
 
@@ -48,7 +48,7 @@ describe('the packets in flight', () => {
   })
 
   test('include repairs until a later request is answered', () => {
-    flight.repaired(300)
+    flight.onRepairSent(300)
     sendTen(3)
     sendTen(4)
     for (const receiver of [0, 1]) report(receiver, 30, 5)
@@ -76,7 +76,7 @@ describe('a round', () => {
       leastDelayMs: 7,
       stallMs: 0,
       jitterMs: 0,
-      isBusy: false,
+      isCpuBound: false,
       sent: 10,
       lost: 3,
       sentBytes: 1_000,
@@ -106,9 +106,9 @@ describe('a round', () => {
 
   test('says whether the receiver with the longest delay was behind', () => {
     report(0, 10, 1)
-    flight.reported(1, seq(10), { behind: true }, 9)
+    flight.onReport(1, seq(10), { behind: true }, 9)
     flight.evaluate(9)
-    expect(flight.takeRound()).toMatchObject({ delayMs: 9, isBusy: true })
+    expect(flight.takeRound()).toMatchObject({ delayMs: 9, isCpuBound: true })
   })
 
   test('does blame it if the earlier requests were lost', () => {
@@ -175,7 +175,7 @@ describe('jitter', () => {
 
 describe('a receiver whose answer is overdue', () => {
   const PATIENCE = { overdueMs: 10, bytesPerMs: 100, windowBytes: 1_000, bufferBytes: Infinity }
-  const leftBytes = (nowMs: number, changes = {}) => flight.leftBytes({ ...PATIENCE, ...changes }, nowMs)
+  const drainedBytes = (nowMs: number, changes = {}) => flight.drainedBytes({ ...PATIENCE, ...changes }, nowMs)
 
   beforeEach(() => {
     for (let ms = 3; ms < 10; ms++) sendTen(ms)
@@ -183,39 +183,39 @@ describe('a receiver whose answer is overdue', () => {
   })
 
   test('lets packets leave the network at the rate from before', () => {
-    expect([10, 15, 30, 1_000].map(ms => leftBytes(ms))).toEqual([0, 500, 2_000, 10_000])
+    expect([10, 15, 30, 1_000].map(ms => drainedBytes(ms))).toEqual([0, 500, 2_000, 10_000])
   })
 
   test('does not excuse the others', () => {
     sendTen(995)
-    expect(leftBytes(1_000)).toBe(10_000)
+    expect(drainedBytes(1_000)).toBe(10_000)
   })
 
   test('gets no more than its buffer holds during a brief silence', () => {
-    expect([100, 111].map(ms => leftBytes(ms, { bufferBytes: 3_000 }))).toEqual([2_000, 3_100])
+    expect([100, 111].map(ms => drainedBytes(ms, { bufferBytes: 3_000 }))).toEqual([2_000, 3_100])
   })
 
   test('works off its backlog at half of its rate once it answers, and is not excused meanwhile', () => {
-    expect(leftBytes(60)).toBe(5_000)
+    expect(drainedBytes(60)).toBe(5_000)
     report(1, 10, 60)
-    expect(leftBytes(500)).toBe(5_000)
+    expect(drainedBytes(500)).toBe(5_000)
     report(1, 30, 500)
-    expect(leftBytes(500)).toBe(6_000)
+    expect(drainedBytes(500)).toBe(6_000)
     report(1, 100, 501)
-    expect([leftBytes(501), flight.hasAbsent]).toEqual([10_000, false])
+    expect([drainedBytes(501), flight.hasSilent]).toEqual([10_000, false])
   })
 
   test('stays silent if it only reports packets that requested nothing', () => {
-    leftBytes(20)
+    drainedBytes(20)
     report(1, 5, 20, 0, BELATED)
-    expect(leftBytes(60)).toBe(5_000)
+    expect(drainedBytes(60)).toBe(5_000)
   })
 
   test.each([
     ['has dozed', 0.1, 0.9],
     ['is behind a queue', 20, 180],
   ])('and that %s has the delay of its catching up', (_, stepMs, delayMs) => {
-    leftBytes(300)
+    drainedBytes(300)
     for (let i = 0; i < 10; i++) {
       expect(flight.takeRound()).toBeNull()
       report(1, 10 * (i + 1), 300 + i * stepMs)

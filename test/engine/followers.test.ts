@@ -17,7 +17,7 @@ function largeGroup() {
 
 test('a borrowed lease counts from the request, however late the answer arrives', () => {
   const lease = new BorrowedLease(3, [0, 1, 2], 0)
-  lease.granted({ stamp: 100, ms: 500 }, 400)
+  lease.onGranted({ stamp: 100, ms: 500 }, 400)
   expect(lease.untilMs).toBe(600)
 })
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { newCounters } from '../../src/contract/counters.js'
-import { type ArrivalsOptions, PacketParser } from '../../src/engine/packet-parser.js'
+import { PacketParser, type PacketParserOptions } from '../../src/engine/packet-parser.js'
 import { Slab } from '../../src/slab.js'
 import { ARRIVAL_REQUEST, CONTROL, DATA, finishPacket, HEADER_BYTES, TELL, writeHeader } from '../../src/wire/header.js'
 import { TRAIN_PACKETS_MAX } from '../../src/wire/limits.js'
@@ -59,7 +59,7 @@ function handedOn(
   const heard: number[] = []
   /** Offsets of the packets that are not data, and of the first packet of each train. */
   const checked: number[] = []
-  const options: ArrivalsOptions = {
+  const options: PacketParserOptions = {
     groupTag: GROUP_TAG,
     packetBytes: () => PACKET_BYTES,
     counters,

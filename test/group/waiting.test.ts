@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import pino from 'pino'
 import type { Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { INVITED, obstacleOf } from '../../src/membership/discovery/join-blockers.js'
+import { INVITED, joinBlockerOf } from '../../src/membership/discovery/join-blockers.js'
 import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: ReturnType<typeof newWorld>
@@ -79,6 +79,6 @@ test('tell names the member that does not read', async () => {
 test('a joiner blames the packet size only if the invitation has not arrived', () => {
   const wait = { reason: INVITED, members: [], atMs: 5_000 }
   const reasonOf = (invitedAtMs: number) =>
-    obstacleOf({ group: true, answerAtMs: 5_000, refusedAtMs: 0, invitedAtMs, wait }, 0, 0, 5_010).reason
+    joinBlockerOf({ group: true, answerAtMs: 5_000, refusedAtMs: 0, invitedAtMs, wait }, 0, 0, 5_010).reason
   expect([reasonOf(0), reasonOf(5_000)]).toEqual(['packet-size', 'view-change'])
 })

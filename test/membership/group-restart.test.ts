@@ -37,7 +37,7 @@ function restart(logs: Record<string, LogEntry[]>, forged: Revive[] = []): Agree
   for (let nowMs = 0; nowMs < 10_000; nowMs += 50) {
     for (const { self, groupRestart, sent } of members) {
       for (const message of [...forged.splice(0), ...sent.splice(0)])
-        for (const to of members) to.groupRestart.received(message, self.endpoint, nowMs)
+        for (const to of members) to.groupRestart.onRevive(message, self.endpoint, nowMs)
       const founded = groupRestart.due(nowMs)
       if (founded !== null) return founded
     }
@@ -60,7 +60,7 @@ test('a vote for a smaller view does not replace the quorum of the last view in 
 test('a member promises a ballot to one incarnation only (R5)', () => {
   const { self, groupRestart, sent } = start('b2', [installed('b1', THREE)])
   for (const life of ['a2', 'a3'])
-    groupRestart.received(messageOf(life, { step: Step.PREPARE, ballot: ballotOf(1, 0) }), self.endpoint, 0)
+    groupRestart.onRevive(messageOf(life, { step: Step.PREPARE, ballot: ballotOf(1, 0) }), self.endpoint, 0)
   expect(sent.map(({ step }) => step)).toEqual([Step.PROMISE])
 })
 

@@ -18,7 +18,7 @@ function voterWithPendingVote() {
     persistVote: (_, __, act) => pending.push(act),
   }
   const agreement = new ViewAgreement(viewOf(3, 'a1', 'b1', 'c1'), 2, streams, {}, effects)
-  agreement.accept(FIRST, DECISION, [], 0)
+  agreement.onAccept(FIRST, DECISION, [], 0)
   const sync = () => {
     for (const act of pending.splice(0)) act()
   }
@@ -35,8 +35,8 @@ describe('a vote that waits for the disk', () => {
 
   test('is reported by a later promise, and not sent after it', () => {
     const { agreement, sent, sync } = voterWithPendingVote()
-    agreement.prepare(SECOND, [], true, 1)
-    agreement.accept(SECOND, DECISION, [], 2)
+    agreement.onPrepare(SECOND, [], true, 1)
+    agreement.onAccept(SECOND, DECISION, [], 2)
     sync()
     expect(sent).toMatchObject([
       { to: 1, promise: { ballot: SECOND, acceptedBallot: FIRST } },

@@ -3,7 +3,7 @@ import { RestartDelay } from '../../src/membership/leases/restart-delay.js'
 import { nextSeating } from '../../src/membership/quorum/seating.js'
 import { electorateOf } from '../../src/membership/quorum/voters.js'
 import { GroupRestart } from '../../src/membership/restart/group-restart.js'
-import { isEnough, type Returned } from '../../src/membership/restart/restart-rules.js'
+import { type AnnouncedLog, isRestartQuorum } from '../../src/membership/restart/restart-rules.js'
 import { ballotOf } from '../../src/paxos/ballot.js'
 import { FEATURES } from '../../src/wire/features.js'
 import { tutti } from '../../src/wire/generated/control.js'
@@ -27,7 +27,7 @@ const seated = (id: number, members: string, seats: string, former?: string): Ag
   formerSeats: former === undefined ? undefined : seatsOf(former),
 })
 
-const logOf = (name: string, view: AgreedView, vote?: AgreedView): Returned => ({
+const logOf = (name: string, view: AgreedView, vote?: AgreedView): AnnouncedLog => ({
   incarnation: incarnationOf(`${name}2`),
   lives: [incarnationOf(`${name}1`)],
   view,
@@ -50,7 +50,7 @@ test.each([
   ['bcd', true],
 ])('during a change from abc to abd, %s restart the group: %s (S4)', (names, expected) => {
   const change = seated(8, 'abd', 'abd', 'abc')
-  expect(isEnough([...names].map(name => logOf(name, change)))).toBe(expected)
+  expect(isRestartQuorum([...names].map(name => logOf(name, change)))).toBe(expected)
 })
 
 test('a change ends only if each member with a seat has the log (S4)', () => {
@@ -79,7 +79,7 @@ test('seats that all lack the log are no quorum (S2)', () => {
 test('a restart needs the quorum of a view without seats, even if a later vote has them (S4)', () => {
   const [last, unseated, again] = [seated(7, 'abc', 'abc'), viewOf(8, 'a1'), seated(12, 'aB', 'abc')]
   const others = [logOf('b', last, again), logOf('c', last, unseated)]
-  expect([isEnough(others), isEnough([...others, logOf('a', last)])]).toEqual([false, true])
+  expect([isRestartQuorum(others), isRestartQuorum([...others, logOf('a', last)])]).toEqual([false, true])
 })
 
 test('a log that has voted for an era enters no view with seats of an older one (S3)', () => {
@@ -127,13 +127,13 @@ test('a server that has pledged neither begins nor promises a restart until the 
   const [b, d, e] = [start('b', 1_000), start('d', 0), start('e', 0)]
   for (const { restart, sent } of [d, e]) {
     restart.due(0)
-    b.restart.received(sent[0], peerOf('d2').endpoint, 5_000)
+    b.restart.onRevive(sent[0], peerOf('d2').endpoint, 5_000)
   }
   for (const nowMs of [5_000, 5_200]) b.restart.due(nowMs)
   expect(b.sent.splice(0).map(({ step }) => step)).toEqual(Array(2).fill(tutti.Revive.Step.STANDING))
   const prepare = { ...d.sent[0], step: tutti.Revive.Step.PREPARE, ballot: ballotOf(1, 1) }
-  b.restart.received(prepare, peerOf('d2').endpoint, 5_399)
+  b.restart.onRevive(prepare, peerOf('d2').endpoint, 5_399)
   expect(b.sent).toEqual([])
-  b.restart.received(prepare, peerOf('d2').endpoint, 5_400)
+  b.restart.onRevive(prepare, peerOf('d2').endpoint, 5_400)
   expect(b.sent).toMatchObject([{ step: tutti.Revive.Step.PROMISE }])
 })

@@ -44,10 +44,10 @@ function newTiming(suppresses: boolean) {
       return this.waitMs
     },
     timeoutMs: (round: number) => 20 * 2 ** round,
-    repaired(ms: number): void {
+    onRepaired(ms: number): void {
       this.samples.push(ms)
     },
-    timedOut(): void {
+    onTimeout(): void {
       this.timeouts++
     },
   }
@@ -63,7 +63,7 @@ function start(suppresses: boolean, rangesMax?: number): void {
 /** Packets of `window` arrive in one turn. */
 function arrive(rank: number, window: Window, ...seqs: number[]): void {
   window.arrive(...seqs)
-  if (distance(window.last, window.next) >= 0) nacks.gap(rank, window)
+  if (distance(window.last, window.next) >= 0) nacks.onGap(rank, window)
 }
 
 /** The requests of this turn, as `rank/round: first+count ...`. */
@@ -196,37 +196,37 @@ describe('in a small group', () => {
     due(100)
     arrive(A, a, 6)
     due(105)
-    nacks.filled(A, 5, 112)
-    nacks.filled(A, 2, 113)
-    nacks.filled(A, 3, 114)
+    nacks.onFilled(A, 5, 112)
+    nacks.onFilled(A, 2, 113)
+    nacks.onFilled(A, 3, 114)
     expect(timing.samples).toEqual([7, 13])
     arrive(A, a, 2, 3, 5)
     due(115)
     arrive(A, a, 8)
     due(200)
     expect(due(220)).toEqual(['0/1: 7+1'])
-    nacks.filled(A, 7, 222)
+    nacks.onFilled(A, 7, 222)
     expect(timing.samples).toEqual([7, 13])
   })
 
   test('a tail probe alone reveals a lost tail', () => {
     arrive(A, a, 1, 2)
     a.last = 3
-    nacks.gap(A, a)
+    nacks.onGap(A, a)
     expect(due(100)).toEqual(['0/0: 3+1'])
     expect(due(120)).toEqual(['0/1: 3+1'])
     arrive(A, a, 3)
     a.last = 4
-    nacks.gap(A, a)
+    nacks.onGap(A, a)
     expect(due(130)).toEqual(['0/0: 4+1'])
-    nacks.filled(A, 4, 134)
+    nacks.onFilled(A, 4, 134)
     expect(timing.samples).toEqual([4])
   })
 
   test('a known gap does not cause another turn', () => {
     arrive(A, a, 2)
     due(100)
-    nacks.gap(A, a)
+    nacks.onGap(A, a)
     expect(nacks.deadlineMs).toBe(120)
   })
 
@@ -239,11 +239,11 @@ describe('in a small group', () => {
   })
 
   test('a packet that was not requested is not measured', () => {
-    nacks.filled(A, 1, 100)
+    nacks.onFilled(A, 1, 100)
     arrive(A, a, 2)
     due(100)
-    nacks.filled(A, 9, 101)
-    nacks.filled(B, 1, 101)
+    nacks.onFilled(A, 9, 101)
+    nacks.onFilled(B, 1, 101)
     expect(timing.samples).toEqual([])
   })
 
@@ -269,9 +269,9 @@ describe('in a small group', () => {
 
   test('in the first two rounds, which go to the sender alone, the NACK of another member does not replace one', () => {
     arrive(A, a, 2)
-    expect(nacks.heard(A, 0, [1, 1], 100)).toBe(false)
+    expect(nacks.onNack(A, 0, [1, 1], 100)).toBe(false)
     expect(due(100)).toEqual(['0/0: 1+1'])
-    expect(nacks.heard(A, 0, [1, 1], 101)).toBe(false)
+    expect(nacks.onNack(A, 0, [1, 1], 101)).toBe(false)
     expect(due(120)).toEqual(['0/1: 1+1'])
   })
 
@@ -279,7 +279,7 @@ describe('in a small group', () => {
     arrive(A, a, 2)
     due(100)
     due(120)
-    expect(nacks.heard(A, 2, [1, 1], 150)).toBe(true)
+    expect(nacks.onNack(A, 2, [1, 1], 150)).toBe(true)
     expect(due(160)).toEqual([])
     expect(nacks.deadlineMs).toBe(230)
     expect(due(230)).toEqual(['0/3: 1+1'])
@@ -352,7 +352,7 @@ describe('in a large group', () => {
   test('a member that receives a NACK for its own gap waits for the timeout of that repair, and then for a random time', () => {
     arrive(A, a, 2, 5)
     due(100)
-    expect(nacks.heard(A, 0, [1, 1, 3, 2], 140)).toBe(true)
+    expect(nacks.onNack(A, 0, [1, 1, 3, 2], 140)).toBe(true)
     expect(due(150)).toEqual([])
     expect(nacks.deadlineMs).toBe(160)
     expect(due(160)).toEqual([])
@@ -366,7 +366,7 @@ describe('in a large group', () => {
     due(150)
     arrive(A, a, 4)
     due(160)
-    expect(nacks.heard(A, 0, [3, 1], 161)).toBe(true)
+    expect(nacks.onNack(A, 0, [3, 1], 161)).toBe(true)
     expect(due(170)).toEqual([])
     expect(due(220)).toEqual(['0/1: 1+1 3+1'])
   })
@@ -384,26 +384,26 @@ describe('in a large group', () => {
   test('a request for fewer or other packets than are missing replaces no NACK', () => {
     arrive(A, a, 2, 5, 8)
     due(100)
-    expect(nacks.heard(A, 0, [1, 1, 3, 1, 6, 2], 110)).toBe(false)
-    expect(nacks.heard(A, 0, [1, 1, 3, 2], 110)).toBe(false)
-    expect(nacks.heard(A, 0, [2, 10], 110)).toBe(false)
-    expect(nacks.heard(A, 0, [], 110)).toBe(false)
-    expect(nacks.heard(A, 0, [1], 110)).toBe(false)
-    expect(nacks.heard(B, 0, [1, 10], 110)).toBe(false)
+    expect(nacks.onNack(A, 0, [1, 1, 3, 1, 6, 2], 110)).toBe(false)
+    expect(nacks.onNack(A, 0, [1, 1, 3, 2], 110)).toBe(false)
+    expect(nacks.onNack(A, 0, [2, 10], 110)).toBe(false)
+    expect(nacks.onNack(A, 0, [], 110)).toBe(false)
+    expect(nacks.onNack(A, 0, [1], 110)).toBe(false)
+    expect(nacks.onNack(B, 0, [1, 10], 110)).toBe(false)
     expect(due(150)).toEqual(['0/0: 1+1 3+2 6+2'])
   })
 
   test('a request for more packets than are missing replaces a NACK', () => {
     arrive(A, a, 2, 5)
     due(100)
-    expect(nacks.heard(A, 0, [0, 2, 3, 9, 50, 1], 110)).toBe(true)
+    expect(nacks.onNack(A, 0, [0, 2, 3, 9, 50, 1], 110)).toBe(true)
   })
 
   test('a request that leaves out packets that have arrived replaces a NACK', () => {
     arrive(A, a, 2, 5)
     due(100)
     arrive(A, a, 1, 4)
-    expect(nacks.heard(A, 0, [3, 1], 110)).toBe(true)
+    expect(nacks.onNack(A, 0, [3, 1], 110)).toBe(true)
     expect(due(130)).toEqual([])
   })
 
@@ -411,7 +411,7 @@ describe('in a large group', () => {
     arrive(A, a, 2)
     due(100)
     arrive(A, a, 1)
-    expect(nacks.heard(A, 0, [1, 1], 110)).toBe(false)
+    expect(nacks.onNack(A, 0, [1, 1], 110)).toBe(false)
   })
 
   test('a request of a lower round reaches fewer members that could answer, and replaces no NACK', () => {
@@ -419,8 +419,8 @@ describe('in a large group', () => {
     due(100)
     due(150)
     due(170)
-    expect(nacks.heard(A, 0, [1, 1], 180)).toBe(false)
-    expect(nacks.heard(A, 1, [1, 1], 181)).toBe(true)
+    expect(nacks.onNack(A, 0, [1, 1], 180)).toBe(false)
+    expect(nacks.onNack(A, 1, [1, 1], 181)).toBe(true)
     expect(due(220)).toEqual([])
     expect(nacks.deadlineMs).toBe(221)
   })
@@ -428,7 +428,7 @@ describe('in a large group', () => {
   test("after another member's request, the gap has the round of that request", () => {
     arrive(A, a, 2)
     due(100)
-    nacks.heard(A, 3, [1, 1], 110)
+    nacks.onNack(A, 3, [1, 1], 110)
     expect(due(150)).toEqual([])
     expect(due(270)).toEqual([])
     expect(due(320)).toEqual(['0/4: 1+1'])
@@ -438,16 +438,16 @@ describe('in a large group', () => {
     arrive(A, a, 2)
     due(100)
     expect(due(150)).toEqual(['0/0: 1+1'])
-    expect(nacks.heard(A, 0, [1, 1], 151)).toBe(false)
+    expect(nacks.onNack(A, 0, [1, 1], 151)).toBe(false)
     expect(nacks.deadlineMs).toBe(170)
-    nacks.filled(A, 1, 158)
+    nacks.onFilled(A, 1, 158)
     expect(timing.samples).toEqual([8])
   })
 
   test('after a suppressed NACK, a new gap has a random wait of its own', () => {
     arrive(A, a, 2)
     due(100)
-    nacks.heard(A, 0, [1, 1], 148)
+    nacks.onNack(A, 0, [1, 1], 148)
     arrive(A, a, 4)
     expect(due(149)).toEqual([])
     expect(nacks.deadlineMs).toBe(168)
@@ -459,13 +459,13 @@ describe('in a large group', () => {
   test('the time until a repair is not measured if another member requested it', () => {
     arrive(A, a, 2)
     due(100)
-    nacks.heard(A, 0, [1, 1], 110)
-    nacks.filled(A, 1, 120)
+    nacks.onNack(A, 0, [1, 1], 110)
+    nacks.onFilled(A, 1, 120)
     arrive(A, a, 1, 4)
     due(130)
     due(180)
-    expect(nacks.heard(A, 1, [3, 1], 181)).toBe(true)
-    nacks.filled(A, 3, 190)
+    expect(nacks.onNack(A, 1, [3, 1], 181)).toBe(true)
+    nacks.onFilled(A, 3, 190)
     expect(timing.samples).toEqual([])
   })
 
@@ -474,7 +474,7 @@ describe('in a large group', () => {
     due(100)
     due(150)
     due(170)
-    nacks.filled(A, 1, 175)
+    nacks.onFilled(A, 1, 175)
     expect(timing.samples).toEqual([25])
   })
 })

@@ -31,7 +31,7 @@ function due(nowMs: number, from = repair): string[] {
 
 test('the sender resends packets at the end of the turn, by unicast if one member requested them', () => {
   expect(repair.deadlineMs).toBe(Number.POSITIVE_INFINITY)
-  repair.requested(SELF, window, B, 0, [5, 2, 9, 1], 100)
+  repair.onNack(SELF, window, B, 0, [5, 2, 9, 1], 100)
   expect(repair.deadlineMs).toBeLessThanOrEqual(100)
   expect(due(100)).toEqual(['0:5>2', '0:6>2', '0:9>2'])
   expect(repair.deadlineMs).toBe(Number.POSITIVE_INFINITY)
@@ -39,82 +39,82 @@ test('the sender resends packets at the end of the turn, by unicast if one membe
 })
 
 test('a packet that several members miss is multicast once; a packet that one member misses is unicast', () => {
-  repair.requested(SELF, window, B, 0, [5, 2], 100)
-  repair.requested(SELF, window, C, 0, [6, 2], 100)
+  repair.onNack(SELF, window, B, 0, [5, 2], 100)
+  repair.onNack(SELF, window, C, 0, [6, 2], 100)
   expect(due(100)).toEqual(['0:5>2', '0:6>all', '0:7>3'])
 })
 
 test('a stand-in resends without a wait, also what was requested before it knew its part', () => {
-  repair.requested(B, window, C, 2, [5, 1], 100)
-  repair.requested(C, window, B, 2, [9, 1], 100)
+  repair.onNack(B, window, C, 2, [5, 1], 100)
+  repair.onNack(C, window, B, 2, [9, 1], 100)
   expect(due(100)).toEqual([])
   repair.standIn([B])
   expect(due(101)).toEqual([`${B}:5>all`])
-  repair.requested(B, window, C, 2, [6, 1], 102)
+  repair.onNack(B, window, C, 2, [6, 1], 102)
   expect(due(102)).toEqual([`${B}:6>all`])
 })
 
 test('two equal requests in one turn count as one', () => {
-  repair.requested(SELF, window, B, 0, [5, 1], 100)
-  repair.requested(SELF, window, B, 0, [5, 1], 100)
+  repair.onNack(SELF, window, B, 0, [5, 1], 100)
+  repair.onNack(SELF, window, B, 0, [5, 1], 100)
   expect(due(100)).toEqual(['0:5>2'])
 })
 
 test('if members suppress their NACKs, one request stands for many, so the repair is multicast', () => {
   const large = new Repair(SELF, { ...timing, suppresses: true })
-  large.requested(SELF, window, B, 0, [5, 1], 100)
+  large.onNack(SELF, window, B, 0, [5, 1], 100)
   expect(due(100, large)).toEqual(['0:5>all'])
 })
 
 test('from the third round on all members receive a NACK and may suppress theirs, so the repair is multicast', () => {
-  repair.requested(SELF, window, B, 1, [5, 1], 100)
+  repair.onNack(SELF, window, B, 1, [5, 1], 100)
   expect(due(100)).toEqual(['0:5>2'])
-  repair.requested(SELF, window, B, 2, [5, 1], 130)
+  repair.onNack(SELF, window, B, 2, [5, 1], 130)
   expect(due(130)).toEqual(['0:5>all'])
 })
 
 test('a repeated request is ignored for a round trip after the repair', () => {
-  repair.requested(SELF, window, B, 0, [5, 1], 100)
+  repair.onNack(SELF, window, B, 0, [5, 1], 100)
   expect(due(100)).toEqual(['0:5>2'])
-  repair.requested(SELF, window, B, 0, [5, 1], 109.9)
+  repair.onNack(SELF, window, B, 0, [5, 1], 109.9)
   expect(due(109.9)).toEqual([])
-  repair.requested(SELF, window, B, 0, [5, 1], 110)
+  repair.onNack(SELF, window, B, 0, [5, 1], 110)
   expect(due(110)).toEqual(['0:5>2'])
 })
 
 test('a request of a higher round means that the repair was lost, and is answered at once', () => {
-  repair.requested(SELF, window, B, 0, [5, 1], 100)
+  repair.onNack(SELF, window, B, 0, [5, 1], 100)
   expect(due(100)).toEqual(['0:5>2'])
-  repair.requested(SELF, window, B, 1, [5, 1], 104)
+  repair.onNack(SELF, window, B, 1, [5, 1], 104)
   expect(due(104)).toEqual(['0:5>2'])
-  repair.requested(SELF, window, B, 1, [5, 1], 105)
+  repair.onNack(SELF, window, B, 1, [5, 1], 105)
   expect(due(105)).toEqual([])
 })
 
 test('a second member that requests a packet shortly after the first gets it by multicast, which also serves a third', () => {
-  repair.requested(SELF, window, B, 0, [5, 1], 100)
+  repair.onNack(SELF, window, B, 0, [5, 1], 100)
   expect(due(100)).toEqual(['0:5>2'])
-  repair.requested(SELF, window, C, 0, [5, 1], 101)
+  repair.onNack(SELF, window, C, 0, [5, 1], 101)
   expect(due(101)).toEqual(['0:5>all'])
-  repair.requested(SELF, window, OTHER, 0, [5, 1], 102)
+  repair.onNack(SELF, window, OTHER, 0, [5, 1], 102)
   expect(due(102)).toEqual([])
 })
 
 test('a repair has the highest round of its requests', () => {
-  repair.requested(SELF, window, B, 0, [5, 1], 100)
-  repair.requested(SELF, window, C, 1, [5, 1], 100)
+  repair.onNack(SELF, window, B, 0, [5, 1], 100)
+  repair.onNack(SELF, window, C, 1, [5, 1], 100)
   expect(due(100)).toEqual(['0:5>all'])
-  repair.requested(SELF, window, C, 1, [5, 1], 101)
+  repair.onNack(SELF, window, C, 1, [5, 1], 101)
   expect(due(101)).toEqual([])
-  repair.requested(SELF, window, C, 2, [5, 1], 102)
+  repair.onNack(SELF, window, C, 2, [5, 1], 102)
   expect(due(102)).toEqual(['0:5>all'])
 })
 
 test('for two rounds only its sender resends a packet; then any member that holds it does, after a random wait', () => {
-  repair.requested(OTHER, window, B, 0, [5, 1], 100)
-  repair.requested(OTHER, window, B, 1, [5, 1], 103)
+  repair.onNack(OTHER, window, B, 0, [5, 1], 100)
+  repair.onNack(OTHER, window, B, 1, [5, 1], 103)
   expect(repair.deadlineMs).toBe(Number.POSITIVE_INFINITY)
-  repair.requested(OTHER, window, B, 2, [5, 2], 110)
+  repair.onNack(OTHER, window, B, 2, [5, 2], 110)
   expect(repair.deadlineMs).toBe(117)
   expect(due(110)).toEqual([])
   expect(due(116.9)).toEqual([])
@@ -122,40 +122,40 @@ test('for two rounds only its sender resends a packet; then any member that hold
 })
 
 test('a member does not resend a packet that another member has just resent', () => {
-  repair.requested(OTHER, window, B, 2, [5, 2], 110)
-  repair.seen(OTHER, 5, 114)
+  repair.onNack(OTHER, window, B, 2, [5, 2], 110)
+  repair.onDuplicate(OTHER, 5, 114)
   expect(due(117)).toEqual(['1:6>all'])
-  repair.requested(OTHER, window, C, 2, [5, 1], 118)
+  repair.onNack(OTHER, window, C, 2, [5, 1], 118)
   expect(due(140)).toEqual([])
-  repair.requested(OTHER, window, C, 3, [5, 1], 141)
+  repair.onNack(OTHER, window, C, 3, [5, 1], 141)
   expect(due(148)).toEqual(['1:5>all'])
 })
 
 test('packets of two senders with the same number are kept apart', () => {
-  repair.requested(OTHER, window, B, 2, [5, 1], 110)
-  repair.seen(B, 5, 111)
-  repair.seen(OTHER, 6, 111)
-  repair.requested(SELF, window, B, 0, [5, 1], 111)
+  repair.onNack(OTHER, window, B, 2, [5, 1], 110)
+  repair.onDuplicate(B, 5, 111)
+  repair.onDuplicate(OTHER, 6, 111)
+  repair.onNack(SELF, window, B, 0, [5, 1], 111)
   expect(due(111)).toEqual(['0:5>2'])
   expect(repair.deadlineMs).toBe(117)
   expect(due(117)).toEqual(['1:5>all'])
 })
 
 test('a later repair does not delay an earlier one', () => {
-  repair.requested(SELF, window, B, 0, [5, 1], 100)
-  repair.requested(OTHER, window, B, 2, [5, 1], 100)
+  repair.onNack(SELF, window, B, 0, [5, 1], 100)
+  repair.onNack(OTHER, window, B, 2, [5, 1], 100)
   expect(repair.deadlineMs).toBeLessThanOrEqual(100)
   expect(due(100)).toEqual(['0:5>2'])
   expect(repair.deadlineMs).toBe(107)
 })
 
 test('a member resends only packets that it holds', () => {
-  repair.requested(SELF, source(10, 20, [12]), B, 0, [8, 6, 19, 9], 100)
+  repair.onNack(SELF, source(10, 20, [12]), B, 0, [8, 6, 19, 9], 100)
   expect(due(100)).toEqual(['0:10>2', '0:11>2', '0:13>2', '0:19>2', '0:20>2'])
 })
 
 test('packets across the wrap of the numbers are resent', () => {
-  repair.requested(SELF, source(-2, 1), B, 0, [0xfffffffd, 6], 100)
+  repair.onNack(SELF, source(-2, 1), B, 0, [0xfffffffd, 6], 100)
   expect(due(100)).toEqual(['0:-2>2', '0:-1>2', '0:0>2', '0:1>2'])
 })
 
@@ -163,17 +163,17 @@ test('a request with any numbers makes the member look at no more packets than t
   let looks = 0
   const counted = { ...window, has: (seq: number) => window.has(seq) && ++looks > 0 }
   const everything = [0, 0xffffffff, 0, 0xffffffff, 0x80000000, 0xffffffff, 1, 100, 50]
-  repair.requested(SELF, counted, B, 0, everything, 100)
+  repair.onNack(SELF, counted, B, 0, everything, 100)
   expect(looks).toBe(100)
   expect(due(100)).toHaveLength(100)
-  repair.requested(SELF, source(1, 0), B, 0, everything, 200)
+  repair.onNack(SELF, source(1, 0), B, 0, everything, 200)
   expect(due(200)).toEqual([])
 })
 
 test('a turn resends a bounded number of packets', () => {
   const large = source(1, 100_000)
-  repair.requested(SELF, large, B, 0, [1, 100_000], 100)
+  repair.onNack(SELF, large, B, 0, [1, 100_000], 100)
   expect(due(100)).toHaveLength(2048)
-  repair.requested(SELF, large, B, 0, [2049, 3], 101)
+  repair.onNack(SELF, large, B, 0, [2049, 3], 101)
   expect(due(101)).toEqual(['0:2049>2', '0:2050>2', '0:2051>2'])
 })

@@ -66,10 +66,10 @@ test('a member learns who holds a stream from its sender and, in a small group, 
       const held = Array.from({ length: SIZE }, () => new Array(SIZE).fill(0))
       for (const { member, origin, upTo, isWord } of acts) {
         if (isWord) {
-          stability.told(origin, plus(START, upTo))
+          stability.onStable(origin, plus(START, upTo))
           told[origin] = Math.max(told[origin], upTo)
         } else {
-          stability.holds(member, origin, plus(START, upTo))
+          stability.onReport(member, origin, plus(START, upTo))
           held[origin][member] = Math.max(held[origin][member], upTo)
         }
         for (let of = 0; of < SIZE; of++) {
@@ -89,6 +89,6 @@ test('in a view of two, a packet that this member has received is stable', () =>
   const stability = new Stability(2, 0, START, true)
   expect(stability.isStable(1, plus(START, 9))).toBe(true)
   expect(stability.isStable(0, plus(START, 1))).toBe(false)
-  stability.holds(1, 0, plus(START, 1))
+  stability.onReport(1, 0, plus(START, 1))
   expect(stability.isStable(0, plus(START, 1))).toBe(true)
 })

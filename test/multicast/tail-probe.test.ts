@@ -15,7 +15,7 @@ function announcements(announcer: TailProbe, count: number): number[] {
 
 test('after a burst the sender sends tail probes at growing intervals, finally one in each status interval', () => {
   const announcer = new TailProbe()
-  announcer.sent(1000)
+  announcer.onSent(1000)
   const times = announcements(announcer, 12)
   const intervals = times.map((atMs, i) => atMs - (times[i - 1] ?? 1000))
   expect(intervals).toEqual([1, 2, 4, 8, 16, 32, 64, 128, STATUS_MS, STATUS_MS, STATUS_MS, STATUS_MS])
@@ -23,7 +23,7 @@ test('after a burst the sender sends tail probes at growing intervals, finally o
 
 test('a tail probe is not sent before its time', () => {
   const announcer = new TailProbe()
-  announcer.sent(1000)
+  announcer.onSent(1000)
   expect(announcer.due(1000.9)).toBe(false)
   expect(announcer.due(1001)).toBe(true)
   expect(announcer.due(1001)).toBe(false)
@@ -31,10 +31,10 @@ test('a tail probe is not sent before its time', () => {
 
 test('every new packet restarts the intervals, so there is no tail probe during a burst', () => {
   const announcer = new TailProbe()
-  announcer.sent(1000)
+  announcer.onSent(1000)
   announcements(announcer, 5)
-  announcer.sent(1040)
-  announcer.sent(1040.5)
+  announcer.onSent(1040)
+  announcer.onSent(1040.5)
   expect(announcer.due(1041)).toBe(false)
   expect(announcements(announcer, 2)).toEqual([1041.5, 1043.5])
 })
@@ -42,7 +42,7 @@ test('every new packet restarts the intervals, so there is no tail probe during 
 test('there is no tail probe before the first packet, nor after all members have every packet', () => {
   const announcer = new TailProbe()
   expect(announcer.due(1e9)).toBe(false)
-  announcer.sent(1000)
+  announcer.onSent(1000)
   announcer.stop()
   expect(announcer.due(1e9)).toBe(false)
 })
@@ -50,13 +50,13 @@ test('there is no tail probe before the first packet, nor after all members have
 test('probes begin later while nothing is lost and the window is open', () => {
   const probe = new TailProbe()
   const delaysAt = (nowMs: number, isHeld = false) => {
-    probe.sent(nowMs, isHeld)
+    probe.onSent(nowMs, isHeld)
     return announcements(probe, 2).map(atMs => atMs - nowMs)
   }
   expect(delaysAt(0)).toEqual([1, 3])
   expect(delaysAt(UNTRIED_MS)).toEqual([10, 30])
   expect(delaysAt(2_000, true)).toEqual([1, 3])
-  probe.nacked(3_000)
+  probe.onNack(3_000)
   expect(delaysAt(2_900 + LOSSY_MS)).toEqual([1, 3])
   expect(delaysAt(3_000 + LOSSY_MS)).toEqual([10, 30])
 })

@@ -76,7 +76,7 @@ describe('receive window', () => {
     for (const n of [0, 1, 2]) insert(window, n)
     for (const n of [0x7ffffffe, 0x7fffffff, 0x80000000, 0x80000001, 0x80000002]) {
       expect(insert(window, n), `${n}`).toBe(BEYOND)
-      expect(window.exists(nth(n)), `${n}`).toBe(false)
+      expect(window.extendTo(nth(n)), `${n}`).toBe(false)
     }
     expect([window.next, window.last]).toEqual([nth(3), nth(2)])
   })
@@ -85,7 +85,7 @@ describe('receive window', () => {
     const window = fresh()
     for (const n of [0, 1, 3, 5]) insert(window, n)
     for (const n of [-0x7ffffff8, -0x7ffffffc, -0x7ffffffe]) {
-      expect(window.exists(nth(n)), `${n}`).toBe(true)
+      expect(window.extendTo(nth(n)), `${n}`).toBe(true)
       expect(window.last).toBe(nth(5))
     }
   })
@@ -101,14 +101,14 @@ describe('receive window', () => {
   test('shows a gap after a tail probe, ignores an old one and rejects an impossible one', () => {
     const window = fresh()
     insert(window, 0)
-    expect(window.exists(nth(2))).toBe(true)
+    expect(window.extendTo(nth(2))).toBe(true)
     expect([window.hasGap, window.last]).toEqual([true, nth(2)])
     expect(window.has(nth(2))).toBe(false)
-    expect(window.exists(nth(1))).toBe(true)
+    expect(window.extendTo(nth(1))).toBe(true)
     expect(window.last).toBe(nth(2))
-    expect(window.exists(nth(CAPACITY))).toBe(false)
+    expect(window.extendTo(nth(CAPACITY))).toBe(false)
     expect(window.last).toBe(nth(2))
-    expect(window.exists(nth(CAPACITY - 1))).toBe(true)
+    expect(window.extendTo(nth(CAPACITY - 1))).toBe(true)
   })
 
   test('releases packets in sequence, but none behind a gap', () => {
@@ -176,7 +176,7 @@ describe('receive window', () => {
                 held.delete(++released)
             } else {
               const n = released + 1 + step.announce
-              expect(window.exists(plus(first, n))).toBe(n - released <= CAPACITY)
+              expect(window.extendTo(plus(first, n))).toBe(n - released <= CAPACITY)
               if (n - released <= CAPACITY) last = Math.max(last, n)
             }
             expect([window.next, window.last, window.released]).toEqual([next, last, released].map(n => plus(first, n)))

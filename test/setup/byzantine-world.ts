@@ -34,7 +34,7 @@ interface Setup extends JoinOptions {
 }
 
 /** A simulated Byzantine group of a, b, c and d. The first primary is a. */
-export class ByzantineWorld extends World {
+export class ByzantineWorld extends World<App> {
   /** Every report of a call that waits. */
   readonly reports: Waiting[] = []
   readonly #setup: Setup

@@ -12,7 +12,7 @@ export interface Application {
 }
 
 /** A simulated network for members with logs. They sync only when the protocol requires it. */
-export class LoggedWorld extends World {
+export class LoggedWorld extends World<Application> {
   constructor(options: SimulationOptions = {}) {
     super({ ...SMALL_NETWORK, ...options })
   }

@@ -6,7 +6,7 @@ import type { ViewEvent } from '../../src/types.js'
 const GROUP = 'orders'
 
 /** A simulation of one group whose members share their options. Subclasses override `spawn` to add an application. */
-export class World extends Simulation {
+export class World<Spawned = Group> extends Simulation {
   /** By name: the running members whose `join` has resolved. */
   readonly groups: Record<string, Group> = {}
   /** By name: the last report of a call that waits. */
@@ -39,13 +39,13 @@ export class World extends Simulation {
   }
 
   /** Starts a process that reads all events, and lets no time pass. @param open  `openGroup` of its release */
-  async spawn(name: string, options: JoinOptions = {}, open = openGroup): Promise<Group> {
+  async spawn(name: string, options: JoinOptions = {}, open = openGroup): Promise<Spawned> {
     const group = await this.start(GROUP, this.optionsOf(name, options), open)
     this.groups[name] = group
     this.views[name] = []
     this.logs[name] = []
     void collectEvents(group, this.views[name], this.logs[name])
-    return group
+    return group as Spawned
   }
 
   /** Starts a process, and gives it a second. */

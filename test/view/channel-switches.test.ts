@@ -37,12 +37,12 @@ function write(
 ): Uint8Array[] {
   const outbox = new Outbox()
   const throttle = new Throttle(null)
-  throttle.areBytesScarce = isScarce
+  throttle.isBandwidthLimited = isScarce
   const shape = { firstSeq: FIRST_SEQ, receivers: 1, windowBytes: 1 << 22, capacity: CAPACITY }
   const out = new SendStream(
     { ...shape, frame, to: null, pool: trainSlabs(), throttle },
     outbox,
-    { closed: () => {}, consumed: () => FIRST_SEQ },
+    { onClosed: () => {}, lastConsumed: () => FIRST_SEQ },
     new CausalStamp({ delivered: new Float64Array(1), deliveredCount: 0 }, 0),
   )
   out.writesSwitches = writesSwitches
@@ -68,7 +68,7 @@ function read(packets: readonly Uint8Array[], { readsSwitches = true, slabBytes 
     { rank: 0, firstSeq: FIRST_SEQ, capacity: CAPACITY, messageBytesMax: 100_000, assembly, readsSwitches },
     {
       delivered: ({ bytes }, offset, end, count, _rank, seq) => {
-        reader.delivered(seq)
+        reader.onDelivered(seq)
         for (let i = 0; i < count; i++) {
           const length = readU32(bytes, offset)
           found.push({ channel: reader.channel, way, bytes: Buffer.from(bytes.buffer, offset + 4, length) })

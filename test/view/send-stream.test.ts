@@ -42,7 +42,7 @@ class Bench {
         throttle: new Throttle(null),
       },
       this.outbox,
-      { closed: () => {}, consumed: () => this.out.window.last },
+      { onClosed: () => {}, lastConsumed: () => this.out.window.last },
       new CausalStamp(this.#causal, 0),
     )
   }

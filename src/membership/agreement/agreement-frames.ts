@@ -52,30 +52,30 @@ export class AgreementFrames {
     const { prepare, promise, fill, filled, accept, accepted, outbid } = body
     const agreement = this.#agreement
     this.#roundMax = Math.min(ROUND_MAX, ROUNDS_AT_ONCE + (nowMs - this.#installedAtMs) / ROUND_MS)
-    if (prepare) return this.#prepare(rank, prepare, nowMs)
-    if (promise) return this.#promise(rank, promise)
-    if (fill) return this.#fill(rank, fill, nowMs)
-    if (filled) agreement.filled(rank, filled.ballot ?? 0)
+    if (prepare) return this.#onPrepare(rank, prepare, nowMs)
+    if (promise) return this.#onPromise(rank, promise)
+    if (fill) return this.#onFill(rank, fill, nowMs)
+    if (filled) agreement.onFilled(rank, filled.ballot ?? 0)
     else if (accept) {
       const decision = decodeDecisionOn(this.#view, accept.value)
       if (decision === undefined || !this.#isBallot(accept.ballot, rank)) return false
-      agreement.accept(accept.ballot, decision, accept.heard ?? [], nowMs)
-    } else if (accepted) agreement.accepted(rank, accepted.ballot ?? 0)
+      agreement.onAccept(accept.ballot, decision, accept.heard ?? [], nowMs)
+    } else if (accepted) agreement.onAccepted(rank, accepted.ballot ?? 0)
     else if (outbid) {
       if (!this.#isBallot(outbid.ballot)) return false
-      agreement.outbid(outbid.ballot, nowMs)
+      agreement.onOutbid(outbid.ballot, nowMs)
     }
     return true
   }
 
-  #prepare(rank: number, { ballot, accused, heard }: tutti.Prepare.$Properties, nowMs: number): boolean {
+  #onPrepare(rank: number, { ballot, accused, heard }: tutti.Prepare.$Properties, nowMs: number): boolean {
     const suspects = accused ?? []
     if (!this.#isBallot(ballot, rank) || suspects.some(suspect => suspect >= this.#size)) return false
-    this.#agreement.prepare(ballot, heard ?? [], this.#areShared(suspects, rank, nowMs), nowMs)
+    this.#agreement.onPrepare(ballot, heard ?? [], this.#areShared(suspects, rank, nowMs), nowMs)
     return true
   }
 
-  #promise(rank: number, promise: tutti.Promise.$Properties): boolean {
+  #onPromise(rank: number, promise: tutti.Promise.$Properties): boolean {
     const { ballot, acceptedBallot, acceptedValue } = promise
     const received = decodeHeld(promise, this.#streams)
     if (!this.#isBallot(ballot, this.#self) || received === undefined) return false
@@ -85,15 +85,15 @@ export class AgreementFrames {
       if (value === undefined || !this.#isBallot(acceptedBallot)) return false
       accepted = { ballot: acceptedBallot, value }
     }
-    this.#agreement.promise(rank, ballot, received, accepted)
+    this.#agreement.onPromise(rank, ballot, received, accepted)
     return true
   }
 
-  #fill(rank: number, fill: tutti.Fill.$Properties, nowMs: number): boolean {
+  #onFill(rank: number, fill: tutti.Fill.$Properties, nowMs: number): boolean {
     const { ballot, cut, heard } = fill
     const standIns = decodeStandIns(fill.standIns ?? [], this.#size)
     if (cut?.length !== this.#size || !this.#isBallot(ballot, rank) || standIns === undefined) return false
-    this.#agreement.fill(ballot, cut.map(serial), standIns, heard ?? [], nowMs)
+    this.#agreement.onFill(ballot, cut.map(serial), standIns, heard ?? [], nowMs)
     return true
   }
 

@@ -43,7 +43,7 @@ export class Closing {
     const mayDeliver = this.#isNext || next === null || isLeaving
     if (!isFilled && nowMs < this.untilMs && mayDeliver) return 'open'
     const isDelivered = isFilled && mayDeliver && this.#streams.close(cut)
-    if (isDelivered) this.#decisions.delivered(this.closed.tag, this.#streams.index)
+    if (isDelivered) this.#decisions.onDelivered(this.closed.tag, this.#streams.index)
     if (this.#isNext && isFilled) return 'next'
     if (next === null) return 'ended'
     // If the group has excluded a leaver before the end of its messages, it has not left gracefully.

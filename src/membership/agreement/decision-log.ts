@@ -67,13 +67,13 @@ export class DecisionLog {
   }
 
   /** Records the decision that admitted this member, which it received from `rank` of the closed view. */
-  joined(tag: number, rank: number, decision: ViewDecision, index: number): void {
+  onJoined(tag: number, rank: number, decision: ViewDecision, index: number): void {
     const answeredAtMs = new Float64Array([Number.NEGATIVE_INFINITY])
     this.#entries.set(tag, { closed: null, rank, decision, answeredAtMs, index })
   }
 
   /** This member has installed a view, in which it has that rank. */
-  entered(view: AgreedView, rank: number): void {
+  onInstalled(view: AgreedView, rank: number): void {
     const { lineage, id } = view
     this.wasEnrolled ||= isEnrolled(view, rank)
     this.lastView = view
@@ -106,7 +106,7 @@ export class DecisionLog {
   }
 
   /** This member has delivered the view with that tag to its end. @param index  of its last total-order message */
-  delivered(tag: number, index: number): void {
+  onDelivered(tag: number, index: number): void {
     const entry = this.#entries.get(tag)
     if (entry !== undefined) entry.index = index
   }

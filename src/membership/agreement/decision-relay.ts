@@ -17,7 +17,7 @@ const MULTICAST_ONLY_MS = 500
 /** Frames that arrive this soon were on their way before the decision. */
 const IN_FLIGHT_MS = 10
 /** How many times a member that remains alone resends the decision, so that the others can leave. */
-const FAREWELLS = 4
+const FINAL_RESENDS = 4
 
 /** How long a leaver waits until the others can do without it. */
 export const LINGER_MS = 2_000
@@ -64,7 +64,7 @@ export class DecisionRelay {
   }
 
   /** This member has learnt the decision about the view of `watch`. */
-  closed({ view, streams }: ViewWatch, nowMs: number): void {
+  onClosed({ view, streams }: ViewWatch, nowMs: number): void {
     this.#closed = { tag: view.tag, topology: streams.topology, atMs: nowMs }
   }
 
@@ -98,7 +98,7 @@ export class DecisionRelay {
   answer(viewTag: number, rank: number, watch: ViewWatch | null, nowMs: number): void {
     const closed = this.#closed
     if (closed?.tag === viewTag && closed.topology.isFollower(rank) && nowMs < closed.atMs + MULTICAST_ONLY_MS) {
-      if (rank < closed.topology.size && nowMs >= closed.atMs + IN_FLIGHT_MS) this.#missed(nowMs)
+      if (rank < closed.topology.size && nowMs >= closed.atMs + IN_FLIGHT_MS) this.#onMissed(nowMs)
       return
     }
     const answer = this.#decisions.answer(viewTag, rank, nowMs)
@@ -106,7 +106,7 @@ export class DecisionRelay {
     this.#send(answer.to, viewTag, answer.rank, decideFrame(answer, isSettled(answer.decision, watch)))
   }
 
-  #missed(nowMs: number): void {
+  #onMissed(nowMs: number): void {
     const resend = this.#resend
     if (resend === null) return
     resend.isMissed = true
@@ -119,7 +119,7 @@ export class DecisionRelay {
     const isInstalled = watch !== null && watch.view.tag === decision.next?.tag && watch.isInstalledByCore
     const isAlone = watch?.view.members.length === 1
     const hadFollowers = this.#closed?.topology.hasFollowers === true
-    if (nowMs >= resend.untilMs || (isAlone ? resend.times >= FAREWELLS : isInstalled && !hadFollowers))
+    if (nowMs >= resend.untilMs || (isAlone ? resend.times >= FINAL_RESENDS : isInstalled && !hadFollowers))
       this.#resend = null
     else if (isAlone || !isInstalled || resend.isMissed) {
       resend.isMissed = false

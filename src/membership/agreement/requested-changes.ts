@@ -26,7 +26,7 @@ const PROMOTE_MS = 100
 const HOLD_MS_PER_MEMBER = 1
 const HOLD_MS_MAX = 500
 /** How long an invitation into another lineage is valid. That lineage may be gone later. */
-const INTO_MS = 1_000
+const MERGE_MS = 1_000
 
 export interface Joiners {
   /** Whether some invited joiners are about to answer. */
@@ -64,7 +64,7 @@ export class RequestedChanges {
   readonly #givenUp = new Set<string>()
   /** The lineage that replaces this one, and until when that is planned. */
   #merge: Merge | null = null
-  #intoUntilMs = 0
+  #mergeUntilMs = 0
   #atMs = Number.POSITIVE_INFINITY
   /** Until when a change waits for invited joiners. */
   #collectUntilMs = 0
@@ -86,12 +86,12 @@ export class RequestedChanges {
   }
 
   /** A joiner may enter the next view. */
-  joinerReady(nowMs: number): void {
+  onJoinerReady(nowMs: number): void {
     if (this.#collectUntilMs < nowMs) this.#collectUntilMs = nowMs + COLLECT_MS_MAX
     this.#request(nowMs + COLLECT_MS)
   }
 
-  leave(rank: number, nowMs: number): void {
+  onLeaveRequest(rank: number, nowMs: number): void {
     this.#leaving.add(rank)
     const staying = this.#view.members.filter((_, rank) => !this.#leaving.has(rank))
     // A view change now would have to keep the leaver. The member that receives the log triggers one later, by
@@ -108,7 +108,7 @@ export class RequestedChanges {
   }
 
   /** The member has the group's state, and wants to vote. */
-  vote(rank: number, nowMs: number): void {
+  onVoteRequest(rank: number, nowMs: number): void {
     this.#received.add(this.#view.members[rank].incarnation)
     // After a restart with seats, writes wait for this vote.
     const isUrgent = this.#view.seats !== undefined && lacksVoters(this.#view)
@@ -146,7 +146,7 @@ export class RequestedChanges {
    * A member has sent its profile. Once all have a feature that the view lacks, the next view switches it on.
    * The next view also takes a new packet size.
    */
-  announced(rank: number, profile: Profile, nowMs: number): void {
+  onProfile(rank: number, profile: Profile, nowMs: number): void {
     const view = this.#view
     this.#profiles.set(view.members[rank].incarnation, profile)
     if (profile.isLeaving) this.#leaving.add(rank)
@@ -160,12 +160,12 @@ export class RequestedChanges {
   /** Schedules the end of this lineage in favour of another one. */
   giveWay(merge: Merge, nowMs: number): void {
     this.#merge = merge
-    this.#intoUntilMs = nowMs + INTO_MS
+    this.#mergeUntilMs = nowMs + MERGE_MS
     this.#request(nowMs)
   }
 
   isGivingWay(nowMs: number): boolean {
-    return this.#merge !== null && nowMs < this.#intoUntilMs
+    return this.#merge !== null && nowMs < this.#mergeUntilMs
   }
 
   /**

@@ -18,8 +18,8 @@ const RESEND_MS_MAX = 150
  * How long a member waits for progress of another proposer before it begins its own ballot. The time doubles with each
  * failed ballot.
  */
-const PATIENCE_MS = 1_000
-const PATIENCE_MS_MAX = 16_000
+const TAKEOVER_MS = 1_000
+const TAKEOVER_MS_MAX = 16_000
 /** Each member waits this much longer than the next senior one. */
 const STAGGER_MS = 250
 /**
@@ -82,7 +82,7 @@ export class ViewAgreement {
   /** The decision, once this member knows it as the proposer. */
   chosen: ViewDecision | null = null
   /** When this member begins its own ballot, if the promised one has made no progress until then. */
-  patientUntilMs = Number.POSITIVE_INFINITY
+  takeoverAtMs = Number.POSITIVE_INFINITY
   /** Ranks of the members in whose ballots this one has promised or voted. */
   readonly proposers = new Set<number>()
   readonly #view: AgreedView
@@ -179,29 +179,29 @@ export class ViewAgreement {
   /** Gives up this member's ballot. */
   withdraw(nowMs: number): void {
     this.#own = null
-    this.#progress(true, nowMs)
+    this.#onProgress(true, nowMs)
   }
 
   /** Restarts the takeover timer after a pause of this process, because the proposer's frames may be unread. */
-  slept(nowMs: number): void {
-    if (this.isClosing) this.#progress(true, nowMs)
+  onPause(nowMs: number): void {
+    if (this.isClosing) this.#onProgress(true, nowMs)
   }
 
   /**
    * @param excluded  members that the next view will not have
    * @param mayCut  false during the grace period after a lost quorum has returned, when more members may return
    */
-  due(nowMs: number, excluded: ReadonlySet<number>, isCalm: boolean): void {
+  due(nowMs: number, excluded: ReadonlySet<number>, mayCut: boolean): void {
     if (this.chosen !== null) return
     this.#answerFill()
     const own = this.#own
     if (own === null) return
-    this.#advance(own, nowMs, excluded, isCalm)
+    this.#advance(own, nowMs, excluded, mayCut)
     if (this.#own !== null && this.chosen === null) this.#resend(this.#own, nowMs, excluded)
   }
 
   /** Phase 1a. @param isShared  whether this member agrees with the proposer's suspicions */
-  prepare(ballot: Ballot, heard: readonly number[], isShared: boolean, nowMs: number): void {
+  onPrepare(ballot: Ballot, heard: readonly number[], isShared: boolean, nowMs: number): void {
     if (!this.#isFresh(ballot) || !isShared) return
     const isNew = ballot !== this.#acceptor.promised
     if (isNew && this.isClosing) {
@@ -211,11 +211,11 @@ export class ViewAgreement {
     this.#own = null
     // Repeated promises of all followers would crowd out the missing ones.
     if (isNew || !this.#streams.topology.isFollower(this.#self) || !heard.includes(this.#self)) this.#promise(ballot)
-    this.#progress(isNew || heard.includes(this.#self), nowMs)
+    this.#onProgress(isNew || heard.includes(this.#self), nowMs)
   }
 
   /** Phase 1b. */
-  promise(rank: number, ballot: Ballot, received: readonly number[], accepted: Vote<ViewDecision> | null): void {
+  onPromise(rank: number, ballot: Ballot, received: readonly number[], accepted: Vote<ViewDecision> | null): void {
     const own = this.#own
     if (own === null || own.proposer.ballot !== ballot || received.length !== this.#view.members.length) return
     own.heard.add(rank)
@@ -226,13 +226,13 @@ export class ViewAgreement {
     own.proposer.promised(rank, own.survivors ? null : accepted)
   }
 
-  fill(ballot: Ballot, cut: readonly number[], standIns: StandIns, heard: readonly number[], nowMs: number): void {
+  onFill(ballot: Ballot, cut: readonly number[], standIns: StandIns, heard: readonly number[], nowMs: number): void {
     if (!this.#isFresh(ballot) || ballot !== this.#acceptor.promised) return
     this.#fetch(ballot, cut, standIns)
-    this.#progress(heard.includes(this.#self), nowMs)
+    this.#onProgress(heard.includes(this.#self), nowMs)
   }
 
-  filled(rank: number, ballot: Ballot): void {
+  onFilled(rank: number, ballot: Ballot): void {
     const own = this.#own
     if (own === null || own.proposer.ballot !== ballot) return
     own.lacking.delete(rank)
@@ -240,17 +240,17 @@ export class ViewAgreement {
   }
 
   /** Phase 2a. */
-  accept(ballot: Ballot, decision: ViewDecision, heard: readonly number[], nowMs: number): void {
+  onAccept(ballot: Ballot, decision: ViewDecision, heard: readonly number[], nowMs: number): void {
     if (!this.#isFresh(ballot)) return
     // A member whose vote may count must send no more reports (C1), even if it has not promised before.
     this.#streams.wedge()
     this.#own = null
     this.#vote(ballot, decision)
-    this.#progress(heard.includes(this.#self), nowMs)
+    this.#onProgress(heard.includes(this.#self), nowMs)
   }
 
   /** Phase 2b. */
-  accepted(rank: number, ballot: Ballot): void {
+  onAccepted(rank: number, ballot: Ballot): void {
     const own = this.#own
     if (own === null || own.proposer.ballot !== ballot) return
     own.heard.add(rank)
@@ -258,13 +258,13 @@ export class ViewAgreement {
   }
 
   /** Another member has promised a higher ballot. This member's own one has failed, and it waits for the other. */
-  outbid(ballot: Ballot, nowMs: number): void {
+  onOutbid(ballot: Ballot, nowMs: number): void {
     // A member without a ballot of its own needs no higher round. A forged frame could use up all rounds.
     if (this.#own === null || this.#own.proposer.ballot >= ballot) return
     this.round = Math.max(this.round, roundOf(ballot))
     this.#own = null
     this.#failures++
-    this.#progress(true, nowMs)
+    this.#onProgress(true, nowMs)
   }
 
   /** Whether `ballot` is at least the promised one. Otherwise, tells its proposer that it is outbid. */
@@ -285,7 +285,7 @@ export class ViewAgreement {
     const received = [...this.#streams.wedge()]
     const { accepted } = this.#acceptor
     const proposer = proposerOf(ballot)
-    if (proposer === this.#self) return this.promise(proposer, ballot, received, accepted)
+    if (proposer === this.#self) return this.onPromise(proposer, ballot, received, accepted)
     const acceptedValue = accepted === null ? undefined : encodeDecision(accepted.value)
     this.#effects.send(proposer, {
       promise: {
@@ -310,7 +310,7 @@ export class ViewAgreement {
     const { ballot } = this.#filling
     this.#filling = null
     const proposer = proposerOf(ballot)
-    if (proposer === this.#self) this.filled(proposer, ballot)
+    if (proposer === this.#self) this.onFilled(proposer, ballot)
     else this.#effects.send(proposer, { filled: { ballot } })
   }
 
@@ -321,7 +321,7 @@ export class ViewAgreement {
     this.#effects.persistVote(0, { ballot, value: decision.next }, () => {
       // A later promise has not waited for the disk. It has reported this vote, and must remain the last answer.
       if (ballot < this.#acceptor.promised) return
-      if (proposer === this.#self) this.accepted(proposer, ballot)
+      if (proposer === this.#self) this.onAccepted(proposer, ballot)
       else this.#effects.send(proposer, { accepted: { ballot } })
     })
   }
@@ -333,16 +333,16 @@ export class ViewAgreement {
   }
 
   /** Postpones this member's takeover of the ballot. @param isHeard  the proposer has received its last answer */
-  #progress(isHeard: boolean, nowMs: number): void {
-    if (!isHeard && this.patientUntilMs !== Number.POSITIVE_INFINITY) return
-    const patienceMs = Math.min(PATIENCE_MS * 2 ** this.#failures, PATIENCE_MS_MAX)
-    this.patientUntilMs = nowMs + patienceMs + STAGGER_MS * this.#self
+  #onProgress(isHeard: boolean, nowMs: number): void {
+    if (!isHeard && this.takeoverAtMs !== Number.POSITIVE_INFINITY) return
+    const timeoutMs = Math.min(TAKEOVER_MS * 2 ** this.#failures, TAKEOVER_MS_MAX)
+    this.takeoverAtMs = nowMs + timeoutMs + STAGGER_MS * this.#self
   }
 
-  #advance(own: OwnBallot, nowMs: number, excluded: ReadonlySet<number>, isCalm: boolean): void {
+  #advance(own: OwnBallot, nowMs: number, excluded: ReadonlySet<number>, mayCut: boolean): void {
     const { proposer } = own
     if (own.phase === 'prepare') {
-      if (!isCalm || !proposer.isPromised || this.waiting(excluded).length > 0) return
+      if (!mayCut || !proposer.isPromised || this.waiting(excluded).length > 0) return
       // A proposer that has lost its quorum since the promises would propose a view of itself alone, and the others
       // would vote for it (C13).
       if (!(own.survivors ?? this.#electorate).isQuorum(rank => own.digests.has(rank) && !excluded.has(rank))) return

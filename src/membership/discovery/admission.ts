@@ -102,7 +102,7 @@ export class Admission {
     this.#namesakes = new Namesakes(options.random)
   }
 
-  join(join: tutti.Join.$Properties, from: Endpoint, watch: ViewWatch, nowMs: number): void {
+  onJoin(join: tutti.Join.$Properties, from: Endpoint, watch: ViewWatch, nowMs: number): void {
     const unreached = unreachedIn(join, watch.view)
     const isAsked = unreached.includes(watch.view.members[watch.rank])
     // Unless the joiner is testing its link to it, a follower answers only to prevent a second group.
@@ -111,23 +111,23 @@ export class Admission {
     const claimed = peerOf(join.member)
     if (claimed === undefined || claimed.meta !== undefined) return
     const { name, incarnation } = claimed
-    if (isAsked) this.#wait(incarnation, from, REACHED, [])
+    if (isAsked) this.#sendWait(incarnation, from, REACHED, [])
     if (isSilent || isAsked) return
     const { view } = watch
     const isCoordinator = watch.isCoordinator(nowMs)
     const member = view.members.find(member => member.incarnation === incarnation)
     if (member !== undefined) {
-      if (isCoordinator && isSame(member.endpoint, from)) this.#decideAgain(member, view, nowMs)
+      if (isCoordinator && isSame(member.endpoint, from)) this.#resendDecision(member, view, nowMs)
       return
     }
-    if (this.#isRepeated(claimed, from)) return
+    if (this.#isReplayed(claimed, from)) return
     const profile = decodeProfile(join.profile)
     const namesake = view.members.findIndex(
       peer => peer.name === name || (peer.seat !== undefined && peer.seat === profile.seat),
     )
     // The process of that member may have restarted. All members probe it, so that enough of them can confirm that it
     // is gone.
-    if (namesake >= 0) watch.detector.doubt(namesake, nowMs)
+    if (namesake >= 0) watch.detector.verify(namesake, nowMs)
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
     // The coordinator may run a release that does not search its log, so any member that finds such changes refuses.
@@ -136,34 +136,35 @@ export class Admission {
     if (wouldSkip) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
     // A member without a quorum invites nobody, so that the joiner stays free for a group that has one.
     if (!watch.hasQuorum)
-      return this.#wait(incarnation, from, 'no-quorum', watch.waiting(nowMs), watch.quorumLoss.outage(nowMs))
+      return this.#sendWait(incarnation, from, 'no-quorum', watch.waiting(nowMs), watch.quorumLoss.outage(nowMs))
     if (!isCoordinator) return
     // The joiner would give up its messages for a group that does not have them.
     if (join.origin?.length === 8 && (!view.logged || toHex(join.origin) !== view.origin)) return
     const lineage = join.lineage?.length === 8 ? toHex(join.lineage) : null
     const missing = missingFeature(view, { profile, lineage })
     if (missing !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', missing)
-    const misfit = misfitOf(claimed, view) ?? excessOfMeta(claimed, profile, view)
-    if (misfit !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', misfit)
-    if (wouldSkip === undefined) return this.#wait(incarnation, from, 'view-change', [])
+    const mismatch = mismatchOf(claimed, view) ?? excessOfMeta(claimed, profile, view)
+    if (mismatch !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', mismatch)
+    if (wouldSkip === undefined) return this.#sendWait(incarnation, from, 'view-change', [])
     // A group that lacks voters admits the joiner despite its broken link: occasional stalls are the lesser evil.
     if (unreached.length > 0 && !lacksVoters(view))
-      return this.#wait(
+      return this.#sendWait(
         incarnation,
         from,
         UNREACHED,
         unreached.map(({ name }) => name),
       )
-    if (isProvisional(watch) && isClient(claimed, profile, view)) return this.#wait(incarnation, from, 'members', [])
+    if (isProvisional(watch) && isClient(claimed, profile, view))
+      return this.#sendWait(incarnation, from, 'members', [])
     if (namesake === watch.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
     if (namesake >= 0 && !watch.detector.suspects.has(namesake)) {
-      this.#wait(incarnation, from, 'name', [view.members[namesake].name])
+      this.#sendWait(incarnation, from, 'name', [view.members[namesake].name])
       return watch.probe(namesake, this.#namesakes.probe(namesake, name, incarnation, from))
     }
     if (lineage !== null && lineage !== view.lineage) {
       // The other lineage would end for good. It must not end for this one if this one may be dead itself, or is about
       // to end too (C7).
-      if (!watch.hasProvenQuorum || watch.isGivingWay(nowMs)) return
+      if (!watch.hasFreshQuorum || watch.isGivingWay(nowMs)) return
       this.#invitedAtMs.set(lineage, nowMs)
     }
     // Behind an address translator the joiner does not know its own address. It can be reached where its request came
@@ -180,11 +181,11 @@ export class Admission {
     const padding = new Uint8Array(packetBytes - INVITE_BYTES)
     this.#send(from, 0, 0, { invite: { nonce, lineage: fromHex(view.lineage), padding } })
     const awaited = watch.waiting(nowMs)
-    this.#wait(incarnation, from, awaited.length > 0 ? 'view-change' : INVITED, awaited)
+    this.#sendWait(incarnation, from, awaited.length > 0 ? 'view-change' : INVITED, awaited)
   }
 
   /** Whether a third party has replayed a joiner's request, in order to receive and alter the joiner's packets. */
-  #isRepeated({ incarnation, endpoint }: Peer, from: Endpoint): boolean {
+  #isReplayed({ incarnation, endpoint }: Peer, from: Endpoint): boolean {
     if (!isSame(endpoint, from)) return !this.#options.hasPeers || this.#direct.has(incarnation)
     if (this.#direct.size >= MEMBERS_MAX) this.#direct.delete(this.#direct.keys().next().value!)
     this.#direct.add(incarnation)
@@ -197,26 +198,26 @@ export class Admission {
   }
 
   /** A joiner answered an invitation. Returns whether it may enter the next view. */
-  willing({ nonce, address, port }: tutti.Willing.$Properties, nowMs: number): boolean {
+  onWilling({ nonce, address, port }: tutti.Willing.$Properties, nowMs: number): boolean {
     const invitedFrom = this.#options.hasPeers && address && port && port <= 0xffff ? { address, port } : undefined
     return this.invitations.accept(nonce ?? 0, nowMs, invitedFrom)
   }
 
   /** A process answered a probe of a member's endpoint. */
-  alive({ nonce, incarnation, view }: tutti.Alive.$Properties, watch: ViewWatch, nowMs: number): void {
-    const namesake = this.#namesakes.answered(nonce ?? 0)
+  onAlive({ nonce, incarnation, view }: tutti.Alive.$Properties, watch: ViewWatch, nowMs: number): void {
+    const namesake = this.#namesakes.take(nonce ?? 0)
     const rank = namesake?.rank ?? nonce ?? 0
     const member = watch.view.members[rank]
     if (member === undefined) return
     // Another process uses the member's endpoint, so the member is gone.
-    if (toHex(incarnation ?? new Uint8Array()) !== member.incarnation) return watch.detector.refused(rank, nowMs)
+    if (toHex(incarnation ?? new Uint8Array()) !== member.incarnation) return watch.detector.onPortClosed(rank, nowMs)
     // A member in another view has not installed this one yet, or has left it.
-    if (view === watch.view.tag) watch.detector.answered(rank, nowMs)
+    if (view === watch.view.tag) watch.detector.onProbeAnswered(rank, nowMs)
     if (namesake !== undefined) this.#refuseName(namesake.name, member, namesake.incarnation, namesake.from)
   }
 
   /** Resends the decision to a joiner that is in the view already, but has not learnt that. */
-  #decideAgain({ incarnation, endpoint }: Peer, { tag, members }: AgreedView, nowMs: number): void {
+  #resendDecision({ incarnation, endpoint }: Peer, { tag, members }: AgreedView, nowMs: number): void {
     const origin = this.#options.decisions.origin(tag)
     if (origin === undefined || nowMs - (this.#decidedAtMs.get(incarnation) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS)
       return
@@ -226,7 +227,7 @@ export class Admission {
   }
 
   /** Tells a joiner why it has to wait. @param members  those for which the group waits */
-  #wait(incarnation: string, to: Endpoint, reason: string, members: readonly string[], outage?: Outage): void {
+  #sendWait(incarnation: string, to: Endpoint, reason: string, members: readonly string[], outage?: Outage): void {
     const named = fitting(members)
     const silent = outage?.silent.map(name => named.indexOf(name)).filter(at => at >= 0)
     const wait = { incarnation: fromHex(incarnation), reason, members: named, needed: outage?.needed, silent }
@@ -263,7 +264,7 @@ const isClient = ({ hasLog }: Peer, { role }: Profile, view: AgreedView): boolea
   role === 'non-voter' || (view.logged && !hasLog && (lacksVoters(view) || view.servers !== undefined))
 
 /** Why the options of a joiner do not fit a group with or without logs, or null. */
-function misfitOf({ hasLog, state, role }: Peer, { logged }: AgreedView): string | null {
+function mismatchOf({ hasLog, state, role }: Peer, { logged }: AgreedView): string | null {
   if (hasLog && !logged)
     return 'the members of the group keep no logs: leave out the option `log`, or start them after this one'
   if (logged && !hasLog && (state !== 'none' || role === 'witness'))
@@ -315,7 +316,7 @@ class Namesakes {
     return nonce
   }
 
-  answered(nonce: number): Namesake | undefined {
+  take(nonce: number): Namesake | undefined {
     const namesake = this.#open.get(nonce)
     this.#open.delete(nonce)
     return namesake

@@ -21,7 +21,7 @@ const WANTED_MS = 1_000
  * How long a member without a quorum receives beacons of a later view of its lineage before it considers itself
  * excluded. Any member that knows the decision would have sent it much earlier.
  */
-const PASSED_MS = 2_500
+const LEFT_BEHIND_MS = 2_500
 /** Interval of the reports about a group with another history. */
 const CONFLICT_MS = 10_000
 /** A lineage that has not merged after this many of its beacons may receive no multicast, so it gets unicasts. */
@@ -67,8 +67,8 @@ export class Beacons {
   /** The lineage that this member has requested to join, and until when that counts. */
   #wanted: Wanted | null = null
   /** First and last beacon of a later view of this member's lineage, received without a quorum. */
-  #passedFromMs = 0
-  #passedAtMs = Number.NEGATIVE_INFINITY
+  #laterViewFromMs = 0
+  #laterViewAtMs = Number.NEGATIVE_INFINITY
 
   #conflictAtMs = Number.NEGATIVE_INFINITY
 
@@ -77,10 +77,10 @@ export class Beacons {
     this.#options = options
   }
 
-  installed(nowMs: number): void {
+  onInstalled(nowMs: number): void {
     this.#wanted = null
     this.#ignored = 0
-    this.#passedAtMs = Number.NEGATIVE_INFINITY
+    this.#laterViewAtMs = Number.NEGATIVE_INFINITY
     this.deadlineMs = Math.min(this.deadlineMs, nowMs + this.#intervalMs)
   }
 
@@ -112,33 +112,33 @@ export class Beacons {
   }
 
   /** A member of another view has sent its status. */
-  statusReceived(from: Endpoint): void {
+  onStatus(from: Endpoint): void {
     if (this.#options.hasPeers) this.#addUnknownPeer(from)
   }
 
   /** Called for a beacon whose lineage this member does not ask to join. */
-  ignored(from: Endpoint, watch: ViewWatch, nowMs: number): void {
+  onIgnored(from: Endpoint, watch: ViewWatch, nowMs: number): void {
     if (this.#options.hasPeers || (watch.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX))
       this.#addUnknownPeer(from)
   }
 
   /** A request to join has reached a member other than the coordinator. */
-  joinerReceived(from: Endpoint, nowMs: number): void {
+  onJoin(from: Endpoint, nowMs: number): void {
     if (!this.#options.hasPeers) return
     this.#addUnknownPeer(from)
-    this.hasten(nowMs)
+    this.sendSoon(nowMs)
   }
 
   /** Another member refers an outsider to this one. Returns false if the frame is malformed. */
-  referred({ address, port }: tutti.Refer.$Properties, watch: ViewWatch, nowMs: number): boolean {
+  onRefer({ address, port }: tutti.Refer.$Properties, watch: ViewWatch, nowMs: number): boolean {
     if (!address || !port || port > 0xffff) return false
     // Two members that disagree about the coordinator must not pass a referral back and forth.
-    if (watch.isCoordinator(nowMs)) this.joinerReceived({ address, port }, nowMs)
+    if (watch.isCoordinator(nowMs)) this.onJoin({ address, port }, nowMs)
     return true
   }
 
   /** Sends the next beacon early, so that a joiner that gets no answer notices this group before founding its own. */
-  hasten(nowMs: number): void {
+  sendSoon(nowMs: number): void {
     this.deadlineMs = Math.min(this.deadlineMs, Math.max(nowMs, this.#lastMs + HASTENED_BEACON_MS))
   }
 
@@ -155,7 +155,7 @@ export class Beacons {
    * - 'outdated': the other lineage lacks a feature on which this one relies.
    * - 'give up': abandon this provisional lineage, and wait for the other one like a new process.
    */
-  received(
+  onBeacon(
     beacon: tutti.Hail.$Properties,
     watch: ViewWatch,
     areMissingDead: boolean,
@@ -170,13 +170,13 @@ export class Beacons {
     // A later view without a quorum may need this member's seat for a restart.
     if (!beacon.canDecide && (seats === undefined || theirs !== ours)) return 'ignore'
     const isForeign = logged && claim.origin !== origin
-    if (isForeign && historyOf(watch)) {
+    if (isForeign && hasLoggedMessages(watch)) {
       return beacon.hasHistory && this.#mayReport(nowMs) ? 'conflict' : 'ignore'
     }
     if (theirs === ours) {
       // Only a later view counts. In the same view another member may have a quorum that needs this one: 1. This member
       // gives up its incarnation. 2. The quorum of the view is gone.
-      return (beacon.view ?? 0) > id && this.#isPassed(watch.hasQuorum, nowMs) ? 'excluded' : 'ignore'
+      return (beacon.view ?? 0) > id && this.#isLeftBehind(watch.hasQuorum, nowMs) ? 'excluded' : 'ignore'
     }
     const wanted = { lineage: theirs, beacon, isForeign, untilMs: nowMs + WANTED_MS }
     const isWanted = watch.hasQuorum
@@ -195,11 +195,11 @@ export class Beacons {
    * decides for both: a lineage does not end for one that it has invited, and invites nobody once it is about to end
    * (admission.ts).
    */
-  invited(into: string, watch: ViewWatch, areMissingDead: boolean, nowMs: number): Merge | 'stay' | 'go' {
+  onInvite(into: string, watch: ViewWatch, areMissingDead: boolean, nowMs: number): Merge | 'stay' | 'go' {
     const wanted = this.#wanted
     if (wanted?.lineage !== into || nowMs >= wanted.untilMs) return 'stay'
     const { beacon, isForeign } = wanted
-    if (isForeign && historyOf(watch)) return 'stay'
+    if (isForeign && hasLoggedMessages(watch)) return 'stay'
     if (!watch.hasQuorum) return this.#mayMove(beacon, watch, areMissingDead) ? 'go' : 'stay'
     if (!this.#yields(wanted, watch)) return 'stay'
     return { into, isDue: isEmpty => (isEmpty || !isForeign) && this.#yields(wanted, watch) }
@@ -262,8 +262,8 @@ export class Beacons {
   #beaconOf(watch: ViewWatch, survivor: Survivors['survivor'], nowMs: number): ControlBody {
     const { view } = watch
     const { lineage, forks, substance } = this.#claimOf(watch)
-    const canDecide = watch.hasProvenQuorum && !watch.isGivingWay(nowMs)
-    const hasHistory = historyOf(watch)
+    const canDecide = watch.hasFreshQuorum && !watch.isGivingWay(nowMs)
+    const hasHistory = hasLoggedMessages(watch)
     const marks = isProvisional(watch) ? view.members.slice(0, MARKED_MEMBERS_MAX).flatMap(marksOf) : []
     return {
       hail: {
@@ -281,10 +281,10 @@ export class Beacons {
   }
 
   /** Called for a beacon of a later view of this lineage. Returns whether this member must consider itself excluded. */
-  #isPassed(hasQuorum: boolean, nowMs: number): boolean {
-    if (hasQuorum || nowMs - this.#passedAtMs > PASSED_MS) this.#passedFromMs = nowMs
-    this.#passedAtMs = nowMs
-    return nowMs - this.#passedFromMs >= PASSED_MS
+  #isLeftBehind(hasQuorum: boolean, nowMs: number): boolean {
+    if (hasQuorum || nowMs - this.#laterViewAtMs > LEFT_BEHIND_MS) this.#laterViewFromMs = nowMs
+    this.#laterViewAtMs = nowMs
+    return nowMs - this.#laterViewFromMs >= LEFT_BEHIND_MS
   }
 
   get #intervalMs(): number {
@@ -307,7 +307,7 @@ const marksOf = ({ name, endpoint }: Member): number[] =>
   [name, keyOf(endpoint)].map(text => hash32(utf8.encode(text)) >>> 0)
 
 /** The lineage has never had the members that its founder expects, so no application has relied on it. */
-export const isProvisional = (watch: ViewWatch): boolean => watch.view.expect > 0 && !historyOf(watch)
+export const isProvisional = (watch: ViewWatch): boolean => watch.view.expect > 0 && !hasLoggedMessages(watch)
 
 /**
  * The other lineage has members of an older release, which would switch off the `quorumMin` on which this one relies.
@@ -316,4 +316,4 @@ const losesQuorumMin = ({ substance }: tutti.Hail.$Properties, watch: ViewWatch)
   !substance && watch.view.quorumMin > 1 && !isProvisional(watch)
 
 /** Whether the members' logs contain messages. */
-const historyOf = ({ view, streams }: ViewWatch): boolean => view.logged && streams.index > 0
+const hasLoggedMessages = ({ view, streams }: ViewWatch): boolean => view.logged && streams.index > 0

@@ -8,11 +8,11 @@ import { VERSION } from '../../wire/header.js'
 import { JOIN_MS_MAX, JOIN_MS_MIN, SEARCH_MS } from '../../wire/timing.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
+import { AnnouncedLogs, announcedLogOf } from '../restart/announced-logs.js'
 import { GroupRestart, originIn } from '../restart/group-restart.js'
 import { isBlank, missing } from '../restart/restart-rules.js'
-import { ReturnedLogs, returnedOf } from '../restart/returned-logs.js'
 import { joinRequest } from './admission.js'
-import { type JoinBlocker, obstacleOf, REACHED, type Signs } from './join-blockers.js'
+import { type JoinBlocker, joinBlockerOf, REACHED, type Signs } from './join-blockers.js'
 
 /** How long a sign of an established group, or of a joiner with precedence, delays founding. */
 const DEFER_MS = 1_000
@@ -53,7 +53,7 @@ export interface Invitation {
  * Why a member has no view: it has just started, it has given up its lineage for another one, or the group has excluded
  * it.
  */
-export type Past = 'new' | 'given up' | 'excluded'
+export type SearchReason = 'new' | 'given up' | 'excluded'
 
 /**
  * Looks for a group, or founds one. It repeats its request to join, with randomized exponential back-off, until a view
@@ -73,7 +73,7 @@ export class Discovery {
   readonly #effects: MembershipEffects
   readonly #groupRestart: GroupRestart | undefined
   /** Others that try to restart the group, if this member has no log that could help them. */
-  readonly #returned = new ReturnedLogs()
+  readonly #returned = new AnnouncedLogs()
   #deadlineMs: number
   readonly #fromMs: number
   readonly #deferMs: number
@@ -104,14 +104,14 @@ export class Discovery {
   /** @param lineage  the one that this member knows, or null */
   constructor(
     options: MembershipOptions,
-    past: Past,
+    past: SearchReason,
     lineage: string | null,
     effects: MembershipEffects,
     nowMs: number,
   ) {
-    const { restUntilMs, isDeaf, unreached } = options.exclusions
+    const { rejoinAtMs, isDeaf, unreached } = options.exclusions
     const wasExcluded = past === 'excluded'
-    const fromMs = wasExcluded ? Math.max(nowMs, restUntilMs) : nowMs
+    const fromMs = wasExcluded ? Math.max(nowMs, rejoinAtMs) : nowMs
     this.#options = options
     this.#lineage = lineage
     this.#effects = effects
@@ -141,7 +141,7 @@ export class Discovery {
       nowMs,
     )
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
-    if (past === 'given up') this.#groupRestart.groupReceived(nowMs)
+    if (past === 'given up') this.#groupRestart.onGroupFound(nowMs)
   }
 
   /** Whether this member's log has views, but counts as empty. */
@@ -155,17 +155,17 @@ export class Discovery {
   }
 
   /** Handles a frame from a server that is trying to restart the group from its log. */
-  returned(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
-    const returned = returnedOf(revive, from)
+  onRevive(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
+    const returned = announcedLogOf(revive, from)
     if (returned === undefined || !isBlank(returned)) {
       this.#defer(nowMs)
       if (returned !== undefined && this.#groupRestart === undefined) this.#returned.add(returned, nowMs)
     }
-    if (!this.#options.disk.isHung) this.#groupRestart?.received(revive, from, nowMs)
+    if (!this.#options.disk.isHung) this.#groupRestart?.onRevive(revive, from, nowMs)
   }
 
   /** A lineage invites this member, which accepts unless it expects a view of another one. */
-  invited({ nonce, lineage, padding }: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
+  onInvite({ nonce, lineage, padding }: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
     this.#signs.answerAtMs = this.#signs.invitedAtMs = nowMs
     if (this.#options.disk.hasFailed || (!this.#signs.group && nowMs < this.#deafUntilMs)) return
     const into = toHex(lineage ?? new Uint8Array())
@@ -176,7 +176,7 @@ export class Discovery {
     if (isElsewhere && nowMs - invitation.atMs < INVITATION_MS) return
     if (invitation?.lineage !== into) this.invitation = { lineage: into, atMs: nowMs }
     this.#defer(nowMs)
-    if (this.#origin !== undefined) this.#groupRestart?.invited(into, nowMs)
+    if (this.#origin !== undefined) this.#groupRestart?.onInvite(into, nowMs)
     this.#coordinator = from
     const { address, port } = from
     const willing = this.#options.hasPeers
@@ -186,9 +186,9 @@ export class Discovery {
   }
 
   /** Handles the answer that the group cannot admit this member yet. */
-  waits(wait: tutti.Wait.$Properties, from: Endpoint, nowMs: number): void {
+  onWait(wait: tutti.Wait.$Properties, from: Endpoint, nowMs: number): void {
     if (!this.#isFor(wait)) return
-    if (wait.reason === REACHED) return this.#reached(from)
+    if (wait.reason === REACHED) return this.#onReached(from)
     const members = wait.members ?? []
     const silent = members.filter((_, at) => wait.silent?.includes(at))
     const outage = wait.needed ? { silent, needed: wait.needed } : undefined
@@ -197,7 +197,7 @@ export class Discovery {
     this.#defer(nowMs)
   }
 
-  #reached(from: Endpoint): void {
+  #onReached(from: Endpoint): void {
     const before = this.#unreached
     this.#unreached = before.filter(({ endpoint }) => !isSame(endpoint, from))
     if (this.#unreached.length < before.length) this.#request(null)
@@ -207,7 +207,7 @@ export class Discovery {
    * Handles a refusal, and returns whether it is final. Any process can send one, so a former member accepts it only
    * from a member of its last view.
    */
-  refused(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
+  onRefuse(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
     if (!this.#isFor(refuse)) return false
     // The refusal comes from a group of an older release that keeps no logs, so not from the group of this member's
     // log.
@@ -225,13 +225,13 @@ export class Discovery {
    * A frame of an established group arrived. Only a beacon shows whether the group continues the messages in this
    * member's log.
    */
-  groupReceived(nowMs: number): void {
-    if (this.#origin === undefined) this.#found(true, nowMs)
+  onGroupFrame(nowMs: number): void {
+    if (this.#origin === undefined) this.#onGroupFound(true, nowMs)
   }
 
-  #found(canDecide: boolean, nowMs: number): void {
+  #onGroupFound(canDecide: boolean, nowMs: number): void {
     this.#defer(nowMs)
-    this.#groupRestart?.groupReceived(nowMs, canDecide)
+    this.#groupRestart?.onGroupFound(nowMs, canDecide)
     const isNews = nowMs - this.#groupAtMs >= GROUP_MS
     this.#groupAtMs = nowMs
     if (!isNews) return
@@ -244,23 +244,23 @@ export class Discovery {
    * The coordinator of a group has sent a beacon. Its members may be missing from this member's peers, so the request
    * goes to its endpoint.
    */
-  beaconReceived({ lineage, origin, canDecide }: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
+  onBeacon({ lineage, origin, canDecide }: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
     const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
     if (this.#origin !== undefined && this.#origin !== theirs) return
-    this.#found(canDecide === true, nowMs)
+    this.#onGroupFound(canDecide === true, nowMs)
     this.#coordinator = from
     if (nowMs >= this.#fromMs) this.#request(from)
   }
 
   /** A member of a group has sent its status. It may be the only one that has this process among its peers. */
-  statusReceived(from: Endpoint, nowMs: number): void {
+  onStatus(from: Endpoint, nowMs: number): void {
     if (!this.#options.hasPeers || nowMs < Math.max(this.#fromMs, this.#answeredAtMs + JOIN_MS_MAX)) return
     this.#answeredAtMs = nowMs
     this.#request(from)
   }
 
   /** A process of this group's name uses another version of the protocol: this member would found a second group. */
-  otherVersionReceived(version: number, from: Endpoint): void {
+  onOtherVersion(version: number, from: Endpoint): void {
     // Any process can send such a packet, so it ends only a `join`.
     if (this.#lineage !== null) return
     const advice = 'run the same release of tutti at all members, or join a group of another name'
@@ -268,7 +268,7 @@ export class Discovery {
   }
 
   /** Another process requests to join. */
-  joinerReceived(incarnation: string, { lineage, origin }: tutti.Join.$Properties, nowMs: number): void {
+  onJoin(incarnation: string, { lineage, origin }: tutti.Join.$Properties, nowMs: number): void {
     // A joiner that knows a lineage founds a group late or never, so this member must not wait for it.
     if (lineage?.length) {
       if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerAtMs.set(incarnation, nowMs)
@@ -324,7 +324,7 @@ export class Discovery {
       return { reason: 'view-change', members: awaited, remedy: awaited.length > 0 ? PLEDGED : RESTARTING }
     }
     if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
-    const obstacle = obstacleOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
+    const obstacle = joinBlockerOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
     return obstacle.reason === 'answers' && isAlone ? { reason: 'search', members: [] } : obstacle
   }
 

@@ -2,8 +2,8 @@ import type { Peer } from '../../wire/view-codec.js'
 import type { PastRank } from '../agreement/decision-log.js'
 
 /** How long an excluded member waits before it rejoins. The time doubles with each exclusion. */
-const REST_MS_MIN = 1_000
-const REST_MS_MAX = 30_000
+const BACKOFF_MS_MIN = 1_000
+const BACKOFF_MS_MAX = 30_000
 /** After this time in the group the next exclusion counts as the first one. */
 const STEADY_MS = 60_000
 /** More broken links than this are a fault of the member itself. */
@@ -17,7 +17,7 @@ export class Exclusions {
   unreached: readonly Peer[] = []
   #atMs = Number.NEGATIVE_INFINITY
   #from: PastRank | null = null
-  #restMs = 0
+  #backoffMs = 0
 
   /**
    * The group has excluded this member.
@@ -28,8 +28,8 @@ export class Exclusions {
     this.isDeaf = isDeaf
     this.unreached = unreached.length <= UNREACHED_MAX ? unreached : []
     this.#from = from
-    const isRare = nowMs - this.restUntilMs > STEADY_MS
-    this.#restMs = isRare ? 0 : Math.min(Math.max(2 * this.#restMs, REST_MS_MIN), REST_MS_MAX)
+    const isRare = nowMs - this.rejoinAtMs > STEADY_MS
+    this.#backoffMs = isRare ? 0 : Math.min(Math.max(2 * this.#backoffMs, BACKOFF_MS_MIN), BACKOFF_MS_MAX)
     this.#atMs = nowMs
   }
 
@@ -39,7 +39,7 @@ export class Exclusions {
   }
 
   /** The earliest time to rejoin. Without a back-off, a broken link would disrupt the group again and again (C12). */
-  get restUntilMs(): number {
-    return this.#atMs + this.#restMs
+  get rejoinAtMs(): number {
+    return this.#atMs + this.#backoffMs
   }
 }

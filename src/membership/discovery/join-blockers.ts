@@ -70,7 +70,7 @@ const brokenLink = (members: readonly string[]): string =>
   `the link between this member and ${members.join(', ')} is broken, and would stall the group: check the routes and firewalls of both hosts`
 
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
-export function obstacleOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
+export function joinBlockerOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
   const { group, answerAtMs, invitedAtMs, refusedAtMs, wait } = signs
   // Without any answer, the group may have ended.
   if (nowMs < deafUntilMs && !group && nowMs - answerAtMs < ANSWER_MS) return { reason: 'multicast', members: [] }

@@ -47,13 +47,13 @@ export class DiskReports {
     return this.#disk.hasFailed ? FAILED : this.#disk.isDoubtful ? DOUBTFUL : SOUND
   }
 
-  received(rank: number, state: tutti.Suspect.Disk, nowMs: number): void {
+  onReport(rank: number, state: tutti.Suspect.Disk, nowMs: number): void {
     if (state === SOUND) this.#reports.delete(rank)
     else this.#reports.set(rank, { state, atMs: nowMs })
   }
 
   /** Whether this member asks to be excluded. */
-  stepsOut(suspects: ReadonlySet<number>, nowMs: number): boolean {
+  requestsExclusion(suspects: ReadonlySet<number>, nowMs: number): boolean {
     return this.#disk.hasFailed && this.#areOthersEnough(suspects, nowMs)
   }
 
@@ -70,9 +70,9 @@ export class DiskReports {
    */
   #areOthersEnough(suspects: ReadonlySet<number>, nowMs: number): boolean {
     const { members, quorumMin } = this.#view
-    const isSound = (rank: number): boolean => !suspects.has(rank) && this.#stateOf(rank, nowMs) === SOUND
-    const logs = members.filter(({ hasLog }, rank) => hasLog && isSound(rank))
-    return this.#electorate.isQuorum(isSound) && logs.length >= quorumMin
+    const isHealthy = (rank: number): boolean => !suspects.has(rank) && this.#stateOf(rank, nowMs) === SOUND
+    const logs = members.filter(({ hasLog }, rank) => hasLog && isHealthy(rank))
+    return this.#electorate.isQuorum(isHealthy) && logs.length >= quorumMin
   }
 
   #stateOf(rank: number, nowMs: number): tutti.Suspect.Disk {

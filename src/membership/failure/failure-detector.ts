@@ -15,7 +15,7 @@ const NEAR_MS = 20
 /** Interval of probes, except that the second probe of a neighbour follows after NEIGHBOUR_MS. */
 const PROBE_MS = 50
 /** Interval of probes to a member that `verify` has singled out, until it is suspected. */
-const DOUBTED_PROBE_MS = 20
+const VERIFY_PROBE_MS = 20
 /** Longest silence after which a member is suspected, unless the group has set a longer one. */
 const SILENCE_MS_MAX = 10_000
 /**
@@ -59,7 +59,7 @@ export interface SignsOfLife {
 }
 
 /** The extra time allowed for a member's silence that began at `fromMs`. */
-type Patience = (rank: number, fromMs: number) => number
+type ExtraTimeout = (rank: number, fromMs: number) => number
 
 /** The time in which this member watches a follower. */
 interface Watch {
@@ -96,14 +96,14 @@ export class FailureDetector {
   readonly #gapMs: Float64Array
   readonly #deviationMs: Float64Array
   readonly #refusals: Uint8Array
-  readonly #isDoubted: boolean[]
+  readonly #isVerifying: boolean[]
   /** Silence counts from here: the start of the view, or the last pause of this process. */
   #sinceMs: number
   /** Signs of life after this time are new: they have not waited in the sockets during a pause. */
   #freshFromMs = NEVER
   readonly #suspects = new Set<number>()
   readonly #silenceMsMin: number
-  readonly #patienceMs: Patience
+  readonly #patienceMs: ExtraTimeout
   /** By rank: when the suspicion began, if the member's host refused its port; NEVER if it began for another reason. */
   readonly refusedAtMs: Float64Array
   /** When this member last cleared another one of suspicion. */
@@ -118,7 +118,7 @@ export class FailureDetector {
     signs: SignsOfLife,
     nowMs: number,
     silenceMsMin: number,
-    patienceMs: Patience,
+    patienceMs: ExtraTimeout,
   ) {
     this.#patienceMs = patienceMs
     const { size } = topology
@@ -135,7 +135,7 @@ export class FailureDetector {
     this.#gapMs = new Float64Array(size)
     this.#deviationMs = new Float64Array(size)
     this.#refusals = new Uint8Array(size)
-    this.#isDoubted = new Array(size).fill(false)
+    this.#isVerifying = new Array(size).fill(false)
     this.deadlineMs = size === 1 ? Number.POSITIVE_INFINITY : nowMs + NEIGHBOUR_MS
     for (let rank = self + 1; rank <= self + SUCCESSORS && rank < size; rank++) {
       if (topology.isFollower(rank)) this.#followers.set(rank, { sinceMs: nowMs, untilMs: Number.POSITIVE_INFINITY })
@@ -157,7 +157,7 @@ export class FailureDetector {
   }
 
   /** Whether the member has been heard since this process last paused, not counting packets buffered meanwhile. */
-  isProven(rank: number): boolean {
+  isHeardSincePause(rank: number): boolean {
     const signAtMs = Math.max(this.#signs.receivedAtMs[rank], this.#answeredAtMs[rank])
     return rank === this.#self || signAtMs > this.#freshFromMs
   }
@@ -171,11 +171,11 @@ export class FailureDetector {
    * Probes the member at once, because another process suspects it or claims its name, or this member suspects a third
    * one.
    */
-  doubt(rank: number, nowMs: number): void {
+  verify(rank: number, nowMs: number): void {
     if (this.#topology.isFollower(this.#self)) return
     this.watch(rank, nowMs)
-    if (rank === this.#self || this.#isDoubted[rank] || this.#suspects.has(rank)) return
-    this.#isDoubted[rank] = true
+    if (rank === this.#self || this.#isVerifying[rank] || this.#suspects.has(rank)) return
+    this.#isVerifying[rank] = true
     this.#probeAtMs[rank] = nowMs
     this.deadlineMs = nowMs
   }
@@ -184,9 +184,9 @@ export class FailureDetector {
    * Called when another member suspects `rank`. A follower has then been silent for a while, so half the timeout is
    * enough to confirm the suspicion.
    */
-  accused(rank: number, nowMs: number): void {
+  onAccused(rank: number, nowMs: number): void {
     this.watch(rank, nowMs, nowMs - this.#silenceMsMin / 2)
-    this.doubt(rank, nowMs)
+    this.verify(rank, nowMs)
   }
 
   /**
@@ -205,25 +205,25 @@ export class FailureDetector {
   }
 
   /** The member has answered a probe, and is in this view. */
-  answered(rank: number, nowMs: number): void {
+  onProbeAnswered(rank: number, nowMs: number): void {
     this.#answeredAtMs[rank] = nowMs
     this.#refusals[rank] = 0
-    this.#isDoubted[rank] = false
+    this.#isVerifying[rank] = false
   }
 
   /** No process listens at the member's endpoint, or another one does. */
-  refused(rank: number, nowMs: number): void {
+  onPortClosed(rank: number, nowMs: number): void {
     // A suspected member is probed at the usual interval. A new probe after each refusal would be a storm.
     if (rank === this.#self || this.#refusals[rank] >= REFUSALS) return
     this.watch(rank, nowMs)
     this.#refusals[rank]++
-    this.#isDoubted[rank] = true
+    this.#isVerifying[rank] = true
     this.#probeAtMs[rank] = nowMs
     this.deadlineMs = nowMs
   }
 
   /** Restarts the timeouts after a pause of this process. Existing suspicions remain. */
-  slept(nowMs: number): void {
+  onPause(nowMs: number): void {
     this.#sinceMs = nowMs
     this.#freshFromMs = nowMs + STALE_MS
     this.deadlineMs = nowMs
@@ -236,13 +236,13 @@ export class FailureDetector {
     let hasChanged = false
     const neighbour = this.#neighbour
     for (let rank = 0; rank < this.#topology.coreSize; rank++) {
-      if (rank !== this.#self && this.#judge(rank, neighbour, nowMs, probe)) hasChanged = true
+      if (rank !== this.#self && this.#check(rank, neighbour, nowMs, probe)) hasChanged = true
     }
     if (!this.#topology.hasFollowers) return hasChanged
     for (const rank of this.#signs.stuck.members(nowMs)) this.watch(rank, nowMs)
     for (const [rank, { untilMs }] of this.#followers) {
       if (nowMs >= untilMs && !this.#suspects.has(rank)) this.#followers.delete(rank)
-      else if (this.#judge(rank, neighbour, nowMs, probe)) hasChanged = true
+      else if (this.#check(rank, neighbour, nowMs, probe)) hasChanged = true
     }
     return hasChanged
   }
@@ -255,8 +255,8 @@ export class FailureDetector {
   }
 
   /** Suspects, clears or probes one member. Returns whether the suspects have changed. */
-  #judge(rank: number, neighbour: number, nowMs: number, probe: (rank: number) => void): boolean {
-    this.#evaluate(rank)
+  #check(rank: number, neighbour: number, nowMs: number, probe: (rank: number) => void): boolean {
+    this.#updateGapEstimate(rank)
     const wasSuspected = this.#suspects.has(rank)
     const silentFromMs = this.#silentFromMs(rank)
     const untilMs =
@@ -283,13 +283,13 @@ export class FailureDetector {
   }
 
   /** Updates the usual silence of a member if it has sent something since the last call. */
-  #evaluate(rank: number): void {
+  #updateGapEstimate(rank: number): void {
     const receivedAtMs = this.#signs.receivedAtMs[rank]
     if (receivedAtMs === this.#seenAtMs[rank]) return
     const gapMs = receivedAtMs - Math.max(this.#seenAtMs[rank], this.#sinceMs)
     this.#seenAtMs[rank] = receivedAtMs
     this.#refusals[rank] = 0
-    this.#isDoubted[rank] = false
+    this.#isVerifying[rank] = false
     if (gapMs < GAP_MS_MIN) return
     this.#deviationMs[rank] += (Math.abs(gapMs - this.#gapMs[rank]) - this.#deviationMs[rank]) / 4
     this.#gapMs[rank] += (gapMs - this.#gapMs[rank]) / 8
@@ -322,10 +322,10 @@ export class FailureDetector {
   }
 
   #probe(rank: number, isNeighbour: boolean, silenceMs: number, nowMs: number, probe: (rank: number) => void): void {
-    const isDoubted = this.#isDoubted[rank]
+    const isVerifying = this.#isVerifying[rank]
     const isSuspected = this.#suspects.has(rank)
     const isOneOfMany = this.#topology.isFollower(this.#self) && !this.#topology.isFollower(rank) && !isNeighbour
-    const afterMs = isDoubted ? 0 : isNeighbour ? NEIGHBOUR_MS : isOneOfMany ? PROBE_CORE_MS : PROBE_BY_ALL_MS
+    const afterMs = isVerifying ? 0 : isNeighbour ? NEIGHBOUR_MS : isOneOfMany ? PROBE_CORE_MS : PROBE_BY_ALL_MS
     const dueMs = Math.max(this.#silentFromMs(rank) + afterMs, this.#probeAtMs[rank])
     if (silenceMs < afterMs || nowMs < this.#probeAtMs[rank]) {
       this.deadlineMs = Math.min(this.deadlineMs, dueMs)
@@ -333,7 +333,7 @@ export class FailureDetector {
     }
     probe(rank)
     if (isOneOfMany) this.#probeAtMs[rank] = nowMs + (isSuspected ? PROBE_SUSPECTED_CORE_MS : PROBE_CORE_INTERVAL_MS)
-    else if (isDoubted && !isSuspected) this.#probeAtMs[rank] = nowMs + DOUBTED_PROBE_MS
+    else if (isVerifying && !isSuspected) this.#probeAtMs[rank] = nowMs + VERIFY_PROBE_MS
     // The first probe of a neighbour is routine and almost always answered, so the next timer can be late.
     else this.#probeAtMs[rank] = nowMs + (!isSuspected && silenceMs < 2 * NEIGHBOUR_MS ? NEIGHBOUR_MS : PROBE_MS)
     this.deadlineMs = Math.min(this.deadlineMs, this.#probeAtMs[rank])

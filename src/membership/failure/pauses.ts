@@ -31,7 +31,7 @@ export class Pauses {
   }
 
   /** Called at the start of a turn. Returns the length of the pause before it, or 0. */
-  turn(nowMs: number): number {
+  beginTurn(nowMs: number): number {
     const ms = nowMs - this.#turnAtMs
     this.#turnAtMs = nowMs
     if (ms < PAUSE_MS) return 0

@@ -20,7 +20,7 @@ const WITHHOLD_MS = 1_000
 /** Reports which members this one suspects, and evaluates the reports of the others. */
 export class SuspicionReports {
   /** Until when the others may act on this member's last request to exclude it. */
-  steppingOutUntilMs = 0
+  exclusionRequestedUntilMs = 0
   readonly #self: number
   readonly #detector: FailureDetector
   readonly #streams: ClosableStreams
@@ -75,8 +75,8 @@ export class SuspicionReports {
   }
 
   /** No member suspects another one. */
-  get isPeaceful(): boolean {
-    return this.#suspicions.isPeaceful
+  get isSteady(): boolean {
+    return this.#suspicions.isSteady
   }
 
   /** Ranks of the members that should be excluded, as far as this member knows. */
@@ -85,9 +85,9 @@ export class SuspicionReports {
   }
 
   /** Ranks of the members that suspect this one, or that it suspects. */
-  estranged(nowMs: number): number[] {
+  brokenLinks(nowMs: number): number[] {
     const accusers = [...this.#accusedAtMs].flatMap(([rank, atMs]) => (nowMs - atMs <= VALID_MS ? rank : []))
-    return [...new Set([...this.#suspicions.estranged(nowMs), ...accusers])]
+    return [...new Set([...this.#suspicions.brokenLinks(nowMs), ...accusers])]
   }
 
   /**
@@ -96,15 +96,15 @@ export class SuspicionReports {
    */
   unawareOf(reporter: number, nowMs: number): number[] {
     if (this.#isFollower || !this.#streams.topology.isFollower(reporter)) return []
-    return this.#suspicions.lasting(reporter, nowMs).filter(rank => rank > reporter)
+    return this.#suspicions.lastingSuspectsOf(reporter, nowMs).filter(rank => rank > reporter)
   }
 
   /** Records that `accuser` suspects this member. Returns false unless `sender` is core and names a senior follower. */
-  accusedBy(accuser: number, sender: number, nowMs: number): boolean {
+  onAccusedBy(accuser: number, sender: number, nowMs: number): boolean {
     const { topology } = this.#streams
-    const isSound = !topology.isFollower(sender) && topology.isFollower(accuser) && accuser < this.#self
-    if (isSound) this.#accusedAtMs.set(accuser, nowMs)
-    return isSound
+    const isValid = !topology.isFollower(sender) && topology.isFollower(accuser) && accuser < this.#self
+    if (isValid) this.#accusedAtMs.set(accuser, nowMs)
+    return isValid
   }
 
   /** @param probe  probes a member */
@@ -113,19 +113,19 @@ export class SuspicionReports {
     const isSame =
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable
-    if (this.#detector.due(nowMs, probe) || !isSame) this.#changed(nowMs)
+    if (this.#detector.due(nowMs, probe) || !isSame) this.#onSuspectsChanged(nowMs)
     const { tooSlow } = this.#streams
     const slow = this.#removed.size === 0 ? tooSlow : [...tooSlow, ...this.#removed]
     if (slow.length > 0) {
-      this.#suspicions.slow(slow, nowMs)
+      this.#suspicions.markSlow(slow, nowMs)
       if (nowMs >= this.#slowUntilMs) this.#timer.restart(nowMs)
       this.#slow = slow
       this.#slowUntilMs = nowMs + VALID_MS
     }
-    const stepsOut = this.#watchDisk(nowMs)
+    const requestsExclusion = this.#watchDisk(nowMs)
     if (!this.#timer.due(nowMs)) return
     const others = nowMs < this.#slowUntilMs ? this.#slow : []
-    this.#report(stepsOut ? [...others, this.#self] : others)
+    this.#report(requestsExclusion ? [...others, this.#self] : others)
   }
 
   /** Returns whether this member asks to be excluded for its disk. It reports itself as slow, which 0.2 acts on too. */
@@ -136,9 +136,9 @@ export class SuspicionReports {
       this.#clearedReports = 0
       this.#timer.restart(nowMs)
     }
-    if (!this.#disks.stepsOut(this.#detector.suspects, nowMs)) return false
-    this.#suspicions.slow([this.#self], nowMs)
-    this.steppingOutUntilMs = nowMs + VALID_MS
+    if (!this.#disks.requestsExclusion(this.#detector.suspects, nowMs)) return false
+    this.#suspicions.markSlow([this.#self], nowMs)
+    this.exclusionRequestedUntilMs = nowMs + VALID_MS
     return true
   }
 
@@ -151,13 +151,13 @@ export class SuspicionReports {
   }
 
   /** Handles a report, which replaces all earlier suspicions of `reporter`. */
-  received(reporter: number, { accused, slow, disk }: tutti.Suspect.$Properties, nowMs: number): void {
+  onReport(reporter: number, { accused, slow, disk }: tutti.Suspect.$Properties, nowMs: number): void {
     const suspects = accused ?? []
-    this.#suspicions.slow(slow ?? [], nowMs)
-    this.#disks.received(reporter, disk ?? tutti.Suspect.Disk.SOUND, nowMs)
-    this.#suspicions.reported(reporter, suspects, nowMs)
+    this.#suspicions.markSlow(slow ?? [], nowMs)
+    this.#disks.onReport(reporter, disk ?? tutti.Suspect.Disk.SOUND, nowMs)
+    this.#suspicions.onReport(reporter, suspects, nowMs)
     const { length } = this.#streams.contacts.endpoints
-    for (const rank of suspects) if (rank < length) this.#detector.accused(rank, nowMs)
+    for (const rank of suspects) if (rank < length) this.#detector.onAccused(rank, nowMs)
   }
 
   /**
@@ -168,7 +168,7 @@ export class SuspicionReports {
   areShared(suspects: readonly number[], proposer: number, nowMs: number): boolean {
     if (this.#isFollower) return true
     const unshared = suspects.filter(rank => !this.#suspicions.isShared(rank, proposer, nowMs))
-    for (const rank of unshared) this.#detector.doubt(rank, nowMs)
+    for (const rank of unshared) this.#detector.verify(rank, nowMs)
     return unshared.length === 0
   }
 
@@ -176,17 +176,17 @@ export class SuspicionReports {
     return [...new Set([...this.#detector.suspects, ...this.#unreachable])]
   }
 
-  #changed(nowMs: number): void {
+  #onSuspectsChanged(nowMs: number): void {
     const accused = this.#accused
     const { topology } = this.#streams
-    this.#suspicions.reported(this.#self, accused, nowMs)
+    this.#suspicions.onReport(this.#self, accused, nowMs)
     this.#clearedReports = 0
     const isWithheld = this.#isFollower && !this.#hasReported && !accused.some(rank => topology.isFollower(rank))
     if (!isWithheld) this.#timer.restart(nowMs)
     else if (accused.length === 0) this.#timer.stop()
     else this.#timer.atMs = Math.min(this.#timer.atMs, nowMs + WITHHOLD_MS)
     // The cause may have stopped other members too, and a probe finds them at once.
-    if (accused.length > 0) for (let rank = 0; rank < topology.coreSize; rank++) this.#detector.doubt(rank, nowMs)
+    if (accused.length > 0) for (let rank = 0; rank < topology.coreSize; rank++) this.#detector.verify(rank, nowMs)
   }
 
   #report(slow: readonly number[]): void {

@@ -38,7 +38,7 @@ export class Suspicions {
   }
 
   /** Replaces all suspicions of `reporter`. */
-  reported(reporter: number, suspects: Iterable<number>, nowMs: number): void {
+  onReport(reporter: number, suspects: Iterable<number>, nowMs: number): void {
     const before = this.#since.get(reporter)
     const now = new Map<number, number>()
     for (const rank of suspects) {
@@ -51,12 +51,12 @@ export class Suspicions {
   }
 
   /** Marks members whose applications do not read. One report is enough, because it is based on their own numbers. */
-  slow(ranks: readonly number[], nowMs: number): void {
+  markSlow(ranks: readonly number[], nowMs: number): void {
     for (const rank of ranks) if (rank < this.#size) this.#slowUntilMs.set(rank, nowMs + VALID_MS)
   }
 
   /** No member suspects another one, which is the usual state. */
-  get isPeaceful(): boolean {
+  get isSteady(): boolean {
     return this.#since.size === 0 && this.#slowUntilMs.size === 0
   }
 
@@ -65,14 +65,14 @@ export class Suspicions {
   }
 
   /** Ranks of the members that `reporter` has suspected for a while. */
-  lasting(reporter: number, nowMs: number): number[] {
+  lastingSuspectsOf(reporter: number, nowMs: number): number[] {
     return [...(this.#since.get(reporter) ?? [])].flatMap(([rank, sinceMs]) =>
       nowMs - sinceMs < LASTING_MS ? [] : rank,
     )
   }
 
   /** Ranks of the members that suspect this one, or that it suspects. */
-  estranged(nowMs: number): number[] {
+  brokenLinks(nowMs: number): number[] {
     this.#expire(nowMs)
     const accusers = [...this.#since.keys()].filter(rank => this.#suspects(rank, this.#self))
     return [...new Set([...accusers, ...(this.#since.get(this.#self)?.keys() ?? [])])]
@@ -80,12 +80,12 @@ export class Suspicions {
 
   /** Whether the members that this one does not suspect are a quorum of the voters. */
   get hasQuorum(): boolean {
-    return this.isPeaceful ? this.#isComplete : this.#electorate.isQuorum(rank => !this.#suspects(this.#self, rank))
+    return this.isSteady ? this.#isComplete : this.#electorate.isQuorum(rank => !this.#suspects(this.#self, rank))
   }
 
   /** Ranks of the members that should be excluded, as far as this member knows. */
   excludable(nowMs: number): ReadonlySet<number> {
-    if (this.isPeaceful) return NOBODY
+    if (this.isSteady) return NOBODY
     this.#expire(nowMs)
     const excluded = new Set<number>(this.#since.get(this.#self)?.keys())
     for (const rank of this.#since.keys()) if (rank !== this.#self && this.#isDeaf(rank, nowMs)) excluded.add(rank)

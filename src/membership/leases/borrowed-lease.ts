@@ -40,7 +40,7 @@ export class BorrowedLease {
   }
 
   /** Returns false if the lease is malformed. */
-  granted({ stamp, ms }: tutti.Lease.$Properties, nowMs: number): boolean {
+  onGranted({ stamp, ms }: tutti.Lease.$Properties, nowMs: number): boolean {
     if (!(stamp! <= nowMs && ms! >= 0 && ms! <= LEASE_MS)) return false
     this.untilMs = Math.max(this.untilMs, stamp! + ms!)
     return true

@@ -18,7 +18,7 @@ const BRIDGE_MS = 500
 const PROBATION_MS = (LEASE_MS + BRIDGE_MS) * (1 + CLOCK_MARGIN)
 
 /** What member `self` knows about the voters that support its lease. */
-export interface Following {
+export interface LeaseSupport {
   readonly self: number
   /** Ranks, in order of seniority. */
   readonly voters: readonly number[]
@@ -80,26 +80,26 @@ export const unknownLeases = (view: AgreedView, nowMs: number): FormerLeases => 
  * the former leader has ended.
  */
 export class Leadership {
-  readonly #following: Following
+  readonly #support: LeaseSupport
   readonly #view: AgreedView
   readonly #leader: number
   /** By rank in the core. */
   readonly #tenures: readonly Tenure[]
   readonly former: FormerLeases
 
-  constructor(view: AgreedView, following: Following, former: FormerLeases, nowMs: number) {
+  constructor(view: AgreedView, support: LeaseSupport, former: FormerLeases, nowMs: number) {
     this.#view = view
     this.#leader = leaderOf(view)
     this.#tenures = view.members
       .slice(0, view.votersMax)
       .map(({ incarnation }) => former.tenures.get(incarnation) ?? { sinceMs: nowMs, echoedAtMs: NEVER })
-    this.#following = following
+    this.#support = support
     this.former = former
   }
 
   /** Rank of the leader; undefined if there is none, as far as this member knows. */
   at(nowMs: number, hasQuorum: boolean): number | undefined {
-    const { self, voters } = this.#following
+    const { self, voters } = this.#support
     if (!hasQuorum || nowMs < this.former.leadersMs) return undefined
     if (this.#leader < 0 || voters.length < this.#view.quorumMin || this.#view.expect > 0) return undefined
     return this.#leader === self && nowMs >= this.leaseEndMs(nowMs) ? undefined : this.#leader
@@ -107,7 +107,7 @@ export class Leadership {
 
   /** When the lease of this member ends if no further echo arrives. */
   leaseEndMs(nowMs: number): number {
-    const { self, electorate, reachedAtMs, borrowed } = this.#following
+    const { self, electorate, reachedAtMs, borrowed } = this.#support
     // A provisional lineage may be a minority beside the real group.
     if (this.#view.expect > 0) return Number.NEGATIVE_INFINITY
     if (borrowed !== undefined) return borrowed.untilMs
@@ -129,7 +129,7 @@ export class Leadership {
   #supportedAtMs(nowMs: number): number {
     const { quorumMin } = this.#view
     if (quorumMin === 1) return Number.POSITIVE_INFINITY
-    const { self, voters, reachedAtMs } = this.#following
+    const { self, voters, reachedAtMs } = this.#support
     const times = voters
       .filter(rank => nowMs >= this.#tenures[rank].sinceMs + PROBATION_MS)
       .map(rank => (rank === self ? nowMs : Math.min(reachedAtMs(rank), this.#echoedAtMs(rank) + BRIDGE_MS)))
@@ -137,7 +137,7 @@ export class Leadership {
   }
 
   #echoedAtMs(rank: number): number {
-    return Math.max(this.#following.echoedAtMs[rank], this.#tenures[rank].echoedAtMs)
+    return Math.max(this.#support.echoedAtMs[rank], this.#tenures[rank].echoedAtMs)
   }
 
   /**
@@ -164,7 +164,7 @@ export class Leadership {
         if (!tenures.has(incarnation)) tenures.set(incarnation, { sinceMs, echoedAtMs: NEVER })
     }
     return {
-      ownMs: this.#following.borrowed?.untilMs ?? NEVER,
+      ownMs: this.#support.borrowed?.untilMs ?? NEVER,
       // The supporters may leave before a newcomer has echoed anything.
       supportedAtMs:
         hasSeats && !lacksVoters(view) ? Math.min(this.#supportedAtMs(nowMs), nowMs) : Number.NEGATIVE_INFINITY,

@@ -59,7 +59,7 @@ export class Pledges {
   }
 
   /** Returns false unless the sender is one of the other servers. */
-  received(rank: number): boolean {
+  onPledge(rank: number): boolean {
     if (!this.#partners.includes(rank)) return false
     this.#pledged.add(rank)
     return true

@@ -22,7 +22,7 @@ export class RestartDelay {
   }
 
   /** @param receivedAtMs  by rank: when the last packet of that view arrived */
-  entered({ tag }: AgreedView, receivedAtMs: ArrayLike<number>, nowMs: number): void {
+  onInstalled({ tag }: AgreedView, receivedAtMs: ArrayLike<number>, nowMs: number): void {
     this.#sinceMs = nowMs
     this.#last = { tag, receivedAtMs }
   }

@@ -29,7 +29,7 @@ export class Tokens {
   }
 
   /** This member has entered a view. */
-  entered(tokenBase: number, position: { readonly index: number }): void {
+  onInstalled(tokenBase: number, position: { readonly index: number }): void {
     this.#past = this.seen
     this.#base = tokenBase
     this.#position = position

@@ -31,9 +31,9 @@ export function precedes(a: LineageClaim, b: LineageClaim): boolean {
     Number(b.forks === PROVISIONAL_FORKS) - Number(a.forks === PROVISIONAL_FORKS) ||
     compareReforms(a.substance?.reforms, b.substance?.reforms) ||
     compareConfirmed(a, b) ||
-    (areSides(a, b) ? 0 : compareWeight(a, b)) ||
+    (areForks(a, b) ? 0 : compareWeight(a, b)) ||
     b.forks - a.forks ||
-    compareSubstance(a.substance, b.substance)
+    compareHistoryAndVoters(a.substance, b.substance)
   return lead === 0 ? a.lineage < b.lineage : lead > 0
 }
 
@@ -42,24 +42,24 @@ const compareReforms = (a: number | null | undefined, b: number | null | undefin
   a == null || b == null ? 0 : a - b
 
 /** Whether both beacons carry a weight. Older releases send none, and both sides must apply the same rule. */
-const areWeighed = (a: LineageClaim, b: LineageClaim): boolean =>
+const haveWeights = (a: LineageClaim, b: LineageClaim): boolean =>
   a.substance?.weight != null && b.substance?.weight != null
 
 /** Positive if `a` is heavier. */
 export const compareWeight = (a: LineageClaim, b: LineageClaim): number =>
-  areWeighed(a, b) ? a.substance!.weight! - b.substance!.weight! : 0
+  haveWeights(a, b) ? a.substance!.weight! - b.substance!.weight! : 0
 
 const compareConfirmed = (a: LineageClaim, b: LineageClaim): number =>
-  areWeighed(a, b) ? Number(a.substance!.confirms ?? false) - Number(b.substance!.confirms ?? false) : 0
+  haveWeights(a, b) ? Number(a.substance!.confirms ?? false) - Number(b.substance!.confirms ?? false) : 0
 
 /**
  * Whether one lineage has forked from the other. Weight is then ignored: the fork can be heavier only through a first
  * change that it applied alone, before it noticed the partition.
  */
-const areSides = (a: LineageClaim, b: LineageClaim): boolean => a.origin === b.origin && a.forks !== b.forks
+const areForks = (a: LineageClaim, b: LineageClaim): boolean => a.origin === b.origin && a.forks !== b.forks
 
 /** Compares history and voters only if both beacons carry them, and both or neither group has logs. */
-function compareSubstance(a: LineageClaim['substance'], b: LineageClaim['substance']): number {
+function compareHistoryAndVoters(a: LineageClaim['substance'], b: LineageClaim['substance']): number {
   if (!a || !b || Boolean(a.logged) !== Boolean(b.logged)) return 0
   return (a.history ?? 0) - (b.history ?? 0) || (a.voters ?? 0) - (b.voters ?? 0)
 }

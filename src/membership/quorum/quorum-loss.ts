@@ -10,7 +10,7 @@ import type { ClosableStreams } from '../effects.js'
 import type { FailureDetector } from '../failure/failure-detector.js'
 import { Census } from './census.js'
 import { PROVISIONAL_FORKS } from './precedence.js'
-import { isSurvivor, type Outlook } from './survivor.js'
+import { isSurvivor, type VoterContacts } from './survivor.js'
 
 /** How long a member waits for a quorum before it continues although others may have continued too. */
 const FORK_MS = 2_000
@@ -22,12 +22,12 @@ const FORK_STAGGER_MS = 20
 /** How long a joiner without a vote waits for a quorum before it looks for a group again. */
 const START_OVER_MS = 2_500
 /** How long a restart announcement counts. Its sender repeats it several times in this period. */
-const CALLED_MS = 400
+const SEAT_NEEDED_MS = 400
 /** Interval at which a survivor counts the reachable processes. */
 const COUNT_MS = 50
 
 /** What a member knows of its view. */
-export interface Situation extends Outlook {
+export interface QuorumContext extends VoterContacts {
   readonly view: AgreedView
   readonly streams: Pick<ClosableStreams, 'topology' | 'contacts' | 'index'>
   readonly role: Role | undefined
@@ -47,12 +47,12 @@ export class QuorumLoss {
   /** Whether other members have restarted from their logs, and need this one. */
   hasRestartedPeers = false
   /** Until when a restart could use this member's seat. */
-  #calledUntilMs = 0
+  #seatNeededUntilMs = 0
   /** Like `#seatNeededUntilMs` for groups without seats, where a restarted server sends only requests to join. */
-  #unseatedUntilMs = 0
+  #logNeededUntilMs = 0
   /** When the view last had a quorum. */
   quorumAtMs: number
-  readonly #situation: Situation
+  readonly #context: QuorumContext
   /** Few views lose their quorum, so the census is created on demand. */
   #census: Census | undefined
   /** The newest survivor that has sent a beacon lately, if it is newer than this member. */
@@ -63,8 +63,8 @@ export class QuorumLoss {
   /** Until when a lighter lineage is known to run, and to confirm writes. */
   #lighterRunsUntilMs = 0
 
-  constructor(situation: Situation, nowMs: number) {
-    this.#situation = situation
+  constructor(context: QuorumContext, nowMs: number) {
+    this.#context = context
     this.quorumAtMs = nowMs
   }
 
@@ -73,19 +73,19 @@ export class QuorumLoss {
    * logs to return with, and have decided nothing. They cannot have excluded this member, so any decision of theirs
    * would have needed its promise.
    */
-  isCertain(nowMs: number): boolean {
-    const { view, detector, hasQuorum, proposers } = this.#situation
-    if (view.logged || hasQuorum() || !isSurvivor(this.#situation, nowMs)) return false
+  mayContinueWithCertainty(nowMs: number): boolean {
+    const { view, detector, hasQuorum, proposers } = this.#context
+    if (view.logged || hasQuorum() || !isSurvivor(this.#context, nowMs)) return false
     return ![...proposers()].some(rank => detector.suspects.has(rank))
   }
 
   /**
    * Whether this member continues alone, and lets the others join it, although the dead may have gone on without it.
    */
-  isPresumed(nowMs: number): boolean {
+  mayContinueOnPresumption(nowMs: number): boolean {
     if (nowMs < this.#countAtMs) return false
     this.#countAtMs = nowMs + COUNT_MS
-    const isReady = this.#stands && this.#silent(nowMs).length === 0 && this.#areEnough(nowMs)
+    const isReady = this.#isCandidate && this.#silent(nowMs).length === 0 && this.#areEnough(nowMs)
     if (!isReady) this.#readyFromMs = Number.POSITIVE_INFINITY
     else if (this.#readyFromMs > nowMs || this.#readyFromMs <= this.quorumAtMs) this.#readyFromMs = nowMs
     const isDue = nowMs >= Math.max(this.quorumAtMs + FORK_MS, this.#readyFromMs + SURVIVOR_LISTEN_MS)
@@ -93,8 +93,8 @@ export class QuorumLoss {
   }
 
   /** Whether this member founds a new lineage for its side of a network partition. */
-  isFork(nowMs: number): boolean {
-    const { view, streams, self, role, detector, hasQuorum } = this.#situation
+  shouldFork(nowMs: number): boolean {
+    const { view, streams, self, role, detector, hasQuorum } = this.#context
     if (role === 'non-voter' || !view.continues || hasQuorum() || nowMs - this.quorumAtMs < FORK_MS) return false
     const { coreSize } = streams.topology
     const senior = [...Array(coreSize).keys()].find(rank => !detector.suspects.has(rank))
@@ -103,21 +103,21 @@ export class QuorumLoss {
   }
 
   /** Handles a frame from a server that is trying to restart the group from its log. */
-  returned({ view: last, profile }: tutti.Revive.$Properties, nowMs: number): void {
-    const { view, self, detector } = this.#situation
+  onRevive({ view: last, profile }: tutti.Revive.$Properties, nowMs: number): void {
+    const { view, self, detector } = this.#context
     this.hasRestartedPeers = true
     const seat = decodeSeatId(profile?.seat)
     if (view.seats === undefined || seat === undefined || toHex(last?.lineage ?? new Uint8Array()) !== view.lineage)
       return
     const restarted = view.members.findIndex(member => member.seat === seat)
-    if (restarted >= 0 && restarted !== self) detector.doubt(restarted, nowMs)
+    if (restarted >= 0 && restarted !== self) detector.verify(restarted, nowMs)
     const counts = holdsSeat(view, { seat }) || (last?.id ?? 0) > view.id
-    if (counts && view.members[self].hasLog) this.#calledUntilMs = nowMs + CALLED_MS
+    if (counts && view.members[self].hasLog) this.#seatNeededUntilMs = nowMs + SEAT_NEEDED_MS
   }
 
   /** Whether a server of this group has just come back with its log, and could take part in a restart. */
   hasLogReturned(nowMs: number): boolean {
-    return nowMs < Math.max(this.#calledUntilMs, this.#unseatedUntilMs)
+    return nowMs < Math.max(this.#seatNeededUntilMs, this.#logNeededUntilMs)
   }
 
   /**
@@ -125,14 +125,14 @@ export class QuorumLoss {
    * still joining or others have restarted from their logs.
    */
   shouldStartOver(nowMs: number): boolean {
-    const { view, self } = this.#situation
-    if (nowMs < this.#calledUntilMs) return true
+    const { view, self } = this.#context
+    if (nowMs < this.#seatNeededUntilMs) return true
     const mayStartOver = (this.hasRestartedPeers && view.logged) || !isEnrolled(view, self)
     return mayStartOver && nowMs - this.quorumAtMs >= START_OVER_MS
   }
 
   get areMissingDead(): boolean {
-    return this.#missing.every(rank => this.#situation.detector.isDead(rank))
+    return this.#missing.every(rank => this.#context.detector.isDead(rank))
   }
 
   /** What the group waits for; undefined: it has a quorum, or keeps logs. */
@@ -142,8 +142,8 @@ export class QuorumLoss {
 
   /** What this member's beacons say about it, if it could continue the group. */
   get survivor(): tutti.Survivor.$Properties | undefined {
-    const { self, streams } = this.#situation
-    return this.#stands ? { index: streams.index, rank: self } : undefined
+    const { self, streams } = this.#context
+    return this.#isCandidate ? { index: streams.index, rank: self } : undefined
   }
 
   /** The endpoint of the member that continues the group in place of this one. */
@@ -151,20 +151,20 @@ export class QuorumLoss {
     return this.#newer !== undefined && nowMs < this.#newer.untilMs ? this.#newer.endpoint : undefined
   }
 
-  joinerReceived({ name, hasLog }: Peer, join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
-    const { view, streams, hasQuorum } = this.#situation
+  onJoin({ name, hasLog }: Peer, join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
+    const { view, streams, hasQuorum } = this.#context
     const { seats, origin } = view
     // The group has lost its quorum during its first start, perhaps with the disks. This view would block a new start.
     if (view.logged && view.expect > 0 && streams.index === 0 && !hasQuorum()) this.hasRestartedPeers = true
-    if (seats === undefined && join.origin && toHex(join.origin) === origin) this.#unseatedUntilMs = nowMs + PRESENT_MS
+    if (seats === undefined && join.origin && toHex(join.origin) === origin) this.#logNeededUntilMs = nowMs + PRESENT_MS
     if (!this.#isStranded || hasLog || decodeProfile(join.profile).role === 'non-voter') return
     this.#counted.add(from, { size: 1, isOutsider: true, name }, nowMs)
   }
 
   /** @param lead  how much heavier this member's lineage is than that of the beacon */
-  beaconReceived(beacon: tutti.Hail.$Properties, lead: number, from: Endpoint, nowMs: number): void {
+  onBeacon(beacon: tutti.Hail.$Properties, lead: number, from: Endpoint, nowMs: number): void {
     if (!this.#isStranded || beacon.substance?.logged) return
-    const { view, self, streams } = this.#situation
+    const { view, self, streams } = this.#context
     const { survivor, substance } = beacon
     const isOurs = toHex(beacon.lineage!) === view.lineage
     if (isOurs || lead >= 0) {
@@ -190,17 +190,17 @@ export class QuorumLoss {
   }
 
   get #isStranded(): boolean {
-    return !this.#situation.view.logged && !this.#situation.hasQuorum()
+    return !this.#context.view.logged && !this.#context.hasQuorum()
   }
 
   /** Whether this member could continue the group: it has the state, and may be the only voter. */
-  get #stands(): boolean {
-    const { view, self, role, isLeaving } = this.#situation
+  get #isCandidate(): boolean {
+    const { view, self, role, isLeaving } = this.#context
     return this.#isStranded && role !== 'non-voter' && isEnrolled(view, self) && !isLeaving()
   }
 
   get #missing(): number[] {
-    const { voters, detector } = this.#situation
+    const { voters, detector } = this.#context
     return voters.filter(rank => detector.suspects.has(rank))
   }
 
@@ -209,14 +209,14 @@ export class QuorumLoss {
    * first server to restart would found a group anyway.
    */
   get #areOnlyWitnessesLeft(): boolean {
-    const { view, voters, detector } = this.#situation
+    const { view, voters, detector } = this.#context
     const left = voters.filter(rank => !detector.suspects.has(rank))
     return left.length > 0 && left.every(rank => view.members[rank].role === 'witness')
   }
 
   /** Names of the missing voters that may be alive. */
   #silent(nowMs: number): string[] {
-    const { view, detector } = this.#situation
+    const { view, detector } = this.#context
     const silent = this.#missing.filter(rank => !detector.isDead(rank)).map(rank => view.members[rank].name)
     const returned = this.#areOnlyWitnessesLeft ? this.#counted.outsiders(nowMs) : []
     return silent.filter(name => !returned.some(joiner => joiner.name === name))
@@ -224,12 +224,12 @@ export class QuorumLoss {
 
   /** How many processes it takes to continue. With fewer, the others could form a second group behind a partition. */
   get #needed(): number {
-    const { view } = this.#situation
+    const { view } = this.#context
     return view.quorumMin > 1 ? view.quorumMin : (view.servers ?? headcount(view))
   }
 
   #areEnough(nowMs: number): boolean {
-    const { view, self, streams, detector } = this.#situation
+    const { view, self, streams, detector } = this.#context
     if (this.#areOnlyWitnessesLeft && this.#counted.outsiders(nowMs).length > 0) return true
     // A second group is running already, and each write that it confirms while this one waits is lost in the merge.
     if (view.quorumMin === 1 && nowMs < this.#lighterRunsUntilMs) return true

@@ -6,7 +6,7 @@ import { VALID_MS } from '../failure/suspicions.js'
 const CONFIRM_MS = 600
 
 /** What member `self` knows about the other voters after the quorum is lost. */
-export interface Outlook {
+export interface VoterContacts {
   readonly self: number
   /** Ranks, in order of seniority. */
   readonly voters: readonly number[]
@@ -29,7 +29,7 @@ export interface Outlook {
  * So the rule needs time. a excludes b only after a silence of `silenceMs`; an echo of b's status message shows when
  * that began at the earliest.
  */
-export function isSurvivor({ self, voters, detector, silenceMs, reachedAtMs }: Outlook, nowMs: number): boolean {
+export function isSurvivor({ self, voters, detector, silenceMs, reachedAtMs }: VoterContacts, nowMs: number): boolean {
   const { suspects, refusedAtMs, clearedAtMs, resumedAtMs } = detector
   if (voters.find(rank => !suspects.has(rank)) !== self) return false
   return voters.every(rank => {

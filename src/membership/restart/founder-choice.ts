@@ -1,4 +1,4 @@
-import { best, isEnough, type Returned } from './restart-rules.js'
+import { type AnnouncedLog, best, isRestartQuorum } from './restart-rules.js'
 
 /**
  * Chooses the server that proposes a restart: the one with the best log, unless it fails to propose in time. It may be
@@ -23,15 +23,15 @@ export class FounderChoice {
   }
 
   /** Called when a member takes part in a ballot, which shows that it can receive. */
-  acted(incarnation: string): void {
+  onActive(incarnation: string): void {
     this.#passedOver.delete(incarnation)
     if (this.#turn?.incarnation === incarnation) this.#turn = undefined
   }
 
   /** @param present  a quorum, beginning with this member */
-  among(present: readonly Returned[], nowMs: number): Returned {
+  among(present: readonly AnnouncedLog[], nowMs: number): AnnouncedLog {
     const others = present.filter(({ incarnation }) => !this.#passedOver.has(incarnation))
-    const chosen = best(isEnough(others) ? others : present)
+    const chosen = best(isRestartQuorum(others) ? others : present)
     const { incarnation } = chosen
     if (chosen === present[0]) this.#turn = undefined
     else if (this.#turn?.incarnation !== incarnation) this.#turn = { incarnation, untilMs: nowMs + this.#turnMs }

@@ -6,14 +6,22 @@ import type { ControlBody } from '../../wire/control-codec.js'
 import { tutti } from '../../wire/generated/control.js'
 import { encodeProfile, type Profile } from '../../wire/profile.js'
 import { holdsSeat } from '../../wire/seats.js'
-import { SEATS_REST_MS } from '../../wire/timing.js'
+import { SEATS_DEFER_MS } from '../../wire/timing.js'
 import { type AgreedView, compareViews, decodeView, encodeView, identityOf, type Peer } from '../../wire/view-codec.js'
 import type { RestartDelay } from '../leases/restart-delay.js'
 import type { Tokens } from '../leases/tokens.js'
 import { RESTART_RANKS } from '../quorum/seating.js'
+import { AnnouncedLogs, announcedLogOf, FRESH_MS } from './announced-logs.js'
 import { FounderChoice } from './founder-choice.js'
-import { best, foundingView, highestBallot, isEnough, missing, newest, type Returned } from './restart-rules.js'
-import { FRESH_MS, ReturnedLogs, returnedOf } from './returned-logs.js'
+import {
+  type AnnouncedLog,
+  best,
+  foundingView,
+  highestBallot,
+  isRestartQuorum,
+  missing,
+  newest,
+} from './restart-rules.js'
 
 const ANNOUNCE_MS = 100
 /** How long a quorum waits for the remaining servers, which would otherwise have to catch up afterwards. */
@@ -57,7 +65,7 @@ export const originIn = (memory: LoggedKnowledge | undefined): string | undefine
     ? memory.last.view.origin
     : undefined
 
-export interface RevivalOptions {
+export interface GroupRestartOptions {
   readonly self: Peer
   readonly profile: Profile
   readonly memory: LoggedKnowledge
@@ -87,8 +95,8 @@ export interface RevivalOptions {
  */
 export class GroupRestart {
   deadlineMs: number
-  readonly #options: RevivalOptions
-  readonly #heard = new ReturnedLogs()
+  readonly #options: GroupRestartOptions
+  readonly #heard = new AnnouncedLogs()
   readonly #founder = new FounderChoice(TURN_MS)
   /** The highest plausible round at the time 0. */
   readonly #roundBase: number
@@ -96,12 +104,12 @@ export class GroupRestart {
   #ballot: Ballot = 0
   #ballotMs = BALLOT_MS_MIN
   #ballotUntilMs = 0
-  readonly #promises = new Map<string, Returned>()
+  readonly #promises = new Map<string, AnnouncedLog>()
   readonly #votes = new Set<string>()
   /** The view that this member proposes. */
   #next: AgreedView | null = null
   /** No ballot begins before this time, because a running group has been heard. */
-  #restUntilMs = 0
+  #deferUntilMs = 0
   #promised: Ballot
   /**
    * The last ballot of another member that this one has promised in this incarnation. Two members could have the same
@@ -111,7 +119,7 @@ export class GroupRestart {
   #lastAnswer: { readonly ballot: Ballot; readonly step: tutti.Revive.Step; isStored: boolean } | undefined
   #vote: Vote<AgreedView> | null
 
-  constructor(options: RevivalOptions, nowMs: number) {
+  constructor(options: GroupRestartOptions, nowMs: number) {
     this.#options = options
     this.deadlineMs = nowMs
     this.#promised = options.memory.promised
@@ -126,7 +134,7 @@ export class GroupRestart {
 
   /** Whether enough logs are there for a restart. */
   hasQuorum(nowMs: number): boolean {
-    return isEnough(this.#present(nowMs))
+    return isRestartQuorum(this.#present(nowMs))
   }
 
   /** Names of the absent servers that may still hold locks. This member promises nothing until there are none. */
@@ -135,18 +143,18 @@ export class GroupRestart {
   }
 
   /** Defers the restart, because a group is running. @param canDecide  its beacon says that it has a quorum */
-  groupReceived(nowMs: number, canDecide = true): void {
-    if (this.#self.view.seats === undefined) this.#restUntilMs = nowMs + FRESH_MS
-    else if (canDecide) this.#restUntilMs = nowMs + SEATS_REST_MS
+  onGroupFound(nowMs: number, canDecide = true): void {
+    if (this.#self.view.seats === undefined) this.#deferUntilMs = nowMs + FRESH_MS
+    else if (canDecide) this.#deferUntilMs = nowMs + SEATS_DEFER_MS
   }
 
   /**
    * Aborts the restart when a re-formed lineage invites this member. That lineage needs none of the old seats, so
    * promises do not stop it, and the restart would finish before its next beacon.
    */
-  invited(lineage: string, nowMs: number): void {
+  onInvite(lineage: string, nowMs: number): void {
     if (lineage === this.#self.view.lineage) return
-    this.groupReceived(nowMs)
+    this.onGroupFound(nowMs)
     this.#ballot = 0
   }
 
@@ -163,8 +171,8 @@ export class GroupRestart {
     return this.#granted?.ballot === era && this.#granted.to === members[0].incarnation
   }
 
-  received(message: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
-    const sender = returnedOf(message, from)
+  onRevive(message: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
+    const sender = announcedLogOf(message, from)
     if (sender === undefined || sender.incarnation === this.#options.self.incarnation) return
     if (sender.view.lineage !== this.#self.view.lineage) return
     const ballot = message.ballot ?? 0
@@ -176,10 +184,10 @@ export class GroupRestart {
     // It may complete the majority, and has yet to hear of this member.
     if (isNew && holdsSeat(this.#self.view, sender)) this.deadlineMs = Math.min(this.deadlineMs, nowMs + ANSWER_MS)
     const { Step } = tutti.Revive
-    if ((message.step ?? Step.STANDING) !== Step.STANDING) this.#founder.acted(sender.incarnation)
+    if ((message.step ?? Step.STANDING) !== Step.STANDING) this.#founder.onActive(sender.incarnation)
     if (this.awaited(nowMs).length > 0) return
-    if (message.step === Step.PREPARE) this.#prepare(ballot, sender, from)
-    else if (message.step === Step.ACCEPT) this.#accept(ballot, sender, proposed, from)
+    if (message.step === Step.PREPARE) this.#onPrepare(ballot, sender, from)
+    else if (message.step === Step.ACCEPT) this.#onAccept(ballot, sender, proposed, from)
     else if (ballot !== this.#ballot) return
     else if (message.step === Step.PROMISE) this.#promises.set(sender.incarnation, sender)
     else if (message.step === Step.ACCEPTED) this.#votes.add(sender.incarnation)
@@ -202,7 +210,7 @@ export class GroupRestart {
     return this.#ballot > 0 ? (this.#next === null ? Step.PREPARE : Step.ACCEPT) : Step.STANDING
   }
 
-  get #self(): Returned {
+  get #self(): AnnouncedLog {
     const { self, memory, profile } = this.#options
     const { incarnation } = self
     const [promised, vote] = [this.#promised, this.#vote]
@@ -210,7 +218,7 @@ export class GroupRestart {
     return { incarnation, ...log, seat: profile.seat, peer: self, profile }
   }
 
-  #present(nowMs: number): Returned[] {
+  #present(nowMs: number): AnnouncedLog[] {
     return [this.#self, ...this.#heard.present(nowMs)]
   }
 
@@ -223,12 +231,12 @@ export class GroupRestart {
       this.#ballotMs = Math.min(2 * this.#ballotMs, BALLOT_MS_MAX)
     }
     const present = this.#present(nowMs)
-    const hasQuorum = isEnough(present)
+    const hasQuorum = isRestartQuorum(present)
     if (!hasQuorum) {
       this.#gatheredAtMs = Number.POSITIVE_INFINITY
       this.#ballotMs = BALLOT_MS_MIN
     }
-    if (!hasQuorum || nowMs < this.#restUntilMs || this.awaited(nowMs).length > 0) {
+    if (!hasQuorum || nowMs < this.#deferUntilMs || this.awaited(nowMs).length > 0) {
       this.#founder.reset()
       return null
     }
@@ -241,7 +249,7 @@ export class GroupRestart {
     return null
   }
 
-  #begin(present: readonly Returned[], nowMs: number): void {
+  #begin(present: readonly AnnouncedLog[], nowMs: number): void {
     const { view, lives } = this.#self
     const ownRank = view.members.findIndex(({ incarnation }) => lives.includes(incarnation))
     const rank = view.seats === undefined ? ownRank : this.#options.random() % RESTART_RANKS
@@ -263,7 +271,7 @@ export class GroupRestart {
     const promised = [...this.#promises.values()]
     const self = this.#self
     if (this.#next === null) {
-      if (!this.#promises.has(self.incarnation) || !isEnough(promised)) return null
+      if (!this.#promises.has(self.incarnation) || !isRestartQuorum(promised)) return null
       // A member with more messages has promised. It begins a ballot itself.
       if (best(promised).incarnation !== self.incarnation) {
         this.#ballot = 0
@@ -277,12 +285,12 @@ export class GroupRestart {
       return null
     }
     const voted = promised.filter(({ incarnation }) => this.#votes.has(incarnation))
-    if (!this.#votes.has(self.incarnation) || !isEnough(voted, promised)) return null
+    if (!this.#votes.has(self.incarnation) || !isRestartQuorum(voted, promised)) return null
     // This member has promised a higher ballot meanwhile, so another one may be the founder.
     return self.promised > this.#ballot ? null : this.#next
   }
 
-  #prepare(ballot: Ballot, { incarnation, seat, view }: Returned, from: Endpoint): void {
+  #onPrepare(ballot: Ballot, { incarnation, seat, view }: AnnouncedLog, from: Endpoint): void {
     const self = this.#self
     // A release without seats would count the wrong quorum.
     const isMisread = seat === undefined && compareViews(view, self.view) <= 0
@@ -295,7 +303,7 @@ export class GroupRestart {
     this.#storeAndAnswer(from, tutti.Revive.Step.PROMISE, ballot, this.#vote)
   }
 
-  #accept(ballot: Ballot, { incarnation }: Returned, next: AgreedView | undefined, from: Endpoint): void {
+  #onAccept(ballot: Ballot, { incarnation }: AnnouncedLog, next: AgreedView | undefined, from: Endpoint): void {
     const granted = this.#granted
     if (next === undefined || granted?.ballot !== ballot || granted.to !== incarnation) return
     this.#storeAndAnswer(from, tutti.Revive.Step.ACCEPTED, ballot, { ballot, value: next })

@@ -11,7 +11,7 @@ import { soleTerms, withConfirm } from '../agreement/negotiation.js'
 import { votersOf } from '../quorum/voters.js'
 
 /** What a server that takes part in a restart announces about its log. */
-export interface Returned {
+export interface AnnouncedLog {
   readonly incarnation: string
   readonly lives: readonly string[]
   readonly view: AgreedView
@@ -39,33 +39,33 @@ export const highestBallot = ({ promised, view, vote }: Promises): Ballot =>
  * Whether a log is left over from a first start that never had its members. No application has relied on it, and no
  * established view has been decided with its vote.
  */
-export const isBlank = ({ view, index, vote }: Pick<Returned, 'view' | 'index' | 'vote'>): boolean =>
+export const isBlank = ({ view, index, vote }: Pick<AnnouncedLog, 'view' | 'index' | 'vote'>): boolean =>
   view.expect > 0 && index === 0 && vote?.value.expect !== 0
 
-const has = (present: readonly Returned[], incarnation: string): boolean =>
+const has = (present: readonly AnnouncedLog[], incarnation: string): boolean =>
   present.some(({ lives }) => lives.includes(incarnation))
 
 const hasSeats = ({ seats }: AgreedView): boolean => seats !== undefined
 
 /** The latest view in their logs. An older release passes a view on without its seats. */
-export const newest = (present: readonly Returned[]): AgreedView =>
+export const newest = (present: readonly AnnouncedLog[]): AgreedView =>
   present
     .map(({ view }) => view)
     .reduce((a, b) => ((compareViews(b, a) || Number(hasSeats(b)) - Number(hasSeats(a))) > 0 ? b : a))
 
 /** The member of the latest view with the most messages. With seats, any log that has that view will do. */
-export function best(present: readonly Returned[]): Returned {
+export function best(present: readonly AnnouncedLog[]): AnnouncedLog {
   const view = newest(present)
-  const isMember = ({ lives }: Returned) => view.members.some(({ incarnation }) => lives.includes(incarnation))
-  const mayFound = hasSeats(view) ? (each: Returned) => hasSeats(each.view) : isMember
+  const isMember = ({ lives }: AnnouncedLog) => view.members.some(({ incarnation }) => lives.includes(incarnation))
+  const mayFound = hasSeats(view) ? (each: AnnouncedLog) => hasSeats(each.view) : isMember
   const candidates = present.filter(each => compareViews(each.view, view) === 0 && mayFound(each))
-  const isBetter = (a: Returned, b: Returned) =>
+  const isBetter = (a: AnnouncedLog, b: AnnouncedLog) =>
     a.index === b.index ? a.incarnation < b.incarnation : a.index > b.index
   return candidates.reduce((a, b) => (isBetter(b, a) ? b : a), candidates[0] ?? present[0])
 }
 
 /** The views in each of which a restart needs a quorum, according to these logs. */
-function concerned(known: readonly Returned[]): AgreedView[] {
+function requiredViews(known: readonly AnnouncedLog[]): AgreedView[] {
   const view = newest(known)
   const isLater = (each: AgreedView) => compareViews(each, view) > 0
   const votes = known.flatMap(({ vote }) => (vote !== null && isLater(vote.value) ? [vote] : []))
@@ -80,7 +80,7 @@ function concerned(known: readonly Returned[]): AgreedView[] {
 const newestOf = (votes: readonly Vote<AgreedView>[]): AgreedView[] =>
   votes.length === 0 ? [] : [votes.reduce((a, b) => (compareVotes(b, a) > 0 ? b : a)).value]
 
-const hasQuorum = (view: AgreedView, present: readonly Returned[]): boolean =>
+const hasQuorum = (view: AgreedView, present: readonly AnnouncedLog[]): boolean =>
   hasSeats(view)
     ? isSeatMajority(view, present)
     : isQuorum(votersOf(view), rank => has(present, view.members[rank].incarnation))
@@ -89,16 +89,16 @@ const hasQuorum = (view: AgreedView, present: readonly Returned[]): boolean =>
  * Whether these members include every quorum that a restart needs.
  * @param known  the members whose logs determine those quorums. Default: `present`
  */
-export const isEnough = (present: readonly Returned[], known = present): boolean =>
-  known.length > 0 && concerned(known).every(view => hasQuorum(view, present))
+export const isRestartQuorum = (present: readonly AnnouncedLog[], known = present): boolean =>
+  known.length > 0 && requiredViews(known).every(view => hasQuorum(view, present))
 
 /** Names of the voters or seats that are absent, from the last view and from any required view without a quorum. */
-export function missing(present: readonly Returned[]): string[] {
+export function missing(present: readonly AnnouncedLog[]): string[] {
   const absentFrom = (view: AgreedView): readonly { readonly name: string }[] =>
     hasSeats(view)
       ? absentSeats(allSeats(view), present)
       : view.members.filter(({ voter, incarnation }) => voter && !has(present, incarnation))
-  const views = concerned(present).filter((view, i) => i === 0 || !hasQuorum(view, present))
+  const views = requiredViews(present).filter((view, i) => i === 0 || !hasQuorum(view, present))
   return [...new Set(views.flatMap(absentFrom).map(({ name }) => name))]
 }
 
@@ -108,8 +108,8 @@ export function missing(present: readonly Returned[]): string[] {
  * @param token  the fencing token with which a new lineage would begin now
  */
 export function foundingView(
-  founder: Returned,
-  promised: readonly Returned[],
+  founder: AnnouncedLog,
+  promised: readonly AnnouncedLog[],
   era: Ballot,
   tag: number,
   token: number,
@@ -117,7 +117,7 @@ export function foundingView(
   const { view } = founder
   const lastId = Math.max(...promised.flatMap(({ view, vote }) => [view.id, vote?.value.id ?? 0]))
   const self: Peer = { ...founder.peer!, voter: true, state: 'held', provider: null }
-  const replaced = concerned(promised).map(each => ({
+  const replaced = requiredViews(promised).map(each => ({
     ...each,
     members: each.members.map(peer => withMeta(peer, undefined)),
     replaced: [],
@@ -149,7 +149,7 @@ export function foundingView(
 }
 
 /** The other promisers with seats. If a process has restarted during the ballot, only its last incarnation counts. */
-function seatHolders(founder: Returned, promised: readonly Returned[]): Returned[] {
+function seatHolders(founder: AnnouncedLog, promised: readonly AnnouncedLog[]): AnnouncedLog[] {
   const holders = [founder]
   for (const each of promised.toReversed()) {
     const isTaken = holders.some(({ seat, peer }) => seat === each.seat || peer!.name === each.peer?.name)

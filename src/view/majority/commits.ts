@@ -81,7 +81,7 @@ export class Commits {
       seen.of(reporter),
     )
     if (reached === seen.min) return
-    for (let rank = 0; rank < topology.size; rank++) flight.reported(rank, reached, undefined, UNTIMED)
+    for (let rank = 0; rank < topology.size; rank++) flight.onReport(rank, reached, undefined, UNTIMED)
   }
 
   /** Acknowledges new packets, and asks the seats again while a packet waits here. */

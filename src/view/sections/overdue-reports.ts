@@ -45,7 +45,7 @@ export class OverdueReports {
   }
 
   /** A direct report. */
-  answered(rank: number, received: number, consumed: number, asks: boolean): void {
+  onDirectReport(rank: number, received: number, consumed: number, asks: boolean): void {
     this.#requests.delete(rank)
     this.#exact.set(rank, { received, consumed })
     this.#isAwaited ||= asks
@@ -58,7 +58,7 @@ export class OverdueReports {
   }
 
   /** Notes the progress of the stream. */
-  look(nowMs: number): void {
+  update(nowMs: number): void {
     const { out, tailProbe } = this.#options
     const { window, received, consumed, isHeld, lastSafe } = out
     const isWaiting = isHeld || received.min !== window.last
@@ -73,7 +73,7 @@ export class OverdueReports {
     this.sinceMs = isWaiting ? nowMs : Number.POSITIVE_INFINITY
     if (this.#requests.size > 0) this.#requests.clear()
     // The window can close without a new packet, after the tail probe has ended.
-    if (isHeld) tailProbe.sent(nowMs, true, out.reportsMs)
+    if (isHeld) tailProbe.onSent(nowMs, true, out.reportsMs)
   }
 
   /** The requests in a tail probe. @param slackMs  extends the times, because many members are sending */
@@ -82,7 +82,7 @@ export class OverdueReports {
     const waitedMs = nowMs - this.sinceMs - slackMs
     if (out.isWedged) return {}
     // These are asked at once, because a reader that is slow but steady makes progress all the time.
-    const readers = [...new Set([...laggingReadersOf(out), ...out.busyReaders])].slice(0, DIRECT_MEMBERS_MAX)
+    const readers = [...new Set([...laggingReadersOf(out), ...out.blockingReaders])].slice(0, DIRECT_MEMBERS_MAX)
     if (waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))
       return { waiting: readers }
     const late = this.#late()

@@ -65,20 +65,20 @@ export class SectionReports implements Feedback {
     return this.#options.out.isWedged ? atMs : Math.min(atMs, this.#safe.deadlineMs)
   }
 
-  heard(origin: number): void {
+  onActivity(origin: number): void {
     this.#unstable.add(origin)
     this.#fresh.add(origin)
   }
 
-  requested(origin: number, seq: number): void {
+  reportWhenConsumed(origin: number, seq: number): void {
     const { out, rank } = this.#options
-    out.share!.requestedBy(origin)
+    out.share!.onReportRequest(origin)
     if (origin === rank) return
     if (!this.#requests.has(origin)) this.#requests.set(origin, [])
     this.#requests.get(origin)!.push(seq)
   }
 
-  arrived(origin: number): void {
+  reportNow(origin: number): void {
     this.#due.add(origin)
   }
 
@@ -96,17 +96,17 @@ export class SectionReports implements Feedback {
   }
 
   receive(rank: number, { tally, report, announce, beat }: Control, nowMs: number): boolean {
-    let isSound = true
-    if (tally) isSound = this.#tallied(rank, tally, nowMs)
-    else if (report) isSound = this.#reported(rank, report, nowMs)
-    else if (announce) this.#probed(rank, announce)
-    else if (beat) isSound = this.#status(rank, beat, nowMs)
+    let isValid = true
+    if (tally) isValid = this.#onTally(rank, tally, nowMs)
+    else if (report) isValid = this.#onReport(rank, report, nowMs)
+    else if (announce) this.#onAnnounce(rank, announce)
+    else if (beat) isValid = this.#onStatus(rank, beat, nowMs)
     else return false
-    if (!isSound) countDrop(this.#options.counters, 'malformed')
+    if (!isValid) countDrop(this.#options.counters, 'malformed')
     return true
   }
 
-  #tallied(rank: number, tally: tutti.Tally.$Properties, nowMs: number): boolean {
+  #onTally(rank: number, tally: tutti.Tally.$Properties, nowMs: number): boolean {
     const { origins, received, consumed } = tally
     const { topology, rank: self } = this.#options
     if (topology.headOf(rank) !== self || !this.#areStreams(origins!, received!, consumed!)) return false
@@ -127,7 +127,7 @@ export class SectionReports implements Feedback {
     }
   }
 
-  #reported(rank: number, report: tutti.Report.$Properties, nowMs: number): boolean {
+  #onReport(rank: number, report: tutti.Report.$Properties, nowMs: number): boolean {
     const { topology, acknowledge, hostDelay } = this.#options
     const [received, consumed] = [serial(report.received ?? 0), serial(report.consumed ?? 0)]
     if (report.section) {
@@ -135,8 +135,8 @@ export class SectionReports implements Feedback {
       this.#acknowledgeSection(rank, received, consumed, report, hostDelay.promptAtMs(report.waited, nowMs))
     } else {
       acknowledge(rank, received, consumed, report, hostDelay.promptAtMs(report.waited, nowMs))
-      this.#options.out.noteBusy(rank, report.busy === true)
-      this.#overdue.answered(rank, received, consumed, report.asks === true)
+      this.#options.out.setBlocking(rank, report.busy === true)
+      this.#overdue.onDirectReport(rank, received, consumed, report.asks === true)
       if (report.asks) this.#safe.isStableWanted = true
     }
     return true
@@ -154,22 +154,22 @@ export class SectionReports implements Feedback {
       if (rank !== self) acknowledge(rank, received, consumed, arrivals, promptAtMs)
   }
 
-  #probed(origin: number, { last, stable, sections, waiting }: tutti.Announce.$Properties): void {
+  #onAnnounce(origin: number, { last, stable, sections, waiting }: tutti.Announce.$Properties): void {
     const { topology, rank, exists } = this.#options
     exists(origin, serial(last ?? 0), origin)
-    if (stable != null) this.#unstable.stable(origin, serial(stable))
+    if (stable != null) this.#unstable.onStable(origin, serial(stable))
     if (waiting?.includes(rank)) this.#dueDirectly.add(origin)
     if (!sections?.includes(topology.sectionOf(rank))) return
     this.#due.add(origin)
     this.#head?.repeat(origin)
   }
 
-  #status(rank: number, beat: tutti.Beat.$Properties, nowMs: number): boolean {
+  #onStatus(rank: number, beat: tutti.Beat.$Properties, nowMs: number): boolean {
     const { origins, received, stable, roundTrip } = beat
     if (!this.#areStreams(origins!, received!, stable!)) return false
     if (this.#unstable.merge(rank, origins!, received!, stable!) && this.#isDrained) this.#safe.isStableWanted = true
     if (this.#options.topology.isFollower(rank)) return true
-    if (!this.#isFollower) this.#heartbeats.received(rank, beat, nowMs)
+    if (!this.#isFollower) this.#heartbeats.onHeartbeat(rank, beat, nowMs)
     else if (roundTrip! > 0) this.#options.roundTrip.adopt(Math.min(roundTrip!, STATUS_MS))
     return true
   }
@@ -187,7 +187,7 @@ export class SectionReports implements Feedback {
   }
 
   probeTail(nowMs: number): void {
-    this.#overdue.look(nowMs)
+    this.#overdue.update(nowMs)
     const spacingMs = PROBE_SPACING_MS * Math.max(0, this.#unstable.size - 1)
     const { sinceMs } = this.#overdue
     if (nowMs < Math.max(this.#announcedAtMs, sinceMs <= nowMs ? sinceMs : this.#announcedAtMs) + spacingMs) return
@@ -209,7 +209,7 @@ export class SectionReports implements Feedback {
     if (this.#heartbeats.isDue(nowMs)) this.#endPeriod(nowMs)
     if (out.isWedged) return
     this.#head?.endTurn(nowMs)
-    this.#overdue.look(nowMs)
+    this.#overdue.update(nowMs)
     const { isStableWanted } = this.#safe
     this.#safe.isStableWanted = false
     const isLast = this.#isDrained && this.#announced !== out.received.min
@@ -237,7 +237,7 @@ export class SectionReports implements Feedback {
     if (due.size === 0) return
     if (reportsDirectly)
       for (const origin of due) control(contacts.endpoints[origin], { report: incoming.open(origin).report(nowMs) })
-    this.#tally([...due], true, nowMs)
+    this.#sendTally([...due], true, nowMs)
     for (const origin of due) this.#fresh.delete(origin)
     due.clear()
   }
@@ -249,7 +249,7 @@ export class SectionReports implements Feedback {
       if (stream === undefined || stability.isStable(origin, stream.window.received)) continue
       const { received, consumed, parked } = stream.report(nowMs)
       control(contacts.endpoints[origin], {
-        report: { received, consumed, parked, busy: this.#options.reading.isBusy, asks: true },
+        report: { received, consumed, parked, busy: this.#options.eventLoop.isBlocked, asks: true },
       })
     }
   }
@@ -262,21 +262,21 @@ export class SectionReports implements Feedback {
       const received = out.isWedged ? stability.of(origin) : this.#options.received(origin)
       const consumed = earlier(received, delivery.reader(origin).consumed)
       const ahead = out.isWedged ? 0 : incoming.of(origin)?.ahead
-      const parked = this.#options.parked([origin])?.[0]
-      const busy = this.#options.reading.isBusy
+      const parked = this.#options.parkedBytesOf([origin])?.[0]
+      const busy = this.#options.eventLoop.isBlocked
       control(contacts.endpoints[origin], { report: { received, consumed, ahead, parked, busy } })
     }
     this.#dueDirectly.clear()
   }
 
-  #tally(origins: number[], urgent: boolean, nowMs: number): void {
+  #sendTally(origins: number[], urgent: boolean, nowMs: number): void {
     const { topology, rank, incoming, delivery, bulkStreams, contacts, control } = this.#options
     const received = origins.map(this.#options.received)
     const consumed = origins.map(origin => delivery.reader(origin).consumed)
-    const parked = this.#options.parked(origins)
+    const parked = this.#options.parkedBytesOf(origins)
     const arrivals = { behind: bulkStreams.isBehind, ...incoming.arrivals(origins) }
     const tally = { origins, received, consumed, parked, urgent, waited: incoming.waits(origins, nowMs), ...arrivals }
-    for (const origin of origins) incoming.of(origin)?.reported()
+    for (const origin of origins) incoming.of(origin)?.onReportSent()
     if (this.#head === null) control(contacts.endpoints[topology.headOf(rank)], { tally })
     else this.#collect(rank, tally, NO_SOCKET, nowMs)
   }
@@ -300,7 +300,7 @@ export class SectionReports implements Feedback {
       control(contacts.endpoints[(rank + this.#periods++) % topology.coreSize], { beat: unstable.digest(unmentioned) })
     const { origins } = unstable
     const others = origins.filter(origin => origin !== rank)
-    if (others.length > 0) this.#tally(others, false, nowMs)
+    if (others.length > 0) this.#sendTally(others, false, nowMs)
     for (const origin of origins) this.#head?.repeat(origin)
   }
 }

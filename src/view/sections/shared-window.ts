@@ -54,14 +54,14 @@ export class SharedWindow {
   }
 
   /** A packet of member `rank` requests a report. */
-  requestedBy(rank: number): void {
+  onReportRequest(rank: number): void {
     if (this.#active.has(rank)) return
     this.#active.add(rank)
     this.#resize(this.#flow.windowBytes)
   }
 
   /** Every member has read this stream up to packet `seq`. */
-  consumed(seq: number): void {
+  onConsumed(seq: number): void {
     const bytes = this.#packets.bytesUpTo(seq)
     this.#requested = later(this.#requested, seq)
     if (this.#isActive) this.#resize(this.#flow.windowBytes + bytes - this.#consumedBytes)

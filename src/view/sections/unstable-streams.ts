@@ -31,12 +31,12 @@ export class UnstableStreams {
   }
 
   /** Every member holds the stream of `origin`, another member, up to `seq`. */
-  stable(origin: number, seq: number): void {
+  onStable(origin: number, seq: number): void {
     const { stability, incoming } = this.#options
-    stability.told(origin, seq)
+    stability.onStable(origin, seq)
     const stream = incoming.of(origin)
     // No later packet may come that would release the last ones.
-    if (stream !== undefined && distance(stream.window.received, seq) >= 0) stream.stable(seq)
+    if (stream !== undefined && distance(stream.window.received, seq) >= 0) stream.onStable(seq)
   }
 
   /**
@@ -51,7 +51,7 @@ export class UnstableStreams {
       if (origin === rank) isOwnOutdated = isOutdated
       else {
         exists(origin, serial(received[i]), source)
-        this.stable(origin, serial(stable[i]))
+        this.onStable(origin, serial(stable[i]))
       }
       // The core answers with its next heartbeat.
       if (this.#periods.has(origin) || (isOutdated && !topology.isFollower(rank))) this.#periods.set(origin, 0)

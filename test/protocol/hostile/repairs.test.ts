@@ -9,7 +9,7 @@ function sender() {
   const source = { released: 0, last: WINDOW, has: () => true }
   const request = (requester: number, round: number, nowMs: number) => {
     let repairs = 0
-    repair.requested(0, source, requester, round, [source.released + 1, WINDOW], nowMs)
+    repair.onNack(0, source, requester, round, [source.released + 1, WINDOW], nowMs)
     repair.due(nowMs, () => repairs++)
     return repairs
   }

@@ -23,7 +23,7 @@ export const congestionMutants = [
   },
   {
     name: 'congestion: answers each packet of a full link',
-    file: 'src/view/answer-delay.ts',
+    file: 'src/view/delayed-ack.ts',
     find: 'if (!isBulk) this.#isUrgent = true',
     replace: 'this.#isUrgent = true',
     tests: ['test/congestion/groups.test.ts'],
@@ -108,13 +108,13 @@ export const congestionMutants = [
   {
     name: 'congestion: takes a doze for a queue',
     file: 'src/congestion/flight.ts',
-    find: 'this.#returns.get(receiver)?.drainMs ?? ms',
+    find: 'this.#catchUps.get(receiver)?.drainMs ?? ms',
     replace: 'ms',
     tests: ['test/congestion/flight.test.ts'],
   },
   {
-    name: 'congestion: never forgets a foreign delay',
-    file: 'src/congestion/foreign-delay.ts',
+    name: 'congestion: never forgets an external delay',
+    file: 'src/congestion/external-delay.ts',
     find: 'this.#life > 0',
     replace: 'true',
     tests: ['test/congestion/delay-controller.test.ts'],

@@ -3,7 +3,7 @@ export const groupMutants = [
   {
     name: 'accepts a control packet of its view from any endpoint',
     file: 'src/engine/router.ts',
-    find: 'if (!isMember && !membership.watch?.believes(body.decide)) return',
+    find: 'if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return',
     replace: 'if (!isMember && rank < 0) return',
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
@@ -24,7 +24,7 @@ export const groupMutants = [
   {
     name: 'accepts no decision from a joiner',
     file: 'src/engine/router.ts',
-    find: 'if (!isMember && !membership.watch?.believes(body.decide)) return',
+    find: 'if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return',
     replace: 'if (!isMember) return',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
@@ -129,7 +129,7 @@ export const groupMutants = [
   {
     name: 'prefers the lower lineage to the one that had the quorum',
     file: 'src/membership/quorum/precedence.ts',
-    find: 'b.forks - a.forks ||\n    compareSubstance(a.substance, b.substance)',
+    find: 'b.forks - a.forks ||\n    compareHistoryAndVoters(a.substance, b.substance)',
     replace: '0',
     tests: ['test/protocol/scenarios/continue.test.ts'],
   },
@@ -206,7 +206,7 @@ export const groupMutants = [
   {
     name: 'restarts the lineage that it has given up',
     file: 'src/membership/discovery/discovery.ts',
-    find: "if (past === 'given up') this.#groupRestart.groupReceived(nowMs)",
+    find: "if (past === 'given up') this.#groupRestart.onGroupFound(nowMs)",
     replace: '',
     tests: ['test/protocol/recovery/rules.test.ts'],
   },

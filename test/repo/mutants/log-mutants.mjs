@@ -81,7 +81,7 @@ export const logMutants = [
   mutant(
     'keeps a hung server although a log without a seat has returned',
     'membership/quorum/quorum-loss.ts',
-    ', this.#unseatedUntilMs)',
+    ', this.#logNeededUntilMs)',
     ')',
     'protocol/recovery/failed-disks',
   ),
@@ -158,8 +158,8 @@ export const logMutants = [
   mutant(
     'ends a lineage with messages for one of another history',
     'membership/discovery/beacons.ts',
-    'if (isForeign && historyOf(watch)) {',
-    'if (isForeign && historyOf(watch) && beacon.view === 0) {',
+    'if (isForeign && hasLoggedMessages(watch)) {',
+    'if (isForeign && hasLoggedMessages(watch) && beacon.view === 0) {',
     'services/log',
   ),
   mutant(

@@ -318,8 +318,8 @@ export const mutants = [
   {
     name: 'excludes members that return just after the quorum',
     file: 'src/membership/view-watch.ts',
-    find: 'this.#calmAtMs = nowMs + CALM_MS',
-    replace: 'this.#calmAtMs = nowMs',
+    find: 'this.#graceUntilMs = nowMs + GRACE_MS',
+    replace: 'this.#graceUntilMs = nowMs',
     tests: ['test/protocol/scenarios/decision.test.ts'],
   },
 ]

@@ -153,7 +153,7 @@ export const orderMutants = [
   {
     name: 'orders: reuses the memory of its own packets before the application has read it',
     file: 'src/view/send-stream.ts',
-    find: 'window.release(earlier(this.received.min, this.#effects.consumed()))',
+    find: 'window.release(earlier(this.received.min, this.#effects.lastConsumed()))',
     replace: 'window.release(this.received.min)',
     tests: ['test/engine/memory.test.ts'],
   },

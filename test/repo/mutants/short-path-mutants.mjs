@@ -9,8 +9,8 @@ export const shortPathMutants = [
     ['a report that is due', 'src/view/view-streams.ts', 'if (streams[i].isReportDue) return false', ';'],
     ['a tail probe', 'src/view/view-streams.ts', '= body\n    this.#isExpected = false', '= body'],
     ['a send in total order', 'src/view/send-stream.ts', 'return isFifo && ', 'return '],
-    ['a heartbeat', 'src/engine/engine.ts', ' || this.#router.hasOtherNews', ''],
-    ['a message to one member', 'src/engine/engine.ts', 'if (to !== null) this.#calm = null', ''],
+    ['a heartbeat', 'src/engine/engine.ts', 'this.#router.needsFullTurn ||', ''],
+    ['a message to one member', 'src/engine/engine.ts', 'if (to !== null) this.#shortPath = null', ''],
     ['a beacon', 'src/membership/membership.ts', 'nowMs < this.#beacons.earliestMs && ', ''],
     ['its own tail probe', 'src/engine/engine.ts', '= streams.probeAtMs', '= Number.POSITIVE_INFINITY'],
   ].map(([what, file, find, replace]) => ({

@@ -65,9 +65,9 @@ export const stateMutants = [
   },
   {
     name: 'states: leaves before joiners have the state',
-    file: 'src/engine/departure.ts',
-    find: 'return !(this.isCurtailed || this.#isGiving())',
-    replace: 'return !this.isCurtailed',
+    file: 'src/engine/leave-procedure.ts',
+    find: 'return !(this.hasUnsent || this.#isProviding())',
+    replace: 'return !this.hasUnsent',
     tests: ['test/services/state.test.ts'],
   },
   {

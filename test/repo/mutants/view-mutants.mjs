@@ -229,7 +229,7 @@ export const viewMutants = [
   {
     name: 'suspects others for the time of its own pause',
     file: 'src/membership/membership.ts',
-    find: 'if (pauseMs > 0) this.watch?.slept',
+    find: 'if (pauseMs > 0) this.watch?.onPause',
     replace: 'if (pauseMs < 0) this.watch?.slept',
     tests: ['test/group/lineages.test.ts'],
   },
@@ -313,7 +313,7 @@ export const viewMutants = [
   {
     name: 'claims a quorum though it has received nothing since its pause',
     file: 'src/membership/view-watch.ts',
-    find: ' && this.detector.isProven(rank))',
+    find: ' && this.detector.isHeardSincePause(rank))',
     replace: ')',
     tests: ['test/group/membership.test.ts'],
   },
@@ -355,7 +355,7 @@ export const viewMutants = [
   {
     name: 'forgets the decision that admitted it',
     file: 'src/membership/membership.ts',
-    find: '    decisions.joined(viewTag, rank, decision, index)\n',
+    find: '    decisions.onJoined(viewTag, rank, decision, index)\n',
     replace: '',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
@@ -516,7 +516,7 @@ export const viewMutants = [
   {
     name: 'waits for a heartbeat before it reports the next leader',
     file: 'src/engine/member-status.ts',
-    find: 'if (isAwaiting) this.deadlineMs = this.#lookAtMs',
+    find: 'if (isAwaiting) this.deadlineMs = this.#updateAtMs',
     replace: '',
     tests: ['test/group/idle.test.ts'],
   },

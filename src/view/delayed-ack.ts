@@ -5,25 +5,25 @@ const BULK_DELAY_MS = 2
  * Delays order runs and reports on safe packets, like TCP's delayed ACK. They usually leave at the end of the turn. But
  * a full link delivers packets one by one, and acknowledging each would take much of its bandwidth.
  */
-export class AnswerDelay {
+export class DelayedAck {
   deadlineMs = Number.POSITIVE_INFINITY
-  #isOwed = false
+  #isPending = false
   #isUrgent = false
 
   /** Schedules the acknowledgement of a packet. @param isBulk  it has the flag BULK */
-  owe(isBulk: boolean): void {
-    this.#isOwed = true
+  schedule(isBulk: boolean): void {
+    this.#isPending = true
     if (!isBulk) this.#isUrgent = true
   }
 
   /** Whether acknowledgements are still delayed. If not, the caller must send all pending ones. */
-  holds(nowMs: number): boolean {
-    if (!this.#isOwed) return false
+  isDelaying(nowMs: number): boolean {
+    if (!this.#isPending) return false
     if (!this.#isUrgent && nowMs < this.deadlineMs) {
       this.deadlineMs = Math.min(this.deadlineMs, nowMs + BULK_DELAY_MS)
       return true
     }
-    this.#isOwed = this.#isUrgent = false
+    this.#isPending = this.#isUrgent = false
     this.deadlineMs = Number.POSITIVE_INFINITY
     return false
   }

@@ -2,10 +2,10 @@ import type { Round } from './controller.js'
 import type { PathEstimate } from './path-estimate.js'
 
 /** Backing off is futile if the delay persists after window and rate have fallen to these fractions. */
-const VAIN_WINDOW = 0.7
-const VAIN_RATE = 0.8
+const FUTILE_WINDOW = 0.7
+const FUTILE_RATE = 0.8
 /** Replaces FUTILE_RATE for several streams: their rates vary more, and a misjudgement would starve the others. */
-const VAIN_SHARED_RATE = 0.5
+const FUTILE_SHARED_RATE = 0.5
 /** The estimate expires after the window has been full for this time, clamped to these numbers of rounds. */
 const LIFETIME_MS = 1_000
 const LIFETIME_ROUNDS_MIN = 32
@@ -19,39 +19,39 @@ const LIFETIME_ROUNDS_MAX = 256
  * The estimate may come to include the sender's own queue, for example when the other flow ends. It therefore expires,
  * and the sender backs off to measure again.
  */
-export class ForeignDelay {
+export class ExternalDelay {
   /** The estimate, on top of the minimum round trip. */
   ms = 0
   /** The window before the current back-off began, or 0 if the sender is not backing off. */
-  yieldedBytes = 0
+  priorWindowBytes = 0
   /** The delivery rate before the current back-off began. */
-  #yieldedBytesPerMs = 0
+  #priorBytesPerMs = 0
   #smoothedMs = 0
   /** The remaining fraction of the estimate's lifetime. */
   #life = 0
   /** The estimate may reflect the sender's own burst, so it expires once the sender is not application-limited. */
   #isTentative = false
 
-  endRound({ wasLimited, hasRested }: Round, { delayMs, leastMs }: PathEstimate): void {
+  endRound({ wasLimited, wasAppLimited }: Round, { delayMs, leastMs }: PathEstimate): void {
     this.#smoothedMs += (delayMs - this.#smoothedMs) / 4
-    if (this.#isTentative && !hasRested) this.#life = 0
+    if (this.#isTentative && !wasAppLimited) this.#life = 0
     if (wasLimited)
       this.#life -= Math.max(1 / LIFETIME_ROUNDS_MAX, Math.min(delayMs / LIFETIME_MS, 1 / LIFETIME_ROUNDS_MIN))
     this.ms = this.#life > 0 ? Math.max(0, Math.min(this.ms, this.#smoothedMs - leastMs)) : 0
   }
 
   /** Called for a round above the target delay. Returns whether backing off has only lowered the rate. */
-  isInVain({ bytesPerMs, streams, knowsAllStreams }: Round, windowBytes: number): boolean {
-    this.yieldedBytes = Math.max(this.yieldedBytes, windowBytes)
-    this.#yieldedBytesPerMs ||= bytesPerMs
-    const windowShare = windowBytes / this.yieldedBytes
+  isFutile({ bytesPerMs, streams, knowsAllStreams }: Round, windowBytes: number): boolean {
+    this.priorWindowBytes = Math.max(this.priorWindowBytes, windowBytes)
+    this.#priorBytesPerMs ||= bytesPerMs
+    const windowShare = windowBytes / this.priorWindowBytes
     // Under external delay the rate falls with the window; otherwise it stays. The threshold lies in between.
-    const rateShare = streams === 1 ? Math.min(VAIN_RATE, Math.sqrt(windowShare)) : VAIN_SHARED_RATE
-    return knowsAllStreams && bytesPerMs < rateShare * this.#yieldedBytesPerMs && windowShare < VAIN_WINDOW
+    const rateShare = streams === 1 ? Math.min(FUTILE_RATE, Math.sqrt(windowShare)) : FUTILE_SHARED_RATE
+    return knowsAllStreams && bytesPerMs < rateShare * this.#priorBytesPerMs && windowShare < FUTILE_WINDOW
   }
 
-  settle(): void {
-    this.yieldedBytes = this.#yieldedBytesPerMs = 0
+  endBackOff(): void {
+    this.priorWindowBytes = this.#priorBytesPerMs = 0
   }
 
   /** Attributes all of `delayMs` above the minimum round trip to external causes. */
@@ -60,6 +60,6 @@ export class ForeignDelay {
     this.#isTentative = isTentative
     this.#smoothedMs = delayMs
     this.#life = 1
-    this.settle()
+    this.endBackOff()
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { BusyWatch } from '../../src/view/busy-watch.js'
+import { EventLoopWatch } from '../../src/view/event-loop-watch.js'
 
 /** The times between the turns: positive if the application has read meanwhile. */
 test.each([
@@ -9,14 +9,14 @@ test.each([
   ['a short rest', [90, -29], true],
   ['a rest of a third of the spell', [90, -30], false],
   ['a rest after any length of time', [60_000, -167], false],
-])('%s', (_, gapsMs, isBusy) => {
-  const watch = new BusyWatch()
+])('%s', (_, gapsMs, isBlocked) => {
+  const watch = new EventLoopWatch()
   let nowMs = 1_000
   watch.beginTurn(nowMs)
   for (const ms of gapsMs) {
-    if (ms > 0) watch.read()
+    if (ms > 0) watch.onRead()
     nowMs += Math.abs(ms)
     watch.beginTurn(nowMs)
   }
-  expect(watch.isBusy).toBe(isBusy)
+  expect(watch.isBlocked).toBe(isBlocked)
 })

@@ -14,11 +14,11 @@ const LEAVE_PAUSE_MS = 500
 export class LeaveProcedure {
   #atMs = Number.POSITIVE_INFINITY
   /** Whether the member leaves before all of its messages are sent. */
-  isCurtailed = false
+  hasUnsent = false
   /** Whether refused messages wait to be sent. */
   doSendsWait = (): boolean => true
   /** Whether other members receive the application's state from this one. */
-  #isGiving = (): boolean => false
+  #isProviding = (): boolean => false
 
   /** @param isUnderWay  the view change has been requested */
   deadlineMs(isUnderWay: boolean): number {
@@ -29,14 +29,14 @@ export class LeaveProcedure {
     return this.#atMs !== Number.POSITIVE_INFINITY
   }
 
-  begin(nowMs: number, doSendsWait: () => boolean, isGiving: () => boolean): void {
+  begin(nowMs: number, doSendsWait: () => boolean, isProviding: () => boolean): void {
     this.doSendsWait = doSendsWait
-    this.#isGiving = isGiving
+    this.#isProviding = isProviding
     if (this.#atMs === Number.POSITIVE_INFINITY) this.#atMs = nowMs
   }
 
   /** The next step. @param isHeld  whether accepted messages are not sent yet */
-  due(isUnderWay: boolean, isHeld: (isGiving: boolean) => boolean, nowMs: number): 'wait' | 'leave' | 'give up' {
+  due(isUnderWay: boolean, isHeld: (isProviding: boolean) => boolean, nowMs: number): 'wait' | 'leave' | 'give up' {
     if (this.#atMs === Number.POSITIVE_INFINITY) return 'wait'
     const overdueMs = nowMs - this.#atMs - LEAVE_MS_MAX
     // After a pause the answers of the other members may still be unread. If this member gave up now, they would wait
@@ -44,7 +44,7 @@ export class LeaveProcedure {
     if (overdueMs >= LEAVE_PAUSE_MS) this.#atMs = nowMs
     else if (overdueMs >= 0) return 'give up'
     if (isUnderWay) return 'wait'
-    this.isCurtailed = isHeld(this.#isGiving())
-    return !(this.isCurtailed || this.#isGiving()) || nowMs >= this.#atMs + DRAIN_MS_MAX ? 'leave' : 'wait'
+    this.hasUnsent = isHeld(this.#isProviding())
+    return !(this.hasUnsent || this.#isProviding()) || nowMs >= this.#atMs + DRAIN_MS_MAX ? 'leave' : 'wait'
   }
 }
