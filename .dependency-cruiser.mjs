@@ -202,8 +202,18 @@ const layerRules = Object.entries(LAYERS).map(([name, { layers = [], api, node =
   },
 }))
 
+/** Each folder of src/membership imports only those before it. */
+const MEMBERSHIP = ['failure', 'leases', 'quorum', 'agreement', 'restart', 'discovery']
+
+const membershipRules = MEMBERSHIP.map((name, i) => ({
+  name: `membership-${name}`,
+  from: { path: `^src/membership/${name}/` },
+  to: { path: '^src/membership/[^/]+/', pathNot: `^src/membership/(${MEMBERSHIP.slice(0, i + 1).join('|')})/` },
+}))
+
 const rules = [
   ...layerRules,
+  ...membershipRules,
   {
     name: 'unknown-layer',
     from: { path: '^src/', pathNot: inLayers(Object.keys(LAYERS)) },
