@@ -136,7 +136,7 @@ export const stateMutants = [
   {
     name: 'replicas: leaves in the middle of a handover',
     file: 'src/services/replica/manager.ts',
-    find: 'if (isBusy && ',
+    find: 'if (isHandingOver && ',
     replace: 'if (false && ',
     tests: ['test/services/replica/state-directory.test.ts'],
   },
