@@ -148,6 +148,7 @@ const LAYERS = {
       'runtime/fifo',
       'runtime/turn-budget',
       'group/state-relay',
+      'services/formats',
       'services/machines/topics',
       'services/replica/options',
       'services/msgpack',

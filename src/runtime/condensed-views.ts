@@ -5,13 +5,13 @@ import { changeOf, viewEvent } from '../view/published.js'
 /** How many of the latest views stay unchanged while they wait for a first reader. */
 const VIEWS_KEPT = 64
 
-type Held = DeliveredEvent | { readonly type: 'mark' | 'source' }
+export type QueuedEvent = DeliveredEvent | { readonly type: 'mark' | 'source' }
 
 /**
  * Bounds the events that nobody reads. Of older views with no message between them, the first and the last one stay, so
  * every message still follows its own view, and each change still describes the difference from the view before.
  */
-export function condense<T extends Held>(held: readonly T[]): (T | ViewEvent)[] {
+export function condense<T extends QueuedEvent>(held: readonly T[]): (T | ViewEvent)[] {
   const condensed: (T | ViewEvent)[] = []
   let old = held.filter(isView).length - VIEWS_KEPT
   /** Consecutive old events without a message. The first one is a view. */
@@ -32,15 +32,15 @@ export function condense<T extends Held>(held: readonly T[]): (T | ViewEvent)[] 
   return condensed
 }
 
-const isView = (event: Held): event is ViewEvent => event.type === 'view'
+const isView = (event: QueuedEvent): event is ViewEvent => event.type === 'view'
 
 /**
  * An application acts differently on a merge that it has lost, so a later merge that it has won must not replace it.
  */
-const kindOf = (event: Held): string => (event.type === 'merged' ? `merged ${event.won}` : event.type)
+const kindOf = (event: QueuedEvent): string => (event.type === 'merged' ? `merged ${event.won}` : event.type)
 
 /** The first view of a run, the last exclusion and merges before its last view, that view, and what follows it. */
-function summaryOf<T extends Held>(run: readonly T[]): readonly (T | ViewEvent)[] {
+function summaryOf<T extends QueuedEvent>(run: readonly T[]): readonly (T | ViewEvent)[] {
   const views = run.filter(event => isView(event)) as ViewEvent[]
   if (views.length <= 2) return run
   const end = run.findLastIndex(isView)

@@ -2,7 +2,7 @@ import { Batch, type DeliveredEvent, Delivery, type GroupEvent, type Message, ty
 import { TuttiError } from '../errors.js'
 import type { ViewEvent } from '../types.js'
 import { viewEvent } from '../view/published.js'
-import { condense } from './condensed-views.js'
+import { condense, type QueuedEvent } from './condensed-views.js'
 import { iterate } from './event-iterator.js'
 import type { Discarder } from './unread/discarder.js'
 
@@ -160,18 +160,7 @@ export class EventQueue {
     // With a log, the first view comes after its messages, and is complete.
     const at = this.#held.findIndex(({ type }) => type === 'view' || type === 'source')
     const first = this.#held[at]
-    if (first?.type === 'view') {
-      const { view, agreed } = first
-      const change = {
-        joined: view.members,
-        left: [],
-        departures: [],
-        stayed: [],
-        promoted: [],
-        isFounder: this.#isFounder,
-      }
-      this.#held[at] = viewEvent(view, change, agreed, [])
-    }
+    if (first?.type === 'view') this.#held[at] = asFirstView(first, this.#isFounder)
     this.flush()
   }
 
@@ -420,15 +409,17 @@ export class EventQueue {
   }
 }
 
-type Held = DeliveredEvent | { readonly type: 'mark' | 'source' }
+/** The view as the first one that the application gets: all of its members have joined. */
+export const asFirstView = ({ view, agreed }: ViewEvent, isFounder: boolean): ViewEvent =>
+  viewEvent(view, { joined: view.members, left: [], departures: [], stayed: [], promoted: [], isFounder }, agreed, [])
 
 /**
  * A view comes while `join` waits. Returns the earlier events that still matter to the application. Views without
  * messages do not. Nor do the messages before a gap: a joiner that has lost its group and enters it again lacks those
  * in between.
  */
-function keptBefore<T extends Held>(next: ViewEvent, held: T[], consume: (delivery: Delivery) => void): T[] {
-  const isOfLineage = (event: Held) => event.type === 'view' && event.view.lineage === next.view.lineage
+function keptBefore<T extends QueuedEvent>(next: ViewEvent, held: T[], consume: (delivery: Delivery) => void): T[] {
+  const isOfLineage = (event: QueuedEvent) => event.type === 'view' && event.view.lineage === next.view.lineage
   const hasGap = next.change.stayed.length === 0 && held.some(isOfLineage)
   if (!hasGap && held.some(event => event instanceof Delivery)) return held
   for (const event of held) if (event instanceof Delivery) consume(event)

@@ -1,4 +1,4 @@
-import { aborted } from '../async.js'
+import { throwIfAborted } from '../async.js'
 import { countDrop } from '../contract/counters.js'
 import type { Delivery } from '../delivery.js'
 import { TuttiError } from '../errors.js'
@@ -9,7 +9,6 @@ import type { MemberContext } from './context.js'
 import type { SendManager } from './send-manager.js'
 import { bytesOf, classOf } from './send-options.js'
 import type { Traffic } from './traffic.js'
-import type { AwaitedCall } from './unread/loop-calls.js'
 import type { ReadAhead } from './unread/read-ahead.js'
 
 export interface MulticastOptions {
@@ -22,17 +21,17 @@ export interface MulticastOptions {
 /** The reserved channel of one service. Unlike the application, a service can still send while the member leaves. */
 export class ServiceChannel {
   readonly tag: number
+  readonly readAhead: ReadAhead
   readonly #class: number
   readonly #context: MemberContext
   readonly #sends: SendManager
-  readonly #readAhead: ReadAhead
 
   constructor(name: string, context: MemberContext, sends: SendManager, readAhead: ReadAhead) {
     this.tag = channelTag(name)
     this.#class = classOfChannel(this.tag)
     this.#context = context
     this.#sends = sends
-    this.#readAhead = readAhead
+    this.readAhead = readAhead
     sends.unreported.add(this.#class)
   }
 
@@ -51,7 +50,7 @@ export class ServiceChannel {
     // An async function would add two promises to each write.
     try {
       lifecycle.checkOpen()
-      if (signal?.aborted) throw aborted(signal)
+      throwIfAborted(signal)
       const messageClass = this.#class + classOf('total', safe || engine.isLogged)
       return Promise.resolve(
         this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, traffic),
@@ -70,7 +69,7 @@ export class ServiceChannel {
 
   async tell(incarnation: string, data: Uint8Array, traffic: Traffic, signal?: AbortSignal): Promise<unknown> {
     this.#context.lifecycle.checkOpen()
-    if (signal?.aborted) throw aborted(signal)
+    throwIfAborted(signal)
     if (this.#context.member(incarnation) === undefined)
       throw new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group')
     return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal, traffic)
@@ -93,16 +92,6 @@ export class ServiceChannel {
   withdraw(messages: ReadonlySet<Uint8Array>): Set<Uint8Array> {
     const error = new TuttiError('ERR_TUTTI_ABORTED', 'the message was withdrawn')
     return new Set(this.#sends.toGroup.withdraw(({ data }) => messages.has(data), error).map(({ data }) => data))
-  }
-
-  /** See `ReadAhead.during`. */
-  readAheadDuring(call: AwaitedCall): () => void {
-    return this.#readAhead.during(call)
-  }
-
-  /** See `ReadAhead.bytesMax`. */
-  get readAheadBytesMax(): number {
-    return this.#readAhead.bytesMax
   }
 
   /** These messages are processed, so their sender's window can open. */

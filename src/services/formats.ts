@@ -1,6 +1,6 @@
 import { unpackInPlace } from './msgpack/index.js'
 
-type Check = (value: unknown) => boolean
+export type Check = (value: unknown) => boolean
 
 export const text: Check = value => typeof value === 'string'
 export const number: Check = value => typeof value === 'number'
@@ -11,6 +11,10 @@ export const orNull =
   (check: Check): Check =>
   value =>
     value === null || check(value)
+export const optional =
+  (check: Check): Check =>
+  value =>
+    value === undefined || check(value)
 export const listOf =
   (check: Check): Check =>
   value =>
@@ -19,12 +23,14 @@ export const tupleOf =
   (...checks: Check[]): Check =>
   value =>
     Array.isArray(value) && value.length === checks.length && checks.every((check, i) => check(value[i]))
-export const objectOf =
-  (checks: Readonly<Record<string, Check>>): Check =>
-  value =>
+
+export function objectOf(checks: Readonly<Record<string, Check>>): Check {
+  const fields = Object.entries(checks).map(([key, check]) => ({ key, check }))
+  return value =>
     typeof value === 'object' &&
     value !== null &&
-    Object.entries(checks).every(([key, check]) => check((value as Record<string, unknown>)[key]))
+    fields.every(({ key, check }) => check((value as Record<string, unknown>)[key]))
+}
 
 /**
  * The format of the messages that tutti itself sends to other members: a list with a kind, and the fields that this

@@ -116,7 +116,7 @@ export class Requests implements Service {
     peer.waiting.add(asked)
     const detach = onAbort(signal, () => this.#reject(peer, asked, aborted(signal!)))
     this.#pump(peer)
-    const end = this.#channel.readAheadDuring({
+    const end = this.#channel.readAhead.during({
       behind: 'told',
       awaits: incarnation => incarnation === member.incarnation,
       reject: error => this.#reject(peer, asked, error),

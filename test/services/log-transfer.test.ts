@@ -22,8 +22,8 @@ test('a record that an older joiner cannot receive fails the transfer at both en
 test('a joiner refuses a log that ends before its first view', async () => {
   const journal = { persisted: new PersistentState(), provider: 'a1', arrived: () => {}, takeMissing: () => 0 }
   const transfer = new Promise((completed, failed) => {
-    const host = { journal, checkpoints: {}, request: () => {}, consume: () => {}, completed, failed }
-    new LogReceiver({ name: 'a', incarnation: 'a1' } as never, 30, host as never).add([[['end'], 5]], {} as never)
+    const host = { journal, checkpoints: {}, request: () => {}, completed, failed }
+    new LogReceiver({ name: 'a', incarnation: 'a1' } as never, 30, host as never).inbox.add([[['end'], 5]])
   })
   await expect(transfer).rejects.toThrow('a could not send the log: it ends at message 0 instead of 30')
 })

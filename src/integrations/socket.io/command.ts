@@ -1,4 +1,5 @@
 import type { BroadcastOptions } from 'socket.io-adapter'
+import { type Check, flag, number, objectOf, optional, text } from '../../services/formats.js'
 import { decodeValue, encodeValue, isObject } from './values.js'
 
 /** The sockets to which a command applies, as `BroadcastOptions` without sets. */
@@ -57,43 +58,27 @@ export interface ServerAnswer {
   readonly error?: string | undefined
 }
 
-type Check = (value: unknown) => boolean
-type Checks = Readonly<Record<string, Check>>
-
-const isText: Check = value => typeof value === 'string'
-const isFlag: Check = value => typeof value === 'boolean'
-const isNumber: Check = value => typeof value === 'number'
-const maybe =
-  (check: Check): Check =>
-  value =>
-    value === undefined || check(value)
-
-function having(checks: Checks): Check {
-  const fields = Object.entries(checks).map(([name, check]) => ({ name, check }))
-  return value => isObject(value) && fields.every(({ name, check }) => check(value[name]))
-}
-
-const isTarget = having({ rooms: Array.isArray, except: Array.isArray, flags: isObject })
-const isSession = having({ sid: isText, pid: isText, rooms: Array.isArray })
-const isAnswer = having({ request: isNumber, isLast: isFlag, error: maybe(isText) })
+const isTarget = objectOf({ rooms: Array.isArray, except: Array.isArray, flags: isObject })
+const isSession = objectOf({ sid: text, pid: text, rooms: Array.isArray })
+const isAnswer = objectOf({ request: number, isLast: flag, error: optional(text) })
 
 const COMMANDS: Readonly<Record<ClusterCommand['type'], Check>> = {
-  broadcast: having({ to: isTarget, data: Array.isArray, ackId: maybe(isNumber), request: maybe(isNumber) }),
-  join: having({ to: isTarget, rooms: Array.isArray }),
-  leave: having({ to: isTarget, rooms: Array.isArray }),
-  disconnect: having({ to: isTarget, close: isFlag }),
-  fetch: having({ to: isTarget, request: isNumber }),
-  emit: having({ data: Array.isArray, request: maybe(isNumber) }),
-  save: having({ session: isSession, isConnected: isFlag }),
-  restore: having({ pid: isText, request: isNumber }),
-  forget: having({ pid: isText }),
+  broadcast: objectOf({ to: isTarget, data: Array.isArray, ackId: optional(number), request: optional(number) }),
+  join: objectOf({ to: isTarget, rooms: Array.isArray }),
+  leave: objectOf({ to: isTarget, rooms: Array.isArray }),
+  disconnect: objectOf({ to: isTarget, close: flag }),
+  fetch: objectOf({ to: isTarget, request: number }),
+  emit: objectOf({ data: Array.isArray, request: optional(number) }),
+  save: objectOf({ session: isSession, isConnected: flag }),
+  restore: objectOf({ pid: text, request: number }),
+  forget: objectOf({ pid: text }),
   open: isObject,
   close: isObject,
 }
 
 const isCommand = (value: unknown): value is ClusterCommand =>
   isObject(value) &&
-  isText(value.nsp) &&
+  text(value.nsp) &&
   Object.hasOwn(COMMANDS, String(value.type)) &&
   COMMANDS[value.type as ClusterCommand['type']](value)
 

@@ -69,7 +69,7 @@ export class Caller {
     }
     const { signal } = call.options
     const detach = onAbort(signal, () => this.#fail(entry, aborted(signal!)))
-    const end = this.#channel.readAheadDuring({
+    const end = this.#channel.readAhead.during({
       behind: 'told',
       awaits: member => call.vote?.awaited.some(({ incarnation }) => incarnation === member) ?? false,
       reject: error => this.#fail(entry, error),

@@ -1,10 +1,10 @@
 import { type Deferred, deferred } from '../../async.js'
 import { TuttiError } from '../../errors.js'
-import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
 import {
   applicationChunks,
   type LoadedState,
   lastState,
+  type ReplicaSnapshot,
   type SavedStates,
   stateChunks,
   withHeader,
@@ -27,6 +27,21 @@ export interface Checkpoint {
   readonly data: Snapshot
   /** The index of the last message that the state includes. */
   readonly index: number
+}
+
+/** The replicated states as a checkpoint stores them. */
+export interface CollectedStates {
+  readonly snapshots: readonly ReplicaSnapshot[]
+  /** Names of the states with logged changes that no snapshot contains. The log must keep those changes. */
+  readonly pinning: readonly string[]
+}
+
+export interface SnapshotSource {
+  /**
+   * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
+   * delivered at the call.
+   */
+  collect(): Promise<CollectedStates>
 }
 
 /** How far the application has got. */
@@ -341,18 +356,3 @@ function checkIndex(index: number, last: number): void {
 
 const needsState = () =>
   new TuttiError('ERR_TUTTI_OPTION', 'checkpoint needs the option `state` of join, or the state as an argument')
-
-/** The replicated states as a checkpoint stores them. */
-export interface CollectedStates {
-  readonly snapshots: readonly ReplicaSnapshot[]
-  /** Names of the states with logged changes that no snapshot contains. The log must keep those changes. */
-  readonly pinning: readonly string[]
-}
-
-export interface SnapshotSource {
-  /**
-   * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
-   * delivered at the call.
-   */
-  collect(): Promise<CollectedStates>
-}

@@ -1,6 +1,18 @@
 /** The payloads of `tutti:replicas`. proto/payloads.md specifies them. */
 import type { Endpoint } from '../../types.js'
-import { bytes, count, flag, listOf, MessageFormat, number, objectOf, orNull, text, tupleOf } from '../formats.js'
+import {
+  bytes,
+  count,
+  flag,
+  listOf,
+  MessageFormat,
+  number,
+  objectOf,
+  optional,
+  orNull,
+  text,
+  tupleOf,
+} from '../formats.js'
 import type { Version } from './version.js'
 
 export const REPLICAS_CHANNEL = 'tutti:replicas'
@@ -127,7 +139,7 @@ const holder = objectOf({
   count,
 })
 const known = listOf(objectOf({ name: text, version, isBranching: flag, holders: listOf(holder) }))
-const tombstones = (value: unknown): boolean => value === undefined || listOf(tupleOf(text, version))(value)
+const tombstones = optional(listOf(tupleOf(text, version)))
 
 export const NOTICE = new MessageFormat<Notice>({
   report: [

@@ -92,7 +92,7 @@ export class OpenState implements CopyListener, WriteTarget {
     const detach = onAbort(signal, () => reject(aborted(signal!)))
     const end = context.hasParking
       ? undefined
-      : channel.readAheadDuring({ behind: 'messages', awaitsProtocol: () => true, reject })
+      : channel.readAhead.during({ behind: 'messages', awaitsProtocol: () => true, reject })
     return opening.promise.finally(() => {
       detach()
       end?.()

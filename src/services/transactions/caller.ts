@@ -69,7 +69,7 @@ export class TransactionCaller {
     const forget = onAbort(signal, () => this.#cancel(id))
     // A participant may await a send of its own.
     const ends = VOTE_PATHS.map(behind =>
-      this.#host.channel.readAheadDuring({
+      this.#host.channel.readAhead.during({
         behind,
         awaitsProtocol: () => true,
         reject: error => this.#giveUp(id, error),

@@ -1,4 +1,3 @@
-import type { Delivery } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import { foreignView, RECORD_TYPES } from '../../log/record.js'
 import type { LogEntry } from '../../ports.js'
@@ -17,7 +16,6 @@ export interface LogReceiverHost {
   /** Before 0.3: false, because the provider does not understand 'since'. */
   readonly knowsTags: boolean
   request(request: LogRequest): Promise<unknown>
-  consume(delivery: Delivery): void
   /** Saves the messages with a higher index, before they are removed. Never rejects. */
   keep(index: number): Promise<void>
   /** Messages with a higher index are not those of the group. */
@@ -36,9 +34,9 @@ export type Arrival = readonly [message: LogTransferMessage, bytes: number]
  */
 export class LogReceiver {
   readonly provider: Member
+  readonly inbox = new Inbox<Arrival>()
   receivedBytes = 0
   readonly #host: LogReceiverHost
-  readonly #inbox = new Inbox<Arrival>()
   #isStopped = false
 
   /** @param index  the index of the last message before this member's first view */
@@ -48,13 +46,9 @@ export class LogReceiver {
     this.#run(index).catch(error => this.#isOver || host.failed(error))
   }
 
-  add(arrivals: readonly Arrival[], delivery: Delivery): void {
-    this.#inbox.add(arrivals, () => this.#host.consume(delivery))
-  }
-
   stop(): void {
     this.#isStopped = true
-    this.#inbox.abort(this.#failure('the transfer has ended'))
+    this.inbox.abort(this.#failure('the transfer has ended'))
   }
 
   /** The journal learns of another provider a turn earlier. */
@@ -110,7 +104,7 @@ export class LogReceiver {
   /** The next message, which may come in fragments. */
   async #next(): Promise<LogTransferMessage> {
     const pieces: Uint8Array[] = []
-    for await (const [message, bytes] of this.#inbox) {
+    for await (const [message, bytes] of this.inbox) {
       if (this.#isOver) break
       this.receivedBytes += bytes
       this.#host.journal.arrived(bytes)

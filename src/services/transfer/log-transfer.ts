@@ -1,12 +1,11 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../../delivery.js'
 import { messageOf, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
-import type { EventQueue } from '../../runtime/event-queue.js'
+import { asFirstView, type EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import type { Member, ViewEvent } from '../../types.js'
-import { viewEvent } from '../../view/published.js'
 import { hasFeature, LOG_UPKEEP, SHARED_STATE } from '../../wire/features.js'
 import type { SnapshotSource } from '../checkpoint/checkpointer.js'
 import { Checkpointer } from '../checkpoint/checkpointer.js'
@@ -68,7 +67,7 @@ export class LogTransfer implements Transfer {
     this.#events = events
     this.#listener = listener
     const failed = (error: unknown) => this.#fail(error)
-    this.#replay = new Replay(channel, context, events, { onReset: listener.onReset, onError: failed })
+    this.#replay = new Replay(context, events, { onReset: listener.onReset, onError: failed })
     const warnings = new LogWarnings(options)
     this.checkpoints = new Checkpointer(context, replicas, warnings, {
       position: () => this.#position(),
@@ -126,7 +125,6 @@ export class LogTransfer implements Transfer {
       hasSeats: view.seats !== undefined,
       knowsTags: hasFeature(view, LOG_UPKEEP),
       request: request => new TransferSender(this.#channel, provider, LOG_TRANSFER).send(pack(request)),
-      consume: delivery => this.#channel.consume(delivery),
       keep: async index => {
         this.#replay.removed = await keepRemoved(this.#context, this.checkpoints, index)
       },
@@ -167,8 +165,9 @@ export class LogTransfer implements Transfer {
         this.#sender.requested(incarnation, message)
       else arrivals.push([message, data.length])
     }
-    if (this.#receiver?.provider.incarnation === incarnation) this.#receiver.add(arrivals, delivery)
-    else this.#channel.consume(delivery)
+    const release = (): void => this.#channel.consume(delivery)
+    if (this.#receiver?.provider.incarnation === incarnation) this.#receiver.inbox.add(arrivals, release)
+    else release()
     return true
   }
 
@@ -240,10 +239,7 @@ export class LogTransfer implements Transfer {
     if (this.#isLive) return
     this.#replay.begin(() => {
       this.#isLive = true
-      const view = this.#view!
-      const { members } = view.view
-      const change = { joined: members, left: [], departures: [], stayed: [], promoted: [], isFounder: this.#isFounder }
-      return [viewEvent(view.view, change, view.agreed, []), ...this.#pending.splice(0)]
+      return [asFirstView(this.#view!, this.#isFounder), ...this.#pending.splice(0)]
     })
   }
 }

@@ -8,7 +8,6 @@ import { CatchUpThrottle } from '../../runtime/catch-up-throttle.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
-import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { TransferListener } from '../../runtime/transfer.js'
 import { Slab } from '../../slab.js'
 import type { GroupState, RecoveredEvent, RemovedMessages, View } from '../../types.js'
@@ -41,7 +40,6 @@ export class Replay {
   removed: RemovedMessages | undefined
   readonly #journal: Journal
   readonly #state: GroupState | undefined
-  readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #events: EventQueue
   readonly #listener: Omit<TransferListener, 'onRestored'>
@@ -62,15 +60,9 @@ export class Replay {
   #hasFailed = false
   readonly #published = new WeakMap<AgreedView, View>()
 
-  constructor(
-    channel: ServiceChannel,
-    context: MemberContext,
-    events: EventQueue,
-    listener: Omit<TransferListener, 'onRestored'>,
-  ) {
+  constructor(context: MemberContext, events: EventQueue, listener: Omit<TransferListener, 'onRestored'>) {
     this.#journal = context.journal!
     this.#state = context.options.state
-    this.#channel = channel
     this.#context = context
     this.#events = events
     this.#listener = listener
@@ -87,14 +79,14 @@ export class Replay {
       if (event.index > this.#readTo) this.#position = event.index + event.count - 1
       else {
         batch.splice(i--, 1)
-        this.#channel.consume(event)
+        this.#context.unread.consume(event)
       }
     }
   }
 
   /** The application will read these new messages from the log. */
   postpone(delivery: Delivery): void {
-    const consume = () => this.#channel.consume(delivery)
+    const consume = () => this.#context.unread.consume(delivery)
     if (this.#throttle === null) consume()
     else this.#throttle.consume(delivery.bytes, consume)
   }

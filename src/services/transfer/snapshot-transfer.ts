@@ -135,7 +135,7 @@ export class SnapshotTransfer implements Transfer {
     const { heldBytesMax } = this.#context.options
     // The snapshot waits for the provider's loop, which may await a send. So this member must not close the windows
     // before the provider's own read-ahead has ended.
-    const bytesMax = this.#incoming.isTaken ? heldBytesMax : Math.max(heldBytesMax, this.#channel.readAheadBytesMax)
+    const bytesMax = this.#incoming.isTaken ? heldBytesMax : Math.max(heldBytesMax, this.#channel.readAhead.bytesMax)
     for (const event of batch) {
       // The sequence begins with a view.
       if (event.type === 'view' && this.#held.every(isTold)) this.#held.unshift(event)
