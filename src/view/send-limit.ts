@@ -1,5 +1,5 @@
-// Why the messages of a stream wait, and for whom. The events 'blocked' and 'waiting', and `limitedBy` and `slowReaders`
-// in the stats, all derive from `causeOf` and `slowReadersOf`.
+// Why the messages of a stream wait, and for whom. The events 'blocked' and 'waiting', and `limitedBy` and
+// `slowReaders` in the stats, all derive from `causeOf` and `slowReadersOf`.
 import type { SendBlockReason } from '../contract/events.js'
 import type { SendLimit } from '../types.js'
 import { distance } from '../wire/seqno.js'

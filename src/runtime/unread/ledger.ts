@@ -5,11 +5,11 @@ import type { Driver } from '../driver.js'
 export const DELIVERY_BYTES = 512
 
 /** The budget to which a delivery is charged while it counts as read: see `ReadAhead`. */
-export type Allowance = 'general' | 'own' | 'awaited'
+export type ReadAllowance = 'general' | 'own' | 'awaited'
 
 type Entry =
   | { readonly state: 'parked'; readonly bytes: number }
-  | { readonly state: 'counted as read'; readonly bytes: number; readonly allowance: Allowance }
+  | { readonly state: 'counted as read'; readonly bytes: number; readonly allowance: ReadAllowance }
 
 /**
  * Tracks the deliveries that the application has not read. Each moves only down this list, and may skip a state:
@@ -27,7 +27,7 @@ export class UnreadLedger {
   onRefund = (): void => {}
   readonly #driver: Driver
   readonly #entries = new Map<Delivery, Entry>()
-  readonly #charged: Record<Allowance, number> = { general: 0, own: 0, awaited: 0 }
+  readonly #charged: Record<ReadAllowance, number> = { general: 0, own: 0, awaited: 0 }
 
   constructor(driver: Driver) {
     this.#driver = driver
@@ -38,7 +38,7 @@ export class UnreadLedger {
     return this.#charged.general + this.#charged.own + this.#charged.awaited
   }
 
-  chargedTo(allowance: Allowance): number {
+  chargedTo(allowance: ReadAllowance): number {
     return this.#charged[allowance]
   }
 
@@ -50,7 +50,7 @@ export class UnreadLedger {
   }
 
   /** Returns the bytes that were charged. */
-  countAsRead(delivery: Delivery, allowance: Allowance = 'general'): number {
+  countAsRead(delivery: Delivery, allowance: ReadAllowance = 'general'): number {
     const isShared = delivery.sharesPacket && this.countedBytes < this.sharedBytesMax
     const bytes = delivery.bytes + (isShared ? 0 : DELIVERY_BYTES)
     this.#move(delivery, { state: 'counted as read', bytes, allowance })

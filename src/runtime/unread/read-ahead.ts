@@ -6,7 +6,7 @@ import { hasFeature, MACHINES } from '../../wire/features.js'
 import type { MemberContext } from '../context.js'
 import type { EventQueue } from '../event-queue.js'
 import type { SendManager } from '../send-manager.js'
-import { type Allowance, DELIVERY_BYTES, type UnreadLedger } from './ledger.js'
+import { DELIVERY_BYTES, type ReadAllowance, type UnreadLedger } from './ledger.js'
 import { type AwaitedCall, LoopCalls } from './loop-calls.js'
 
 /** The size of an allowance at most, in multiples of this member's largest window. */
@@ -224,7 +224,7 @@ export class ReadAhead {
     else this.#ledger.countAsRead(delivery, allowance)
   }
 
-  #allowanceFor(delivery: Delivery): Allowance | undefined {
+  #allowanceFor(delivery: Delivery): ReadAllowance | undefined {
     const allowed = this.#allowedBytes
     if (this.#ledger.countedBytes < allowed) return 'general'
     const isOwn = delivery.from.incarnation === this.#context.engine.self.incarnation
