@@ -7,6 +7,9 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Namespace } from '../../../bench/harness/namespaces/namespace.js'
 import manifest from '../../../package.json' with { type: 'json' }
+import { commandsIn } from '../../cli/run-here.js'
+import { SESSIONS } from './commands.js'
+import { UserShell } from './user-shell.js'
 
 /** Installs the package into an empty project with the commands of the README, and uses it there. */
 
@@ -20,6 +23,14 @@ function readmeExample(): string {
   expect(example).toContain("from 'tutti'")
   return example
 }
+
+const CHROMIUM = '/usr/bin/chromium'
+const OBSERVED = `
+  import { createServer } from 'node:http'
+  import { join } from 'tutti'
+  import { observe } from 'tutti/observe'
+  const group = await join('choir', { name: 'soprano' })
+  createServer(observe(group)).listen(8080, '127.0.0.1', () => console.log('http://127.0.0.1:8080/'))`
 
 const SOURCES = { 'a git URL': /^npm install (git\+\S+)/m, 'a tarball': /^npm install (\S+\.tgz)/m }
 
@@ -97,8 +108,8 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
       expect(files).not.toContain('src')
     })
 
-    test('npx tutti demo ends with equal digests', () => {
-      expect(runOnHost('npx', ['tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
+    test('npx --no tutti demo ends with equal digests', () => {
+      expect(runOnHost('npx', ['--no', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
     })
 
     test('every entry point imports', () => {
@@ -116,36 +127,39 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
       ).toEqual(names)
     })
 
-    test('the list of commands loads each of them', () => {
-      expect(run(tutti, ['--help']).match(/^ {2}[a-z]+/gm)).toEqual(
-        expect.arrayContaining(['  demo', '  pipe', '  sim']),
-      )
+    test('every command has a session below', () => {
+      const shown = Object.keys(SESSIONS).flatMap(names => names.split(' '))
+      expect(commandsIn(run(tutti, ['--help'])).sort()).toEqual(shown.sort())
     })
 
-    test.each([
-      ['draw board', '/drawing.js'],
-      ['demo --web 0', '/sheet.js'],
-    ])('tutti %s serves every file of its page', (command, sharedModule) => {
-      const visitor = join(import.meta.dirname, 'visit-page.mjs')
-      const visits = runOnHost('node', [visitor, tutti, ...command.split(' ')])
-        .trim()
-        .split('\n')
-      expect(visits).toContain(`200 ${sharedModule}`)
-      expect(visits.filter(line => !line.startsWith('200 '))).toEqual([])
-    })
+    test.each(Object.entries(SESSIONS))('a session with: %s', (_, session) => session(new UserShell(folder, host.name)))
 
-    // Both sources install the same files.
-    if (!isTarball) return
-
-    test('a benchmark finds the program of its members', () => {
-      const flags = '--json --members 2 --sizes 100 --seconds 0.2 --repetitions 1'.split(' ')
-      expect(JSON.parse(runOnHost(tutti, ['bench', 'w1', ...flags])).results.length).toBeGreaterThan(0)
+    test.runIf(existsSync(CHROMIUM))('every web page shows live data in a browser, without an error', async () => {
+      const shell = new UserShell(folder, host.name)
+      const serve = (args: string, program?: string) => shell.start(args, program).prints(/http:\S+(?=\s)/)
+      writeFileSync(join(folder, 'observed.mjs'), OBSERVED)
+      const [board, demo] = [await serve('draw board --name ann'), await serve('demo --web')]
+      const visits = [
+        [await serve('observed.mjs', 'node'), 'td:has-text("soprano")', 'choir'],
+        [await serve('top choir --web 8081'), 'td:has-text("soprano")', 'choir'],
+        [board, '#sheet', 'board'],
+        // The second visitor sees the first.
+        [board, '#people:has-text("ann")', 'board'],
+        [demo, 'dd:has-text("violin")', 'Reliable multicast'],
+        [`${demo}#chapter=equivocation`, '.panel .delivery', 'two stories'],
+      ]
+      const args = [join(import.meta.dirname, 'visit-pages.mjs'), CHROMIUM, ...visits.flatMap(each => each.slice(0, 2))]
+      const lines = runOnHost('node', args).trim().split('\n')
+      expect(lines).toEqual(visits.map(([, , title]) => expect.stringContaining(title)))
     })
 
     test('the README example runs from JavaScript', () => {
       writeFileSync(join(folder, 'example.mjs'), readmeExample())
       expect(runTwice('example.mjs')).toHaveLength(4)
     })
+
+    // Both sources install the same files.
+    if (!isTarball) return
 
     test('the README example compiles and runs from TypeScript', () => {
       writeFileSync(join(folder, 'example.ts'), readmeExample())
@@ -180,7 +194,7 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
     test('works without koffi', () => {
       for (const name of ['koffi', '@koromix'])
         rmSync(join(folder, 'node_modules', name), { recursive: true, force: true })
-      expect(runOnHost('npx', ['tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
+      expect(runOnHost('npx', ['--no', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
       expect(runTwice('example.mjs')).toHaveLength(4)
     })
   },
