@@ -1,4 +1,4 @@
-import type { ByzantineFrame, ClaimBatch } from '../../byzantine/messages.js'
+import type { ByzantineFrame, ClaimBatch, SignedVote } from '../../byzantine/messages.js'
 import { FrameReader, tagOf } from '../../byzantine/packets.js'
 import { batchDigest } from '../../byzantine/statements.js'
 import { CONTROL, HEADER_BYTES, kindOf, readU32, signedViewTagOf } from '../../wire/header.js'
@@ -18,6 +18,12 @@ export class ByzantineDissector implements Dissector {
   readonly #batches = new Map<string, string>()
   /** The messages that a member has requested. */
   readonly #fetched = new Set<string>()
+  readonly #names: readonly string[]
+
+  /** @param names  of the members, by rank */
+  constructor(names: readonly string[]) {
+    this.#names = names
+  }
 
   dissect(packet: Uint8Array): Dissected {
     if (kindOf(packet, 0) === CONTROL) return this.#ofFrame(this.#frames.read(packet, 0) ?? {})
@@ -30,8 +36,9 @@ export class ByzantineDissector implements Dissector {
 
   #ofFrame({ proposal, vote, change, decision, accusation, claim, sync, fetch }: ByzantineFrame): Dissected {
     const voting = (label: string): Dissected => ({ type: 'vote', label: label.trim() })
-    if (proposal) return voting(`propose ${this.#nameOf(proposal.batch)}`)
-    if (vote) return voting(`${vote.isCommit ? 'commit' : 'prepare'} ${this.#batches.get(vote.digest) ?? ''}`)
+    if (proposal)
+      return { ...voting(`propose ${this.#nameOf(proposal.batch)}`), step: this.#ofVote(proposal.vote).step }
+    if (vote) return this.#ofVote(vote)
     if (change) return voting('round change')
     if (decision) return voting(`decided ${this.#nameOf(decision.batch)}`)
     if (accusation) return { ...voting('proof'), gist: 'proof' }
@@ -42,6 +49,17 @@ export class ByzantineDissector implements Dissector {
       return { type: 'nack', label: `NACK ${text}`.trim() }
     }
     return { type: 'status', label: claim ? 'claim' : 'status' }
+  }
+
+  #ofVote({ signer, height, round, isCommit, digest }: SignedVote): Dissected {
+    const vote = `${isCommit ? 'commit' : 'prepare'} ${this.#batches.get(digest) ?? ''}`.trim()
+    const step = {
+      round: `place ${height}, round ${round}`,
+      phase: `has signed “${vote}”`,
+      vote,
+      voter: this.#names[signer],
+    }
+    return { type: 'vote', label: vote, step: { protocol: 'vote', ...step } }
   }
 
   #nameOf(batch: ClaimBatch): string {

@@ -11,9 +11,23 @@ export type Mark =
   | NoteMark
   | SplitMark
   | ScoreMark
+  | KnowledgeMark
 
-/** `status` stands for heartbeats, acknowledgements and all else that a textbook leaves out. */
-export type PacketType = 'data' | 'repair' | 'nack' | 'order' | 'ballot' | 'transfer' | 'commit' | 'vote' | 'status'
+/**
+ * `status` stands for heartbeats, acknowledgements and all else that a textbook leaves out. One of these that reveals a
+ * loss to its receiver is a `hint`.
+ */
+export type PacketType =
+  | 'data'
+  | 'repair'
+  | 'nack'
+  | 'order'
+  | 'ballot'
+  | 'transfer'
+  | 'commit'
+  | 'vote'
+  | 'hint'
+  | 'status'
 
 interface OnLane {
   readonly atMs: number
@@ -31,7 +45,7 @@ export interface PacketMark extends OnLane {
   readonly kind: 'packet'
   readonly type: PacketType
   readonly label: string
-  /** Whether the packet repeats an earlier one, or goes to a process that has crashed. */
+  /** Whether its receivers have heard all that it says, or have crashed. */
   isRedundant: boolean
   readonly legs: Leg[]
 }
@@ -94,6 +108,19 @@ export interface ScoreMark {
   readonly counters: readonly Counter[]
 }
 
+export interface KnownFact extends Counter {
+  /** The packets from which a member learns it. */
+  readonly topic?: PacketType
+}
+
+/** What the member knows from now on. */
+export interface KnowledgeMark extends OnLane {
+  readonly kind: 'knowledge'
+  readonly facts: readonly KnownFact[]
+  /** The packet whose arrival has changed it. */
+  readonly cause?: Pick<PacketMark, 'lane' | 'type' | 'label'>
+}
+
 /** One run of the simulator. */
 export interface DiagramPanel {
   readonly title: string
@@ -113,8 +140,12 @@ export interface Caption {
   readonly tab: string
   readonly title: string
   readonly text: string
-  /** The packets that the text is about. The others are drawn faintly, and their time is shortened. */
+  /** The packets that the text is about. The others are hidden, or drawn faintly on request. */
   readonly focus: readonly PacketType[]
+  /** The member whose knowledge is shown at first. */
+  readonly selected: string
+  /** Whether the panels last for such different times that each needs its own time axis. */
+  readonly hasOwnAxes?: boolean
   /** Up to four messages that the text tells apart. Each gets a colour. */
   readonly tinted?: readonly string[]
 }

@@ -6,7 +6,7 @@ const LANES = NAMES.slice(0, 4)
 const [FIRST, SECOND, UNLUCKY, VICTIM] = LANES
 
 /** The shortest story of the library, for a still picture. */
-export const overture: Omit<Chapter, 'name' | 'tab'> = {
+export const overture: Omit<Chapter, 'name' | 'tab' | 'selected'> = {
   title: 'A loss, its repair and a view change',
   text:
     `${UNLUCKY} misses message 1, asks for it with a NACK, and delivers both messages in order. ` +

@@ -1,6 +1,6 @@
 import { hash32 } from '../../wire/checksum.js'
 import type { Wiretap } from '../sim-network.js'
-import type { Dissector } from './dissector.js'
+import type { Dissected, Dissector } from './dissector.js'
 import type { PacketMark, PacketType } from './marks.js'
 import { Recent } from './recent.js'
 
@@ -9,24 +9,22 @@ export interface TapHost {
   /** Converts a time of the simulator, by default the present, to one of the scene. */
   timeOf(simMs?: number): number
   /** Called for each new packet. Its legs are added afterwards. */
-  sent(mark: PacketMark): void
+  sent(mark: PacketMark, packet: Dissected): void
   loses(mark: PacketMark, to: string): boolean
-  /** Called when a NACK is going to reach a member. */
-  nacked(lane: string, simMs: number): void
+  /** Called when a packet is going to reach a member. */
+  arrives(mark: PacketMark, packet: Dissected, to: string, simMs: number): void
+  /** The `viewKey` of a member's view. */
+  viewOf(lane: string): string | undefined
 }
 
 interface Tapped {
   readonly mark: PacketMark
-  readonly messages: readonly string[]
+  readonly packet: Dissected
+  /** The members that have sent or received a packet with this gist. */
+  readonly informed: Set<string>
 }
 
-/** Who has sent a message and when, and when it first reached each member. */
-interface Spread {
-  readonly sent: PacketMark
-  readonly arrivals: Map<string, number>
-}
-
-const MESSAGES_MAX = 256
+const STREAMS_MAX = 1_024
 const GISTS_MAX = 4_096
 /** Members repeat packets of these types until they have an answer. */
 const REPEATED: readonly PacketType[] = ['ballot', 'transfer', 'vote']
@@ -36,10 +34,10 @@ export class PacketTap implements Wiretap {
   readonly #dissector: Dissector
   readonly #travelMs: number
   readonly #host: TapHost
-  /** The spread of each message, by its text. */
-  readonly #messages = new Recent<string, Spread>(MESSAGES_MAX)
-  /** The first packet with each gist. */
-  readonly #said = new Recent<string, PacketMark>(GISTS_MAX)
+  /** By receiver and stream: the last packet of which it has been told. */
+  readonly #told = new Recent<string, number>(STREAMS_MAX)
+  /** The last packet with each gist. */
+  readonly #said = new Recent<string, Tapped>(GISTS_MAX)
   /** The packets of the last datagram. */
   #train: Tapped[] = []
   #packetBytes = 0
@@ -49,11 +47,6 @@ export class PacketTap implements Wiretap {
     this.#dissector = dissector
     this.#travelMs = travelMs
     this.#host = host
-  }
-
-  /** When a message first reached a member. */
-  arrivalOf(lane: string, text: string): number | undefined {
-    return this.#messages.get(text)?.arrivals.get(lane)
   }
 
   sent(lane: string, bytes: Uint8Array, packetBytes: number): void {
@@ -74,38 +67,44 @@ export class PacketTap implements Wiretap {
   misdirected(to: string): void {
     for (const { mark } of this.#train) {
       this.#endNowhere(mark, to, false)
-      mark.isRedundant = true
+      mark.isRedundant ||= mark.legs.length === 1
     }
   }
 
   carried(to: string, offset: number, simMs: number | undefined): void {
-    const { mark, messages } = this.#train[offset / this.#packetBytes]
+    const { mark, packet, informed } = this.#train[offset / this.#packetBytes]
     if (simMs === undefined) return this.#endNowhere(mark, to, true)
-    const atMs = this.#host.timeOf(simMs)
-    mark.legs.push({ to, atMs, isLost: false })
-    for (const text of messages)
-      this.#messages.get(text)?.arrivals.set(to, Math.min(atMs, this.arrivalOf(to, text) ?? Infinity))
-    if (mark.type === 'nack') this.#host.nacked(to, simMs)
+    const shown: PacketMark = this.#revealsLoss(packet, to) ? { ...mark, type: 'hint', legs: [] } : mark
+    if (shown !== mark) this.#host.sent(shown, packet)
+    shown.legs.push({ to, atMs: this.#host.timeOf(simMs), isLost: false })
+    if (!informed.has(to)) mark.isRedundant = false
+    informed.add(to)
+    this.#host.arrives(shown, packet, to, simMs)
   }
 
-  #tap(lane: string, packet: Uint8Array): Tapped {
-    const { type, label, messages = [], gist = `${lane} ${hash32(packet)}` } = this.#dissector.dissect(packet)
+  #tap(lane: string, bytes: Uint8Array): Tapped {
+    const packet = this.#dissector.dissect(bytes)
+    const { type, label, gist = `${lane} ${hash32(bytes)}` } = packet
     const atMs = this.#host.timeOf()
-    const first = this.#said.get(gist)
+    const last = this.#said.get(gist)
     // Copies that a member sends to several others at once are drawn like one multicast.
-    if (first?.atMs === atMs && first.lane === lane) return { mark: first, messages }
-    const mark: PacketMark = { kind: 'packet', atMs, lane, type, label, isRedundant: first !== undefined, legs: [] }
-    if (first === undefined && REPEATED.includes(type)) this.#said.set(gist, mark)
-    if (type === 'data') for (const text of messages) this.#spread(text, mark)
-    this.#host.sent(mark)
-    return { mark, messages }
+    if (last?.mark.atMs === atMs && last.mark.lane === lane) return last
+    const mark: PacketMark = { kind: 'packet', atMs, lane, type, label, isRedundant: last !== undefined, legs: [] }
+    const tapped = { mark, packet, informed: (last?.informed ?? new Set<string>()).add(lane) }
+    if (REPEATED.includes(type)) this.#said.set(gist, tapped)
+    this.#host.sent(mark, packet)
+    return tapped
   }
 
-  /** If a view ends without a message, its sender sends it anew, and the earlier copies are void. */
-  #spread(text: string, sent: PacketMark): void {
-    const earlier = this.#messages.get(text)?.sent
-    if (earlier === undefined || (earlier.lane === sent.lane && earlier.atMs < sent.atMs))
-      this.#messages.set(text, { sent, arrivals: new Map([[sent.lane, sent.atMs]]) })
+  /** Notes which packets a member is told of. Returns true if a heartbeat or a tail probe is the first to tell it. */
+  #revealsLoss({ view, position, mentions = [] }: Dissected, to: string): boolean {
+    if (position === undefined && view !== this.#host.viewOf(to)) return false
+    const keyOf = (origin: string): string => `${view}\n${origin}\n${to}`
+    const news = (position ? [position] : mentions).filter(
+      ({ origin, number }) => number > 0 && origin !== to && number > (this.#told.get(keyOf(origin)) ?? 0),
+    )
+    for (const { origin, number } of news) this.#told.set(keyOf(origin), number)
+    return position === undefined && news.length > 0
   }
 
   #endNowhere(mark: PacketMark, to: string, isLost: boolean): void {

@@ -19,10 +19,11 @@ export const PLAYGROUND: Caption = {
   tab: 'Playground',
   title: 'Reliable multicast on an unreliable network',
   text:
-    'Members multicast numbered messages, and ask for the ones that they miss with a negative acknowledgement (NACK). ' +
+    'Members multicast numbered messages. One that misses a message learns of it from the sender’s next packet or tail probe (“my last number is n”), and asks for it with a negative acknowledgement (NACK). ' +
     'Lose more packets, kill a member or split the network, and watch the others agree on a new view. ' +
     'With more than eight members, they suppress each other’s NACKs.',
-  focus: ['data', 'nack', 'repair', 'ballot', 'transfer'],
+  focus: ['data', 'hint', 'nack', 'repair', 'ballot', 'transfer'],
+  selected: NAMES[0],
 }
 
 /** A group that keeps sending, and with which an audience interferes. A seed and a list of acts determine the run. */
@@ -36,7 +37,6 @@ export class Playground {
   #reachedMs = 0
   #messages = 0
   #endLoss = (): void => {}
-  #endSplit = (): void => {}
 
   /** Throws a RangeError for a bad argument. */
   static async open(seed: number, members: number): Promise<Playground> {
@@ -116,7 +116,7 @@ export class Playground {
     else if (verb === 'add' || (verb === 'restart' && isDown)) this.#start(value)
     else if (verb === 'kill' && !isDown) this.scene.crash(value)
     else if (verb === 'split') this.#split()
-    else if (verb === 'heal') this.#heal()
+    else if (verb === 'heal') this.scene.split(null)
   }
 
   #lose(percent: number): void {
@@ -131,20 +131,10 @@ export class Playground {
     })
   }
 
-  /** Cuts off the largest minority, in the lowest lanes. Members that are added later are on its side. */
+  /** Cuts off the largest minority, in the lowest lanes. */
   #split(): void {
-    const lanes = [...this.scene.lanes.keys()]
-    const running = lanes.filter(lane => this.scene.lanes.get(lane) !== 'down')
-    if (running.length < 2) return
-    const above = running[Math.min(running.length - 1, Math.floor(running.length / 2) + 1)]
-    this.#endSplit()
-    this.#endSplit = this.scene.sim.partition(lanes.slice(0, lanes.indexOf(above)))
-    this.scene.mark({ kind: 'split', above })
-  }
-
-  #heal(): void {
-    this.#endSplit()
-    this.scene.mark({ kind: 'split', above: null })
+    const running = [...this.scene.lanes].flatMap(([lane, state]) => (state === 'down' ? [] : lane))
+    if (running.length > 1) this.scene.split(running[Math.min(running.length - 1, Math.floor(running.length / 2) + 1)])
   }
 }
 

@@ -1,4 +1,4 @@
-/** A map that keeps only its latest entries. */
+/** A map that keeps only the entries that were set last. */
 export class Recent<Key, Value> extends Map<Key, Value> {
   readonly #sizeMax: number
 
@@ -8,6 +8,7 @@ export class Recent<Key, Value> extends Map<Key, Value> {
   }
 
   override set(key: Key, value: Value): this {
+    this.delete(key)
     super.set(key, value)
     if (this.size > this.#sizeMax) this.delete(this.keys().next().value!)
     return this

@@ -5,8 +5,9 @@ import type { JoinOptions } from '../../runtime/join-options.js'
 import { checkOptions } from '../../runtime/options.js'
 import type { DepartureReason, Member, ViewChange } from '../../types.js'
 import { Simulation } from '../simulation.js'
-import { type Dissector, GroupDissector } from './dissector.js'
-import type { Counter, LaneState, Mark, NoteMark, PacketMark } from './marks.js'
+import { type Dissected, type Dissector, GroupDissector } from './dissector.js'
+import { MemberKnowledge } from './knowledge.js'
+import type { Counter, KnowledgeMark, LaneState, Mark, NoteMark, PacketMark } from './marks.js'
 import { PacketTap } from './packet-tap.js'
 
 /**
@@ -49,23 +50,29 @@ export class Scene {
   /** A scripted fault: whether a receiver misses a packet. */
   loses: (packet: PacketMark, to: string) => boolean = () => false
   readonly #options: SceneOptions
-  readonly #packets: PacketTap
   /** For each lane, the member that is running or joining, and its count of suppressed NACKs at the last reading. */
   readonly #processes = new Map<string, { readonly group: Group; suppressed: number }>()
+  /** For each lane, what its process knows, and the values in its last mark. */
+  readonly #knowledge = new Map<string, MemberKnowledge>()
+  readonly #marked = new Map<string, string>()
+  #endSplit = (): void => {}
   #marks: Mark[] = []
   #score = ''
 
   constructor(options: SceneOptions) {
     this.#options = options
     this.sim = new Simulation({ seed: options.seed, latencyMs: LATENCY_MS })
-    this.#packets = new PacketTap(options.dissector ?? new GroupDissector(), (LATENCY_MS[0] + LATENCY_MS[1]) / 2, {
+    const tap = new PacketTap(options.dissector ?? new GroupDissector(), (LATENCY_MS[0] + LATENCY_MS[1]) / 2, {
       timeOf: (simMs = this.sim.nowMs) => this.#timeOf(simMs),
-      sent: mark => this.#keep(mark),
+      sent: (mark, packet) => {
+        this.#keep(mark)
+        if (isInformative(packet)) this.learn(mark.lane, known => known.read(packet, mark.lane, mark.atMs))
+      },
       loses: (mark, to) => this.loses(mark, to),
-      // A member suppresses its NACK when it reads that of another one.
-      nacked: (lane, simMs) => this.sim.at(simMs + READ_MS, () => this.#readSuppressed(lane)),
+      arrives: (mark, packet, to, simMs) => this.#expect(mark, packet, to, simMs),
+      viewOf: lane => this.#knowledge.get(lane)?.viewKey,
     })
-    this.sim.tap(this.#packets)
+    this.sim.tap(tap)
   }
 
   get nowMs(): number {
@@ -87,6 +94,7 @@ export class Scene {
     await this.sim.run(WARM_UP_MS)
     this.beginMs = this.sim.nowMs
     for (const [lane, state] of this.lanes) this.mark({ kind: 'state', lane, state })
+    for (const lane of this.lanes.keys()) this.#markKnowledge(lane)
   }
 
   /** Starts a member, and resolves when it has joined. It does not advance simulated time. */
@@ -95,6 +103,8 @@ export class Scene {
     this.enter(lane, 'joining')
     // The lane shows that a member waits, so it need not warn.
     const options = { name: lane, waiting: () => {}, ...join?.(lane) }
+    this.#knowledge.set(lane, new MemberKnowledge(options.name ?? lane, options.order === 'causal'))
+    this.#markKnowledge(lane)
     const created = (group: Group): void => void this.#processes.set(lane, { group, suppressed: 0 })
     const group = await this.sim.launch(lane, GROUP, options, (name, _, ports) =>
       openChecked(checkOptions(name, options), tamper?.(ports, lane) ?? ports, created),
@@ -111,7 +121,24 @@ export class Scene {
     this.sim.crash(lane)
     this.groups.delete(lane)
     this.#processes.delete(lane)
+    this.#knowledge.delete(lane)
     this.enter(lane, 'down')
+    this.#markKnowledge(lane)
+  }
+
+  /** Splits the network above a lane, or heals it. Members that are added later are on the lower side. */
+  split(above: string | null): void {
+    const lanes = [...this.lanes.keys()]
+    this.#endSplit()
+    if (above !== null) this.#endSplit = this.sim.partition(lanes.slice(0, lanes.indexOf(above)))
+    this.mark({ kind: 'split', above })
+  }
+
+  /** Changes what a member knows. */
+  learn(lane: string, change: (known: MemberKnowledge) => unknown, cause?: KnowledgeMark['cause']): void {
+    const known = this.#knowledge.get(lane)
+    if (known !== undefined) change(known)
+    this.#markKnowledge(lane, cause)
   }
 
   /** Returns false if the member has no room for the message. */
@@ -150,16 +177,37 @@ export class Scene {
     if (this.sim.nowMs >= this.beginMs) this.#marks.push(mark)
   }
 
+  #expect({ lane, type, label }: PacketMark, packet: Dissected, to: string, simMs: number): void {
+    // A member suppresses its NACK when it reads that of another one.
+    if (type === 'nack') this.sim.at(simMs + READ_MS, () => this.#readSuppressed(to))
+    if (type !== 'hint' && !isInformative(packet)) return
+    // The lane may have another process by then.
+    const known = this.#knowledge.get(to)
+    this.sim.at(simMs, () => this.learn(to, () => known?.read(packet, lane, this.nowMs), { lane, type, label }))
+  }
+
+  #markKnowledge(lane: string, cause?: KnowledgeMark['cause']): void {
+    if (this.nowMs < 0) return
+    const facts = this.#knowledge.get(lane)?.facts([...this.lanes.keys()]) ?? []
+    const values = facts.map(({ label, value }) => label + value).join()
+    if (values !== this.#marked.get(lane)) this.mark({ kind: 'knowledge', lane, facts, cause })
+    this.#marked.set(lane, values)
+  }
+
   #listen(group: Group, lane: string): void {
+    const known = this.#knowledge.get(lane)!
     group.on('message', message => {
       const label = message.text()
       const isReplay = message.replay === true
-      const arrivedMs = isReplay ? undefined : this.#packets.arrivalOf(lane, label)
-      this.mark({ kind: 'delivery', lane, label, arrivedMs: Math.min(arrivedMs ?? Infinity, this.nowMs), isReplay })
+      const sinceMs = known.deliver(label, message.from.name) ?? this.nowMs
+      this.mark({ kind: 'delivery', lane, label, arrivedMs: isReplay ? this.nowMs : sinceMs, isReplay })
+      this.#markKnowledge(lane)
     })
-    group.on('view', ({ lineage, id, members }, change) => {
+    group.on('view', (view, change) => {
+      const { lineage, id, members } = view
       const names = members.map(({ name }) => name)
       this.mark({ kind: 'view', lane, lineage, id, members: names, cause: causeOf(change, lane) })
+      this.learn(lane, () => known.install(view))
       if (this.lanes.get(lane) === 'joining') this.enter(lane, 'running')
     })
     group.on('quorum', hasQuorum => {
@@ -168,6 +216,7 @@ export class Scene {
     })
     group.on('rejoining', () => {
       this.note(lane, 'excluded', 'bad')
+      this.learn(lane, () => known.install(undefined))
       this.enter(lane, 'joining')
     })
     group.on('error', ({ code }) => this.note(lane, code, 'bad'))
@@ -184,6 +233,8 @@ export class Scene {
     return Math.round((simMs - this.beginMs) * 100) / 100
   }
 }
+
+const isInformative = ({ position, messages, step }: Dissected): boolean => (position ?? messages ?? step) !== undefined
 
 /**
  * Says in a few words why a view follows the previous one.

@@ -90,13 +90,46 @@ describe.skipIf(!FULL || !existsSync(CHROMIUM))(`in a browser (FULL=1, ${CHROMIU
     }
     await hears('Home', /^$/)
     await hears('ArrowRight', /^oboe sends message 1 to 4 members; oboe delivers message 1$/)
-    await hears('ArrowRight', /^\w+ delivers message 1/)
+    await hears('ArrowRight', /^\w+ (delivers|receives) message 1/)
     await hears('ArrowLeft', /^oboe sends message 1/)
     expect(await drawnIn(page.locator('.panel'))).toEqual({ ...noFacts(), deliveries: { oboe: ['1'] } })
     await page.keyboard.press('+')
     expect(await page.inputValue('#speed')).toBe('2')
     await page.keyboard.press(' ')
     await expect.poll(() => clockMs(page)).toBeGreaterThan(5)
+  })
+
+  test('shows what the selected member knows at the moment', async () => {
+    const page = await open('chapter=orders', { reducedMotion: 'reduce' })
+    const causal = page.locator('.panel').nth(1)
+    const knows = (value: string) => expect.poll(() => causal.locator('dd').allTextContents()).toContain(value)
+    await knows('[0 2 1 1]')
+    await page.locator('#position').fill('330')
+    await knows('message A, until [0 1 0 0]')
+    await causal.locator('.name', { hasText: 'cello' }).click()
+    await knows('[0 1 1 0]')
+    expect(await page.locator('.name.selected').allTextContents()).toEqual(['cello', 'cello', 'cello'])
+    await page.getByRole('combobox', { name: 'knows' }).first().selectOption('flute')
+    await knows('[0 0 0 0]')
+  })
+
+  test('draws only the packets of the story, and has their arrows in the legend', async () => {
+    const page = await open('chapter=equivocation', { reducedMotion: 'reduce' })
+    expect(await page.locator('#legend li').allTextContents()).toEqual(
+      expect.arrayContaining(['proposal or vote for A', 'proposal or vote for B']),
+    )
+    expect(await page.locator('.panel .packet.aside').count()).toBe(0)
+    await page.getByLabel('all packets').check()
+    expect(await page.locator('.panel .packet.aside').count()).toBeGreaterThan(0)
+  })
+
+  test('two-phase commit’s long wait takes a good part of its diagram', async () => {
+    const page = await open('chapter=commit', { reducedMotion: 'reduce' })
+    const widthsOf = (selector: string) =>
+      page
+        .locator(`.panel:first-child ${selector}`)
+        .evaluateAll(nodes => nodes.map(node => node.getBoundingClientRect().width))
+    expect(Math.max(...(await widthsOf('.fold')))).toBeGreaterThan((await widthsOf('.diagram'))[0] / 8)
   })
 
   test('a phone shows all of a chapter in rows, and does not scroll sideways', async () => {
@@ -140,7 +173,7 @@ describe.skipIf(!FULL || !existsSync(CHROMIUM))(`in a browser (FULL=1, ${CHROMIU
     expect([facts.losses, facts.nacks, Object.keys(facts.views).length]).not.toContain(0)
     const fragment = acts.map(({ atMs, verb, value }) => `act=${atMs},${verb},${value}`).join('&')
     // Wide enough for all of the run. Nothing happens after the last member is killed.
-    const page = await open(`seed=4&${fragment}`, { viewport: { width: 4_800, height: 700 } })
+    const page = await open(`seed=4&${fragment}`, { viewport: { width: 6_400, height: 700 } })
     await page.check('#status')
     await page.selectOption('#speed', '16')
     await page.waitForFunction(() => {

@@ -18,6 +18,13 @@ export const diagramMutants = [
     tests: CHAPTERS,
   },
   {
+    name: 'diagram: a member is shown to hold a packet of which it has only heard',
+    file: 'src/sim/diagram/knowledge.ts',
+    find: 'if (position) stream.missing',
+    replace: 'stream.missing',
+    tests: ['test/sim/diagram/playground.test.ts'],
+  },
+  {
     name: 'diagram: another site can start a run',
     file: 'src/cli/page-server.ts',
     find: 'headers.origin !== ',

@@ -1,6 +1,6 @@
 import { vi } from 'vitest'
 import type { Group } from '../../../src/group/group.js'
-import type { AudienceAct, Mark } from '../../../src/sim/diagram/marks.js'
+import type { AudienceAct, Mark, PacketMark, PacketType } from '../../../src/sim/diagram/marks.js'
 import { Playground } from '../../../src/sim/diagram/playground.js'
 import { Scene } from '../../../src/sim/diagram/scene.js'
 import { Simulation } from '../../../src/sim/simulation.js'
@@ -83,3 +83,25 @@ export function factsOf(marks: readonly Mark[]): Facts {
 /** The values of the counters at the end. */
 export const countersOf = (marks: readonly Mark[]): string[] =>
   marks.findLast(mark => mark.kind === 'score')!.counters.map(({ value }) => value)
+
+/** What a member knows at a time, by label. With a topic, only the facts of that protocol. */
+export function knownAt(
+  marks: readonly Mark[],
+  lane: string,
+  atMs: number,
+  topic?: PacketType,
+): Record<string, string> {
+  const { facts } = marks
+    .filter(mark => mark.kind === 'knowledge')
+    .findLast(mark => mark.lane === lane && mark.atMs <= atMs)!
+  const chosen = facts.filter(fact => topic === undefined || fact.topic === topic)
+  return Object.fromEntries(
+    chosen.map(({ label, value }) => [label.replace(/ \d*$/, ''), value.replaceAll('\u00a0', ' ')]),
+  )
+}
+
+export const packetsOf = (marks: readonly Mark[], label?: string): PacketMark[] =>
+  marks.filter(mark => mark.kind === 'packet').filter(mark => label === undefined || mark.label === label)
+
+export const statesOf = (marks: readonly Mark[], lane: string): string[] =>
+  marks.flatMap(mark => (mark.kind === 'state' && mark.lane === lane ? [mark.state] : []))

@@ -1,12 +1,13 @@
 import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { GroupDissector } from '../../../src/sim/diagram/dissector.js'
 import type { AudienceAct, Mark } from '../../../src/sim/diagram/marks.js'
-import { ACTS_MAX, Playground, RUN_MS_MAX } from '../../../src/sim/diagram/playground.js'
+import { ACTS_MAX, PLAYGROUND, Playground, RUN_MS_MAX } from '../../../src/sim/diagram/playground.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { byTier, FULL } from '../../tier.js'
-import { factsOf, observePlayground } from './facts.js'
+import { factsOf, knownAt, observePlayground, packetsOf, statesOf } from './facts.js'
 
 const act = (atMs: number, verb: AudienceAct['verb'], value = ''): AudienceAct => ({ atMs, verb, value })
 
@@ -19,9 +20,6 @@ const STORY = [
   act(5_000, 'heal'),
   act(8_000, 'add', 'guest'),
 ]
-
-const statesOf = (marks: readonly Mark[], lane: string): string[] =>
-  marks.flatMap(mark => (mark.kind === 'state' && mark.lane === lane ? [mark.state] : []))
 
 test.runIf(FULL)('each act has its effect, and the marks agree with the trace', async () => {
   const { marks, facts, scene } = await observePlayground(1, 5, STORY, 9_000)
@@ -47,6 +45,43 @@ test.runIf(FULL)('a run does not depend on the steps in which it is advanced', a
   expect(marks).toEqual(whole)
   expect(playground.scene.sim.trace.length).toBeLessThan(100)
 })
+
+test('each NACK has a visible cause, and follows a gap that its sender is shown to know', async () => {
+  const { marks } = await observePlayground(1, 5, [], 1_500)
+  const nacks = packetsOf(marks).filter(({ type }) => type === 'nack')
+  expect(nacks.length).toBeGreaterThan(3)
+  for (const { lane, atMs } of nacks) {
+    expect(knownAt(marks, lane, atMs)['Sequence numbers']).toContain('lacks')
+    const known = marks
+      .filter(mark => mark.kind === 'knowledge')
+      .filter(mark => mark.lane === lane && mark.atMs <= atMs)
+    const lastWhole = known.findLastIndex(({ facts }) => facts.every(({ value }) => !value.includes('lacks')))
+    expect(PLAYGROUND.focus).toContain(known[lastWhole + 1].cause?.type)
+  }
+  const lost = packetsOf(marks).flatMap(({ type, legs }) => legs.filter(({ isLost }) => isLost && type === 'data'))
+  expect(packetsOf(marks).filter(({ type }) => type === 'hint').length).toBeLessThanOrEqual(lost.length)
+})
+
+test.runIf(FULL)(
+  'the sequence numbers that a member is shown to have are those that its heartbeats report',
+  async () => {
+    const playground = await Playground.open(1, 5)
+    const dissect = vi.spyOn(GroupDissector.prototype, 'dissect')
+    onTestFinished(() => dissect.mockRestore())
+    const marks = await playground.advance(1_500, [])
+    const reports = dissect.mock.results.filter(({ value }) => value.label === 'heartbeat')
+    const beats = packetsOf(marks, 'heartbeat').filter(({ type }) => type === 'status')
+    expect(beats.length).toBeGreaterThan(20)
+    for (const [i, { lane, atMs }] of beats.entries()) {
+      // A packet may wait in the socket during the turn that sends the heartbeat.
+      const texts = [atMs - 0.1, atMs].map(ms => knownAt(marks, lane, Math.max(0, ms))['Sequence numbers'])
+      for (const { origin, number } of reports[i].value.mentions) {
+        const entries = texts.map(text => new RegExp(`${origin} #(\\d+)(?: \\(lacks #(\\d+))?`).exec(text) ?? [])
+        expect(entries.map(([, last = 0, gap]) => (gap ? Number(gap) - 1 : Number(last)))).toContain(number)
+      }
+    }
+  },
+)
 
 test('more than eight members suppress NACKs', async () => {
   const { marks, facts } = await observePlayground(1, 9, [act(0, 'loss', '30')], 800)

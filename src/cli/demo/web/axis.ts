@@ -18,12 +18,13 @@ export interface Axis {
 
 export const LINEAR: Axis = { length: Infinity, folds: [], positionOf: ms => ms, timeAt: position => position }
 
-/** The scale while only packets outside the focus are in flight, and while none are. */
-const ASIDE = 0.3
+/** The scale while no packet of the focus is in flight. */
 const IDLE = 0.35
-/** A longer pause is folded to `FOLD_UNITS`. */
-const PAUSE_MS_MAX = 40
+/** A longer pause is marked as a fold. */
+const PAUSE_MS_MAX = 60
+/** A pause shrinks to this width, but not below the scale `FOLDED`, so that a long wait looks long. */
 const FOLD_UNITS = 7
+const FOLDED = 0.02
 /** The time around an event that is drawn at full scale. */
 const EVENT_MS = 2
 
@@ -35,20 +36,18 @@ export function foldedAxis(marks: readonly Mark[], focus: readonly PacketType[])
   const endMs = Math.ceil(marks.reduce((ms, mark) => Math.max(ms, endOf(mark)), 0))
   const scales = new Array<number>(endMs).fill(0)
   for (const mark of marks) {
-    if (mark.kind === 'score' || (mark.kind === 'packet' && mark.type === 'status')) continue
-    const isAside = mark.kind === 'view' || (mark.kind === 'packet' && (mark.isRedundant || !focus.includes(mark.type)))
+    if (mark.kind === 'score' || mark.kind === 'knowledge' || isAside(mark, focus)) continue
     const marginMs = mark.kind === 'packet' ? 0 : EVENT_MS
     const toMs = Math.min(endMs, endOf(mark) + marginMs)
     for (let ms = Math.max(0, Math.floor(mark.atMs - marginMs)); ms < toMs; ms++)
-      scales[ms] = Math.max(scales[ms], isAside ? ASIDE : 1)
+      scales[ms] = Math.max(scales[ms], mark.kind === 'view' ? IDLE : 1)
   }
   const folds: Fold[] = []
   for (let fromMs = scales.indexOf(0); fromMs >= 0; fromMs = scales.indexOf(0, fromMs)) {
     let toMs = fromMs
     while (scales[toMs] === 0) toMs++
-    const isFolded = toMs - fromMs > PAUSE_MS_MAX
-    if (isFolded) folds.push({ fromMs, toMs })
-    scales.fill(isFolded ? FOLD_UNITS / (toMs - fromMs) : IDLE, fromMs, toMs)
+    if (toMs - fromMs > PAUSE_MS_MAX) folds.push({ fromMs, toMs })
+    scales.fill(Math.max(FOLDED, Math.min(IDLE, FOLD_UNITS / (toMs - fromMs))), fromMs, toMs)
   }
   const positions = [0]
   for (const scale of scales) positions.push(positions.at(-1)! + scale)
@@ -75,3 +74,7 @@ export function foldedAxis(marks: readonly Mark[], focus: readonly PacketType[])
 /** When a mark ends. For a packet, that is the time of its last arrival. */
 export const endOf = (mark: Mark): number =>
   mark.kind === 'packet' ? Math.max(mark.atMs, ...mark.legs.map(({ atMs }) => atMs)) : mark.atMs
+
+/** Whether a mark is a packet that adds nothing to the story. */
+export const isAside = (mark: Mark, focus: readonly PacketType[]): boolean =>
+  mark.kind === 'packet' && (mark.isRedundant || !focus.includes(mark.type))

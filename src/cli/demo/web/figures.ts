@@ -9,7 +9,7 @@ import type {
   StateMark,
   ViewBandMark,
 } from '../../../sim/diagram/marks.js'
-import { endOf } from './axis.js'
+import { endOf, isAside } from './axis.js'
 import { Labels } from './labels.js'
 import * as shapes from './shapes.js'
 import { type Point, type SvgShape, shape, widthOf } from './shapes.js'
@@ -63,6 +63,7 @@ export class MarkFigures {
   readonly #said = new Map<string | undefined, { readonly label: string; readonly x: number }>()
   /** For each recent view, the x coordinate at which each member installed it. */
   readonly #boundaries = new Map<string, Map<string, number>>()
+  #splitAbove: string | null = null
 
   constructor(grid: Grid, emphasis: Emphasis) {
     this.#grid = grid
@@ -91,19 +92,16 @@ export class MarkFigures {
       case 'split':
         return this.#ofSplit(mark)
       case 'score':
+      case 'knowledge':
         return []
     }
-  }
-
-  isAside({ type, isRedundant }: PacketMark): boolean {
-    return isRedundant || !this.#emphasis.focus.includes(type)
   }
 
   #ofPacket(mark: PacketMark): Figure[] {
     const { lanes, xOf, yOf, gap, em } = this.#grid
     const { atMs, lane, type, label, legs } = mark
     const from = { x: xOf(atMs), y: yOf(lane) }
-    const isAside = this.isAside(mark)
+    const isFaint = isAside(mark, this.#emphasis.focus)
     const carriesMessage = type === 'data' || type === 'repair'
     const tips: Point[] = []
     const stumps: Point[] = []
@@ -111,24 +109,27 @@ export class MarkFigures {
     for (const { to, atMs, isLost } of legs) {
       const end = { x: xOf(atMs), y: yOf(to) }
       if (!isLost) {
-        tips.push(shapes.shortOf(from, end, carriesMessage && !isAside ? this.#r * 0.9 : 1))
+        tips.push(shapes.shortOf(from, end, carriesMessage && !isFaint ? this.#r * 0.9 : 1))
         continue
       }
-      const stump = shapes.shortOf(from, end, Math.min(gap * 0.25, em))
-      const isGrave = !isAside && (carriesMessage || lanes.length <= 8)
+      // A packet that a partition stops ends at its line.
+      const beyond = this.#splitAbove === null ? 0 : (end.y - yOf(this.#splitAbove) + gap / 2) / (end.y - from.y)
+      const isCutOff = beyond > 0 && beyond < 1
+      const stump = isCutOff ? shapes.between(end, from, beyond) : shapes.shortOf(from, end, Math.min(gap * 0.25, em))
+      const isGrave = !isFaint && (carriesMessage || (lanes.length <= 8 && !isCutOff))
       const cross = shapes.cross(isGrave ? 'loss' : 'loss aside', stump, this.#r * (isGrave ? 0.5 : 0.28))
       stumps.push(stump)
       if (isGrave) this.#labels.reserve(stump, this.#r / 2, this.#r / 4)
       losses.push({ layer: 'symbols', atMs, toX: end.x + em, shape: tagged(cross, { lane: to }) })
     }
-    const style = `${type} ${isAside ? 'aside' : this.#tintOf(label)}`.trim()
+    const style = `${type} ${isFaint ? 'aside' : this.#tintOf(label)}`.trim()
     const name = `packet ${style}${legs.length > 8 ? ' wide' : ''}`
-    const wire = titled(shapes.arrows(name, from, tips, stumps, this.#size * (isAside ? 0.45 : 0.68)), mark)
+    const wire = titled(shapes.arrows(name, from, tips, stumps, this.#size * (isFaint ? 0.45 : 0.68)), mark)
     const figures: Figure[] = [{ layer: 'wires', atMs, toX: xOf(endOf(mark)), shape: wire }, ...losses]
     // In a large group, one label stands for the answers of all members.
     const speaker = type === 'ballot' && lanes.length > 8 ? undefined : lane
     const said = this.#said.get(speaker)
-    if (isAside || (said?.label === label && from.x - said.x < (speaker === undefined ? 4 : 1) * em)) return figures
+    if (isFaint || (said?.label === label && from.x - said.x < (speaker === undefined ? 4 : 1) * em)) return figures
     this.#said.set(speaker, { label, x: from.x })
     const side = legs.length > 0 && legs.every(({ to }) => yOf(to) < from.y) ? 1 : -1
     return [...figures, ...this.#label(mark, style, type === 'data' ? `send ${label}` : label, from, side)]
@@ -196,11 +197,16 @@ export class MarkFigures {
   }
 
   #ofSplit({ atMs, above }: SplitMark): Figure[] {
-    if (above === null) return []
     const { xOf, yOf, gap } = this.#grid
-    const label = 'partition'
-    const centre = { x: xOf(atMs) - widthOf(label, this.#size) / 2 - this.#size / 2, y: yOf(above) - gap / 2 }
-    return [this.#text(atMs, 'event bad', label, centre)]
+    const lane = above ?? this.#splitAbove
+    this.#splitAbove = above
+    if (lane === null) return []
+    const [label, tone, side] = above === null ? ['healed', 'good', 1] : ['partition', 'bad', -1]
+    const centre = {
+      x: xOf(atMs) + (side * (widthOf(label, this.#size) + 1.5 * this.#size)) / 2,
+      y: yOf(lane) - gap / 2,
+    }
+    return [this.#text(atMs, `event ${tone}`, label, centre)]
   }
 
   /** Returns the side of a lane on which its labels go. The last lane has more room below than above. */

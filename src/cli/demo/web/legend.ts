@@ -1,6 +1,7 @@
 // This file also runs in the browser.
 import type { Mark, PacketType } from '../../../sim/diagram/marks.js'
-import { HELD_MS_MIN } from './figures.js'
+import { isAside } from './axis.js'
+import { type Emphasis, HELD_MS_MIN } from './figures.js'
 import { arrows, crash, cross, delivery, line, type SvgShape, suppression } from './shapes.js'
 
 /** A sample is drawn into a box of this size. */
@@ -9,7 +10,7 @@ export const SAMPLE = { width: 36, height: 24 } as const
 export interface LegendKey {
   readonly label: string
   readonly sample: SvgShape
-  readonly explains: (mark: Mark, focus: readonly PacketType[]) => boolean
+  readonly explains: (mark: Mark) => boolean
 }
 
 const [LEFT, MIDDLE, RIGHT] = [2, 18, 34].map(x => ({ x, y: 12 }))
@@ -17,7 +18,7 @@ const [LEFT, MIDDLE, RIGHT] = [2, 18, 34].map(x => ({ x, y: 12 }))
 const ofPackets = (label: string, ...types: PacketType[]): LegendKey => ({
   label,
   sample: arrows(`packet ${types[0]}`, LEFT, [RIGHT], [], 10),
-  explains: (mark, focus) => mark.kind === 'packet' && types.includes(mark.type) && focus.includes(mark.type),
+  explains: mark => mark.kind === 'packet' && types.includes(mark.type),
 })
 
 const ofState = (label: string, state: string): LegendKey => ({
@@ -31,8 +32,9 @@ export const KEYS: readonly LegendKey[] = [
   {
     label: 'lost',
     sample: cross('loss', MIDDLE, 6),
-    explains: mark => mark.kind === 'packet' && mark.type !== 'status' && mark.legs.some(({ isLost }) => isLost),
+    explains: mark => mark.kind === 'packet' && mark.legs.some(({ isLost }) => isLost),
   },
+  ofPackets('reveals a loss', 'hint'),
   ofPackets('NACK', 'nack'),
   { label: 'NACK suppressed', sample: suppression(MIDDLE, 8), explains: ({ kind }) => kind === 'suppression' },
   ofPackets('repair', 'repair'),
@@ -60,14 +62,16 @@ export const KEYS: readonly LegendKey[] = [
     sample: line('view', { x: 14, y: 1 }, { x: 14, y: 12 }, { x: 22, y: 12 }, { x: 22, y: 23 }),
     explains: ({ kind }) => kind === 'view',
   },
-  {
-    label: 'other packet',
-    sample: arrows('packet ballot aside', LEFT, [RIGHT], [], 7),
-    explains: (mark, focus) =>
-      mark.kind === 'packet' && mark.type !== 'status' && (mark.isRedundant || !focus.includes(mark.type)),
-  },
 ]
 
 /** Returns the legend entries that these marks need. */
-export const keysOf = (marks: readonly Mark[], focus: readonly PacketType[]): LegendKey[] =>
-  KEYS.filter(({ explains }) => marks.some(mark => explains(mark, focus)))
+export function keysOf(marks: readonly Mark[], { focus, tinted = [] }: Emphasis): LegendKey[] {
+  const votes = tinted.map(
+    (text, i): LegendKey => ({
+      label: `proposal or vote for ${text}`,
+      sample: arrows(`packet vote tint-${i}`, LEFT, [RIGHT], [], 10),
+      explains: mark => mark.kind === 'packet' && mark.type === 'vote' && mark.label.endsWith(` ${text}`),
+    }),
+  )
+  return [...votes, ...KEYS].filter(({ explains }) => marks.some(mark => !isAside(mark, focus) && explains(mark)))
+}

@@ -13,14 +13,13 @@ const LEGEND_SIZE = 12.5
 /** Runs a short story in the simulator, and returns its diagram as an SVG file. */
 export async function pictureOf(seed: number): Promise<string> {
   const { title, text: story, focus } = overture
-  const [{ marks: all }] = await perform(overture, seed)
-  const marks = all.filter(mark => mark.kind !== 'packet' || (mark.type !== 'status' && !mark.isRedundant))
+  const [{ marks }] = await perform(overture, seed)
   const axis = foldedAxis(marks, focus)
   const size = { width: WIDTH - 2 * MARGIN, height: HEIGHT - SAMPLE.height - 2 * MARGIN }
-  const [sheet] = Sheet.fitted([marks], { ...size, em: EM, axis, focus, showsStatus: false }, 0)
-  const { shiftX, layers } = sheet.frame(axis.length)
+  const [sheet] = Sheet.fitted([marks], { ...size, em: EM, axis, focus, showsAll: false }, 0)
+  const { shiftX, layers } = sheet.frame(Infinity)
   let x = 2 * MARGIN
-  const legend = keysOf(marks, focus).map(({ label, sample }) => {
+  const legend = keysOf(marks, overture).map(({ label, sample }) => {
     const caption = text('key', { x: SAMPLE.width + 4, y: SAMPLE.height / 2 }, LEGEND_SIZE, label)
     const key = moved(x, HEIGHT - MARGIN * 0.7 - SAMPLE.height, [sample, caption])
     x += SAMPLE.width + widthOf(label, LEGEND_SIZE) + 18

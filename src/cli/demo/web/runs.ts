@@ -46,7 +46,6 @@ export class Runs {
     if (typeof toMs !== 'number' || toMs > run.scene.nowMs + STEP_MS_MAX + playground.TICK_MS)
       throw new RangeError(`toMs must be at most ${STEP_MS_MAX} ms ahead`)
     if (!Array.isArray(acts) || !acts.every(isAct)) throw new RangeError('an act has atMs, a verb and a value')
-    this.#playgrounds.delete(id)
     this.#playgrounds.set(id, run)
     return run.advance(toMs, acts)
   }

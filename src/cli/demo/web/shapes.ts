@@ -46,11 +46,14 @@ export const line = (name: string, ...points: Point[]): SvgShape =>
 export const text = (name: string, { x, y }: Point, size: number, content: string): SvgShape =>
   shape('text', { class: name, x: round(x), y: round(y + size * 0.36), 'font-size': round(size) }, content)
 
+export const between = (a: Point, b: Point, share: number): Point => ({
+  x: a.x + (b.x - a.x) * share,
+  y: a.y + (b.y - a.y) * share,
+})
+
 /** The point that lies `distance` before the end of a line. */
-export function shortOf(from: Point, to: Point, distance: number): Point {
-  const share = Math.min(0.5, distance / Math.hypot(to.x - from.x, to.y - from.y))
-  return { x: to.x + (from.x - to.x) * share, y: to.y + (from.y - to.y) * share }
-}
+export const shortOf = (from: Point, to: Point, distance: number): Point =>
+  between(to, from, Math.min(0.5, distance / Math.hypot(to.x - from.x, to.y - from.y)))
 
 /** The lines of one packet. Those that end in `tips` get arrowheads. */
 export function arrows(

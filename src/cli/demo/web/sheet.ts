@@ -1,6 +1,6 @@
 // This file also runs in the browser.
 import type { Mark, PacketMark, SplitMark, StateMark } from '../../../sim/diagram/marks.js'
-import { type Axis, endOf } from './axis.js'
+import { type Axis, endOf, isAside } from './axis.js'
 import { type Emphasis, type Figure, type Grid, MarkFigures } from './figures.js'
 import { BOLD, dot, line, round, type SvgShape, shape, text, widthOf } from './shapes.js'
 import { duration } from './words.js'
@@ -11,7 +11,8 @@ export interface SheetOptions extends Emphasis {
   /** The size of the page's text. */
   readonly em: number
   readonly axis: Axis
-  readonly showsStatus: boolean
+  /** Whether packets outside the focus are drawn too. */
+  readonly showsAll: boolean
 }
 
 /** The diagram at one moment. A shape that stays from one frame to the next is the same object. */
@@ -98,8 +99,9 @@ export class Sheet {
 
   add(marks: readonly Mark[]): void {
     for (const mark of marks) {
-      if (mark.kind === 'packet' && mark.type === 'status' && !this.#options.showsStatus) continue
-      if (mark.kind === 'packet' && !this.#drawer.isAside(mark)) this.#packets.push(mark)
+      const isFaint = isAside(mark, this.#options.focus)
+      if (isFaint && !this.#options.showsAll) continue
+      if (mark.kind === 'packet' && !isFaint) this.#packets.push(mark)
       if (mark.kind === 'state' || mark.kind === 'split') this.#states.push(mark)
       this.#figures.push(...this.#drawer.of(mark))
     }
@@ -111,13 +113,10 @@ export class Sheet {
     this.#states = since(this.#states, beforeMs)
   }
 
-  /**
-   * Returns the diagram at one moment. An endless sheet scrolls with the present.
-   * @param position  the position of the present on the axis
-   */
-  frame(position: number, row = 0): SheetFrame {
+  /** Returns the diagram at one moment. An endless sheet scrolls with the present. */
+  frame(nowMs: number, row = 0): SheetFrame {
     const { width, em, axis } = this.#options
-    const nowMs = axis.timeAt(position) + 1e-6
+    const position = Math.min(axis.length, axis.positionOf(nowMs))
     const nowX = (position - this.#origin) * this.scale
     const room = width - this.gutter
     const startX = -this.#origin * this.scale - em
@@ -174,6 +173,7 @@ export class Sheet {
     const lastMs = timeAt(rightX - room / 2)
     for (let ms = Math.ceil(timeAt(leftX) / stepMs) * stepMs; ms <= lastMs; ms += stepMs) {
       const x = xOf(ms)
+      if (x < leftX + size || axis.folds.some(({ fromMs, toMs }) => fromMs < ms && ms < toMs)) continue
       if (taken.some(other => Math.abs(other - x) < room - 0.01)) continue
       taken.push(x)
       shapes.push(line('tick', { x, y: 1.5 * em }, { x, y: y - size }), text('time', { x, y }, size, duration(ms)))
@@ -206,7 +206,7 @@ export class Sheet {
     for (const mark of this.#packets) {
       if (mark.atMs > nowMs || mark.atMs < nowMs - PACKET_MS_MAX || endOf(mark) <= nowMs) continue
       const [fromX, fromY, x] = [xOf(mark.atMs), yOf(mark.lane), xOf(nowMs)]
-      for (const { to, atMs } of mark.legs) {
+      for (const { to, atMs } of mark.legs.filter(({ isLost }) => !isLost)) {
         const y = fromY + ((yOf(to) - fromY) * (x - fromX)) / (xOf(atMs) - fromX)
         if (atMs > nowMs) dots.push(dot(mark.type, { x, y }, Math.min(em / 4, gap / 7)))
       }
@@ -230,14 +230,12 @@ export const lanesOf = (marks: readonly Mark[]): string[] => [
   ...new Set(marks.flatMap(mark => (mark.kind === 'state' ? [mark.lane] : []))),
 ]
 
-const keyOf = (mark: Mark): string => (mark.kind === 'state' ? `lane ${mark.lane}` : mark.kind)
+const keyOf = (mark: Mark): string => ('lane' in mark ? `${mark.kind} ${mark.lane}` : mark.kind)
 
-/**
- * Drops the marks before a time, except those still in effect: the states of the lanes, a partition and the counters.
- */
+/** Drops the marks before a time, except those that are still in effect. */
 export function since<T extends Mark>(marks: readonly T[], ms: number): T[] {
   const holding = new Map<string, T>()
   for (const mark of marks)
-    if (mark.atMs < ms && ['state', 'split', 'score'].includes(mark.kind)) holding.set(keyOf(mark), mark)
+    if (mark.atMs < ms && ['state', 'split', 'score', 'knowledge'].includes(mark.kind)) holding.set(keyOf(mark), mark)
   return [...holding.values(), ...marks.filter(({ atMs }) => atMs >= ms)]
 }

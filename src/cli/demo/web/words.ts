@@ -9,6 +9,19 @@ const STATES: Readonly<Record<LaneState, string>> = {
   down: 'crashes',
 }
 
+/** What a packet says, by its label. */
+const MEANINGS = new Map([
+  ['tail probe', 'this is my last sequence number'],
+  ['suspect', 'a member does not answer'],
+  ['prepare', 'stop sending, and tell me what you hold'],
+  ['promise', 'I hold these messages, and will ignore older ballots'],
+  ['fill', 'these messages belong to the view; fetch those that you lack'],
+  ['filled', 'I have them all'],
+  ['accept', 'I propose the next view'],
+  ['decide', 'a majority has accepted the view'],
+  ['precommit', 'everyone is ready'],
+])
+
 /** Returns a sentence about a mark, or undefined if the mark is not an event. */
 export function describe(mark: Mark): string | undefined {
   switch (mark.kind) {
@@ -29,13 +42,19 @@ export function describe(mark: Mark): string | undefined {
       return `${mark.lane}: ${mark.label}`
     case 'split':
       return mark.above === null ? 'The partition ends' : `The network splits above ${mark.above}`
+    case 'knowledge':
+      return mark.cause && `${mark.lane} receives ${nameOf(mark.cause)} from ${mark.cause.lane}`
     case 'score':
       return undefined
   }
 }
 
-function describePacket({ lane, type, label, legs }: PacketMark): string {
-  const what = type === 'data' ? `message ${label}` : `“${label}”`
+const nameOf = ({ type, label }: Pick<PacketMark, 'type' | 'label'>): string =>
+  type === 'data' ? `message ${label}` : `“${label}”`
+
+function describePacket(mark: PacketMark): string {
+  const { lane, label, legs } = mark
+  const what = MEANINGS.has(label) ? `${nameOf(mark)} (${MEANINGS.get(label)})` : nameOf(mark)
   const to = legs.length === 1 ? legs[0].to : count(legs.length, 'member')
   const sentence = `${lane} sends ${what} to ${to}`
   const losers = legs.filter(({ isLost }) => isLost).map(leg => leg.to)

@@ -1,3 +1,5 @@
+import { json } from 'node:stream/consumers'
+import type { GroupState } from '../../../types.js'
 import type { Caption } from '../marks.js'
 import type { Scene } from '../scene.js'
 
@@ -9,3 +11,13 @@ export interface Chapter extends Caption {
 
 /** The time that a scene goes on after its point is made. */
 export const EPILOGUE_MS = 8
+
+/** The state of an application that keeps the texts of all messages in `lists`, by lane. */
+export const listState = (lists: Map<string, string[]>, scene: Scene, lane: string): GroupState => ({
+  snapshot: () => JSON.stringify(lists.get(lane)),
+  restore: async chunks => {
+    const list = (await json(chunks)) as string[]
+    lists.set(lane, list)
+    scene.note(lane, `restores ${list.join(' ')}`, 'good')
+  },
+})

@@ -12,18 +12,21 @@ export const commit: Chapter = {
   tab: 'Commit',
   title: 'The coordinator of a transaction crashes',
   text:
-    'stock and payments lock their parts of an order and vote yes, but shop, the coordinator, crashes before it has the votes. ' +
-    'Two-phase commit blocks until shop is back, three seconds later. ' +
-    'In three-phase commit the survivors abort, and in group commit they see each other’s votes and commit.',
+    'stock and payments lock their parts of an order and vote “ready”; then shop, the coordinator, crashes. Two-phase commit blocks until shop is back. ' +
+    'Three-phase commit announces a commit with “precommit”, so the survivors commit if one of them has seen that, and abort otherwise. ' +
+    '“Group commit” is tutti’s name for commit by atomic multicast: all see every vote. The time scales differ.',
   focus: ['commit'],
+  hasOwnAxes: true,
+  selected: PARTICIPANTS[0],
   scripts: {
     'Two-phase commit': seed => perform(seed, 'two-phase'),
-    'Three-phase commit': seed => perform(seed, 'three-phase'),
     'Group commit': seed => perform(seed, 'group'),
+    'Three-phase: crash before precommit': seed => perform(seed, 'three-phase'),
+    'Three-phase: crash after precommit': seed => perform(seed, 'three-phase', true),
   },
 }
 
-async function perform(seed: number, protocol: Protocol): Promise<Scene> {
+async function perform(seed: number, protocol: Protocol, precommits = false): Promise<Scene> {
   const locked = new Set<string>()
   const outcomes = new Set<string>()
   let lockedMs: number | undefined
@@ -53,6 +56,7 @@ async function perform(seed: number, protocol: Protocol): Promise<Scene> {
   const open = (lane: string): Promise<Transactions> => {
     const finish = (outcome: string) => (): void => {
       finished++
+      scene.learn(lane, known => known.take({ protocol: 'commit', round: '', phase: outcome.toUpperCase() }))
       scene.note(lane, outcome, outcome === 'commit' ? 'good' : 'bad')
       scene.enter(lane, 'running')
     }
@@ -70,11 +74,21 @@ async function perform(seed: number, protocol: Protocol): Promise<Scene> {
   // The call never returns, because its process is killed.
   void orders.transaction({ stock: 1, payments: 1 })
   await sim.runUntil(() => PARTICIPANTS.every(lane => lanes.get(lane) === 'holding'))
+  if (precommits) {
+    let hasSent = false
+    // It reaches only one participant, so the other one has to ask.
+    scene.loses = ({ lane, label }, to) => {
+      hasSent ||= label === 'precommit'
+      return hasSent && lane === COORDINATOR && to === PARTICIPANTS[0]
+    }
+    await sim.runUntil(() => hasSent)
+  }
   await sim.run(2)
+  scene.loses = () => false
   scene.crash(COORDINATOR)
-  await sim.run(DOWN_MS)
-  await sim.until(scene.start(COORDINATOR))
-  await sim.until(open(COORDINATOR))
+  const backMs = sim.nowMs + DOWN_MS
+  await sim.runUntil(() => finished === PARTICIPANTS.length || sim.nowMs >= backMs)
+  if (finished === 0) await sim.until(scene.start(COORDINATOR).then(() => open(COORDINATOR)))
   await sim.runUntil(() => finished === PARTICIPANTS.length)
   await sim.run(EPILOGUE_MS)
   return scene

@@ -15,9 +15,10 @@ export const equivocation: Chapter = {
   title: 'The primary tells two stories',
   text:
     `The primary, ${PRIMARY}, runs its key in two processes: one proposes A to cello and viola, and the other proposes B to ${DECEIVED}, for the same place in the ledger. ` +
-    'A decision needs three votes of four, so only one of the two can win. ' +
+    'A member votes “prepare” for the proposal that it has seen, and “commit” once three of the four agree; three commits decide. So only one proposal can win. ' +
     `${DECEIVED} learns the decision, and the two signatures of ${PRIMARY} prove to everyone that it lied.`,
   focus: ['vote', 'transfer', 'nack', 'repair'],
+  selected: DECEIVED,
   tinted: ['A', 'B'],
   scripts: { 'Byzantine agreement (PBFT)': perform },
 }
@@ -31,7 +32,7 @@ async function perform(seed: number): Promise<Scene> {
   const members = Object.fromEntries(MEMBERS.map(name => [name, name]))
   const scene: Scene = new Scene({
     seed,
-    dissector: new ByzantineDissector(),
+    dissector: new ByzantineDissector(MEMBERS),
     score: mark => {
       if (mark.kind === 'packet' && /^propose [AB]$/.test(mark.label)) proposed.add(mark.label)
       if (mark.kind === 'delivery' && HONEST.includes(mark.lane) && !firsts.has(mark.lane))

@@ -12,9 +12,11 @@ export const flush: Chapter = {
   title: 'A sender crashes halfway through a multicast',
   text:
     `Message 2 reaches only ${RECIPIENT} before ${SENDER} crashes. ` +
-    `The coordinator, ${COORDINATOR}, runs a Paxos ballot: the promises tell it who holds what, the others fetch what they lack (the flush), and a majority accepts the next view. ` +
-    'So every survivor delivers the message before the view changes.',
+    `The coordinator, ${COORDINATOR}, runs a Paxos ballot, and each “promise” tells it which messages a member holds. ` +
+    `“fill” lists them all: members fetch what they lack from ${RECIPIENT}, and answer “filled”. Only after this flush is the next view proposed, ` +
+    'so every survivor delivers 2 before the view changes.',
   focus: ['data', 'nack', 'repair', 'ballot'],
+  selected: COORDINATOR,
   scripts: { 'View synchrony': perform },
 }
 
@@ -28,8 +30,8 @@ async function perform(seed: number): Promise<Scene> {
       if (mark.kind === 'delivery' && mark.label === '2' && mark.lane !== SENDER && !installed.has(mark.lane))
         holders.add(mark.lane)
       return [
-        { label: 'Survivors that delivered 2 in the old view', value: `${holders.size} of ${SURVIVORS}` },
-        { label: 'In the new view', value: `${installed.size} of ${SURVIVORS}` },
+        { label: 'Delivered 2 before the view change', value: `${holders.size} of ${SURVIVORS}` },
+        { label: 'Installed the new view', value: `${installed.size} of ${SURVIVORS}` },
       ]
     },
   })

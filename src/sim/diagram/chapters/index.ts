@@ -5,9 +5,10 @@ import { equivocation } from './equivocation.js'
 import { flush } from './flush.js'
 import { nacks } from './nacks.js'
 import { orders } from './orders.js'
+import { partition } from './partition.js'
 import { restart } from './restart.js'
 
-export const CHAPTERS: readonly Chapter[] = [nacks, orders, flush, restart, commit, equivocation]
+export const CHAPTERS: readonly Chapter[] = [nacks, orders, flush, restart, commit, equivocation, partition]
 
 /** Runs the scripts of a chapter. */
 export async function perform({ scripts }: Pick<Chapter, 'scripts'>, seed: number): Promise<DiagramPanel[]> {

@@ -14,6 +14,7 @@ export const nacks: Chapter = {
     'If each asks at once, the sender is flooded with negative acknowledgements (NACKs). ' +
     'If each waits for a random time, the first NACKs reach the others, which suppress their own; the price is a later repair.',
   focus: ['data', 'nack', 'repair'],
+  selected: NAMES[2],
   scripts: {
     'Without suppression': seed => perform(seed, false),
     'With suppression': seed => perform(seed, true),

@@ -17,6 +17,7 @@ export const orders: Chapter = {
     'FIFO order lets the answer overtake the question, while causal order holds it back. ' +
     `Only total order, in which ${SEQUENCER} is the sequencer, also gives X and Y one order everywhere.`,
   focus: ['data', 'order'],
+  selected: FAR,
   tinted: MESSAGES,
   scripts: {
     'FIFO order': seed => perform(seed, 'fifo'),

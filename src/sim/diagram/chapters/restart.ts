@@ -1,8 +1,7 @@
-import { json } from 'node:stream/consumers'
 import { MISSED } from '../dissector.js'
 import { NAMES } from '../names.js'
 import { Scene } from '../scene.js'
-import { type Chapter, EPILOGUE_MS } from './chapter.js'
+import { type Chapter, EPILOGUE_MS, listState } from './chapter.js'
 
 const LANES = NAMES.slice(0, 3)
 const [FIRST, SECOND, VICTIM] = LANES
@@ -17,6 +16,7 @@ export const restart: Chapter = {
     'It crashes, and the others go on without it. ' +
     'When it restarts, it fetches only what it missed, restores the checkpoint, and replays the log from there.',
   focus: ['data', 'transfer'],
+  selected: VICTIM,
   scripts: { Recovery: perform },
 }
 
@@ -41,17 +41,7 @@ async function perform(seed: number): Promise<Scene> {
         { label: 'Recovered', value: `${checkpoint + log + others} of ${MESSAGES}` },
       ]
     },
-    join: lane => ({
-      log: { dir: 'log', sync: 'always' },
-      state: {
-        snapshot: () => JSON.stringify(states.get(lane)),
-        restore: async chunks => {
-          const state = (await json(chunks)) as string[]
-          states.set(lane, state)
-          scene.note(lane, `restores ${state.join(' ')}`, 'good')
-        },
-      },
-    }),
+    join: lane => ({ log: { dir: 'log', sync: 'always' }, state: listState(states, scene, lane) }),
     joined: (group, lane) => group.on('message', message => states.get(lane)!.push(message.text())),
   })
   const { sim, groups } = scene

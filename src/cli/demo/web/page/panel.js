@@ -50,7 +50,7 @@ class Row {
   }
 }
 
-/** One run on the page: its title, its counters and its diagram. */
+/** One run on the page: its title, its counters, its diagram, and what one member knows. */
 export class RunPanel {
   node
   sheet
@@ -58,13 +58,25 @@ export class RunPanel {
   #score
   #counters = element('ul', { className: 'counters' })
   #rows
+  #focus
+  #known
+  #members = element('select', {})
+  #facts = element('dl', { tabIndex: 0 })
 
-  /** @param data  the title and the marks of the run */
-  constructor(data) {
+  /**
+   * @param data  the title and the marks of the run
+   * @param select  called with the member that the user has selected
+   */
+  constructor(data, focus, select) {
+    this.#focus = focus
     this.#data = data
     this.#rows = [new Row(data.title)]
     const summary = element('div', { className: 'summary' }, element('h2', {}, data.title), this.#counters)
-    this.node = element('section', { className: 'panel' }, summary, this.#rows[0].node)
+    const title = element('label', {}, 'What ', this.#members, ' knows')
+    const knowledge = element('div', { className: 'knowledge' }, title, this.#facts)
+    this.node = element('section', { className: 'panel' }, summary, this.#rows[0].node, knowledge)
+    this.#members.addEventListener('change', () => select(this.#members.value))
+    this.node.addEventListener('click', ({ target }) => target.matches('.name') && select(target.textContent))
     this.#showScore(0)
   }
 
@@ -80,14 +92,33 @@ export class RunPanel {
     for (const { node } of this.#rows.splice(sheet.rows)) node.remove()
     while (this.#rows.length < sheet.rows) {
       this.#rows.push(new Row(`${this.#data.title}, continued`))
-      this.node.append(this.#rows.at(-1).node)
+      this.#rows.at(-2).node.after(this.#rows.at(-1).node)
     }
     for (const row of this.#rows) row.use(sheet)
+    for (const lane of lanesOf(this.#data.marks).slice(this.#members.length)) this.#members.add(new Option(lane, lane))
+    this.#known = null
   }
 
-  show(position, nowMs) {
-    for (const [i, row] of this.#rows.entries()) row.show(this.sheet.frame(position, i))
+  show(nowMs, selected) {
+    for (const [i, row] of this.#rows.entries()) row.show(this.sheet.frame(nowMs, i))
     this.#showScore(nowMs)
+    this.#showKnowledge(nowMs, selected)
+  }
+
+  #showKnowledge(nowMs, selected) {
+    const known = this.#data.marks.findLast(
+      ({ kind, lane, atMs }) => kind === 'knowledge' && lane === selected && atMs <= nowMs,
+    )
+    if (known === this.#known) return
+    this.#known = known
+    if (this.#members.value !== selected) this.#members.value = selected
+    for (const name of this.node.querySelectorAll('.name'))
+      name.classList.toggle('selected', name.textContent === selected)
+    const facts = known?.facts.length > 0 ? known.facts : [{ label: 'Nothing', value: 'Its process is not running.' }]
+    const items = facts
+      .filter(({ topic }) => topic === undefined || this.#focus.includes(topic))
+      .map(({ label, value }) => element('div', {}, element('dt', {}, label), element('dd', {}, value || '–')))
+    this.#facts.replaceChildren(...items)
   }
 
   #showScore(nowMs) {

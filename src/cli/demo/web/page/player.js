@@ -1,3 +1,4 @@
+import { foldedAxis, isAside } from '../axis.js'
 import { KEYS, keysOf, SAMPLE } from '../legend.js'
 import { Sheet } from '../sheet.js'
 import { describe, duration } from '../words.js'
@@ -6,7 +7,7 @@ import { RunPanel } from './panel.js'
 
 /** The width of a millisecond, in em: the minimum in a chapter, and the usual one in the playground. */
 const CHAPTER_SCALE_MIN = { alone: 0.42, compared: 0.26 }
-const PLAYGROUND_SCALE = 0.3
+const PLAYGROUND_SCALE = 0.4
 /** A narrow playground is scaled down, so that it shows at least this much time. */
 const PLAYGROUND_MS_MIN = 150
 /** The same query as in style.css. Only on such a screen can a panel wrap into further rows. */
@@ -23,11 +24,14 @@ export class RunPlayer {
   #caption
   #panels
   #shown
+  /** The member whose knowledge is shown. */
+  #selected
 
   constructor(run, caption) {
     this.run = run
     this.#caption = caption
-    this.#panels = run.panels.map(data => new RunPanel(data))
+    this.#selected = caption.selected
+    this.#panels = run.panels.map(data => new RunPanel(data, caption.focus, lane => this.#select(lane)))
     byId('panels').dataset.count = run.panels.length
     byId('panels').replaceChildren(...this.#panels.map(({ node }) => node))
     this.#showLegend()
@@ -51,13 +55,17 @@ export class RunPlayer {
     const { axis, panels, from } = this.run
     const em = Number.parseFloat(getComputedStyle(document.documentElement).fontSize)
     const [size] = this.#panels.map(panel => panel.measure())
-    const options = { ...size, ...this.#caption, em, axis, showsStatus: byId('status').checked }
+    const options = { ...size, ...this.#caption, em, axis, showsAll: byId('status').checked }
     const marks = panels.map(panel => panel.marks)
     const { alone, compared } = CHAPTER_SCALE_MIN
-    const scaleMin = matchMedia(SMALL_SCREEN).matches ? (panels.length === 1 ? alone : compared) * em : 0
+    const scaleMin = matchMedia(SMALL_SCREEN).matches
+      ? (panels.length === 1 || options.hasOwnAxes ? alone : compared) * em
+      : 0
     const sheets = this.isEndless
       ? [new Sheet(marks[0], options, Math.min(PLAYGROUND_SCALE * em, size.width / PLAYGROUND_MS_MIN), from)]
-      : Sheet.fitted(marks, options, scaleMin)
+      : options.hasOwnAxes
+        ? marks.flatMap(own => Sheet.fitted([own], { ...options, axis: foldedAxis(own, options.focus) }, scaleMin))
+        : Sheet.fitted(marks, options, scaleMin)
     for (const [i, panel] of this.#panels.entries()) panel.use(sheets[i])
     this.#shown = undefined
     this.show()
@@ -96,14 +104,24 @@ export class RunPlayer {
     this.#shown = this.position
     const { axis, from, to } = this.run
     const nowMs = axis.timeAt(this.position)
-    for (const panel of this.#panels) panel.show(this.position, nowMs + INSTANT_MS)
+    for (const panel of this.#panels) panel.show(nowMs + INSTANT_MS, this.#selected)
     setText(byId('clock'), duration(nowMs))
     setText(byId('event'), this.#narration(nowMs + INSTANT_MS))
     byId('position').value = (byId('position').max * (this.position - from)) / (to - from)
     byId('position').ariaValueText = duration(nowMs)
   }
 
-  #isEvent = mark => (mark.type !== 'status' || byId('status').checked) && describe(mark) !== undefined
+  #select(lane) {
+    this.#selected = lane
+    this.#shown = undefined
+  }
+
+  /** The arrival of a packet is an event only at the selected member. */
+  #isEvent = mark => {
+    const { focus } = this.#caption
+    if (mark.kind === 'knowledge') return mark.lane === this.#selected && focus.includes(mark.cause?.type)
+    return (!isAside(mark, focus) || byId('status').checked) && describe(mark) !== undefined
+  }
 
   #events() {
     return this.run.panels.flatMap(({ marks }) => marks.filter(this.#isEvent))
@@ -127,7 +145,7 @@ export class RunPlayer {
     const marks = this.run.panels.flatMap(panel => panel.marks)
     const keys = this.isEndless
       ? KEYS.filter(({ label }) => !UNUSED_KEYS.includes(label))
-      : keysOf(marks, this.#caption.focus)
+      : keysOf(marks, this.#caption)
     const attributes = { class: 'diagram', viewBox: `0 0 ${SAMPLE.width} ${SAMPLE.height}`, 'aria-hidden': true }
     const items = keys.map(({ label, sample }) =>
       element('li', {}, render({ tag: 'svg', attributes, content: [sample] }), label),
