@@ -4,6 +4,8 @@ import { MOVES, type Move, type MoveSite, Moves } from './moves.js'
 
 /** These leave a majority of the hosts healthy, so the group must keep working however long they last. */
 const LASTING_FAULTS = [
+  // Drawn more often, because it matters which link breaks, and in which direction.
+  ...Array<'broken link'>(4).fill('broken link'),
   'crash',
   'restart with a late network',
   'graceful restart',
@@ -12,7 +14,6 @@ const LASTING_FAULTS = [
   'pause',
   'repeated pauses',
   'packet loss',
-  'broken link',
   'deaf host',
   'flapping',
   'duplication and reordering',

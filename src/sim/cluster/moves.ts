@@ -102,7 +102,8 @@ export class Moves implements Record<Move, () => Promise<void>> {
   async 're-form'(): Promise<void> {
     const cluster = this.#cluster
     const [survivor, ...lost] = this.#servers
-    const successors = lost.map(successorOf)
+    // The old servers may return before all of them have been replaced.
+    const successors = lost.map(successorOf).slice(this.#site.random.pick([0, 1, 1]))
     cluster.crash(lost, { losesPower: true })
     for (const host of lost) cluster.remove(host)
     await this.#site.work(3_000)
@@ -114,7 +115,7 @@ export class Moves implements Record<Move, () => Promise<void>> {
       const connect = cluster.partition(lost)
       cluster.start(lost)
       // The manual allows the loss of what the old servers would write meanwhile.
-      await cluster.sim.run(this.#site.random.pick([0, 1_000]))
+      await cluster.sim.run(this.#site.random.pick([0, 1_000, 1_000]))
       connect()
       await this.#until(
         'the old servers have not joined',
@@ -179,7 +180,11 @@ export class Moves implements Record<Move, () => Promise<void>> {
     await cut
     cluster.note(`all hosts restart; obstacle: ${obstacle}`)
     if (obstacle === 'a deaf server') cluster.deafen(deaf)
+    // Opening a log syncs each of its segments, so the disks turn slow only afterwards.
+    const connect = cluster.sim.partition(...cluster.hosts.map(host => [host]))
     cluster.start()
+    await cluster.sim.runUntil(() => cluster.processes.every(({ isLaunched }) => isLaunched))
+    connect()
     const repair = cluster.slowDisks(obstacle === 'slow disks' ? cluster.hosts : [], SLOW_DISK_MS)
     const msMax = obstacle === 'slow disks' ? SLOW_RESTART_MS : RESTART_MS
     await this.#site.watch(async () => {

@@ -51,6 +51,8 @@ export class HostProcess {
   isRunning = true
   isLeaving = false
   hasFailingDisk = false
+  /** Whether its log is open, if it has one, and its member runs. */
+  isLaunched = false
   readonly #site: ClusterSite
   readonly #onStop: (how: string) => void
   /** Whether the simulation knows this process. It still does after the member has left. */
@@ -116,7 +118,10 @@ export class HostProcess {
     const options = { name: this.host, logger: SILENT, ...joinOptionsOf(cluster, own, this.release) }
     this.options = options
     this.#hasLife = true
-    const group = await sim.launch(this.host, name, options, opener)
+    const group = await sim.launch(this.host, name, options, (...args) => {
+      this.isLaunched = true
+      return opener(...args)
+    })
     this.group = group
     // The application first gets the results of its last calls.
     group.on('left', () => sim.at(sim.nowMs + 1, () => this.#stop('has left')))

@@ -16,6 +16,9 @@ const LATENCY_MS_MAX = 2_000
 const CONGESTION_MS = 500
 /** How much longer congestion, and the recovery from it, may make a call take. */
 const CONGESTION_DELAY_MS = 2_000
+/** With `confirm: 'majority'`, the failure timeout would otherwise exclude the slow readers. */
+// biome-ignore lint/suspicious/noThenProperty: the option has this name
+const PATIENT = { afterMs: 3_600_000, then: 'exclude' } as const
 const SETTLING_MS_MAX = 60_000
 /** More than the packets of a sender's ring, so that no fixed reserve suffices. */
 const MARATHON_CALLS = 2_200
@@ -84,7 +87,7 @@ class BackpressureRun {
     }
     // No member fails, and neither loss nor congestion may exclude one.
     const failureTimeoutMs = isCongested || loss > 0 ? 3_000 : undefined
-    const join = { limits, failureTimeoutMs }
+    const join = { limits, failureTimeoutMs, ...(options.confirm === 'majority' && { slowMember: PATIENT }) }
     const operations = new Operations(this.#cluster, history, limits.waitingSendsMax)
     this.#stage = { sim, random, plan, join, history, operations, relief: this.#relief.promise }
     this.#members = this.#membersMax = founders.length

@@ -11,7 +11,7 @@ import type { Verdict, Workload } from '../../workload.js'
 import { type EntriesStage, EntryUser, lacksTransfers } from './application.js'
 import { checkEntries, ENTRY_CHECKERS } from './checkers.js'
 import type { EntriesObservation, EntriesRecord } from './history.js'
-import { REGISTER, REGISTER_OPS } from './history.js'
+import { REGISTER, REGISTER_OPS, type RegisterOp } from './history.js'
 
 /** The host that joins for a while. */
 const VISITOR = 'z'
@@ -35,7 +35,7 @@ class EntriesRun {
   readonly #hasLogs: boolean
   /** The hosts that could not return after a transfer in their absence, because they would skip it in the log. */
   readonly #awaitedUpgrades = new Set<string>()
-  readonly #faults: FaultInjector<'visit'>
+  readonly #faults: FaultInjector<'visit' | 'stale copy'>
 
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
@@ -65,7 +65,10 @@ class EntriesRun {
     this.#faults = new FaultInjector(this.#cluster, random, {
       durationsMs: [300, 1_200, 2_500, 4_000],
       work: ms => this.#work(ms),
-      own: { visit: { weight: 5, inflict: host => this.#visit(host) } },
+      own: {
+        visit: { weight: 5, inflict: host => this.#visit(host) },
+        'stale copy': { weight: 8, inflict: host => this.#readStaleCopy(host) },
+      },
       exemptions: () => [
         {
           faults: MAJORITY_FAULTS,
@@ -127,6 +130,27 @@ class EntriesRun {
     if (lacks(cluster.options.release, 'entries')) await this.#work(RETURN_MS)
   }
 
+  /** One member lags or is cut off. Each of its calls follows a write that another member has just had confirmed. */
+  async #readStaleCopy(host: string): Promise<void> {
+    const [random, cluster] = [this.#random, this.#cluster]
+    const { sim } = cluster
+    const reader = cluster.application(host)!
+    const writer = random.pick(cluster.applications.filter(user => user !== reader))
+    const write = async (op: RegisterOp): Promise<void> => {
+      this.#useRegister(writer, op)
+      for (let ms = 0; ms < 3_000 && writer.unfinished !== undefined; ms += 10) await sim.run(10)
+    }
+    await write('set')
+    await sim.run(100)
+    if (random.chance(0.5)) cluster.partition([host])
+    else sim.impair({ delayMs: [200, 200] }, { to: host })
+    for (let i = 0; i < 4; i++) {
+      await write(i % 2 === 0 ? 'delete' : 'set')
+      this.#useRegister(reader, random.pick(['add', 'read', 'locked read'] as const))
+      await sim.run(500)
+    }
+  }
+
   #work(ms: number): Promise<void> {
     const random = this.#random
     return this.#cluster.work(random, ms, random.pick([2, 4, 6]), () => {
@@ -143,7 +167,7 @@ class EntriesRun {
       const from = random.below(ACCOUNTS)
       user.transfer(from, (from + 1 + random.below(ACCOUNTS - 1)) % ACCOUNTS, 1 + random.below(3))
     }
-    if (random.chance(0.6)) this.#useRegister(user)
+    if (random.chance(0.6)) this.#useRegister(user, random.pick(REGISTER_OPS))
     random.pick([
       () => user.set(key, { ttl }),
       () => user.set(key),
@@ -158,8 +182,8 @@ class EntriesRun {
     ])()
   }
 
-  #useRegister(user: EntryUser): void {
-    const op = this.#random.pick(REGISTER_OPS)
+  #useRegister(user: EntryUser, op: RegisterOp): void {
+    if (!user.isReady || user.process.lacks('entries')) return
     // The `add` of 0.3 answers false from a stale copy, which only the negative control should show.
     if (op !== 'add' || !user.process.isOld || this.#cluster.isHeldToDrills) user.useRegister(op)
   }
