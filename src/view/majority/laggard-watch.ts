@@ -46,7 +46,7 @@ export class LaggardWatch {
     const { out, rank: self } = this.#options
     const keepsUp = (rank: number): boolean => this.#backlogOf(rank) < REOPEN_SHARE / 2
     if (!keepsUp(self) || !this.#majority.passes(keepsUp)) return []
-    // A joiner slows the senders down on purpose, or it could never catch up. `slowMember` has its own time for readers.
+    // A joiner slows the senders down on purpose, to catch up. `slowMember` has its own time for readers.
     const isExempt = (rank: number): boolean =>
       members[rank].state === 'awaited' || (slowMs > 0 && out.read.hasParked(rank))
     return [...members.keys()].filter(rank => this.#backlogOf(rank) > REOPEN_SHARE && !isExempt(rank))
