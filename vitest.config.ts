@@ -26,13 +26,15 @@ if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench)\/.*\.js)$/, replacem
 
 /**
  * Files with real sockets, processes or timers. They start after all simulations have ended, because a member that gets
- * no CPU for half a second is excluded from its group.
+ * no CPU for half a second is excluded from its group. .ci/run overlaps the two, and lowers the simulations' priority.
  */
 const REAL_TIME = [
   'test/{cli,node,system}/**/*.test.ts',
-  'test/compat/{byzantine-logs,deprecated,format-5,old-logs,payloads}.test.ts',
+  'test/compat/{byzantine-backups,byzantine-logs,deprecated,format-5,map-entries,old-logs,payloads,seats}.test.ts',
   'test/integrations/**/*.test.ts',
-  'test/log/{processes,repair,tools}.test.ts',
+  'test/log/{backup,processes,repair,tools}.test.ts',
+  'test/repo/bench/document.test.ts',
+  'test/sim/command.test.ts',
 ]
 
 /** Real-time files that keep all cores busy by themselves. They run last, one at a time. */
@@ -53,7 +55,7 @@ const STAGES = [
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification) =>
-      /(seeds|real\/faults|field|package)\.test\.ts$/.test(moduleId) ? 0 : 1
+      /(seeds|real\/faults|field|package|old-logs)\.test\.ts$/.test(moduleId) ? 0 : 1
     return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
   }
 }

@@ -2,6 +2,8 @@
 
 export const SOAK = process.env.SOAK === '1'
 export const FULL = SOAK || process.env.FULL === '1'
+/** For a test that is too slow for `npm test`, and that a mutant may need. */
+export const SLOW = FULL || process.env.MUTANT === '1'
 
 /** The size of a campaign in `npm test`, in CI, and in `npm run soak`. */
 export const byTier = <T>(quick: T, full: T, soak: T = full): T => (SOAK ? soak : FULL ? full : quick)

@@ -7,7 +7,7 @@ import { type ByzantineReport, STATUS } from '../../src/byzantine/messages.js'
 import { QuorumReports } from '../../src/byzantine/quorum-reports.js'
 import { isSame } from '../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../setup/byzantine-world.js'
-import { byTier, casesByTier, FULL } from '../tier.js'
+import { byTier, casesByTier, FULL, SLOW } from '../tier.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
 afterEach(() => vi.restoreAllMocks())
@@ -123,31 +123,34 @@ describe('a faulty member', () => {
     expect(a.group.stats().limitedBy).toBe('network')
   })
 
-  test('that poses as an older one and requests without end leaves the sender most of its link', async () => {
-    const world = new ByzantineWorld({}, LINKS)
-    const [a, b, , d] = await world.startAll()
-    const send = d.liar.send.bind(d.liar)
-    const { encode } = STATUS
-    vi.spyOn(STATUS, 'encode').mockImplementation(status =>
-      encode({ ...status, reportsArrivals: !isSame(status, d.group.self.endpoint) }),
-    )
-    await world.run(300)
-    let digest: string | undefined
-    vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {
-      if (frame.claim) digest ??= frame.claim.digest
-      Object.getPrototypeOf(a.liar).send.call(a.liar, to, frame)
-    })
-    flood(a)
-    const request = (): void => {
-      if (digest !== undefined)
-        send(a.group.self.endpoint, { fetch: { digest, ranges: Array(8).fill([0, 999]).flat() } })
-      world.at(world.nowMs + 10, request)
-    }
-    request()
-    expect(await goodputAt(world, b)).toBeGreaterThan(0.55)
-    expect(a.group.stats().repairsSent).toBeGreaterThan(8)
-    expect(a.group.stats().roundTripMs).toBeLessThan(20)
-  })
+  test.runIf(SLOW)(
+    'that poses as an older one and requests without end leaves the sender most of its link',
+    async () => {
+      const world = new ByzantineWorld({}, LINKS)
+      const [a, b, , d] = await world.startAll()
+      const send = d.liar.send.bind(d.liar)
+      const { encode } = STATUS
+      vi.spyOn(STATUS, 'encode').mockImplementation(status =>
+        encode({ ...status, reportsArrivals: !isSame(status, d.group.self.endpoint) }),
+      )
+      await world.run(300)
+      let digest: string | undefined
+      vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {
+        if (frame.claim) digest ??= frame.claim.digest
+        Object.getPrototypeOf(a.liar).send.call(a.liar, to, frame)
+      })
+      flood(a)
+      const request = (): void => {
+        if (digest !== undefined)
+          send(a.group.self.endpoint, { fetch: { digest, ranges: Array(8).fill([0, 999]).flat() } })
+        world.at(world.nowMs + 10, request)
+      }
+      request()
+      expect(await goodputAt(world, b)).toBeGreaterThan(0.55)
+      expect(a.group.stats().repairsSent).toBeGreaterThan(8)
+      expect(a.group.stats().roundTripMs).toBeLessThan(20)
+    },
+  )
 
   test.runIf(FULL)(
     'that requests without end leaves small messages a third of their rate, and gets a third of the link',
@@ -193,7 +196,7 @@ describe('a joiner', () => {
     return { world, apps }
   }
 
-  test.each(casesByTier([1, 10], [1]))(
+  test.runIf(SLOW).each(casesByTier([1, 10], [1]))(
     'gets a large checkpoint at the rate of a port %i times slower',
     async slowdown => {
       const stateBytes = byTier(3_000_000, 20_000_000) / slowdown

@@ -9,7 +9,7 @@ import { digestOf } from '../../src/byzantine/roster.js'
 import { SnapshotStore } from '../../src/byzantine/snapshot-store.js'
 import { StateTable } from '../../src/services/byzantine/state-table.js'
 import { type App, ByzantineWorld } from '../setup/byzantine-world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 const LOGGED = { log: { dir: 'log' }, checkpointBytes: 131_072 }
 const LARGE = 'x'.repeat(70_000)
@@ -97,7 +97,7 @@ describe('a large snapshot', () => {
     expect(table.get('s')).toMatchObject({ baseVersion: 1, changes: [], changeBytes: 0 })
   })
 
-  test('B32: it outlives a power cut, although no member opens the state again', async () => {
+  test.runIf(SLOW)('B32: it outlives a power cut, although no member opens the state again', async () => {
     const world = new ByzantineWorld({ log: { dir: 'log' }, checkpointBytes: 524_288 })
     const [a, b] = await world.startAll()
     const [replica] = await begin(world, [a, b])
@@ -111,7 +111,7 @@ describe('a large snapshot', () => {
     for (const app of await restart(world)) expect(await inspect(world, app)).toEqual([`aa${LARGE}`, 0])
   })
 
-  test('B33: a promise outlives the checkpoints that lack it', async () => {
+  test.runIf(SLOW)('B33: a promise outlives the checkpoints that lack it', async () => {
     const world = new ByzantineWorld(LOGGED)
     const [a] = await world.startAll()
     const [replica] = await begin(world, [a])

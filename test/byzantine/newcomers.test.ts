@@ -1,8 +1,10 @@
 // Changes of members after which the quorum needs a newcomer, or a restart needs the messages from before.
+
 import { describe, expect, test } from 'vitest'
 import { certifiedOpenings } from '../../src/byzantine/catch-up.js'
 import type { ByzantineStatus } from '../../src/byzantine/messages.js'
 import { type App, ByzantineWorld, members } from '../setup/byzantine-world.js'
+import { SLOW } from '../tier.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -118,7 +120,7 @@ describe('a snapshot that fails', () => {
     expect(apps[0].errors.map(({ message }) => message)).toEqual(['state.snapshot failed: connection refused'])
   })
 
-  test('for good holds those messages back for half a minute, and is then given up', async () => {
+  test.runIf(SLOW)('for good holds those messages back for half a minute, and is then given up', async () => {
     const { world, apps, outage, joining } = await grow()
     let hasJoined = false
     joining.then(() => (hasJoined = true))

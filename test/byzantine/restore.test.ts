@@ -13,7 +13,7 @@ import { type Audited, audit } from '../../src/services/byzantine/backup/audit.j
 import { checkTrust, restoreArchive } from '../../src/services/byzantine/backup/restore.js'
 import { archiveLog } from '../../src/services/byzantine/backup/stopped-log.js'
 import { type App, ByzantineWorld, members } from '../setup/byzantine-world.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -157,7 +157,7 @@ describe('a restored group', () => {
     await site.expectHistory(await site.restart('wxyz', third), apps[0].texts)
   })
 
-  test('comes from a log in which the members have changed, and can shrink', async () => {
+  test.runIf(SLOW)('comes from a log in which the members have changed, and can shrink', async () => {
     const { site, old } = await siteWith(2)
     const seven = { ...members, ...listOf('efg') }
     const first = site.spawn('e', { members: seven, host: seven.e, firstStart: true })

@@ -4,7 +4,7 @@ import { Floor } from '../../src/byzantine/floor.js'
 import { STATUS } from '../../src/byzantine/messages.js'
 import { isSame } from '../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../setup/byzantine-world.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
 afterEach(() => vi.restoreAllMocks())
@@ -49,7 +49,7 @@ describe('a member behind a slow port', () => {
     expect(await goodputAt(world, apps[3])).toBeGreaterThan(0.7)
   })
 
-  test('is given up when it falls silent', async () => {
+  test.runIf(SLOW)('is given up when it falls silent', async () => {
     const { world, apps } = await floodWith(10)
     world.crash('d', { isSilent: true })
     await world.run(1_500)
@@ -89,7 +89,7 @@ describe('a faulty member that poses as a straggler', () => {
     return { world, apps }
   }
 
-  test('leaves the sender a sixteenth of its rate', async () => {
+  test.runIf(SLOW)('leaves the sender a sixteenth of its rate', async () => {
     const { world, apps } = await floodBesideLiar()
     expect(await goodputAt(world, apps[1], byTier(3_000, 25_000))).toBeGreaterThan(0.8 / 16)
   })

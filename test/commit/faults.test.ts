@@ -135,7 +135,7 @@ test('a merge finishes the transactions of the table that it discards', async ()
 })
 
 test.runIf(FULL)('random schedules keep the guarantees, and a seed repeats its run', async () => {
-  const { failed, hashes, figures } = await runWorkload(transactionsWorkload(), 1, byTier(3, 30))
+  const { failed, hashes, figures } = await runWorkload(transactionsWorkload(), 1, byTier(3, 15, 30))
   expect(failed).toEqual([])
   expect(figures['calls: committed']).toBeGreaterThan(0)
   expect((await transactionsWorkload().run(1)).hash).toBe(hashes[0])

@@ -51,7 +51,7 @@ async function continueLogs(file: string, ending: string): Promise<void> {
     ['second start', { servers: 3 }, NAMES],
     ['third start', { servers: 3, expect: 2 }, ['a', 'b']],
   ] as const
-  for (const [start, options, names] of starts) {
+  for (const [start, options, names] of casesByTier(starts, [0])) {
     const members = await startMembers(dir, options, [...names])
     const [a, b] = members
     expect(a.isRestored).toBe(true)

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, renameS
 import { createRequire } from 'node:module'
 import { join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { FULL } from '../tier.js'
+import { SLOW } from '../tier.js'
 
 /** Builds an earlier release from the git history, for tests that run it beside the current code. */
 
@@ -25,8 +25,7 @@ const isInHistory = (commit: Release): boolean =>
  * Whether a test may use the release. The quick tier builds none, except to catch mutants, and a shallow clone or a
  * source archive has none.
  */
-export const hasRelease = (commit: Release = V0_1): boolean =>
-  (FULL || process.env.MUTANT === '1') && isInHistory(commit)
+export const hasRelease = (commit: Release = V0_1): boolean => SLOW && isInHistory(commit)
 
 /** The directory of the built release. The first call takes several seconds. */
 export function buildRelease(commit: Release = V0_1): string {

@@ -1,7 +1,7 @@
 import { type LinkScenario, simulateLinks } from 'tutti/bench'
 import { expect, test } from 'vitest'
 import { STEADY_SCENARIOS } from '../../bench/links/scenarios.js'
-import { byTier } from '../tier.js'
+import { byTier, SLOW } from '../tier.js'
 
 interface Target {
   readonly goodput: number
@@ -26,11 +26,11 @@ const TARGETS: [names: RegExp, Target][] = [
 
 const QUICK = /^loss5\/208K$/
 const FULL =
-  /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed-four|followers-four|direct.*|one-stalls|byzantine-slow)\/8M|(four|loss5|tcp-q1024|ten.*)\/208K)$/
+  /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed|followers-four|direct.*|one-stalls|byzantine-slow)\/8M|(four|loss5|tcp-q1024|ten.*)\/208K)$/
 const SOAK = /./
 const isChosen = ({ name }: LinkScenario) => byTier(QUICK, FULL, SOAK).test(name)
 
-test.each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
+test.runIf(SLOW).each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
   const target = TARGETS.find(([names]) => names.test(scenario.name))?.[1] ?? { goodput: 0.5 }
   const { goodput, wireBytesPerByte = Infinity, p99Ms = Infinity, tcpShare = 0 } = target
   const figures = await simulateLinks(scenario)

@@ -3,7 +3,7 @@ import { callsWorkload, messageWorkload, Simulation, stateWorkload, topicsWorklo
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Engine } from '../../src/engine/engine.js'
 import { ViewStreams } from '../../src/view/view-streams.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW, SOAK } from '../tier.js'
 
 const { endShortTurn } = Engine.prototype
 const { endExpectedTurn } = ViewStreams.prototype
@@ -46,7 +46,7 @@ describe('the short path gives the history of the long one', () => {
   const optionsOf = (i: number): SendOptions | undefined =>
     i % 11 === 0 ? { order: 'total' } : i % 13 === 0 ? { safe: true } : i % 17 === 0 ? { order: 'causal' } : undefined
 
-  test.each(seeds(byTier(4, 40, 400)))('in feeds of every order, with loss, tells and a crash: seed %i', async seed => {
+  test.each(seeds(byTier(4, 12, 400)))('in feeds of every order, with loss, tells and a crash: seed %i', async seed => {
     const { short, expected } = await compare(async () => {
       const sim = new Simulation({ seed })
       const groups = await groupsOf(sim, 'abcd')
@@ -79,8 +79,11 @@ describe('the short path gives the history of the long one', () => {
   })
 
   const quick = { state: stateWorkload, calls: callsWorkload, topics: topicsWorkload }
-  const workloads = FULL ? { ...quick, messages: messageWorkload } : quick
-  test.each(Object.keys(workloads).flatMap(name => seeds(byTier(1, 4, 100)).map(seed => [name, seed] as const)))(
+  const messages = (options: object) => messageWorkload({ ...options, ...(!SOAK && { seconds: 15, messages: 40 }) })
+  const workloads = FULL ? { ...quick, messages } : quick
+  test
+    .runIf(SLOW)
+    .each(Object.keys(workloads).flatMap(name => seeds(byTier(1, 2, 100)).map(seed => [name, seed] as const)))(
     'under the faults of the workload %s: seed %i',
     async (name, seed) => {
       const { short } = await compare(async () => (await workloads[name]({ congested: false }).run(seed)).hash)

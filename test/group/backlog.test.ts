@@ -5,7 +5,7 @@ import type { Simulation } from 'tutti/sim'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
-import { byTier, casesByTier, FULL } from '../tier.js'
+import { byTier, casesByTier, FULL, SLOW } from '../tier.js'
 
 /** Protocols beside messages that wait for a reader. */
 
@@ -35,7 +35,7 @@ function queueJobs(sender: Group, reader: Group, count = 100) {
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i)
 
 describe('behind a window that stays closed', () => {
-  test.each(
+  test.runIf(SLOW).each(
     casesByTier(
       [
         ['the sequencer', 0, {}],

@@ -2,7 +2,7 @@ import type { Channel, Group, GroupEvent, Member, ViewEvent } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -122,7 +122,7 @@ test.runIf(FULL)('of old exclusions the last one stays, and the view after it be
   expect(events[2]).toMatchObject({ type: 'view', change: { left: [], stayed: [] } })
 })
 
-test('a lost merge stays, and nobody counts as having stayed across it', async () => {
+test.runIf(SLOW)('a lost merge stays, and nobody counts as having stayed across it', async () => {
   const [a, , c] = await membersOf(sim, ['a', 'b', 'c'], { partition: 'continue' })
   for (let i = 0; i < 2; i++) {
     sim.partition(['a', 'b'], ['c'])

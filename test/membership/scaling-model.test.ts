@@ -4,7 +4,7 @@ import { electorateOf } from '../../src/membership/quorum/voters.js'
 import { FEATURES } from '../../src/wire/features.js'
 import type { Profile } from '../../src/wire/profile.js'
 import { type AgreedView, lacksSeats, lacksVoters, type Peer } from '../../src/wire/view-codec.js'
-import { FULL, SOAK } from '../tier.js'
+import { FULL, SLOW, SOAK } from '../tier.js'
 import { peerOf, viewOf } from './views.js'
 
 /**
@@ -106,7 +106,7 @@ function* brokenRules(before: AgreedView, { crashed, leaver }: Move, { view, pro
   if (quorumsOf(before).some(old => quorums.some(set => (set & old) === 0))) yield 'two quorums share no server'
 }
 
-test('quorumMin follows the seats in every order of joins, transfers, leaves and crashes', () => {
+test.runIf(SLOW)('quorumMin follows the seats in every order of joins, transfers, leaves and crashes', () => {
   const founder = serverOf('a')
   const view = { ...viewOf(1), members: [founder], features: FEATURES, servers: 1, seats: [{ id: 'a', name: 'a' }] }
   const first = { view, profiles: new Map([[founder.incarnation, profileOf('a', OPTIONS[0])]]) }

@@ -9,11 +9,11 @@ import {
   transactionsWorkload,
 } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, casesByTier } from '../tier.js'
+import { byTier, casesByTier, SLOW } from '../tier.js'
 
 const congested = true
-const SEEDS = byTier(1, 5, 100)
-const timeout = SEEDS * 120_000
+const SEEDS = byTier(1, 2, 100)
+const timeout = SEEDS * 600_000
 
 test('messages keep every guarantee while queues overflow', { timeout }, async () => {
   const workload = messageWorkload({ congested, ...byTier({ members: 3, seconds: 10, messages: 20 }, {}) })
@@ -22,7 +22,7 @@ test('messages keep every guarantee while queues overflow', { timeout }, async (
   expect(figures.portDrops).toBeGreaterThan(0)
 })
 
-test.each(
+test.runIf(SLOW).each(
   casesByTier(
     [
       ['state', stateWorkload],

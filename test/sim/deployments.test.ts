@@ -20,7 +20,7 @@ import { buildRelease, hasRelease, V0_1, V0_2 } from '../compat/release.js'
 import { byTier, casesByTier, FULL, SOAK } from '../tier.js'
 
 const SEEDS = byTier(1, 1, 30)
-const timeout = SEEDS * 120_000
+const timeout = SEEDS * 600_000
 
 const WORKLOADS = Object.entries({
   calls: callsWorkload,

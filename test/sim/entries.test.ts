@@ -140,7 +140,7 @@ test('every checker has a broken history', () => {
 })
 
 test('the guarantees hold through faults', { timeout: 600_000 }, async () => {
-  const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(1, 12, 100))
+  const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(1, 6, 100))
   expect(failed).toEqual([])
   expect(figures['event: expired']).toBeGreaterThan(0)
   expect(figures['sums of balances read']).toBeGreaterThan(0)

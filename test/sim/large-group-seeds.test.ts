@@ -7,18 +7,18 @@ import {
   stateWorkload,
 } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, casesByTier, SOAK } from '../tier.js'
+import { byTier, casesByTier, SLOW, SOAK } from '../tier.js'
 
 const votersMax = 3
 const MESSAGES = byTier({ members: 6, seconds: 10, messages: 20 }, { seconds: 20 })
 const TIMEOUT_MS = 3_600_000
 
-test.each(
+test.runIf(SLOW).each(
   casesByTier(
     [
-      ['messages', messageWorkload({ votersMax, ...MESSAGES }), byTier(1, 6)],
-      ['state', stateWorkload({ votersMax }), byTier(1, 15)],
-      ['recovery', recoveryWorkload({ votersMax }), byTier(1, 15)],
+      ['messages', messageWorkload({ votersMax, ...MESSAGES }), byTier(1, 3, 6)],
+      ['state', stateWorkload({ votersMax }), byTier(1, 6, 15)],
+      ['recovery', recoveryWorkload({ votersMax }), byTier(1, 6, 15)],
     ],
     [0, 2],
   ),

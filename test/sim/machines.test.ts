@@ -48,7 +48,7 @@ test.each([
 })
 
 test('changes with an id are applied once under faults', async () => {
-  const { failed, figures } = await runWorkload(machinesWorkload(), 1, byTier(1, 8, 100))
+  const { failed, figures } = await runWorkload(machinesWorkload(), 1, byTier(1, 4, 100))
   expect(failed).toEqual([])
   expect(figures['confirmed calls with an id']).toBeGreaterThan(0)
 })

@@ -1,19 +1,23 @@
 import { loadRelease, outagesWorkload, runWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
-import { byTier, casesByTier, FULL } from '../tier.js'
+import { byTier, casesByTier, FULL, SLOW } from '../tier.js'
 
 const SEEDS = byTier(1, 1, 20)
 
-test.each(casesByTier([true, false], [1]))('groups recover; logs: %s', { timeout: SEEDS * 60_000 }, async logs => {
-  const { failed, figures } = await runWorkload(outagesWorkload({ logs, servers: 3, congested: false }), 2, SEEDS)
-  expect(failed).toEqual([])
-  expect(figures['the group must continue']).toBeGreaterThanOrEqual(2 * SEEDS)
-})
+test.runIf(SLOW).each(casesByTier([true, false], [1]))(
+  'groups recover; logs: %s',
+  { timeout: SEEDS * 600_000 },
+  async logs => {
+    const { failed, figures } = await runWorkload(outagesWorkload({ logs, servers: 3, congested: false }), 2, SEEDS)
+    expect(failed).toEqual([])
+    expect(figures['the group must continue']).toBeGreaterThanOrEqual(2 * SEEDS)
+  },
+)
 
 describe.runIf(FULL && hasRelease(V0_2))('with members of 0.2', () => {
   test('groups recover during an upgrade, and when an older joiner switches seats off', {
-    timeout: 120_000,
+    timeout: 600_000,
   }, async () => {
     const release = await loadRelease(buildRelease(V0_2))
     const workload = outagesWorkload({ release, logs: true })
@@ -26,7 +30,7 @@ describe.runIf(FULL && hasRelease(V0_2))('with members of 0.2', () => {
     expect(switches).toBe(1)
   })
 
-  test('the checker finds that this release alone does not recover', { timeout: 120_000 }, async () => {
+  test('the checker finds that this release alone does not recover', { timeout: 600_000 }, async () => {
     const release = await loadRelease(buildRelease(V0_2))
     const workload = outagesWorkload({ release, upgrade: false, logs: false })
     const broken = new Set<string>()

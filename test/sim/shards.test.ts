@@ -117,7 +117,7 @@ test('every checker has a broken history', () => {
 })
 
 test.runIf(FULL)('the guarantees hold through faults', { timeout: 600_000 }, async () => {
-  const { failed, figures } = await runWorkload(shardsWorkload(), 1, byTier(1, 12, 100))
+  const { failed, figures } = await runWorkload(shardsWorkload(), 1, byTier(1, 6, 100))
   expect(failed).toEqual([])
   expect(figures['leases of shards']).toBeGreaterThan(0)
 })

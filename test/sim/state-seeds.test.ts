@@ -1,7 +1,7 @@
 import { loadRelease, runWorkload, stateWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease } from '../compat/release.js'
-import { byTier, FULL, SOAK } from '../tier.js'
+import { byTier, FULL, SLOW, SOAK } from '../tier.js'
 
 const SEEDS = byTier(1, 64)
 
@@ -15,7 +15,7 @@ test(`shared state keeps its guarantees in ${SEEDS} seeds`, { timeout: SEEDS * 6
   expect(excused.reduce((sum, name) => sum + figures[name], 0)).toBeLessThan(figures['confirmed writes'] / 3)
 })
 
-test('equal seeds give equal histories', async () => {
+test.runIf(SLOW)('equal seeds give equal histories', async () => {
   const [first, second] = [await stateWorkload().run(3), await stateWorkload().run(3)]
   expect(second.hash).toBe(first.hash)
   expect(second.lines()).toEqual(first.lines())

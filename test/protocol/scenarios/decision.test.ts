@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 
 const SEEDS = byTier(1, 4, 10)
@@ -212,7 +212,7 @@ describe('the next view', () => {
     }
   })
 
-  test.each([1_000, 4_000])(
+  test.runIf(SLOW).each([1_000, 4_000])(
     'has all members that are reachable again after a cut of %d ms that left no quorum',
     cutMs => {
       for (let seed = 1; seed <= SEEDS; seed++) {

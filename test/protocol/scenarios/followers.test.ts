@@ -3,7 +3,7 @@ import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 /** With three voters: the core is abc, and the sections are abcd, efgh and ijkl. */
 const NAMES = [...'abcdefghijkl']
@@ -113,7 +113,7 @@ describe('failures', () => {
     expect(world.groups.a.view.id).toBe(id + 1)
   })
 
-  test('followers without voters wait, keep a new process from founding, and can re-form', async () => {
+  test.runIf(SLOW)('followers without voters wait, keep a new process from founding, and can re-form', async () => {
     const world = await largeGroup()
     for (const name of 'abc') world.crash(name, { isSilent: true })
     await world.run(1_500)
@@ -140,7 +140,7 @@ describe('failures', () => {
     await untilView(world, 'abcdefhijkl')
   })
 
-  test('a follower that receives no full-size packet is excluded', async () => {
+  test.runIf(SLOW)('a follower that receives no full-size packet is excluded', async () => {
     const world = await largeGroup()
     listen(world)
     world.impair({ bytesMax: 1_300 }, { to: 'g' })

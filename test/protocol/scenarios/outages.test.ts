@@ -333,25 +333,21 @@ describe('a provisional lineage', () => {
     await shop.untilStocked('ct')
   })
 
-  test.runIf(FULL && hasRelease(V0_2))(
-    'of an older empty log does not let a client begin (FULL=1)',
-    { timeout: 120_000 },
-    async () => {
-      const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
-      const shop = new Shop(1)
-      const server = { expect: 2, quorumMin: 2, log: { dir: 'log' } }
-      await shop.open('ab', server)
-      await shop.until(shop.maps.a.set('apples', 3))
-      const connect = shop.partition(['c', 't'])
-      await shop.add('c', server, openGroup)
-      await shop.open('t', { voter: false })
-      await shop.run(2_000)
-      expect(shop.waits.t).toMatchObject({ reason: 'members', remedy: expect.stringContaining('fewer than 2') })
-      connect()
-      await shop.untilStocked('t')
-      await shop.runUntil(() => shop.groups.c?.view.lineage === shop.groups.a.view.lineage, 3_000)
-    },
-  )
+  test.runIf(FULL && hasRelease(V0_2))('of an older empty log does not let a client begin (FULL=1)', async () => {
+    const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
+    const shop = new Shop(1)
+    const server = { expect: 2, quorumMin: 2, log: { dir: 'log' } }
+    await shop.open('ab', server)
+    await shop.until(shop.maps.a.set('apples', 3))
+    const connect = shop.partition(['c', 't'])
+    await shop.add('c', server, openGroup)
+    await shop.open('t', { voter: false })
+    await shop.run(2_000)
+    expect(shop.waits.t).toMatchObject({ reason: 'members', remedy: expect.stringContaining('fewer than 2') })
+    connect()
+    await shop.untilStocked('t')
+    await shop.runUntil(() => shop.groups.c?.view.lineage === shop.groups.a.view.lineage, 3_000)
+  })
 
   test('in a log is established by a restart with a lower expect', async () => {
     const shop = new Shop(1, { log: { dir: 'log' } })
@@ -457,24 +453,20 @@ describe('in a merge', () => {
 })
 
 describe.runIf(FULL && hasRelease()).each(RELEASES)('a survivor of the release %s (FULL=1)', release => {
-  test.each([false, true])(
-    'is in the next group; the hosts were silent at first: %s',
-    { timeout: 120_000 },
-    async isSilent => {
-      const { openGroup } = await importRelease<typeof import('tutti')>('tutti', release)
-      const world = new World()
-      for (const name of 'aocde') await world.add(name, {}, name === 'o' ? openGroup : undefined)
-      for (const name of 'cde') world.crash(name, { isSilent })
-      await world.run(3_000)
-      const returning = isSilent ? [...'cde'] : []
-      for (const name of returning) await world.add(name)
-      await world.untilOne('a', 'o', ...returning)
-      const told = world.groups.o.channel('tells')
-      const received = new Promise(resolve => told.once('told', resolve))
-      void world.groups.a.channel('tells').tell(world.groups.o.self, 'hello')
-      await world.until(received)
-    },
-  )
+  test.each([false, true])('is in the next group; the hosts were silent at first: %s', async isSilent => {
+    const { openGroup } = await importRelease<typeof import('tutti')>('tutti', release)
+    const world = new World()
+    for (const name of 'aocde') await world.add(name, {}, name === 'o' ? openGroup : undefined)
+    for (const name of 'cde') world.crash(name, { isSilent })
+    await world.run(3_000)
+    const returning = isSilent ? [...'cde'] : []
+    for (const name of returning) await world.add(name)
+    await world.untilOne('a', 'o', ...returning)
+    const told = world.groups.o.channel('tells')
+    const received = new Promise(resolve => told.once('told', resolve))
+    void world.groups.a.channel('tells').tell(world.groups.o.self, 'hello')
+    await world.until(received)
+  })
 })
 
 test('a survivor does not wait for more processes beside a lighter group that runs', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../engine/harness.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 import { Story } from './story.js'
 
 const lineageOf = ({ engine }: Member): string => engine.view.lineage
@@ -148,28 +148,31 @@ describe('a path that loses full-size packets and passes smaller ones', () => {
   const NAMES = ['a', 'b', 'c', 'd']
   for (const where of ['to', 'from'] as const) {
     for (const rank of [0, 1, 3]) {
-      test(`${where} member ${rank} of four: the others exclude it and continue, also if one leaves meanwhile`, () => {
-        for (let seed = 1; seed <= 3; seed++) {
-          const story = new Story({ seed })
-          const members = story.group(...NAMES)
-          const broken = NAMES[rank]
-          const others = NAMES.filter(name => name !== broken)
-          story.losing(packet => packet[where] === broken && packet.bytes.length > 480)
-          if (seed === 2) story.losing(() => story.random() < 0.1 * 2 ** 32)
-          const sender = where === 'from' ? members[rank] : story.member(others[1])
-          sender.send('L'.repeat(2_000))
-          const isLeaving = seed === 3
-          if (isLeaving) story.member(others[2]).leave(story.nowMs)
-          const staying = isLeaving ? others.slice(0, 2) : others
-          expect(story.untilOne(...staying)).toBeLessThan(12_000)
-          story.run(3_000)
-          // It comes back only when it receives full-size packets again.
-          for (const name of staying) expect(story.member(name).view.split(' ')).not.toContain(broken)
-          story.heal()
-          story.untilOne(...staying, broken)
-          expect(story.faults).toEqual([])
-        }
-      })
+      test.runIf(SLOW)(
+        `${where} member ${rank} of four: the others exclude it and continue, also if one leaves meanwhile`,
+        () => {
+          for (let seed = 1; seed <= 3; seed++) {
+            const story = new Story({ seed })
+            const members = story.group(...NAMES)
+            const broken = NAMES[rank]
+            const others = NAMES.filter(name => name !== broken)
+            story.losing(packet => packet[where] === broken && packet.bytes.length > 480)
+            if (seed === 2) story.losing(() => story.random() < 0.1 * 2 ** 32)
+            const sender = where === 'from' ? members[rank] : story.member(others[1])
+            sender.send('L'.repeat(2_000))
+            const isLeaving = seed === 3
+            if (isLeaving) story.member(others[2]).leave(story.nowMs)
+            const staying = isLeaving ? others.slice(0, 2) : others
+            expect(story.untilOne(...staying)).toBeLessThan(12_000)
+            story.run(3_000)
+            // It comes back only when it receives full-size packets again.
+            for (const name of staying) expect(story.member(name).view.split(' ')).not.toContain(broken)
+            story.heal()
+            story.untilOne(...staying, broken)
+            expect(story.faults).toEqual([])
+          }
+        },
+      )
     }
   }
 

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { documents, readResults, SECTIONS } from '../../../bench/docs/documents.mjs'
 import { measureSections } from '../../../bench/docs/measure.mjs'
 import { conditionList, headlineTable, sectionTable } from '../../../bench/docs/tables.mjs'
+import { SLOW } from '../../tier.js'
 
 const latency = {
   version: '1.0.0',
@@ -71,14 +72,14 @@ describe('measuring sections', () => {
     return { saved, problems: await measureSections(modules, { rounds: 2, minutes }, save, () => {}) }
   }
 
-  it('carries on after a section that does not load or that crashes', async () => {
+  it.runIf(SLOW)('carries on after a section that does not load or that crashes', async () => {
     expect(await measure({ broken: '(', crash: 'process.exit(1)', good: "yield ['row', { n: 7 }]" }, 5)).toEqual({
       saved: [['good', { row: { n: [7, 7] } }]],
       problems: [expect.stringMatching(/^broken: /), 'crash: 0 of 2 rounds completed'],
     })
   })
 
-  it('keeps one process for warm rounds, and replaces it if it crashes', async () => {
+  it.runIf(SLOW)('keeps one process for warm rounds, and replaces it if it crashes', async () => {
     const steady = "for (let n = 1; ; n++) yield [['row', { n }]]"
     const crash = "yield [['row', { n: 7 }]]; process.exit(1)"
     expect(await measure({ steady, crash }, 5, 'warmRounds')).toEqual({

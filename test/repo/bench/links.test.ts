@@ -8,7 +8,7 @@ import { openGroup } from '../../../src/group/open-group.js'
 import { THIS_RELEASE } from '../../../src/sim/release.js'
 import { runHere } from '../../cli/run-here.js'
 import { buildRelease, hasRelease, V0_1 } from '../../compat/release.js'
-import { casesByTier, FULL } from '../../tier.js'
+import { casesByTier, FULL, SLOW } from '../../tier.js'
 
 const scenario = (name: string): LinkScenario => LINK_SCENARIOS.find(each => each.name === name)!
 const brief = (name: string): LinkScenario => ({ ...scenario(name), warmUpMs: 20, measureMs: 60 })
@@ -100,7 +100,7 @@ test.each(casesByTier(['one', 'peers', 'sealed', 'direct', 'byzantine'], [0, 4])
   },
 )
 
-test('the seed determines the figures, and only the last member runs the other build', async () => {
+test.runIf(SLOW)('the seed determines the figures, and only the last member runs the other build', async () => {
   const release = { openGroup: vi.fn(openGroup) }
   const run = (seed: number) => simulateLinks({ ...brief('tcp/208K'), loss: 0.01 }, { seed, release })
   const first = await run(1)
@@ -145,7 +145,7 @@ test.runIf(FULL && hasRelease(V0_1))('the command skips what the baseline cannot
   expect(await run('^followers/8M')).toMatchObject({ code: 2, stderr: expect.stringContaining('can play none') })
 })
 
-test('the command lists scenarios, and prints the figures of those that match', async () => {
+test.runIf(SLOW)('the command lists scenarios, and prints the figures of those that match', async () => {
   expect((await runHere('bench', 'links', '--list', '^slow/')).stdout).toMatch(
     /^slow\/208K +slowdown=10 .*\nslow\/8M .*\n$/,
   )
