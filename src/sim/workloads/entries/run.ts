@@ -1,3 +1,4 @@
+import { shuffled } from '../../random.js'
 import { isDeepStrictEqual } from 'node:util'
 import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
@@ -146,7 +147,7 @@ class EntriesRun {
     else sim.impair({ delayMs: [200, 200] }, { to: host })
     for (let i = 0; i < 4; i++) {
       await write(i % 2 === 0 ? 'delete' : 'set')
-      this.#useRegister(reader, random.pick(['add', 'read', 'locked read'] as const))
+      for (const op of shuffled(random, ['add', 'read', 'locked read'] as const)) this.#useRegister(reader, op)
       await sim.run(500)
     }
   }
