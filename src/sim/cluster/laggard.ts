@@ -12,7 +12,7 @@ const TROUBLE_MS = 3_000
 const LOOK_MS = 10
 const PACKET_BYTES = 1_400
 
-/** Lets the laggard suffer while the other members write. The applications rest, and no writer fills half its window. */
+/** Times the writes of the other members. The applications rest, and no writer fills half its window. */
 export async function timeWritesBeside(
   cluster: SimCluster,
   laggard: string,

@@ -17,7 +17,6 @@ const CONGESTION_MS = 500
 /** How much longer congestion, and the recovery from it, may make a call take. */
 const CONGESTION_DELAY_MS = 2_000
 /** With `confirm: 'majority'`, the failure timeout would otherwise exclude the slow readers. */
-// biome-ignore lint/suspicious/noThenProperty: the option has this name
 const PATIENT = { afterMs: 3_600_000, then: 'exclude' } as const
 const SETTLING_MS_MAX = 60_000
 /** More than the packets of a sender's ring, so that no fixed reserve suffices. */

@@ -11,7 +11,7 @@ import {
   namesOneOf,
   outcomeOf,
   type ProcessRecord,
-  type Standing,
+  type PublisherStanding,
   type SubscriptionRecord,
   type Token,
   type TopicCall,
@@ -260,7 +260,7 @@ export class TopicsApplication implements Application {
       isCalm: this.#isCalm,
       oldMembers,
     }
-    const standing = (): Standing => ({
+    const standing = (): PublisherStanding => ({
       hasQuorum: bus.hasQuorum,
       quorumLosses: this.#quorumLosses,
       life: this.record.life,

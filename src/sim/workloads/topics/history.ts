@@ -36,14 +36,14 @@ export interface TopicCall {
 }
 
 /** A publisher's connection to the group at one moment. */
-export interface Standing {
+export interface PublisherStanding {
   readonly hasQuorum: boolean
   readonly quorumLosses: number
   readonly life: number
 }
 
 /** A call also resolves when its member loses the quorum, which can precede the event that says so. */
-export const outcomeOf = (atCall: Standing, atEnd: Standing): 'confirmed' | 'resolved' =>
+export const outcomeOf = (atCall: PublisherStanding, atEnd: PublisherStanding): 'confirmed' | 'resolved' =>
   atCall.hasQuorum && atEnd.hasQuorum && atCall.quorumLosses === atEnd.quorumLosses && atCall.life === atEnd.life
     ? 'confirmed'
     : 'resolved'
