@@ -46,7 +46,8 @@ const list = (names: readonly string[]): string => names.map(printable).join(', 
 /** An overview as lines for a terminal of that width. */
 export function linesOf({ group, views, outside, waits, health }: Overview, lineChars = LINE_CHARS_MAX): string[] {
   if (views.length + outside.length === 0) {
-    return wrapped(`No member of ${printable(group)} answers. \`tutti probe\` tests the network.`)
+    const remedy = 'Pass --peers and --secret-file if the group uses them. `tutti probe` tests the network.'
+    return wrapped(`No member of ${printable(group)} answers. ${remedy}`)
   }
   const sizes = views.map(({ id, members }) => `${members.length} member${members.length > 1 ? 's' : ''} in view ${id}`)
   const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)

@@ -80,7 +80,7 @@ test.runIf(FULL)('without multicast, top sends to the peers (FULL=1)', async () 
 
 test.runIf(FULL)('top fails if no member answers (FULL=1)', async () => {
   const { code, stdout } = await runTutti(['top', ...ownGroup()])
-  expect(stdout).toMatch(/^No member of test-.* answers\. `tutti probe` tests the network\.\n$/)
+  expect(stdout.replaceAll('\n', ' ')).toMatch(/^No member of test-.* answers\. Pass --peers .*`tutti probe` tests/)
   expect(code).toBe(1)
 })
 
