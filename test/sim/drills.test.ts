@@ -2,7 +2,7 @@ import { loadRelease, SeededRandom } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { judge } from '../../src/sim/cluster/checker.js'
 import { SimCluster } from '../../src/sim/cluster/cluster.js'
-import { FaultInjector } from '../../src/sim/cluster/faults.js'
+import { breakLink, FaultInjector } from '../../src/sim/cluster/faults.js'
 import { TROUBLES, timeWritesBeside } from '../../src/sim/cluster/laggard.js'
 import { LOCK_CHECKERS } from '../../src/sim/cluster/lock-watch.js'
 import { type Move, Moves } from '../../src/sim/cluster/moves.js'
@@ -88,7 +88,7 @@ test.each([
   expect(violations.map(({ what }) => what)).toEqual(expected)
 })
 
-describe.runIf(FULL && hasRelease(V0_3))('a move finds a fault of 0.3, and none now', () => {
+describe.runIf(FULL && hasRelease(V0_3))('a drill finds a fault of 0.3, and none now', () => {
   async function play(move: Move, seed: number, options: ClusterOptions): Promise<string[]> {
     const { cluster, random, work, faults, violationsOf } = await serversOf(seed, options)
     const moves = new Moves({
@@ -101,6 +101,18 @@ describe.runIf(FULL && hasRelease(V0_3))('a move finds a fault of 0.3, and none 
     })
     return violationsOf(moves[move]())
   }
+
+  test('a broken link, although the third server can still write', async () => {
+    const old = { release: await loadRelease(buildRelease(V0_3)), upgrade: false }
+    for (const options of [old, {}]) {
+      const { cluster, work, violationsOf } = await serversOf(1, options)
+      const [, b, c] = cluster.processes[0].group!.view.members
+      breakLink(cluster, b.name, c.name, true)
+      const drill = cluster.progress.during('a broken link', 3_500, () => work(9_000), 2)
+      const violations = await violationsOf(drill.then(() => cluster.heal()))
+      expect(violations.some(each => each.startsWith('progress'))).toBe(options === old)
+    }
+  })
 
   test.each<[Move, string]>([
     ['surge deployment', 'progress'],

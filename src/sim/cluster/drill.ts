@@ -1,6 +1,7 @@
 import { type ClusterFault, DISK_FAULTS } from './fault-kinds.js'
 import { TROUBLES, timeWritesBeside } from './laggard.js'
 import { MOVES, type Move, type MoveSite, Moves } from './moves.js'
+import { majorityOf } from './options.js'
 
 /** These leave a majority of the hosts healthy, so the group must keep working however long they last. */
 const LASTING_FAULTS = [
@@ -82,10 +83,11 @@ export class Drill {
     const site = this.#site
     const diskMs = DISK_FAULTS.some(each => each === fault) ? DISK_TIMEOUT_MS : 0
     site.cluster.timeline.count('sim', 'drill: lasting fault')
-    return site.cluster.progress.during(fault, STALL_MS + diskMs, async () => {
+    const endure = async (): Promise<void> => {
       await site.inflict(fault, LASTING_MS + diskMs)
       await site.work(AFTERMATH_MS)
-    })
+    }
+    return site.cluster.progress.during(fault, STALL_MS + diskMs, endure, majorityOf(site.cluster.hosts.length))
   }
 
   async #lag(): Promise<void> {

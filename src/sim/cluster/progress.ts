@@ -10,7 +10,7 @@ export interface WatchedPeriod {
   readonly fromMs: number
   readonly untilMs: number
   readonly stallMsMax: number
-  /** When a member with a quorum learned that a safe message had reached all members, in rising order. */
+  /** When enough members with a quorum had each had another safe message confirmed, in rising order. */
   readonly confirmedMs: readonly number[]
 }
 
@@ -71,11 +71,13 @@ export class ProgressWatch {
     this.#cluster = cluster
   }
 
-  async during(cause: string, stallMsMax: number, act: () => Promise<void>): Promise<void> {
+  /** @param hostsMin  it counts as progress once this many hosts have had a message confirmed */
+  async during(cause: string, stallMsMax: number, act: () => Promise<void>, hostsMin = 1): Promise<void> {
     const { sim } = this.#cluster
     const fromMs = sim.nowMs
     const confirmedMs: number[] = []
     const waiting = new Set<HostProcess>()
+    const served = new Set<string>()
     let isOver = false
     const probe = async (process: HostProcess): Promise<void> => {
       const group = process.group!
@@ -87,7 +89,10 @@ export class ProgressWatch {
         () => false,
       )
       waiting.delete(process)
-      if (isSafe && group.hasQuorum && !isOver) confirmedMs.push(sim.nowMs)
+      if (isSafe && group.hasQuorum && !isOver) served.add(process.host)
+      if (served.size < hostsMin) return
+      confirmedMs.push(sim.nowMs)
+      served.clear()
     }
     const probeAll = (): void => {
       if (isOver) return
