@@ -16,10 +16,12 @@ beforeEach(() => {
 const exclusionsOf = (members: Application[]) => members.map(({ group }) => group.stats().exclusions)
 
 const TROUBLES = {
-  pauses: (name: string) => world.pause(name, 400),
   'is far away': (name: string) => world.distance(name, 200),
-  'loses power': (name: string) => world.crash(name, { isSilent: true }),
-  'has a slow link': (name: string) => world.shape({ bytesPerMs: 250 }, name),
+  ...(FULL && {
+    pauses: (name: string) => world.pause(name, 400),
+    'loses power': (name: string) => world.crash(name, { isSilent: true }),
+    'has a slow link': (name: string) => world.shape({ bytesPerMs: 250 }, name),
+  }),
 }
 const GROUPS = [
   { title: 'three servers', names: 'abc', guests: 0 },
