@@ -4,7 +4,8 @@ import { buffer, text } from 'node:stream/consumers'
 import { finished, pipeline } from 'node:stream/promises'
 import { type Group, type GroupReadStream, type GroupWriteStream, type JoinOptions, pack, type Waiting } from 'tutti'
 import { loadRelease, type Simulation } from 'tutti/sim'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { ReleaseSurvey } from '../../src/compat/release-survey.js'
 import { ServiceChannel } from '../../src/runtime/service-channel.js'
 import { IN_ORDER } from '../../src/runtime/traffic.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
@@ -377,9 +378,16 @@ test.runIf(FULL && hasRelease(V0_2))('a member of 0.2 is named, and ignores a ru
   const { openGroup } = await loadRelease(buildRelease(V0_2))
   const joining = sim.start('orders', { name: 'old', expect: 4, packetBytes: 512, waiting() {} }, openGroup)
   await sim.runUntil(() => a.view.members.length === 3)
+  const lostReports = vi.spyOn(ReleaseSurvey.prototype, 'onReport').mockReturnValue()
+  onTestFinished(() => lostReports.mockRestore())
   const [outcome, content] = [outcomeOf(a.createWriteStream().end()), buffer(atB[0])]
+  const waits: Waiting[] = []
+  a.on('waiting', waiting => waits.push(waiting))
   await sim.run(3_000)
   expect([running.writableFinished, (await content).equals(CONTENT)]).toEqual([true, true])
+  expect(waits).toMatchObject([{ reason: 'unanswered', members: ['b', 'old'] }])
+
+  lostReports.mockRestore()
   const refusal = { code: 'ERR_TUTTI_UNSUPPORTED', message: 'streams need tutti 0.3: upgrade old' }
   expect(await sim.until(outcome)).toMatchObject(refusal)
 
