@@ -102,6 +102,8 @@ class Demo {
     await this.#join(victim.name)
     await this.#sendFor(part)
 
+    // A member that leaves gives up on a backlog after a few seconds, and a busy machine needs longer.
+    await this.#stage.until('the messages so far', () => this.#hasSettled(reference))
     this.#display.event(`${leaver.name} leaves`)
     const leaving = leaver.leave()
     await this.#sendFor(part)
