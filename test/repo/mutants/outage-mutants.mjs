@@ -42,12 +42,6 @@ export const outageMutants = [
     'if (round.isReportHeld) return',
     '',
   ),
-  mutant(
-    'waits for a former member for ever',
-    'src/services/replica/former-members.ts',
-    'driver.schedule(WAIT_MS, this.#giveUp)',
-    'return',
-  ),
   mutant('confirms writes in a provisional lineage', 'src/services/replica/manager.ts', ' && agreed.expect === 0', ''),
   mutant('admits a client to a provisional lineage', ADMISSION, 'if (isProvisional(watch) &&', 'if (false &&'),
   mutant('forgets its expect after an exclusion', ADMISSION, '      expect,\n', 'expect: lineage ? 0 : expect,\n'),

@@ -25,7 +25,7 @@ export const shortPathMutants = [
     file: 'src/runtime/driver.ts',
     find: 'this.#isClosed) return this.wake()',
     replace: 'this.#isClosed) return',
-    tests: ['test/engine/loss.test.ts'],
+    tests: ['test/runtime/driver.test.ts'],
   },
   {
     name: 'short path: predicts a header with a wrong checksum',

@@ -15,6 +15,13 @@ export const stateMutants = [
     tests: ['test/services/replica/state-directory.test.ts'],
   },
   {
+    name: 'states: waits for a former member for ever',
+    file: 'src/services/replica/former-members.ts',
+    find: 'driver.schedule(WAIT_MS, this.#giveUp)',
+    replace: 'return',
+    tests: ['test/services/replica/state-directory.test.ts'],
+  },
+  {
     name: 'states: stops waiting for former members while it cannot admit them',
     file: 'src/services/replica/former-members.ts',
     find: ' && expect === 0',

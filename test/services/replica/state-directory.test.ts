@@ -281,6 +281,24 @@ test.each([0, 3_000])('a client keeps its map through a restart of all servers, 
   expect([...restarted.map(({ map }) => map.get('tea')), own.get('tea')]).toEqual([3, 3, 3])
 })
 
+test('a founder stops waiting for a former member that never arrives', async () => {
+  const first = await start('a')
+  const own = await mapAt(await start('client', { voter: false }))
+  await sim.until(own.set('tea', 3))
+  await sim.until(first.leave())
+  await sim.run(5_000)
+  const founder = await start('a')
+  sim.partition(['client'])
+  let map: ReplicatedMap<unknown> | undefined
+  void ReplicatedMap.open(founder, 'prices').then(opened => {
+    map = opened
+  })
+  await sim.run(500)
+  expect(map).toBeUndefined()
+  await sim.run(1_500)
+  expect(map?.size).toBe(0)
+})
+
 describe('two groups that merge', () => {
   async function apart() {
     sim.partition(['b'])
