@@ -409,7 +409,7 @@ export class EventQueue {
   }
 }
 
-/** The view as the first one that the application gets: all of its members have joined. */
+/** @internal The view as the first one that the application gets: all of its members have joined. */
 export const asFirstView = ({ view, agreed }: ViewEvent, isFounder: boolean): ViewEvent =>
   viewEvent(view, { joined: view.members, left: [], departures: [], stayed: [], promoted: [], isFounder }, agreed, [])
 
