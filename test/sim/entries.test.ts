@@ -45,6 +45,15 @@ const use = (call: number, op: RegisterOp, result?: unknown): Line[] => done(cal
 /** These lines happen between the call and its result. */
 const around = ([call, result]: Line[], ...lines: Line[]): Line[] => [call, ...lines, result]
 const held = (call: number, token: bigint): Line => ['a', { type: 'held', call, token }]
+const stops = (hosts: string): Line[] => [...hosts].map(host => [host, { type: 'stop', how: 'power cut' }])
+/** One read sees the write, and the next one does not. */
+const undone = (write: Line[], ...between: Line[]): Line[] => [
+  ...write,
+  ...use(2, 'read', 1),
+  ...between,
+  ...use(3, 'read'),
+]
+const UNCONFIRMED = use(1, 'set').slice(0, 1)
 const WAIT: Line[] = Array(20).fill(['sim', { type: 'note', text: '' }])
 const rejected = (code: string, message: string): Line[] => [
   ['a', { type: 'call', call: 1, op: 'increment' }],
@@ -78,6 +87,7 @@ test('a correct history passes', () => {
 })
 
 test.each<[string, Line[]]>([
+  ['a power cut undoes an unconfirmed write that was read', undone(UNCONFIRMED, ...stops('bc'))],
   ['a read misses a concurrent write', around(use(2, 'read'), ...use(1, 'set'))],
   ['the write that ends last comes first', [...around(use(1, 'set'), ...use(2, 'set')), ...use(3, 'read', 2)]],
   ['a write without a result takes effect late', [use(1, 'set')[0], ...use(2, 'read'), ...use(3, 'read', 1)]],
@@ -85,7 +95,7 @@ test.each<[string, Line[]]>([
     'a paused holder misses the write of a later one',
     around(use(2, 'locked read'), ...use(1, 'set'), held(1, 9n), held(2, 8n)),
   ],
-])('it is linearizable that %s', (_, lines) => {
+])('the register allows that %s', (_, lines) => {
   expect(violationsOf(lines)).toEqual([])
 })
 
@@ -114,6 +124,9 @@ const BROKEN: [string, string, Line[]][] = [
   ['linearizable', 'got false from add', [...use(1, 'set'), ...use(2, 'delete'), ...use(3, 'add', false)]],
   ['linearizable', 'got true from add', around(use(1, 'add', true), ...use(2, 'add', true))],
   ['linearizable', 'from locked read', around(use(2, 'locked read'), ...use(1, 'set'), held(1, 7n), held(2, 8n))],
+  ['linearizable', 'from read 3', undone(use(1, 'set'), ...stops('bc'))],
+  ['linearizable', 'from read 3', undone(UNCONFIRMED, ...stops('b'))],
+  ['linearizable', 'from read 3', undone(UNCONFIRMED, ...WAIT, ...stops('bc'))],
   ['watch', 'missed a change', [event('k', 1, 2)]],
   ['watch', 'copy differs', [calm({ k: 1 })]],
   ['refusal', 'names no older', rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b')],

@@ -17,6 +17,8 @@ import { firstNonLinearizable, type RegisterCall } from './linearizability.js'
 const LATE_MS_MAX = 1_500
 /** Less than any two turns of members are apart. */
 const INSTANT_MS = 1e-6
+/** How long a delivered write may take to reach the disks. */
+const UNSYNCED_MS_MAX = 1_000
 const EXPECTED_CODES = ['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_UNSUPPORTED']
 
 type Operation = EntriesRecord<'call'> & { returned?: EntriesRecord<'return'>; rejected?: EntriesRecord<'reject'> }
@@ -186,7 +188,7 @@ function registerCallsOf(run: Run, { op, call, atMs, returned }: Operation): Reg
     return returned?.result === false
       ? [{ ...period, accepts: value => value !== undefined }]
       : [{ ...period, accepts: value => value === undefined, writes: { value: call } }]
-  if (returned === undefined) return []
+  if (returned === undefined || mayHaveReadOrphan(run, returned)) return []
   // A holder also sees what earlier holders wrote while it was waiting for the lock.
   const held = run.history.all('held')
   const token = held.find(each => each.call === call)?.token ?? -1n
@@ -195,6 +197,16 @@ function registerCallsOf(run: Run, { op, call, atMs, returned }: Operation): Reg
   )
   const fromMs = Math.min(period.untilMs, Math.max(atMs, ...earlierMs.map(ms => ms + INSTANT_MS)))
   return [{ ...period, fromMs, accepts: value => value === returned.result }]
+}
+
+/** Whether a read has seen a write that was never confirmed, just before several processes ended. */
+function mayHaveReadOrphan({ history, calls }: Run, read: EntriesRecord<'return'>): boolean {
+  const isSource = ({ op, key, call }: Operation): boolean =>
+    key === REGISTER && (op === 'delete' ? read.result === undefined : read.result === call)
+  const stops = history.all('stop').filter(({ atMs }) => atMs >= read.atMs && atMs <= read.atMs + UNSYNCED_MS_MAX)
+  return (
+    stops.length > 1 && [...calls.values()].some(write => isSource(write) && !write.returned && isBefore(write, read))
+  )
 }
 
 function* watch({ history }: Run): Generator<Finding> {
