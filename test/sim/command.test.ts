@@ -68,7 +68,7 @@ it('refuses a file that is not a trace, with a message and exit code 2', async (
 })
 
 it.runIf(FULL).each([
-  ['state', 'no-lost-write', /a#1 +calls join/],
+  ['state', 'no-lost-write', /a#1 +call .*op: join/],
   ['recovery', 'durability', /"event":"recovered"/],
 ])('runs the workload %s, and writes its trace', async (workload, guarantee, line) => {
   const file = join(folder, workload)
