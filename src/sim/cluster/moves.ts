@@ -78,6 +78,10 @@ export class Moves implements Record<Move, () => Promise<void>> {
       cluster.configure({ servers: fewer })
       // An orchestrator gives the new value to all servers.
       await this.#roll(this.#site.random.chance(0.5) ? this.#servers : staying)
+      // The highest stated value applies, also that of a member without a log.
+      await this.#roll(
+        cluster.hosts.filter(host => !this.#servers.includes(host) && cluster.process(host)!.options.voter !== false),
+      )
       for (const hosts of this.#site.random.chance(0.5) ? [going] : going.map(host => [host])) await this.#retire(hosts)
     })
     if (cutsPower) await this.#cutPower('none')
