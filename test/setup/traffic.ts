@@ -13,7 +13,10 @@ export async function lanOf(
   ofAll: JoinOptions = {},
   deaf = '',
 ): Promise<{ sim: Simulation; groups: Group[] }> {
-  const sim = new World({ seed: 3, receiveBufferBytes: 8_388_608, latencyMs: [0.1, 0.15], ...network }, { logger: undefined, ...ofAll })
+  const sim = new World(
+    { seed: 3, receiveBufferBytes: 8_388_608, latencyMs: [0.1, 0.15], ...network },
+    { logger: undefined, ...ofAll },
+  )
   const groups: Group[] = []
   for (const name of names) {
     const group = await sim.member(name, groups.length === 0 ? ofFirst : {})
