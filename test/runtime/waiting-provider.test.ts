@@ -8,6 +8,7 @@ import { FULL } from '../tier.js'
 
 const OPTIONS: JoinOptions = {
   waiting() {},
+  quorumMin: 1,
   limits: { windowBytesMax: 131_072 },
   state: {
     snapshot: () => 'state',

@@ -20,3 +20,14 @@ test('a server leaves gracefully although some of its confirmations are always i
   await world.run(200)
   await expect(world.until(c.group.leave(), 500)).resolves.toBeUndefined()
 })
+
+test('a leaver waits until its last direct message has arrived', async () => {
+  const world = new SeatedWorld()
+  const [, b, c] = await world.found()
+  const told: string[] = []
+  b.group.on('told', message => told.push(message.text()))
+  world.at(world.nowMs + 200, world.cut('c', 'b', { unicastOnly: true }))
+  void c.group.tell('b', 'goodbye')
+  await world.until(c.group.leave())
+  expect(told).toEqual(['goodbye'])
+})

@@ -1,6 +1,13 @@
 /** Edits that break the transfer of states to joiners, replicated states, or tokens; see mutants.mjs. */
 export const stateMutants = [
   {
+    name: 'leaving: does not wait for the last direct messages',
+    file: 'src/engine/direct-streams.ts',
+    find: 'isAwaited ||= out.received.min < last',
+    replace: '',
+    tests: ['test/protocol/recovery/leave-under-writes.test.ts'],
+  },
+  {
     name: 'states: a loop waits for ever for a window that its joiner keeps closed',
     file: 'src/services/transfer/snapshot-transfer.ts',
     find: '() => void send(), isAwaited)',
