@@ -65,7 +65,8 @@ class Bench {
         slabOf: seq => this.#packets.get(rank * 2 ** 32 + seq)!,
         offsetOf: () => 0,
       }),
-      isStable: (rank, seq) => distance(this.delivery.reader(rank).upTo, seq) >= 0,
+      isCommitted: (rank, seq) => distance(this.delivery.reader(rank).upTo, seq) >= 0,
+      onPlaced: () => {},
       assembled: () => {},
     })
     for (; this.#at < MILESTONES; this.#at++) {
@@ -116,7 +117,7 @@ describe('after 2^31 packets of one order the first message of another is delive
 })
 
 test('the counts of causal packets continue beyond 2^32', () => {
-  const effects = { isStable: () => true, deliver: () => {}, addVector: () => {}, waits: () => {} }
+  const effects = { isCommitted: () => true, deliver: () => {}, addVector: () => {}, waits: () => {} }
   const causal = new CausalOrder(3, -17, effects)
   const stamp = new CausalStamp(causal, 0)
   const say = () => {
