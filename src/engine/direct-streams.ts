@@ -11,6 +11,7 @@ import type { ControlBody } from '../wire/control-codec.js'
 import { isSame } from '../wire/endpoints.js'
 import { writeU32 } from '../wire/header.js'
 import { PREFIX_BYTES } from '../wire/packer.js'
+import { distance, plus } from '../wire/seqno.js'
 import type { AgreedView, Peer } from '../wire/view-codec.js'
 
 export interface DirectStreamsOptions extends Environment {
@@ -72,9 +73,9 @@ export class DirectStreams {
     for (const stream of this.#streams.values()) {
       const { out } = stream
       if (isGiving) stream.lastBeforeLeave = undefined
-      const last = stream.lastBeforeLeave ?? (out.isHeld ? Infinity : out.window.last + Number(out.isPacking))
-      if (!isGiving && !out.isHeld) stream.lastBeforeLeave = last
-      isAwaited ||= out.received.min < last
+      const last = stream.lastBeforeLeave ?? (out.isHeld ? undefined : plus(out.window.last, Number(out.isPacking)))
+      if (!isGiving) stream.lastBeforeLeave = last
+      isAwaited ||= last === undefined || distance(last, out.received.min) > 0
     }
     return isAwaited
   }

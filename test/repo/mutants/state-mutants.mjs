@@ -3,7 +3,7 @@ export const stateMutants = [
   {
     name: 'leaving: does not wait for the last direct messages',
     file: 'src/engine/direct-streams.ts',
-    find: 'isAwaited ||= out.received.min < last',
+    find: 'isAwaited ||= last === undefined || distance(last, out.received.min) > 0',
     replace: '',
     tests: ['test/protocol/recovery/leave-under-writes.test.ts'],
   },
