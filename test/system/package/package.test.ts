@@ -62,7 +62,8 @@ describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))
       execFileSync(command, args, {
         cwd,
         encoding: 'utf8',
-        env: { ...process.env, NO_COLOR: '1' },
+        // `npm test --ignore-scripts` passes its flag on, and a git URL needs `prepare`.
+        env: { ...process.env, NO_COLOR: '1', npm_config_ignore_scripts: undefined },
         stdio: 'pipe',
         timeout: 600_000,
       })
