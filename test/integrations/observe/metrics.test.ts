@@ -38,6 +38,7 @@ const counted = (): number[] => {
     slowReaders,
     diskFault,
     awaitedDisks,
+    lagMs,
     health,
     ...counters
   } = group.stats()
