@@ -26,7 +26,7 @@ function stampOf(size: number, self: number) {
 }
 
 function written(stamp: CausalStamp, entries: number): Uint8Array {
-  const body = new Uint8Array(stamp.bytes(entries))
+  const body = new Uint8Array(vectorBytes(entries))
   stamp.write(body, 0, entries)
   return packetOf(body)
 }

@@ -589,6 +589,8 @@ describe('an almost valid control packet', () => {
     ['pledge: without seats', 'malformed', { pledge: {} }],
     ['accused: without followers', 'malformed', { accused: { by: 2 } }],
     ['renew: from a voter', 'malformed', { renew: { stamp: 1 } }],
+    ['ack: in a view in which all members confirm', 'malformed', { ack: { origins: [0], received: [FIRST] } }],
+    ['lag: in a view in which all members confirm', 'malformed', { lag: { ranks: [1], ms: [400] } }],
     ['lease: to a voter', 'malformed', { lease: { stamp: 1, ms: 1 } }],
     ['wish: without a content', null, { wish: {} }],
     ['prepare: without a ballot', 'malformed', { prepare: {} }],

@@ -260,6 +260,11 @@ function controls(): GoldenControl[] {
     control('a tail probe whose stable number is 0, which differs from an absent one', {
       announce: { last: 3, stable: 0 },
     }),
+    control('an acknowledgement of two streams that requests one in return', {
+      ack: { origins: [0, 2], received: [12, 4_294_967_295], asks: true },
+    }),
+    control('the position of a member, to the sequencer', { lag: { index: 5_000_000_000 } }),
+    control('the lag of two members, from the sequencer', { lag: { ranks: [2, 7], ms: [400, 12] } }),
     control('the status of a member in a view of three', {
       beat: {
         stamp: 1234.5,
