@@ -117,6 +117,18 @@ describe('a retained value of a member that was cut off', () => {
     expect(warnings.filter(text => text.includes('has dropped its changes'))).toHaveLength(1)
   })
 
+  test('yields to a value that the member still received before its exclusion', async () => {
+    const { sim, groups, a, c, heal, retained } = await world()
+    await sim.until(Promise.all([a, c].map(bus => bus.publish('x', 'first', RETAIN))))
+    await sim.run(100)
+    for (const other of 'ab') sim.cut('c', other)
+    void c.publish('x', 'old', RETAIN)
+    void a.publish('x', 'new', RETAIN)
+    await sim.runUntil(() => groups[0].view.members.length === 2)
+    await heal()
+    expect(await retained('x')).toBe('new')
+  })
+
   test('yields also if the member has no copy', async () => {
     const { sim, a, c, cutOff, heal, retained } = await world()
     await cutOff()

@@ -22,19 +22,19 @@ export class RetainedConflicts {
   watch(topic: string): () => RetainedValue | undefined {
     const group = this.#group
     const { view, self } = group
-    const known = this.#values()
+    const copy = this.#values()
+    const known = copy?.get(topic)
     return () => {
       const { incarnation } = group.view === view ? self : group.self
       this.#incarnations.add(incarnation)
       if (incarnation === self.incarnation && group.view.lineage === view.lineage) return undefined
       const current = this.#values()!.get(topic)
       if (current === undefined || this.#incarnations.has(current.from.incarnation)) return undefined
-      // A copy that is replaced keeps the values from before the separation. Without one, only the value of a member
-      // that has gone is taken to be old.
+      // Without a copy, only the value of a member that has gone is taken to be old.
       const isNews =
-        known === undefined
+        copy === undefined
           ? group.view.members.some(member => member.incarnation === current.from.incarnation)
-          : !isSame(known.get(topic), current)
+          : !isSame(known, current)
       return isNews ? current : undefined
     }
   }
