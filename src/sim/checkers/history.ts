@@ -37,6 +37,8 @@ type Command = Extract<TraceLine, { op: string }>
 type Event = Extract<TraceLine, { event: string }>
 type MessageEvent = Extract<Event, { event: 'message' }>
 
+const idOf = ({ incarnation, view, index, token }: MessageEvent): string => `${incarnation} ${view} ${index} ${token}`
+
 export function historyOf(trace: readonly TraceLine[]): History {
   const reader = new TraceReader()
   for (const line of trace) reader.read(line)
@@ -71,6 +73,8 @@ class TraceReader {
   readonly #unordered = new Map<SentMessage, TracedProcess>()
   /** Names of the groups with logs. */
   readonly #logged = new Set<string>()
+  /** The lineage in which each message in total order was delivered, by `idOf`. */
+  readonly #lineages = new Map<string, string>()
   #hasChannels = false
   #seats = 0
   #line = -1
@@ -153,6 +157,7 @@ class TraceReader {
         this.#view(reading, line)
         break
       case 'message':
+        process.hasReplayed ||= line.replay === true
         if (!line.replay) this.#deliver(reading, line)
         else if (line.index! > (reading.replayed.at(-1)?.index ?? 0)) reading.replayed.push(line)
         else reading.replayed = [line]
@@ -246,7 +251,9 @@ class TraceReader {
     this.#creditCheckpoint(reading, stay)
     // They end the replay. An earlier lineage may have had a view with the same number.
     const replayed = reading.replayed.splice(0)
-    const first = replayed.findLastIndex(message => message.view !== id) + 1
+    const isEarlier = (message: MessageEvent): boolean =>
+      message.view !== id || (this.#lineages.get(idOf(message)) ?? lineage) !== lineage
+    const first = replayed.findLastIndex(isEarlier) + 1
     for (const { incarnation, data } of life.stays.length === 1 ? replayed.slice(0, first) : [])
       if (incarnation === life.incarnation) life.ownReplayed.push(this.#keys.of(data))
     for (const message of replayed.slice(first)) this.#deliver(reading, message)
@@ -274,6 +281,7 @@ class TraceReader {
     const delivery = { key, name, incarnation, view, order, index, safe, line: this.#line, stay, send: undefined }
     life.deliveries.push(delivery)
     stay?.deliveries.push(delivery)
+    if (stay !== undefined && index !== undefined) this.#lineages.set(idOf(line), stay.lineage)
   }
 
   /** The messages that this member packed last in its view may never be delivered. */
@@ -312,6 +320,7 @@ function begun(id: string): Reading {
     group: '',
     isNamed: false,
     isLeaving: false,
+    hasReplayed: false,
     lives: [],
     sends: [],
     tells: [],

@@ -133,6 +133,8 @@ export interface TracedProcess {
   /** Whether the trace has its `ready` event, and so the incarnations of its lives. */
   isNamed: boolean
   isLeaving: boolean
+  /** Whether it has delivered a message from its log. */
+  hasReplayed: boolean
   readonly lives: Life[]
   /** Sends of all its lives, in order. `attribute` finds the life that packed each. */
   readonly sends: SentMessage[]

@@ -204,3 +204,11 @@ it.each([1, 2])('counts a replayed message of view %i only once', view => {
       a sees 2: a`),
   ).toEqual(['sent "one", but never delivered it'])
 })
+
+it('excuses a leaver only while it is still replaying', () => {
+  const leavingAfter = (lines: string) => whatIsWrong(`a starts\n a sends one\n ${lines}\n a leaves`)
+  const replay = 'a replays old from b in 1 as 1'
+  expect(leavingAfter(replay)).toEqual([])
+  for (const lines of ['', `${replay}\n a has recovered\n a sees 2: a`])
+    expect(leavingAfter(lines)).toEqual(['sent "one", but never delivered it'])
+})

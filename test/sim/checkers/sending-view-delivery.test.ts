@@ -147,3 +147,18 @@ it('takes only the end of a replay for the messages of the next view, whose numb
   expect(afterReplay('a')).toEqual([])
   expect(afterReplay('c')).toEqual(['b delivered "new" from c in view 3, which does not include its sender'])
 })
+
+it('does not take a replayed message for one of the next view if a member delivered it in another lineage', () => {
+  const afterReplayOf = (index: number) =>
+    whatIsWrong(`
+      c starts
+      c sees 3: c
+      c sends old totally
+      c delivers old from c in 3 as 1
+      b starts
+      b replays old from c in 3 as ${index}
+      b has recovered
+      b sees 3 of y: a b`)
+  expect(afterReplayOf(1)).toEqual([])
+  expect(afterReplayOf(2)).toContain('b delivered "old" from c in view 3, which does not include its sender')
+})
