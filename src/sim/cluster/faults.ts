@@ -67,7 +67,7 @@ const ROLL_MS = 3_000
 /** How often a flapping link fails, and a process pauses. */
 const REPEATS = 3
 /** A member tries a full disk again within this time. */
-const DISK_RETRY_MS = 1_500
+export const DISK_RETRY_MS = 1_500
 
 /**
  * Draws and inflicts the faults of one run. When a fault returns, all processes have been started again and all disks

@@ -35,9 +35,8 @@ export interface MoveSite {
 /** How long the operator waits for a `join`. */
 const JOIN_MS = 10_000
 const LOOK_MS = 200
-/** How long a restart from the logs may take, and one in which each sync takes `SLOW_DISK_MS`. */
+/** How long a restart from the logs may take. With slow disks that applies per host, for its two view changes. */
 const RESTART_MS = 10_000
-const SLOW_RESTART_MS = 30_000
 const SLOW_DISK_MS = 1_000
 /** A `failureTimeoutMs`, and a stall that a lock outlasts with it. */
 const RAISED_TIMEOUT_MS = 3_000
@@ -190,7 +189,7 @@ export class Moves implements Record<Move, () => Promise<void>> {
     await cluster.sim.runUntil(() => cluster.processes.every(({ isLaunched }) => isLaunched))
     connect()
     const repair = cluster.slowDisks(obstacle === 'slow disks' ? cluster.hosts : [], SLOW_DISK_MS)
-    const msMax = obstacle === 'slow disks' ? SLOW_RESTART_MS : RESTART_MS
+    const msMax = RESTART_MS * (obstacle === 'slow disks' ? cluster.hosts.length : 1)
     await this.#site.watch(async () => {
       for (let ms = 0; ms <= msMax && !cluster.isReady(holder); ms += LOOK_MS) await cluster.sim.run(LOOK_MS)
     }, msMax)

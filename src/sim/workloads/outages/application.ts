@@ -206,7 +206,8 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
           if (this.process.isRunning) resolve()
         }
         signal.addEventListener('abort', end, { once: true })
-        void this.process.sleep(holdMs).then(end)
+        // After the faults, a long hold would count against the group's time to recover.
+        void this.process.sleep(this.proof === undefined ? holdMs : 1).then(end)
       })
     }
     this.#locks++

@@ -1,3 +1,4 @@
+import { DISK_RETRY_MS } from '../../cluster/faults.js'
 import type { ClusterOptions } from '../../cluster/options.js'
 import { tally } from '../../cluster/timeline.js'
 import { clusterWorkload } from '../../cluster/workload.js'
@@ -71,8 +72,8 @@ class OutagesRun {
       await this.#schedule.outage()
       if (!(await this.#recover(i === outages))) return
     }
-    // The last joiner may have left before the view without it has reached all members.
-    await site.sim.run(SETTLED_MS)
+    // The view without the last joiner must reach all members, and a member must notice that its disk has room again.
+    await site.sim.run(DISK_RETRY_MS)
   }
 
   /**

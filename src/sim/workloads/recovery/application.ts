@@ -30,7 +30,7 @@ export class Orders implements Application {
     this.#run().catch(error => {
       if (!process.isRunning) return
       this.#note(error)
-      process.kill()
+      if (!process.isLeaving) process.kill()
     })
   }
 
