@@ -73,6 +73,9 @@ export const MACHINES = 1 << 20
 /** `confirm: 'majority'` (docs/internals/majority.md). */
 export const MAJORITY = 1 << 21
 
+/** With seats, a decision tells its joiners how much of the probation has passed (membership/leases/leadership.ts). */
+export const TENURE = 1 << 22
+
 /** In a bare majority of the seats, locks outlast the stall of another server (membership/leases/pledges.ts). */
 export const PLEDGES = 1 << 24
 
@@ -96,6 +99,7 @@ export const FEATURES =
   REFORMS |
   MACHINES |
   MAJORITY |
+  TENURE |
   PLEDGES |
   MAP_ENTRIES
 

@@ -112,6 +112,8 @@ export interface ViewDecision {
    * Those of `gone` that leave as requested, and take part in the decision. Known if `next` has the feature PRESENCE.
    */
   readonly graceful?: readonly number[] | undefined
+  /** How much of the probation had passed at the proposer. Known if both views have seats and the feature TENURE. */
+  readonly tenureMs?: number | undefined
 }
 
 const utf8 = new TextEncoder()
@@ -264,7 +266,8 @@ interface ViewVote {
 /** Orders votes by the view that they are for, and then by ballot. */
 export const compareVotes = (a: ViewVote, b: ViewVote): number => compareViews(a.value, b.value) || a.ballot - b.ballot
 
-export function encodeDecision({ next, cut, into, merged, gone, graceful }: ViewDecision): tutti.Value.$Properties {
+export function encodeDecision(decision: ViewDecision): tutti.Value.$Properties {
+  const { next, cut, into, merged, gone, graceful, tenureMs } = decision
   return {
     next: next === null ? undefined : encodeView(next),
     cut: [...cut],
@@ -272,6 +275,7 @@ export function encodeDecision({ next, cut, into, merged, gone, graceful }: View
     merged: merged.map(fromHex),
     gone: [...gone],
     graceful: graceful && [...graceful],
+    tenureMs,
   }
 }
 
@@ -297,6 +301,7 @@ export function decodeDecision(
     merged: (merged ?? []).map(toHex),
     gone: gone ?? [],
     graceful,
+    tenureMs: value.tenureMs || undefined,
   }
 }
 

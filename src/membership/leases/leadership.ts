@@ -1,4 +1,5 @@
 import type { Electorate } from '../../paxos/quorum.js'
+import { hasFeature, TENURE } from '../../wire/features.js'
 import { CLOCK_MARGIN, LEASE_MS } from '../../wire/timing.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import { NEVER } from '../failure/failure-detector.js'
@@ -58,13 +59,14 @@ const leaderOf = ({ members }: AgreedView): number =>
 /**
  * The leases that a joiner must assume, since it does not know who has left. It waits for a former leader only if
  * witnesses rank before the leader, because it may then be the leader itself.
+ * @param tenureMs  how much of the probation has passed already
  */
-export const unknownLeases = (view: AgreedView, nowMs: number): FormerLeases => ({
+export const unknownLeases = (view: AgreedView, nowMs: number, tenureMs = 0): FormerLeases => ({
   leadersMs: leaderOf(view) === 0 ? nowMs : nowMs + HANDOVER_MS,
   allMs: nowMs + HANDOVER_MS,
   ownMs: NEVER,
   supportedAtMs: Number.NEGATIVE_INFINITY,
-  tenures: new Map(),
+  tenures: new Map(view.members.map(peer => [peer.incarnation, { sinceMs: nowMs - tenureMs, echoedAtMs: NEVER }])),
 })
 
 /**
@@ -140,6 +142,16 @@ export class Leadership {
     return Math.max(this.#support.echoedAtMs[rank], this.#tenures[rank].echoedAtMs)
   }
 
+  get #probationFromMs(): number {
+    return Math.max(...this.#tenures.map(tenure => tenure.sinceMs))
+  }
+
+  /** How much of their probation the joiners of `next` may skip. Otherwise a fast rolling restart leaves no leader. */
+  tenureMsFor(next: AgreedView, nowMs: number): number | undefined {
+    const applies = [this.#view, next].every(view => view.seats !== undefined && hasFeature(view, TENURE))
+    return (applies && Math.floor(Math.min(nowMs - this.#probationFromMs, PROBATION_MS))) || undefined
+  }
+
   /**
    * The leases that may outlast this view.
    * @param remaining  ranks of the members that neither stay nor are gone for certain
@@ -159,7 +171,7 @@ export class Leadership {
     // A majority of the seats has promised this era before any member entered it, and has extended no older lease
     // since. So a newcomer's probation ends with that of the others.
     if (hasSeats) {
-      const sinceMs = Math.max(...this.#tenures.map(tenure => tenure.sinceMs))
+      const sinceMs = this.#probationFromMs
       for (const { incarnation } of view.members.slice(0, view.votersMax))
         if (!tenures.has(incarnation)) tenures.set(incarnation, { sinceMs, echoedAtMs: NEVER })
     }

@@ -126,6 +126,27 @@ describe('failureTimeoutMs', () => {
   })
 })
 
+describe('a joiner', () => {
+  test('has no probation of its own, so a fast rolling restart leaves a leader', async () => {
+    const old = await world.found()
+    await world.runUntil(() => old[0].group.hasQuorum)
+    const members: Application[] = []
+    for (const member of old) members.push(await restart(member))
+    await world.run(400)
+    for (const { group } of members) expect([group.hasQuorum, group.leader?.name]).toEqual([true, 'a'])
+  })
+
+  test('serves the rest of the probation of a group that has just restarted', async () => {
+    await world.found()
+    world.cutPower('a', 'b', 'c')
+    const [a] = await world.restart('a', 'b')
+    const c = await world.spawn('c')
+    await world.runUntil(() => c.group.hasQuorum)
+    await world.run(10)
+    expect(a.group.hasQuorum).toBe(true)
+  })
+})
+
 describe('a lock', () => {
   test('ends with the first view that has fewer voters than quorumMin', async () => {
     const [a, , c] = await world.found(['a', 'b', 'c'], { quorumMin: 3 })

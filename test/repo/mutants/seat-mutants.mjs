@@ -112,6 +112,13 @@ export const seatMutants = [
     MOVES,
   ),
   mutant(
+    'a joiner skips the probation of a group that has just restarted',
+    'membership/leases/leadership.ts',
+    'Math.min(nowMs - this.#probationFromMs, PROBATION_MS)',
+    'PROBATION_MS',
+    MOVES,
+  ),
+  mutant(
     'a group that grows waits for the majority of its new size',
     'membership/quorum/seating.ts',
     'Math.min(stated, Math.max(view.quorumMin, majorityOf(seats.length)))',
