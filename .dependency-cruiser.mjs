@@ -25,6 +25,7 @@ const LAYERS = {
   message: { layers: ['types', 'inspect', 'copies'] },
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'wire'] },
   ports: { layers: ['types', 'errors', 'slab'] },
+  'network-decorator': { layers: ['types', 'ports'] },
   mismatches: { layers: ['types', 'ports', 'wire'] },
   wire: { layers: ['types', 'health', 'slab'], packages: ['lru-cache', 'protobufjs'] },
 
@@ -34,7 +35,7 @@ const LAYERS = {
   paxos: { layers: ['errors'] },
   commit: {},
   seal: {
-    layers: ['types', 'errors', 'slab', 'ports', 'mismatches', 'wire'],
+    layers: ['types', 'errors', 'slab', 'ports', 'network-decorator', 'mismatches', 'wire'],
     node: ['crypto'],
     packages: ['lru-cache'],
   },
@@ -84,7 +85,19 @@ const LAYERS = {
   },
 
   node: {
-    layers: ['types', 'errors', 'async', 'unknown-options', 'slab', 'ports', 'wire', 'seal', 'log', 'byzantine'],
+    layers: [
+      'types',
+      'errors',
+      'async',
+      'unknown-options',
+      'slab',
+      'ports',
+      'network-decorator',
+      'wire',
+      'seal',
+      'log',
+      'byzantine',
+    ],
     node: true,
     packages: ['dgram-as-promised', 'koffi'],
   },

@@ -1,6 +1,6 @@
 import { TuttiError } from '../errors.js'
+import { forwardingTo, NetworkDecorator } from '../network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
-import type { Endpoint, ReadPath } from '../types.js'
 import { HEADER_BYTES, lengthOf } from '../wire/header.js'
 
 /**
@@ -14,15 +14,6 @@ export interface PacketFaults {
   readonly corrupt: number
   readonly delayMsMin: number
   readonly delayMsMax: number
-}
-
-/** How many packets had which fault. */
-export interface InjectedFaults {
-  lost: number
-  duplicated: number
-  reordered: number
-  corrupted: number
-  delayed: number
 }
 
 const DELAY_MS_MAX = 60_000
@@ -68,88 +59,43 @@ type Deliver = (bytes: Uint8Array) => void
  * Each packet of a train has its own faults, and the packets that still arrive at the same time stay one train. So the
  * layer above meets trains as it does without faults.
  */
-export class FaultyNetwork implements NetworkPort {
-  readonly injected: InjectedFaults = { lost: 0, duplicated: 0, reordered: 0, corrupted: 0, delayed: 0 }
-  readonly #network: NetworkPort
+export class FaultyNetwork extends NetworkDecorator {
   readonly #faults: PacketFaults
   readonly #timers = new Set<NodeJS.Timeout>()
   #isClosed = false
   #state: number
 
   constructor(network: NetworkPort, faults: PacketFaults, seed: number) {
-    this.#network = network
+    super(network)
     this.#faults = faults
     this.#state = seed >>> 0
   }
 
-  get endpoint(): Endpoint {
-    return this.#network.endpoint
-  }
-
-  get packetBytes(): number {
-    return this.#network.packetBytes
-  }
-
-  get receiveBufferBytes(): number {
-    return this.#network.receiveBufferBytes
-  }
-
-  get path(): 'trains' | 'datagrams' {
-    return this.#network.path
-  }
-
-  get readPath(): ReadPath | undefined {
-    return this.#network.readPath
-  }
-
   start(handler: NetworkHandler): void {
-    this.#network.start({
+    this.inner.start({
+      ...forwardingTo(handler),
       datagram: (bytes, from, multicast) => {
         this.#receive(bytes, arrived => handler.datagram(arrived, from, multicast))
       },
-      isAuthentic: bytes => handler.isAuthentic?.(bytes) ?? true,
-      failed: error => handler.failed(error),
-      overflowed: datagrams => handler.overflowed(datagrams),
-      refused: endpoint => handler.refused(endpoint),
-      moved: endpoint => handler.moved?.(endpoint),
-      resized: () => handler.resized?.(),
     })
   }
 
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number, isData?: boolean): void {
-    this.#network.multicast(bytes, offset, length, packetBytes, isData)
-  }
-
-  unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
-    this.#network.unicast(to, bytes, offset, length, packetBytes)
-  }
-
-  probe(to: Endpoint, bytes: Uint8Array): void {
-    this.#network.probe(to, bytes)
-  }
-
-  hurry(): void {
-    this.#network.hurry?.()
-  }
-
-  reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
-    this.#network.reach(endpoints, packetBytes)
+  /** The inner port knows only its last datagram, which need not be the one that is delivered. */
+  override waitedMs(): number {
+    return 0
   }
 
   close(): Promise<void> {
     this.#isClosed = true
     for (const timer of this.#timers) clearTimeout(timer)
     this.#timers.clear()
-    return this.#network.close()
+    return this.inner.close()
   }
 
   #receive(datagram: Uint8Array, deliver: Deliver): void {
     const { loss, duplicate } = this.#faults
-    const packets = packetsOf(datagram)
-    const received = packets.filter(() => !this.#happens(loss))
+    const received = packetsOf(datagram).filter(() => !this.#happens(loss))
     const copies = received.filter(() => this.#happens(duplicate))
-    this.injected.lost += packets.length - received.length
-    this.injected.duplicated += copies.length
     this.#pass(received, deliver)
     this.#pass(copies, deliver)
   }
@@ -182,15 +128,12 @@ export class FaultyNetwork implements NetworkPort {
   #drawDelayMs(): number {
     const { delayMsMin, delayMsMax, reorder } = this.#faults
     const delayMs = Math.ceil(delayMsMin + this.#draw() * (delayMsMax - delayMsMin))
-    if (delayMs > 0) this.injected.delayed++
     if (!this.#happens(reorder)) return delayMs
-    this.injected.reordered++
     return delayMs + REORDER_MS
   }
 
   /** A copy with one wrong bit. */
   #corrupted(packet: Uint8Array): Uint8Array {
-    this.injected.corrupted++
     const copy = packet.slice()
     copy[Math.floor(this.#draw() * copy.length)] ^= 1 << Math.floor(this.#draw() * 8)
     return copy
@@ -222,12 +165,4 @@ function packetsOf(datagram: Uint8Array): Uint8Array[] {
 }
 
 /** Copies packets into one train. A copy, because the port below may write to their memory again. */
-function joined(packets: readonly Uint8Array[]): Uint8Array {
-  const train = new Uint8Array(packets.reduce((bytes, packet) => bytes + packet.length, 0))
-  let at = 0
-  for (const packet of packets) {
-    train.set(packet, at)
-    at += packet.length
-  }
-  return train
-}
+const joined = (packets: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(packets))

@@ -1,5 +1,6 @@
+import { forwardingTo, NetworkDecorator } from '../network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
-import type { Endpoint, ReadPath } from '../types.js'
+import type { Endpoint } from '../types.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import { chooseInterface, type InterfaceAddress, interfaceAddresses, interfaceTo, isSameAddress } from './interfaces.js'
 import { PeerResolver, type PeerResolverOptions } from './peer-resolver.js'
@@ -37,10 +38,9 @@ export async function openMovingNetwork(options: MovingNetworkOptions): Promise<
  * - While the member is alone, the port listens on every interface that carries multicast, and moves to the one from
  *   which the group is received. It leaves loopback as soon as there is another interface.
  */
-class MovingNetwork implements NetworkPort {
+class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   readonly #options: MovingNetworkOptions
   readonly #resolver: PeerResolver | undefined
-  #current: UdpNetwork
   #handler!: NetworkHandler
   #timer: NodeJS.Timeout | undefined
   #endpoints: readonly Endpoint[] = []
@@ -57,29 +57,9 @@ class MovingNetwork implements NetworkPort {
   readonly #interfaces = new Map<string, InterfaceAddress | undefined>()
 
   constructor(options: MovingNetworkOptions, resolver: PeerResolver | undefined, current: UdpNetwork) {
+    super(current)
     this.#options = options
     this.#resolver = resolver
-    this.#current = current
-  }
-
-  get endpoint(): Endpoint {
-    return this.#current.endpoint
-  }
-
-  get packetBytes(): number {
-    return this.#current.packetBytes
-  }
-
-  get receiveBufferBytes(): number {
-    return this.#current.receiveBufferBytes
-  }
-
-  get path(): 'trains' | 'datagrams' {
-    return this.#current.path
-  }
-
-  get readPath(): ReadPath {
-    return this.#current.readPath
   }
 
   start(handler: NetworkHandler): void {
@@ -89,38 +69,18 @@ class MovingNetwork implements NetworkPort {
     this.#resolver?.follow(this)
   }
 
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number, isData?: boolean): void {
-    this.#current.multicast(bytes, offset, length, packetBytes, isData)
-  }
-
-  unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
-    this.#current.unicast(to, bytes, offset, length, packetBytes)
-  }
-
-  probe(to: Endpoint, bytes: Uint8Array): void {
-    this.#current.probe(to, bytes)
-  }
-
-  waitedMs(packet?: number): number {
-    return this.#current.waitedMs(packet)
-  }
-
-  hurry(): void {
-    this.#current.hurry()
-  }
-
   setPeers(peers: readonly Endpoint[]): void {
-    this.#current.setPeers(peers)
+    this.inner.setPeers(peers)
   }
 
-  reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
+  override reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
     this.#isAlone = endpoints.length <= 1
     this.#resolver?.viewChanged(this.#isAlone)
     if (endpoints.length > 0) this.#endpoints = endpoints
-    this.#current.reach(endpoints, packetBytes)
+    this.inner.reach(endpoints, packetBytes)
     if (!this.#isAlone) {
       this.#next = null
-      this.#current.listenOn([])
+      this.inner.listenOn([])
     }
   }
 
@@ -128,7 +88,7 @@ class MovingNetwork implements NetworkPort {
     this.#isClosed = true
     clearInterval(this.#timer)
     this.#resolver?.close()
-    return this.#current.close()
+    return this.inner.close()
   }
 
   /** The application has named no interface, so the port may choose another one. */
@@ -137,15 +97,10 @@ class MovingNetwork implements NetworkPort {
   }
 
   #startCurrent(): void {
-    const current = this.#current
-    const handler = this.#handler
+    const current = this.inner
     current.start({
+      ...forwardingTo(this.#handler),
       datagram: this.#receive,
-      isAuthentic: bytes => handler.isAuthentic?.(bytes) ?? true,
-      failed: error => handler.failed(error),
-      refused: endpoint => handler.refused(endpoint),
-      overflowed: datagrams => handler.overflowed(datagrams),
-      resized: () => handler.resized?.(),
     })
     try {
       if (this.#mayChoose && this.#isAlone) current.listenOn(otherInterfaces(current.at))
@@ -171,7 +126,7 @@ class MovingNetwork implements NetworkPort {
       this.#lookFailed(error)
     }
     const at = this.#interfaces.get(address)
-    if (at === undefined || at.loopback || at.name === this.#current.at.name) return false
+    if (at === undefined || at.loopback || at.name === this.inner.at.name) return false
     // The handler drops such a datagram, and may warn about it.
     if (this.#handler.isAuthentic?.(bytes) === false) return false
     this.#next ??= { at, atMs: performance.now() + Math.random() * HESITATION_MS_MAX }
@@ -181,12 +136,12 @@ class MovingNetwork implements NetworkPort {
   async #look(): Promise<void> {
     this.#interfaces.clear()
     if (this.#isMoving) return
-    const { at } = this.#current
+    const { at } = this.inner
     if (!hasAddress(at)) return this.#moveTo(() => this.#chosen)
     this.#lostLooks = 0
     if (this.#isAlone) await this.#search(at)
     // A switch that forgets its listeners sends no multicast. A new request to join the multicast group reminds it.
-    else if (this.#multicasts === 0) this.#current.joinAgain()
+    else if (this.#multicasts === 0) this.inner.joinAgain()
     this.#multicasts = 0
   }
 
@@ -201,12 +156,12 @@ class MovingNetwork implements NetworkPort {
     if (at.loopback && others.length > 0) return this.#moveTo(() => this.#chosen)
     const next = this.#next
     if (next !== null && performance.now() >= next.atMs) return this.#moveTo(() => next.at)
-    this.#current.listenOn(others)
+    this.inner.listenOn(others)
   }
 
   /** The interface that a new port would use. */
   get #chosen(): Promise<InterfaceAddress> {
-    return chooseInterface(this.#options.interface, this.#current.at.family)
+    return chooseInterface(this.#options.interface, this.inner.at.family)
   }
 
   async #moveTo(choose: () => InterfaceAddress | Promise<InterfaceAddress>): Promise<void> {
@@ -215,8 +170,8 @@ class MovingNetwork implements NetworkPort {
     try {
       const { address } = await choose()
       const next = await openUdpNetwork({ ...this.#options, interface: address, peers: this.#resolver?.endpoints })
-      const last = this.#current
-      this.#current = next
+      const last = this.inner
+      this.inner = next
       if (this.#isClosed) return void next.close()
       last.close().catch(() => {})
       this.#startCurrent()

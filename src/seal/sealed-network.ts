@@ -1,7 +1,8 @@
 import type { Mismatch, Mismatches } from '../mismatches.js'
+import { forwardingTo, NetworkDecorator } from '../network-decorator.js'
 import type { CipherPort, ClockPort, NetworkHandler, NetworkPort } from '../ports.js'
 import { SlabPool } from '../slab.js'
-import type { Endpoint, ReadPath, Sealing } from '../types.js'
+import type { Endpoint, Sealing } from '../types.js'
 import { groupTagOf, HEADER_BYTES, judge, kindOf, lengthOf, OK, readU32, versionOf, writeU32 } from '../wire/header.js'
 import { TRAIN_BYTES_MAX } from '../wire/limits.js'
 import {
@@ -60,8 +61,7 @@ export interface SealOptions {
  * stay trains. It needs no timer: each further packet of an unproven sender repeats the challenge. See
  * proto/sealing.md.
  */
-export class SealedNetwork implements NetworkPort {
-  readonly #network: NetworkPort
+export class SealedNetwork extends NetworkDecorator {
   readonly #options: SealOptions
   readonly #cipher: CipherPort
   readonly #groupTag: number
@@ -78,7 +78,7 @@ export class SealedNetwork implements NetworkPort {
   #handler: NetworkHandler | undefined
 
   constructor(network: NetworkPort, options: SealOptions) {
-    this.#network = network
+    super(network)
     this.#options = options
     this.#cipher = options.cipher ?? portableCipher
     this.#keyring = options.keyring
@@ -88,24 +88,8 @@ export class SealedNetwork implements NetworkPort {
     this.#session = new SealSession(this.#cipher, this.#groupTag, options.keyring.secrets[0])
   }
 
-  get endpoint(): Endpoint {
-    return this.#network.endpoint
-  }
-
-  get packetBytes(): number {
-    return this.#network.packetBytes - SEAL_BYTES
-  }
-
-  get receiveBufferBytes(): number {
-    return this.#network.receiveBufferBytes
-  }
-
-  get path(): 'trains' | 'datagrams' {
-    return this.#network.path
-  }
-
-  get readPath(): ReadPath | undefined {
-    return this.#network.readPath
+  override get packetBytes(): number {
+    return this.inner.packetBytes - SEAL_BYTES
   }
 
   /** Whether it sends and accepts sealed packets only. */
@@ -126,54 +110,54 @@ export class SealedNetwork implements NetworkPort {
 
   start(handler: NetworkHandler): void {
     this.#handler = handler
-    this.#network.start({
+    this.inner.start({
+      ...forwardingTo(handler),
       datagram: (bytes, from, isMulticast, _slab, isLast) => {
         this.#receive(bytes, from, isMulticast, isLast)
         if (this.#released.length === 0) return
         for (const held of this.#released.splice(0)) this.#receive(held.bytes, held.from, held.isMulticast)
       },
       isAuthentic: bytes => !this.isSealed || this.#isAuthentic(bytes),
-      failed: error => handler.failed(error),
-      overflowed: datagrams => handler.overflowed(datagrams),
-      refused: endpoint => handler.refused(endpoint),
-      moved: endpoint => handler.moved?.(endpoint),
-      resized: () => handler.resized?.(),
     })
   }
 
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
-    if (this.#keyring.plaintext === 'send') this.#network.multicast(bytes, offset, length, packetBytes, isData)
+  override multicast(
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    packetBytes = this.packetBytes,
+    isData = false,
+  ): void {
+    if (this.#keyring.plaintext === 'send') this.inner.multicast(bytes, offset, length, packetBytes, isData)
     else this.#send(null, isSearch(bytes, offset, length) ? SEARCH : PACKET, bytes, offset, length, packetBytes, isData)
   }
 
-  unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
-    if (this.#keyring.plaintext === 'send') this.#network.unicast(to, bytes, offset, length, packetBytes)
+  override unicast(
+    to: Endpoint,
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    packetBytes = this.packetBytes,
+  ): void {
+    if (this.#keyring.plaintext === 'send') this.inner.unicast(to, bytes, offset, length, packetBytes)
     else this.#send(to, PACKET, bytes, offset, length, packetBytes)
   }
 
-  probe(to: Endpoint, bytes: Uint8Array): void {
-    if (this.#keyring.plaintext === 'send') return this.#network.probe(to, bytes)
+  override probe(to: Endpoint, bytes: Uint8Array): void {
+    if (this.#keyring.plaintext === 'send') return this.inner.probe(to, bytes)
     const sealed = new Uint8Array(bytes.length + SEAL_BYTES)
     this.#session.advance(this.#options.clock.now())
     this.#session.seal(PROBE, bytes, 0, bytes.length, sealed, 0)
-    this.#network.probe(to, sealed)
+    this.inner.probe(to, sealed)
   }
 
-  waitedMs(packet?: number): number {
-    return this.#network.waitedMs?.(packet) ?? 0
-  }
-
-  hurry(): void {
-    this.#network.hurry?.()
-  }
-
-  reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes): void {
-    this.#network.reach(endpoints, packetBytes + (this.#keyring.plaintext === 'send' ? 0 : SEAL_BYTES))
+  override reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes): void {
+    this.inner.reach(endpoints, packetBytes + (this.#keyring.plaintext === 'send' ? 0 : SEAL_BYTES))
   }
 
   close(): Promise<void> {
     this.#handler = undefined
-    return this.#network.close().finally(() => this.#cipher.release?.())
+    return this.inner.close().finally(() => this.#cipher.release?.())
   }
 
   /** A train of large packets can outgrow a datagram when it is sealed, and then leaves as two. */
@@ -195,8 +179,8 @@ export class SealedNetwork implements NetworkPort {
       at += part
       filled += part + SEAL_BYTES
       if (at < end && filled + Math.min(packetBytes, end - at) + SEAL_BYTES <= TRAIN_BYTES_MAX) continue
-      if (to === null) this.#network.multicast(train, 0, filled, packetBytes + SEAL_BYTES, isData)
-      else this.#network.unicast(to, train, 0, filled, packetBytes + SEAL_BYTES)
+      if (to === null) this.inner.multicast(train, 0, filled, packetBytes + SEAL_BYTES, isData)
+      else this.inner.unicast(to, train, 0, filled, packetBytes + SEAL_BYTES)
       filled = 0
     }
   }

@@ -90,7 +90,6 @@ function through(specs: readonly string[], seed = 1) {
   top.start({ datagram, failed: () => {}, refused: () => {}, overflowed: () => {} })
   return {
     arrived,
-    injected: top.injected,
     close: () => top.close(),
     pass: (packets: number, packetBytes = PACKET_BYTES) => {
       for (const train of trainsOf(packets, packetBytes)) port.arrive(train)
@@ -103,20 +102,20 @@ const upTo = (packets: number) => Array.from({ length: packets }, (_, i) => i)
 
 describe('a network with faults', () => {
   it('loses single packets of a train at the given rate, and passes the others on as one train', () => {
-    const { pass, injected } = through(['loss=0.1'])
+    const { pass } = through(['loss=0.1'])
     const trains = pass(10_000)
-    expect(injected.lost).toBeGreaterThan(850)
-    expect(injected.lost).toBeLessThan(1150)
+    const lost = 10_000 - trains.flat().length
+    expect(lost).toBeGreaterThan(850)
+    expect(lost).toBeLessThan(1150)
     expect(trains.length).toBe(1000)
-    expect(trains.flat().length).toBe(10_000 - injected.lost)
   })
 
   it('draws the faults for each packet, also where the packets are smaller than the largest', () => {
-    const { pass, injected } = through(['loss=0.1'])
+    const { pass } = through(['loss=0.1'])
     const trains = pass(10_000, HEADER_BYTES + 1)
-    expect(injected.lost).toBeGreaterThan(850)
-    expect(injected.lost).toBeLessThan(1150)
-    expect(trains.flat().length).toBe(10_000 - injected.lost)
+    const lost = 10_000 - trains.flat().length
+    expect(lost).toBeGreaterThan(850)
+    expect(lost).toBeLessThan(1150)
   })
 
   it('repeats the same faults with the same seed', () => {
@@ -126,17 +125,16 @@ describe('a network with faults', () => {
   })
 
   it('delivers the copies of duplicated packets as a second train', () => {
-    const { pass, injected } = through(['duplicate=1'])
+    const { pass } = through(['duplicate=1'])
     expect(pass(10)).toEqual([upTo(10), upTo(10)])
-    expect(injected.duplicated).toBe(10)
   })
 
   it('delivers a corrupted packet alone, so that it costs no other packet', () => {
-    const { pass, injected } = through(['corrupt=0.1'])
+    const { pass } = through(['corrupt=0.1'])
     const trains = pass(1000)
-    expect(injected.corrupted).toBeGreaterThan(50)
-    expect(trains.filter(train => train[0] === null).length).toBe(injected.corrupted)
-    expect(trains.flat().filter(number => number !== null).length).toBe(1000 - injected.corrupted)
+    const corrupted = trains.filter(train => train[0] === null).length
+    expect(corrupted).toBeGreaterThan(50)
+    expect(trains.flat().filter(number => number !== null).length).toBe(1000 - corrupted)
   })
 
   it('keeps the packets of a train together when it delays or reorders all of them', async () => {

@@ -1,0 +1,68 @@
+import type { NetworkHandler, NetworkPort } from './ports.js'
+import type { Endpoint, ReadPath } from './types.js'
+
+/** A network port that wraps another one, and passes on whatever its subclass does not override. */
+export abstract class NetworkDecorator<Inner extends NetworkPort = NetworkPort> implements NetworkPort {
+  protected inner: Inner
+
+  constructor(inner: Inner) {
+    this.inner = inner
+  }
+
+  abstract start(handler: NetworkHandler): void
+  abstract close(): Promise<void>
+
+  get endpoint(): Endpoint {
+    return this.inner.endpoint
+  }
+
+  get packetBytes(): number {
+    return this.inner.packetBytes
+  }
+
+  get receiveBufferBytes(): number {
+    return this.inner.receiveBufferBytes
+  }
+
+  get path(): 'trains' | 'datagrams' {
+    return this.inner.path
+  }
+
+  get readPath(): ReadPath | undefined {
+    return this.inner.readPath
+  }
+
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number, isData?: boolean): void {
+    this.inner.multicast(bytes, offset, length, packetBytes, isData)
+  }
+
+  unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes?: number): void {
+    this.inner.unicast(to, bytes, offset, length, packetBytes)
+  }
+
+  probe(to: Endpoint, bytes: Uint8Array): void {
+    this.inner.probe(to, bytes)
+  }
+
+  hurry(): void {
+    this.inner.hurry?.()
+  }
+
+  reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
+    this.inner.reach(endpoints, packetBytes)
+  }
+
+  waitedMs(packet?: number): number {
+    return this.inner.waitedMs?.(packet) ?? 0
+  }
+}
+
+/** The methods of a decorator's handler that pass everything but datagrams on to `handler`. */
+export const forwardingTo = (handler: NetworkHandler): Omit<NetworkHandler, 'datagram'> => ({
+  isAuthentic: bytes => handler.isAuthentic?.(bytes) ?? true,
+  failed: error => handler.failed(error),
+  overflowed: datagrams => handler.overflowed(datagrams),
+  refused: endpoint => handler.refused(endpoint),
+  moved: endpoint => handler.moved?.(endpoint),
+  resized: () => handler.resized?.(),
+})
