@@ -87,7 +87,7 @@ export class StateRelay<State, Change> {
     return this.#replicas.copy(this.#name)?.state as State | undefined
   }
 
-  /** See `WriteTarget.hasEnoughVoters`. */
+  /** See `LocalStates.hasEnoughVoters`. */
   get hasEnoughVoters(): boolean {
     return this.#replicas.hasEnoughVoters
   }

@@ -4,7 +4,7 @@ import { messageOf, TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
 import { isKey, MAP_MACHINE } from '../machines/map.js'
 import { packChange, unpackState } from '../msgpack/index.js'
-import { CustomMachine } from '../replica/custom-machine.js'
+import { CustomMachine, mayReply } from '../replica/custom-machine.js'
 import type { ResultSlot } from '../replica/machine.js'
 import type { Machine } from '../replica/options.js'
 import { type Inspection, Replica, type ReplicaBackend } from '../replica/replica.js'
@@ -78,7 +78,7 @@ export class LocalCopy {
   }
 
   get mayReply(): boolean {
-    return this.#machine instanceof CustomMachine && this.#machine.mayReply
+    return mayReply(this.#machine)
   }
 
   isEncoding(version: number): boolean {

@@ -113,3 +113,5 @@ export class CustomMachine implements Machine {
     this.warnOnce('TUTTI_STATE_REPLACED', `\`apply\` returned ${next}, which replaces the whole state: ${remedy}`)
   }
 }
+
+export const mayReply = (machine: Machine): boolean => machine instanceof CustomMachine && machine.mayReply

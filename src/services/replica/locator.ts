@@ -32,7 +32,7 @@ export interface Locator {
   isSeniorHolder(name: string): boolean
 }
 
-/** The replicated states of a member, as a locator sees them. */
+/** The replicated states of a member, as its locators and write queues see them. */
 export interface LocalStates {
   readonly context: MemberContext
   readonly channel: ServiceChannel
@@ -41,6 +41,12 @@ export interface LocalStates {
   readonly log: ReplicaLog | undefined
   readonly sender: SnapshotSender
   readonly position: SequencePosition
+  /** Undefined while this member has no view. */
+  readonly locator: Locator | undefined
+  /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */
+  readonly hasEnoughVoters: boolean
+  /** Whether a current copy has unsent writes, which the states with `trailsOtherWrites` must not overtake. */
+  readonly hasUnsentWrites: boolean
   copies(): Copy[]
   copy(name: string): Copy | undefined
   /** Whether the application has that state open. */

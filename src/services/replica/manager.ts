@@ -81,7 +81,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.sender = new SnapshotSender(channel, context)
     this.loads = new Loads(context.clock)
     this.log = context.journal && new ReplicaLog(context.journal, context)
-    this.#notices = new NoticeStream(channel, error => this.#failAll(error))
+    this.#notices = new NoticeStream(channel, error => this.close(error))
     this.directory = new DirectoryLocator(this, this.#notices)
     this.administration = new StateAdministration(this, this.directory, this.#notices)
   }
@@ -275,7 +275,9 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   close(error: TuttiError): void {
-    this.#failAll(error)
+    this.administration.refuse(error)
+    this.#borrowed.cancelAll()
+    for (const state of this.#open.values()) state.close(error, true)
   }
 
   copies(): Copy[] {
@@ -333,12 +335,6 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#open.delete(name)
     if (isBroken && this.#isKept(name)) this.#broken.add(name)
     this.locator?.reconcile(name)
-  }
-
-  #failAll(error: TuttiError): void {
-    this.administration.refuse(error)
-    this.#borrowed.cancelAll()
-    for (const state of this.#open.values()) state.close(error, true)
   }
 
   #isKept(name: string): boolean {

@@ -1,34 +1,28 @@
 import { aborted, checkSignal, type Deferred, deferred, onAbort } from '../../async.js'
-import { needsUpgrade, releaseOf } from '../../compat/releases.js'
+import { releaseOf } from '../../compat/releases.js'
 import { isGone, messageOf, TuttiError } from '../../errors.js'
 import { checkFlag } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
-import type { MulticastOptions } from '../../runtime/service-channel.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { pack } from '../msgpack/index.js'
 import { ChangeEnvelope } from './change-envelope.js'
 import { Copy, type CopyListener } from './copy.js'
 import { CustomMachine } from './custom-machine.js'
 import { recordInitialState } from './initial-state.js'
-import type { LocalStates, Locator } from './locator.js'
+import type { LocalStates } from './locator.js'
 import type { ToAll } from './messages.js'
 import type { ChangeOptions, ChangeOrigin, Machine, Need } from './options.js'
 import { Replica } from './replica.js'
 import { idOf, REPETITION_BYTES } from './request.js'
-import { WriteQueue, type WriteTarget } from './write-queue.js'
+import { WriteQueue } from './write-queue.js'
 
 const NEEDS_RESULTS: Need = { feature: MACHINES, use: 'a change with an id' }
 
 /** The manager of the open states. */
 export interface StateRegistry extends LocalStates {
-  /** Undefined while this member has no view. */
-  readonly locator: Locator | undefined
-  readonly hasEnoughVoters: boolean
   /** Whether this member holds the copy even if the application does not use it. */
   keeps(copy: Copy): boolean
   remove(state: OpenState, isBroken: boolean): void
-  /** Whether a current copy has unsent writes, which the states with `trailsOtherWrites` must not overtake. */
-  readonly hasUnsentWrites: boolean
   /** A copy has become current, or the application has stopped using one. */
   reviewStaleness(): void
   /** Sends and settles the writes to that state that have waited. */
@@ -44,10 +38,10 @@ interface Handle {
 }
 
 /** A state that is open at this member. It connects the copy and the writes to the application's `Replica`. */
-export class OpenState implements CopyListener, WriteTarget {
+export class OpenState implements CopyListener {
   readonly copy: Copy
   readonly envelope: ChangeEnvelope
-  readonly writes = new WriteQueue(this)
+  readonly writes: WriteQueue
   readonly #registry: StateRegistry
   /** Undefined if the application does not use the state, and this member only keeps it for the others. */
   #handle: Handle | undefined
@@ -56,6 +50,7 @@ export class OpenState implements CopyListener, WriteTarget {
     this.#registry = registry
     this.envelope = new ChangeEnvelope(name)
     this.copy = new Copy(name, registry.nextId(), machine, registry.position, registry.log, registry.context, this)
+    this.writes = new WriteQueue(this.copy, registry)
   }
 
   get isUsed(): boolean {
@@ -86,7 +81,7 @@ export class OpenState implements CopyListener, WriteTarget {
     const handle: Handle = { replica, opening, closed: undefined }
     this.#handle = handle
     if (opening === undefined) return Promise.resolve(replica)
-    this.watchWaits()
+    this.#registry.context.waits.begin()
     const { context, channel } = this.#registry
     const reject = (error: TuttiError): void => handle.opening && this.#release(handle, error)
     const detach = onAbort(signal, () => reject(aborted(signal!)))
@@ -108,50 +103,8 @@ export class OpenState implements CopyListener, WriteTarget {
     this.#registry.remove(this, isBroken)
   }
 
-  mayReply(): boolean {
-    return this.copy.machine instanceof CustomMachine && this.copy.machine.mayReply
-  }
-
   recordInitial(state: unknown): Promise<number | undefined> {
     return recordInitialState(this.copy.machine, state, this.#registry)
-  }
-
-  hasView(): boolean {
-    return this.#registry.locator !== undefined
-  }
-
-  isWritable(): boolean {
-    const { locator, hasEnoughVoters, context, position } = this.#registry
-    if (this.copy.traits.trailsOtherWrites && this.#registry.hasUnsentWrites) return false
-    // The engine may be in a view that this member's copy knows nothing of.
-    const isInView = context.viewTag === position.view.tag
-    return this.copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.copy.name) === true
-  }
-
-  hasEnoughVoters(): boolean {
-    return this.#registry.hasEnoughVoters
-  }
-
-  admit({ feature, use }: Need): TuttiError | undefined {
-    const older = this.#registry.locator!.lacking(feature)
-    if (older !== undefined) return needsUpgrade(use, feature, `upgrade ${older}`)
-    // When the change is applied, its record may be written already, and be the last one.
-    this.#registry.log?.require(feature)
-    return undefined
-  }
-
-  multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown> {
-    const { channel, position, durability } = this.#registry
-    const sent = channel.multicast(message, options)
-    return options.safe && position.view.logged ? sent.then(() => durability.confirmOwn()) : sent
-  }
-
-  withdraw(messages: ReadonlySet<Uint8Array>): ReadonlySet<Uint8Array> {
-    return this.#registry.channel.withdraw(messages)
-  }
-
-  watchWaits(): void {
-    this.#registry.context.waits.begin()
   }
 
   onChange(change: unknown, origin: ChangeOrigin): void {
@@ -204,7 +157,7 @@ export class OpenState implements CopyListener, WriteTarget {
   onSuspended(): void {
     this.writes.suspend()
     this.#unblockTrailing()
-    this.watchWaits()
+    this.#registry.context.waits.begin()
   }
 
   onError(error: TuttiError): void {

@@ -1,37 +1,14 @@
 import { aborted, onAbort } from '../../async.js'
+import { needsUpgrade } from '../../compat/releases.js'
 import { TuttiError } from '../../errors.js'
 import type { MulticastOptions } from '../../runtime/service-channel.js'
 import { type Traffic, WRITE } from '../../runtime/traffic.js'
+import type { Copy } from './copy.js'
+import { mayReply } from './custom-machine.js'
+import type { LocalStates } from './locator.js'
 import type { ResultSlot } from './machine.js'
 import type { ChangeOptions, Need } from './options.js'
 import { repetitionOf } from './request.js'
-
-/** See `Copy`. */
-interface TargetCopy {
-  readonly isCurrent: boolean
-  readonly recorded: number
-  readonly losses: number
-}
-
-/** The state to which the writes go. */
-export interface WriteTarget {
-  readonly copy: TargetCopy
-  /** Whether a change may have a result. */
-  mayReply(): boolean
-  /** False from the end of this member's incarnation until its next view. */
-  hasView(): boolean
-  /** Whether a change that is sent now is expected to be applied, and not to be void. */
-  isWritable(): boolean
-  /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */
-  hasEnoughVoters(): boolean
-  /** A change with that need is about to be sent. Returns an error if this view does not allow that. */
-  admit(need: Need): TuttiError | undefined
-  /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
-  multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown>
-  /** Takes back those of the messages that have not been sent, and returns them. */
-  withdraw(messages: ReadonlySet<Uint8Array>): ReadonlySet<Uint8Array>
-  watchWaits(): void
-}
 
 interface Write extends ResultSlot {
   /** The message of the latest attempt. */
@@ -68,7 +45,8 @@ interface Attempt {
  * that an exclusion has interrupted.
  */
 export class WriteQueue {
-  readonly #target: WriteTarget
+  readonly #copy: Copy
+  readonly #states: LocalStates
   /** The writes that were void. They precede the unsent ones. */
   readonly #repeats = new Set<Write>()
   #unsent = new Set<Write>()
@@ -77,8 +55,9 @@ export class WriteQueue {
   readonly #withheld = new Map<Write, TuttiError | undefined>()
   #closed: TuttiError | undefined
 
-  constructor(target: WriteTarget) {
-    this.#target = target
+  constructor(copy: Copy, states: LocalStates) {
+    this.#copy = copy
+    this.#states = states
   }
 
   /** The first write that waits for the state or for voters, rather than for its delivery. */
@@ -130,9 +109,9 @@ export class WriteQueue {
         withdrawal,
         settle,
       }
-      if (!this.hasUnsent && this.#target.isWritable()) return this.#send(write)
+      if (!this.hasUnsent && this.#isWritable()) return this.#send(write)
       this.#unsent.add(write)
-      this.#target.watchWaits()
+      this.#states.context.waits.begin()
     })
   }
 
@@ -146,19 +125,19 @@ export class WriteQueue {
     if (this.#closed !== undefined) attempt.write.settle(this.#closed)
     else if (attempt.write.withdrawal?.signal.aborted) this.#finish(attempt.write, outdated())
     else this.#repeats.add(attempt.write)
-    this.#target.watchWaits()
+    this.#states.context.waits.begin()
     return undefined
   }
 
   /** Sends and settles what has waited, as far as the state allows. */
   flush(): void {
-    if (!this.#target.copy.isCurrent) return
+    if (!this.#copy.isCurrent) return
     for (const [write, error] of this.#withheld) {
-      if (error === undefined && !this.#target.hasEnoughVoters()) continue
+      if (error === undefined && !this.#states.hasEnoughVoters) continue
       this.#withheld.delete(write)
       this.#conclude(write, error)
     }
-    if (!this.#target.isWritable()) return
+    if (!this.#isWritable()) return
     for (const writes of [this.#repeats, this.#unsent]) {
       for (const write of writes) this.#send(write)
       writes.clear()
@@ -173,13 +152,13 @@ export class WriteQueue {
   takeBack(isAffected: (need: Need | undefined) => boolean = () => true): void {
     const affected = this.#undelivered.filter(({ write }) => isAffected(write.needs))
     if (affected.length === 0) return
-    const withdrawn = this.#target.withdraw(new Set(affected.map(({ write }) => write.message)))
+    const withdrawn = this.#states.channel.withdraw(new Set(affected.map(({ write }) => write.message)))
     if (withdrawn.size === 0) return
     const attempts = this.#undelivered.filter(({ write }) => withdrawn.has(write.message))
     this.#undelivered = this.#undelivered.filter(({ write }) => !withdrawn.has(write.message))
     for (const attempt of attempts) attempt.outcome = 'void'
     this.#unsent = new Set([...attempts.map(({ write }) => write), ...this.#unsent])
-    this.#target.watchWaits()
+    this.#states.context.waits.begin()
   }
 
   /** Withdraws the conditional writes, and puts withheld results in doubt, because the copy may be outdated. */
@@ -211,20 +190,45 @@ export class WriteQueue {
 
   #send(write: Write): void {
     if (write.isObsolete?.()) return write.settle()
-    const refusal = write.needs && this.#target.admit(write.needs)
+    const refusal = write.needs && this.#admit(write.needs)
     if (refusal !== undefined) return write.settle(refusal)
     if (write.request !== undefined) this.#stamp(write, write.request)
     const attempt: Attempt = { write, outcome: 'unknown', isDetached: false }
     this.#undelivered.push(attempt)
     const { message, safe, traffic, withdrawal } = write
-    this.#target.multicast(message, { safe, traffic, signal: withdrawal?.signal }).then(
+    this.#multicast(message, { safe, traffic, signal: withdrawal?.signal }).then(
       () => this.#onSent(attempt),
       (error: TuttiError) => this.#onLost(attempt, error.code === 'ERR_TUTTI_ABORTED' ? outdated() : error),
     )
   }
 
+  /** Whether a change that is sent now is expected to be applied, and not to be void. */
+  #isWritable(): boolean {
+    const { locator, hasEnoughVoters, context, position } = this.#states
+    if (this.#copy.traits.trailsOtherWrites && this.#states.hasUnsentWrites) return false
+    // The engine may be in a view that this member's copy knows nothing of.
+    const isInView = context.viewTag === position.view.tag
+    return this.#copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.#copy.name) === true
+  }
+
+  /** A change with that need is about to be sent. Returns an error if this view does not allow that. */
+  #admit({ feature, use }: Need): TuttiError | undefined {
+    const older = this.#states.locator!.lacking(feature)
+    if (older !== undefined) return needsUpgrade(use, feature, `upgrade ${older}`)
+    // When the change is applied, its record may be written already, and be the last one.
+    this.#states.log?.require(feature)
+    return undefined
+  }
+
+  /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
+  #multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown> {
+    const { channel, position, durability } = this.#states
+    const sent = channel.multicast(message, options)
+    return options.safe && position.view.logged ? sent.then(() => durability.confirmOwn()) : sent
+  }
+
   #stamp(write: Write, request: Uint8Array): void {
-    const { recorded, losses } = this.#target.copy
+    const { recorded, losses } = this.#copy
     write.result = undefined
     // The count falls if a restart from logs has removed the last changes.
     write.recorded = write.isInDoubt ? Math.min(write.recorded, recorded) : recorded
@@ -238,11 +242,11 @@ export class WriteQueue {
     if (outcome === 'void') return
     attempt.isDetached = !write.safe
     // With logs every message is safe, so its result may come only with the exclusion.
-    if (attempt.isDetached && !this.#target.hasView()) this.abandon()
-    if (!write.safe || (outcome === 'applied' && this.#target.hasEnoughVoters())) write.settle()
+    if (attempt.isDetached && this.#states.locator === undefined) this.abandon()
+    if (!write.safe || (outcome === 'applied' && this.#states.hasEnoughVoters)) write.settle()
     // The others delivered it after they had excluded this member, but none of them may have held the state.
     else if (outcome === 'unknown') this.#onLost(attempt, this.#closed ?? unknownFate())
-    else this.#finish(write, outcome === 'applied' && !this.#target.copy.isCurrent ? unknownFate() : undefined)
+    else this.#finish(write, outcome === 'applied' && !this.#copy.isCurrent ? unknownFate() : undefined)
   }
 
   #onLost(attempt: Attempt, error: TuttiError): void {
@@ -254,18 +258,18 @@ export class WriteQueue {
 
   #finish(write: Write, error: TuttiError | undefined): void {
     if (this.#closed !== undefined) return write.settle(error ?? this.#closed)
-    if (this.#target.copy.isCurrent && (error !== undefined || this.#target.hasEnoughVoters())) {
+    if (this.#copy.isCurrent && (error !== undefined || this.#states.hasEnoughVoters)) {
       if (!this.#conclude(write, error)) this.flush()
       return
     }
     this.#withheld.set(write, error)
-    this.#target.watchWaits()
+    this.#states.context.waits.begin()
   }
 
   /** Settles an interrupted write now that the copy is current. Returns false if it will be repeated instead. */
   #conclude(write: Write, cause: TuttiError | undefined): boolean {
     const { request, result, conditional, withdrawal } = write
-    const error = cause ?? (result === undefined && this.#target.mayReply() ? missedResult() : undefined)
+    const error = cause ?? (result === undefined && mayReply(this.#copy.machine) ? missedResult() : undefined)
     const isUnknown = error?.code === 'ERR_TUTTI_FATE_UNKNOWN'
     const isRepeatable = request !== undefined && !conditional && !withdrawal?.signal.aborted
     if (!isRepeatable || !(isUnknown || error?.code === 'ERR_TUTTI_EXCLUDED')) {
@@ -274,7 +278,7 @@ export class WriteQueue {
     }
     write.isInDoubt ||= isUnknown
     this.#repeats.add(write)
-    this.#target.watchWaits()
+    this.#states.context.waits.begin()
     return false
   }
 

@@ -46,8 +46,8 @@ export const backlogMutants = [
   },
   {
     name: 'backlog: repeats the release of a lock before the writes of its holder',
-    file: 'src/services/replica/open-state.ts',
-    find: 'this.copy.traits.trailsOtherWrites && this.#registry.hasUnsentWrites',
+    file: 'src/services/replica/write-queue.ts',
+    find: 'this.#copy.traits.trailsOtherWrites && this.#states.hasUnsentWrites',
     replace: 'false',
     tests,
   },
