@@ -139,6 +139,7 @@ const LAYERS = {
   },
   recipes: {
     layers: [
+      'errors',
       'async',
       'unknown-options',
       'runtime/traffic',

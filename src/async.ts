@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { TuttiError } from './errors.js'
+import { optionError, TuttiError } from './errors.js'
 
 export interface Deferred<T> {
   readonly promise: Promise<T>
@@ -35,7 +35,7 @@ export function aborted(signal: AbortSignal): TuttiError {
 
 export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal !== undefined && typeof signal?.addEventListener !== 'function')
-    throw new TuttiError('ERR_TUTTI_OPTION', 'signal must be an AbortSignal')
+    throw optionError('signal must be an AbortSignal')
 }
 
 export function throwIfAborted(signal: AbortSignal | undefined): void {

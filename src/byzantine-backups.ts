@@ -1,7 +1,7 @@
 // The part of `tutti/log` for Byzantine groups.
 import { checkFingerprints } from './byzantine/keys.js'
 import { Roster } from './byzantine/roster.js'
-import { TuttiError } from './errors.js'
+import { optionError, type TuttiError } from './errors.js'
 import type { BackupSummary } from './log/backup/reader.js'
 import type { Disk } from './log/disk.js'
 import { createLogDirectory, readBackupFile, writeBackupFile } from './node/backup-files.js'
@@ -82,4 +82,4 @@ function summaryOf({ header: { group, takenAtMs }, ledger, unprovenCheckpoint }:
 }
 
 const misused = (file: string, remedy: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_OPTION', `${file} is the backup of a Byzantine group. ${remedy}`)
+  optionError(`${file} is the backup of a Byzantine group. ${remedy}`)

@@ -96,10 +96,27 @@ export function invariant(condition: boolean, rule: string): asserts condition {
   if (!condition) throw new Error(`tutti invariant broken: ${rule}`)
 }
 
-const GONE_CODES = ['ERR_TUTTI_NOT_MEMBER', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN']
-
 /** Whether a send failed because its receiver or this member is no longer in the view. */
-export const isGone = (error: unknown): boolean => error instanceof TuttiError && GONE_CODES.includes(error.code)
+export const isGone = (error: unknown): boolean =>
+  hasCode(error, 'ERR_TUTTI_NOT_MEMBER', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN')
 
 /** The text of anything that was thrown. */
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+
+export const hasCode = (error: unknown, ...codes: readonly ErrorCode[]): boolean =>
+  error instanceof TuttiError && codes.includes(error.code)
+
+export const optionError = (problem: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', problem)
+
+/** The failure of a state or its transfer. The text of `cause` follows the problem. */
+export const stateError = (problem: string, cause: unknown): TuttiError =>
+  new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause })
+
+/** Returns undefined if `read` throws. Only for failures whose error says nothing that the caller could use. */
+export function attempt<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch {
+    return undefined
+  }
+}

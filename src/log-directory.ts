@@ -3,7 +3,7 @@
  * the files.
  */
 import { backupByzantineLog, inspectByzantineBackup, restoreByzantineLog } from './byzantine-backups.js'
-import { TuttiError } from './errors.js'
+import { optionError } from './errors.js'
 import { type BackupSummary, isByzantineBackup, openWholeBackup, verifyBackup } from './log/backup/reader.js'
 import { restore } from './log/backup/restore.js'
 import { copyStoppedLog } from './log/backup/stopped.js'
@@ -160,7 +160,7 @@ export async function restoreLog(file: string, dir: string, options: RestoreOpti
 async function isByzantine(file: string, options: unknown): Promise<boolean> {
   if (await isByzantineBackup(readBackupFile(file), file)) return true
   if (options === undefined) return false
-  throw new TuttiError('ERR_TUTTI_OPTION', `${file} is not the backup of a Byzantine group: leave out --members.`)
+  throw optionError(`${file} is not the backup of a Byzantine group: leave out --members.`)
 }
 
 /** Opens the directory of a log that no member uses. */
@@ -174,7 +174,7 @@ async function openExisting(dir: string): Promise<Disk> {
   const names = (await disk?.list())?.map(({ name }) => name) ?? []
   if (disk !== undefined && names.some(isLogFile)) return disk
   await disk?.release()
-  throw new TuttiError('ERR_TUTTI_OPTION', `${dir} is not a directory with a message log.`)
+  throw optionError(`${dir} is not a directory with a message log.`)
 }
 
 const isLogFile = (name: string): boolean =>

@@ -1,6 +1,6 @@
 // Handles options that a call does not know. New calls reject them. Calls that ignored them in a release must keep
 // working, so they warn instead. Neither check allocates anything if the options are right.
-import { TuttiError } from './errors.js'
+import { optionError } from './errors.js'
 
 /** A program that passes its data in place of the options has any number of keys. */
 const WARNINGS_PER_CALL_MAX = 16
@@ -48,10 +48,8 @@ export function warnOfIgnoredOption(call: string, option: string, advice: string
 /** @throws TuttiError ERR_TUTTI_OPTION unless `options` is undefined or an object with known keys */
 export function rejectUnknownOptions(call: string, options: unknown, known: ReadonlySet<string>): void {
   if (options === undefined) return
-  if (!isOptions(options))
-    throw new TuttiError('ERR_TUTTI_OPTION', `${call}: options must be an object, not ${kindOf(options)}`)
-  for (const key in options)
-    if (!known.has(key)) throw new TuttiError('ERR_TUTTI_OPTION', `${call}: ${unknownOption(key, known)}`)
+  if (!isOptions(options)) throw optionError(`${call}: options must be an object, not ${kindOf(options)}`)
+  for (const key in options) if (!known.has(key)) throw optionError(`${call}: ${unknownOption(key, known)}`)
 }
 
 /** Names the option, the known one that it resembles, and all known ones. @param prefix  of a nested option: `log.` */

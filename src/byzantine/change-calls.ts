@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import type { ListedMember } from './messages.js'
 import { isSameList } from './roster.js'
 
@@ -16,7 +16,7 @@ export class ChangeCalls {
   /** @throws TuttiError if another call waits for other members */
   add(members: readonly ListedMember[], epoch: number, call: ChangeCall): void {
     if (this.wanted !== undefined && !isSameList(this.wanted.members, members))
-      throw new TuttiError('ERR_TUTTI_OPTION', 'an earlier call of reconfigure waits for other members: abort it first')
+      throw optionError('an earlier call of reconfigure waits for other members: abort it first')
     this.wanted ??= { members, epoch }
     this.#calls.add(call)
   }

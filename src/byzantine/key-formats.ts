@@ -1,6 +1,7 @@
 // Reads keys as people keep them in files and variables. Unlike a secret, a key has a structure, so its surroundings
 // can be repaired without changing it.
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto'
+import { attempt } from '../errors.js'
 
 const PEM_BLOCK = /-----BEGIN ([A-Z\d ]+)-----([^-]*)-----END \1-----/g
 const DER_SEQUENCE = 0x30
@@ -34,6 +35,7 @@ export function decodeKey(key: string | Uint8Array): KeyObject | string {
   const bytes = attempt(() => Buffer.from(key))
   if (bytes === undefined) return `it is ${key === undefined || key === null ? key : `of type ${typeof key}`}`
   const text = asciiOf(bytes)
+  // OpenSSL reports only "unsupported" for whatever it cannot decode.
   return attempt(() => fromPem(bytes.toString())) ?? fromDer(bytes) ?? fromUntidyPem(text) ?? causeOf(text, key)
 }
 
@@ -78,13 +80,4 @@ function fromUntidyPem(text: string): KeyObject | string | undefined {
 function causeOf(text: string, key: string | Uint8Array): string {
   if (typeof key === 'string' && /^0.*\ufffd/s.test(key)) return 'it is DER that was read as text: pass the bytes'
   return CAUSES.find(([pattern]) => pattern.test(text.trim()))?.[1] ?? 'it has no PEM block, and is not valid DER'
-}
-
-/** OpenSSL reports only "unsupported" for whatever it cannot decode. */
-function attempt<T>(decode: () => T): T | undefined {
-  try {
-    return decode()
-  } catch {
-    return undefined
-  }
 }

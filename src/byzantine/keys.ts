@@ -1,5 +1,5 @@
 import { createPublicKey, KeyObject } from 'node:crypto'
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import { decodeKey } from './key-formats.js'
 import { digestOf } from './roster.js'
 
@@ -10,10 +10,10 @@ export type Key = string | Uint8Array | KeyObject
 export function parseKey(option: string, key: Key, type: 'private' | 'public'): KeyObject {
   const expected = `${option} must be a ${type} P-256 key, as PEM or KeyObject (\`tutti key\` creates a pair)`
   const parsed = key instanceof KeyObject ? key : decodeKey(key)
-  if (typeof parsed === 'string') throw new TuttiError('ERR_TUTTI_OPTION', `${expected}, but ${parsed}`)
+  if (typeof parsed === 'string') throw optionError(`${expected}, but ${parsed}`)
   const kind = parsed.asymmetricKeyDetails?.namedCurve ?? parsed.asymmetricKeyType ?? 'symmetric'
   if (parsed.type === type && kind === 'prime256v1') return parsed
-  throw new TuttiError('ERR_TUTTI_OPTION', `${expected}, but it is a ${parsed.type} ${kind} key`)
+  throw optionError(`${expected}, but it is a ${parsed.type} ${kind} key`)
 }
 
 /** The JWK thumbprint (RFC 7638) in hexadecimal. Both keys of a pair have the same one. */
@@ -45,12 +45,11 @@ export function checkFingerprints(name: string, own: string, fingerprints: Reado
   const owners = new Map<string, string>()
   for (const [member, fingerprint] of fingerprints) {
     const other = owners.get(fingerprint)
-    if (other !== undefined)
-      throw new TuttiError('ERR_TUTTI_OPTION', `${other} and ${member} have the same key in byzantine.members`)
+    if (other !== undefined) throw optionError(`${other} and ${member} have the same key in byzantine.members`)
     owners.set(fingerprint, member)
   }
   const owner = owners.get(own)
   if (owner === name) return
   const actual = owner === undefined ? 'no key in byzantine.members' : `the public key of ${owner}`
-  throw new TuttiError('ERR_TUTTI_OPTION', `byzantine.key must be the private key of ${name}, but matches ${actual}`)
+  throw optionError(`byzantine.key must be the private key of ${name}, but matches ${actual}`)
 }

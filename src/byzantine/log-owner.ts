@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError, type TuttiError } from '../errors.js'
 import { RECORD_TYPES } from '../log/record.js'
 import type { LogPort } from '../ports.js'
 import { JOURNAL_RECORD, type JournalRecord } from './messages.js'
@@ -64,4 +64,4 @@ export class LogOwner {
 }
 
 export const foreign = (owner: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_OPTION', `the log belongs to ${owner}: restore those options, or use another log.dir`)
+  optionError(`the log belongs to ${owner}: restore those options, or use another log.dir`)

@@ -1,6 +1,6 @@
 // A succession names the members of the next epoch. With the approvals of 2k + 1 members of the current one, it can be
 // the content of a batch, which ends the epoch.
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import { NAME_BYTES_MAX } from '../wire/limits.js'
 import { PURPOSE } from './equivocation.js'
 import type { ListedMember, Succession } from './messages.js'
@@ -17,7 +17,7 @@ export const approvalText = (scope: string, lineage: string, list: string): stri
 
 export function checkSize(size: number): void {
   if (size < 4 || size > MEMBERS_MAX || size % 3 !== 1)
-    throw refused(`a Byzantine group needs 3k + 1 members for k faults (4, 7, 10 … ${MEMBERS_MAX}), not ${size}`)
+    throw optionError(`a Byzantine group needs 3k + 1 members for k faults (4, 7, 10 … ${MEMBERS_MAX}), not ${size}`)
 }
 
 /**
@@ -28,19 +28,20 @@ export function successorOf(roster: Roster, members: readonly ListedMember[]): R
   const isSorted = members.every(({ name }, i) => name > (members[i - 1]?.name ?? ''))
   const areNames = isSorted && members.every(({ name }) => Buffer.byteLength(name) <= NAME_BYTES_MAX)
   checkSize(members.length)
-  if (!areNames) throw refused(`the names of members must have 1 to ${NAME_BYTES_MAX} bytes`)
+  if (!areNames) throw optionError(`the names of members must have 1 to ${NAME_BYTES_MAX} bytes`)
   const next = roster.with(members, FIRST_EPOCH)
   const owners = new Map<string, string>()
   for (const [name, fingerprint] of next.signatures.fingerprints) {
-    if (owners.has(fingerprint)) throw refused(`${owners.get(fingerprint)} and ${name} have the same key in members`)
+    if (owners.has(fingerprint))
+      throw optionError(`${owners.get(fingerprint)} and ${name} have the same key in members`)
     owners.set(fingerprint, name)
   }
-  if (next.digest === roster.digest) throw refused('the group has these members already')
+  if (next.digest === roster.digest) throw optionError('the group has these members already')
   const stayers = members.filter(member => roster.members.some(each => isSameMember(each, member))).length
   // B25: a newcomer takes the state from k + 1 members of its own list.
   const stayersMin = next.faultsMax + 1 + Math.min(next.faultsMax, roster.faultsMax)
   if (stayers >= stayersMin) return next
-  throw refused(
+  throw optionError(
     `a change from ${roster.size} to ${next.size} members must keep the names and keys of ${stayersMin}, which hand over the state, but keeps ${stayers}: make it in several steps`,
   )
 }
@@ -70,5 +71,3 @@ export function approvedBy(roster: Roster, succession: Succession): Roster | und
  */
 export const concerns = ({ roster, epoch, lineage }: Succession, current: Roster, currentLineage: string): boolean =>
   roster === current.digest && lineage === currentLineage && isSameEpoch(epoch, current.epoch)
-
-const refused = (problem: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', problem)

@@ -7,7 +7,7 @@ import type { Ledger } from '../byzantine/ledger.js'
 import { Roster } from '../byzantine/roster.js'
 import { SnapshotStore } from '../byzantine/snapshot-store.js'
 import { Upgrade } from '../byzantine/upgrade.js'
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
@@ -17,7 +17,7 @@ import { LogWarnings } from '../services/checkpoint/warnings.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 
 export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): Roster {
-  if (signatures === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'a Byzantine group needs ports.signatures')
+  if (signatures === undefined) throw optionError('a Byzantine group needs ports.signatures')
   const { group, messageBytesMax, state } = options
   const { checkpointBytes } = options.byzantine!
   const settings = { group, messageBytesMax, checkpointBytes, hasState: state !== undefined, hasLog: log !== undefined }
@@ -59,7 +59,7 @@ function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: 
   if (own !== undefined) return own
   if (position.successions.some(({ roster }) => roster === listed.digest)) throw removal(listed.settings.group)
   const problem = `the log ends while ${name} has another key: restore that key, or start the new one with an empty log.dir`
-  throw new TuttiError('ERR_TUTTI_OPTION', problem)
+  throw optionError(problem)
 }
 
 function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices {

@@ -4,7 +4,7 @@ import { ReleaseSurvey } from '../compat/release-survey.js'
 import type { EngineConfig } from '../contract/config.js'
 import type { EngineEvent } from '../contract/events.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import { INSPECT, type Inspect, print } from '../inspect.js'
 import { Mismatches } from '../mismatches.js'
 import type { ClockPort, Ports } from '../ports.js'
@@ -251,20 +251,16 @@ export class Group extends Messenger<GroupEvents> {
     checkName('the channel name', name)
     checkKeys('options', options, CHANNEL_OPTIONS)
     const receive = options.receive === undefined ? undefined : checkFlag('receive', options.receive)
-    if (name.startsWith(RESERVED))
-      throw new TuttiError('ERR_TUTTI_OPTION', `names of channels must not begin with '${RESERVED}': ${name}`)
+    if (name.startsWith(RESERVED)) throw optionError(`names of channels must not begin with '${RESERVED}': ${name}`)
     const tag = channelTag(name)
     const open = this.#channels.get(tag)
     if (open?.name === name) {
       if (receive === undefined || receive === open.receive) return open
       const problem = `the channel ${name} is open with receive: ${open.receive}`
-      throw new TuttiError('ERR_TUTTI_OPTION', `${problem}: pass the same option everywhere, or close it first`)
+      throw optionError(`${problem}: pass the same option everywhere, or close it first`)
     }
     if (open !== undefined || this.#registry.has(tag))
-      throw new TuttiError(
-        'ERR_TUTTI_OPTION',
-        `the channels ${open?.name ?? 'of tutti'} and ${name} have the same tag: rename one of them`,
-      )
+      throw optionError(`the channels ${open?.name ?? 'of tutti'} and ${name} have the same tag: rename one of them`)
     const channel: Channel = new Channel(name, this, this.#messaging, receive ?? this.#context.options.receive, () => {
       if (this.#channels.get(tag) !== channel) return
       this.#channels.delete(tag)
@@ -413,7 +409,7 @@ export class Group extends Messenger<GroupEvents> {
   async checkpoint(state?: Checkpoint): Promise<{ readonly index: number }> {
     this.#lifecycle.checkOpen()
     const { logTransfer } = trusted(this.#services, 'a manual checkpoint')
-    if (logTransfer === undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'this member keeps no log')
+    if (logTransfer === undefined) throw optionError('this member keeps no log')
     return logTransfer.checkpoints.save(state)
   }
 
@@ -460,12 +456,9 @@ export class Group extends Messenger<GroupEvents> {
    */
   rekey(secret: Secret | readonly Secret[], options: Pick<JoinOptions, 'plaintext'> = {}): void {
     if (this.#sealed === undefined)
-      throw new TuttiError(
-        'ERR_TUTTI_OPTION',
-        "this member joined without a secret: restart it with `secret` and plaintext: 'send'",
-      )
+      throw optionError("this member joined without a secret: restart it with `secret` and plaintext: 'send'")
     // `checkKeys` would quote a second secret in its error.
-    if (typeof options === 'string') throw new TuttiError('ERR_TUTTI_OPTION', 'pass several secrets as an array')
+    if (typeof options === 'string') throw optionError('pass several secrets as an array')
     checkKeys('options', options, new Set(['plaintext']))
     this.#sealed.rekey(checkKeyring(this.name, secret, options.plaintext))
   }

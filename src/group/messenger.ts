@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import type { ReleaseSurvey } from '../compat/release-survey.js'
 import type { Delivery, GroupEvent } from '../delivery.js'
-import { TuttiError } from '../errors.js'
+import { optionError, type TuttiError } from '../errors.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { Dispatcher } from '../runtime/dispatcher.js'
 import { EventQueue } from '../runtime/event-queue.js'
@@ -215,8 +215,7 @@ export abstract class Messenger<
     const { context } = this.#messaging
     const messageClass = classWith(options, context.options, this.#class)
     const { isLogged } = context.engine
-    if (options?.durable && !isLogged)
-      throw new TuttiError('ERR_TUTTI_OPTION', 'the group keeps no logs: found it with the option `log`')
+    if (options?.durable && !isLogged) throw optionError('the group keeps no logs: found it with the option `log`')
     if (options?.durable && this.#tag !== 0 && !this.#hasWarnedOfDurable) {
       this.#hasWarnedOfDurable = true
       context.reporter.warn('TUTTI_NOT_REPLAYED', NOT_REPLAYED)

@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import { lastState } from './checkpoint-state.js'
 import type { LogReader } from './log-reader.js'
 import { PersistentState } from './persistent-state.js'
@@ -10,8 +10,7 @@ import { PersistentState } from './persistent-state.js'
 export async function readPersistentState(port: LogReader, visited?: PersistentState): Promise<PersistentState> {
   const persisted = visited ?? new PersistentState()
   if (visited === undefined) for await (const records of port.read(1)) persisted.takeAll(records)
-  if (persisted.isByzantine)
-    throw new TuttiError('ERR_TUTTI_OPTION', 'the log belongs to a Byzantine group, and needs the option `byzantine`')
+  if (persisted.isByzantine) throw optionError('the log belongs to a Byzantine group, and needs the option `byzantine`')
   persisted.undo()
   const state = await lastState(port, persisted)
   if (state !== undefined) persisted.begin(state.header, state.number)

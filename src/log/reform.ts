@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import { fromHex, randomId } from '../wire/bytes.js'
 import { reformedAfter } from '../wire/reforms.js'
 import { encodeView, type Peer } from '../wire/view-codec.js'
@@ -44,7 +44,7 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
     const { last, index, isSalvaged } = persisted
     const self = memberOf(persisted)
     if (last === undefined || self === undefined) {
-      throw new TuttiError('ERR_TUTTI_OPTION', `The member of the log in ${disk.path} has been in no view.`)
+      throw optionError(`The member of the log in ${disk.path} has been in no view.`)
     }
     const incarnation = randomId(random)
     const founder: Peer = {

@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import { validBlocks } from './block.js'
 import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import type { Disk, StartTimer } from './disk.js'
@@ -27,10 +27,7 @@ const LOST_MAX = 10_000
  */
 export async function salvage(from: Disk, to: Disk, timer: StartTimer): Promise<Salvaged> {
   if ((await to.list()).length > 0) {
-    throw new TuttiError(
-      'ERR_TUTTI_OPTION',
-      `The directory ${to.path} must be empty, because the saved records go there.`,
-    )
+    throw optionError(`The directory ${to.path} must be empty, because the saved records go there.`)
   }
   const entries = await from.list()
   const segments = numbered(entries, 'segment')

@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import { type Block, validBlocks } from './block.js'
 import { blocksIn } from './block-reader.js'
 import type { Disk } from './disk.js'
@@ -53,7 +53,7 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
   const good = headers.filter(each => each !== undefined)
   const header = good.length === 0 ? undefined : { ...good[0], version: good.at(-1)!.version }
   if (header !== undefined && group !== undefined && header.group !== group) {
-    throw new TuttiError('ERR_TUTTI_OPTION', `${disk.path} has the log of the group "${header.group}", not "${group}".`)
+    throw optionError(`${disk.path} has the log of the group "${header.group}", not "${group}".`)
   }
   const segments: Segment[] = []
   let next = files[0]?.first ?? 1

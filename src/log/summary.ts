@@ -1,10 +1,11 @@
+import { attempt } from '../errors.js'
 import type { LogRecord } from '../ports.js'
 import { toHex } from '../wire/bytes.js'
 import { tutti } from '../wire/generated/control.js'
 import { loadCheckpoint } from './checkpoint.js'
 import type { Disk } from './disk.js'
 import { messagesHead } from './messages-record.js'
-import { PersistentState } from './persistent-state.js'
+import { lastIndexIn, PersistentState } from './persistent-state.js'
 import { decodeRecord, type RecordType, typeOf } from './record.js'
 import { type RemovalSummary, summarizeRemovals } from './removed-messages.js'
 import { type LogFault, numbered, scanLog } from './scan.js'
@@ -130,11 +131,5 @@ async function readCheckpoint(
   }
 }
 
-function indexIn(header: Uint8Array): number | undefined {
-  try {
-    const { index, replicas } = tutti.CheckpointHeader.decode(header)
-    return replicas.reduce((last, replica) => Math.max(last, replica.index ?? 0), index) || undefined
-  } catch {
-    return undefined
-  }
-}
+const indexIn = (header: Uint8Array): number | undefined =>
+  attempt(() => lastIndexIn(tutti.CheckpointHeader.decode(header))) || undefined

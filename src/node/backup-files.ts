@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { lstat, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import { type BackupSummary, verifyBackup } from '../log/backup/reader.js'
 import { type Disk, naming } from '../log/disk.js'
 import { numberIn } from '../log/segment.js'
@@ -51,7 +51,7 @@ export async function writeBackupFile(
 
 async function refuseExisting(path: string): Promise<void> {
   if (await lstat(path).catch(() => undefined))
-    throw new TuttiError('ERR_TUTTI_OPTION', `${path} exists already, and a backup overwrites nothing.`)
+    throw optionError(`${path} exists already, and a backup overwrites nothing.`)
 }
 
 const unwritable = (path: string, cause: unknown): TuttiError =>
@@ -69,7 +69,7 @@ export async function createLogDirectory(dir: string, fill: (draft: string) => P
   try {
     if (logFilesIn(await readdir(disk.path)).length > 0) {
       const remedy = `Use another directory, or move that log aside with \`tutti log ${dir} --adopt\`.`
-      throw new TuttiError('ERR_TUTTI_OPTION', `${dir} has a log already, which is never overwritten. ${remedy}`)
+      throw optionError(`${dir} has a log already, which is never overwritten. ${remedy}`)
     }
     // An earlier attempt may have been killed.
     await rm(draft, { recursive: true, force: true })

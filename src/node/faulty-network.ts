@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError, type TuttiError } from '../errors.js'
 import { forwardingTo, NetworkDecorator } from '../network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
 import { HEADER_BYTES, lengthOf } from '../wire/header.js'
@@ -46,7 +46,7 @@ export function parseFaults(spec: string): PacketFaults {
 }
 
 function wrong(message: string): TuttiError {
-  return new TuttiError('ERR_TUTTI_OPTION', `faults: ${message}; for example ${EXAMPLE}`)
+  return optionError(`faults: ${message}; for example ${EXAMPLE}`)
 }
 
 /** Passes a packet or a train on to the layer above. */

@@ -1,6 +1,6 @@
 import { constants } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import { warnOfIgnoredOption } from '../unknown-options.js'
 
 /** The part of a group that leaves. */
@@ -19,7 +19,7 @@ const IN_WORKER =
 export function checkSignals(signals: unknown): readonly NodeJS.Signals[] {
   if (signals === undefined) return []
   if (!Array.isArray(signals) || !signals.every(signal => SIGNALS.includes(signal)))
-    throw new TuttiError('ERR_TUTTI_OPTION', `leaveOn must be an array of ${SIGNALS.join(', ')}`)
+    throw optionError(`leaveOn must be an array of ${SIGNALS.join(', ')}`)
   if (!isMainThread && signals.length > 0) warnOfIgnoredOption('join', 'leaveOn', IN_WORKER)
   return signals
 }

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { attempt } from '../errors.js'
 import { deviceOf, type InterfaceAddress } from './interfaces.js'
 import { binary, type NativeSocket } from './native-socket.js'
 import { routeMtu } from './route-mtu.js'
@@ -34,13 +35,7 @@ function interfaceMtu(at: InterfaceAddress, native: NativeSocket | undefined): n
   return readNumber(`/proc/sys/net/ipv6/conf/${device}/mtu`) ?? ofDevice ?? readNumber(`/sys/class/net/${device}/mtu`)
 }
 
-function readNumber(path: string): number | undefined {
-  try {
-    return Number(readFileSync(path, 'utf8')) || undefined
-  } catch {
-    return undefined
-  }
-}
+const readNumber = (path: string): number | undefined => attempt(() => Number(readFileSync(path, 'utf8'))) || undefined
 
 /** The address that differs in the last bit, and so has the route of the network. */
 const neighbourOf = (address: Uint8Array): Uint8Array => address.with(-1, address.at(-1)! ^ 1)

@@ -1,4 +1,5 @@
 import { getSystemErrorName } from 'node:util'
+import { attempt } from '../errors.js'
 import type { Family } from './interfaces.js'
 
 /*
@@ -101,8 +102,8 @@ async function load(): Promise<Libc | undefined> {
       fcntl: lib.func('int fcntl(int, int, long)'),
       // koffi's declaration omits the status, which is the first argument of the callback.
       watch: koffi.node.poll as never,
-      recvmmsg: optional(() => lib.func('int recvmmsg(int, uintptr_t, unsigned int, int, uintptr_t)')),
-      sendmmsg: optional(() => lib.func('int sendmmsg(int, uintptr_t, unsigned int, int)')),
+      recvmmsg: attempt(() => lib.func('int recvmmsg(int, uintptr_t, unsigned int, int, uintptr_t)')),
+      sendmmsg: attempt(() => lib.func('int sendmmsg(int, uintptr_t, unsigned int, int)')),
       recvfrom: lib.func('intptr_t recvfrom(int, uintptr_t, size_t, int, uintptr_t, uintptr_t)'),
       sendto: lib.func('intptr_t sendto(int, uintptr_t, size_t, int, uintptr_t, unsigned int)'),
       ioctl: lib.func('int ioctl(int, unsigned long, uintptr_t)'),
@@ -114,14 +115,6 @@ async function load(): Promise<Libc | undefined> {
     }
   } catch {
     return undefined // koffi is not installed, or has no binary for this machine; tutti works without it, but slower
-  }
-}
-
-function optional<T>(find: () => T): T | undefined {
-  try {
-    return find()
-  } catch {
-    return undefined
   }
 }
 

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
 import { canonical, type Family, familyOf } from './interfaces.js'
 import { NoEntry } from './lookup.js'
@@ -53,7 +53,7 @@ export function familyError(family: Family, host: ResolvedPeer): TuttiError | un
   const message = isIP(host.address)
     ? `The peer ${host.address} has no IPv${family} address: use only one IP version in \`peers\`.`
     : `The peer "${host.address}" has no IPv${family} address, only ${host.addresses.join(', ')}: use one IP version for all \`peers\`.`
-  return new TuttiError('ERR_TUTTI_OPTION', message)
+  return optionError(message)
 }
 
 const lacks = (family: Family, { addresses }: ResolvedPeer): boolean =>

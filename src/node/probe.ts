@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
 import { unknownOption } from '../unknown-options.js'
 import {
@@ -17,7 +17,7 @@ import {
 import { loadNative } from './native-socket.js'
 import { remedies } from './remedies.js'
 import { openUdpNetwork, type UdpNetwork } from './udp-network.js'
-import { checkUdpOptions, optionError } from './udp-options.js'
+import { checkUdpOptions } from './udp-options.js'
 
 export interface ProbeOptions {
   /** Names or addresses of interfaces. Default: all addresses of this host, in the IP version that `join` uses. */
@@ -100,11 +100,11 @@ const KNOWN = new Set(['interfaces', 'address', 'port', 'listenMs'])
 function checkProbeOptions(options: ProbeOptions): void {
   const { interfaces = [], address = GROUP, port = PORT, listenMs = LISTEN_MS } = options
   const unknown = Object.keys(options).find(key => !KNOWN.has(key))
-  if (unknown !== undefined) throw optionError(unknownOption(unknown, KNOWN))
+  if (unknown !== undefined) throw optionError(`${unknownOption(unknown, KNOWN)}.`)
   if (!Array.isArray(interfaces) || interfaces.some(each => typeof each !== 'string'))
-    throw optionError('`interfaces` must be an array of names or addresses')
+    throw optionError('`interfaces` must be an array of names or addresses.')
   if (!(listenMs >= 0 && listenMs < 2 ** 31))
-    throw optionError(`\`listenMs\` must be a number from 0 to 2^31, not ${listenMs}`)
+    throw optionError(`\`listenMs\` must be a number from 0 to 2^31, not ${listenMs}.`)
   checkUdpOptions({ address, port })
 }
 

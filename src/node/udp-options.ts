@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import type { Endpoint } from '../types.js'
 
 export interface UdpNetworkOptions {
@@ -35,21 +35,16 @@ export interface UdpNetworkOptions {
 export function checkUdpOptions({ address, port, peers, ttl, packetBytes }: UdpNetworkOptions): void {
   const group = address?.replace(/%.*$/, '') ?? ''
   if (!peers && !(isIP(group) && /^(22[4-9]|23\d|ff[0-9a-f]{2}:)/i.test(group))) {
-    throw optionError(`\`address\` must be a multicast address such as 239.1.2.3 or ff15::1, not "${address}"`)
+    throw optionError(`\`address\` must be a multicast address such as 239.1.2.3 or ff15::1, not "${address}".`)
   }
   const portMin = peers ? 0 : 1
   if (!(Number.isInteger(port) && port >= portMin && port <= 65535)) {
-    throw optionError(`\`port\` must be a whole number from ${portMin} to 65535, not ${port}`)
+    throw optionError(`\`port\` must be a whole number from ${portMin} to 65535, not ${port}.`)
   }
   if (!(ttl === undefined || (Number.isInteger(ttl) && ttl >= 0 && ttl <= 255))) {
-    throw optionError(`\`ttl\` must be a whole number from 0 to 255, not ${ttl}`)
+    throw optionError(`\`ttl\` must be a whole number from 0 to 255, not ${ttl}.`)
   }
   if (!(packetBytes === undefined || (Number.isInteger(packetBytes) && packetBytes >= 64 && packetBytes <= 65507))) {
-    throw optionError(`\`packetBytes\` must be a whole number from 64 to 65507, not ${packetBytes}`)
+    throw optionError(`\`packetBytes\` must be a whole number from 64 to 65507, not ${packetBytes}.`)
   }
-}
-
-/** @param problem  a sentence without its full stop */
-export function optionError(problem: string): TuttiError {
-  return new TuttiError('ERR_TUTTI_OPTION', `${problem}.`)
 }

@@ -1,18 +1,19 @@
-import { TuttiError } from 'tutti'
+import type { TuttiError } from 'tutti'
+import { optionError } from '../errors.js'
 import { isKey } from '../services/machines/map.js'
 
 export function checkKey(key: unknown, what: string): void {
   if (isKey(key)) return
-  throw new TuttiError('ERR_TUTTI_OPTION', `${what} must be a string or a number, but its type is ${typeof key}`)
+  throw optionError(`${what} must be a string or a number, but its type is ${typeof key}`)
 }
 
 export function checkFunction(value: unknown, call: string): void {
-  if (typeof value !== 'function') throw new TuttiError('ERR_TUTTI_OPTION', `${call} needs a function`)
+  if (typeof value !== 'function') throw optionError(`${call} needs a function`)
 }
 
 export function wrongOption(name: string, expected: string, value: unknown): TuttiError {
   const given = typeof value === 'number' || value === null ? `not ${value}` : `but its type is ${typeof value}`
-  return new TuttiError('ERR_TUTTI_OPTION', `${name} must be ${expected}, ${given}`)
+  return optionError(`${name} must be ${expected}, ${given}`)
 }
 
 export function checkFlag(name: string, value: unknown): void {

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
-import { type Group, TuttiError } from 'tutti'
+import type { Group, TuttiError } from 'tutti'
 import { abortable } from '../async.js'
+import { hasCode, isGone } from '../errors.js'
 import { type Lease, locksOf } from './locks.js'
 
 /** A member's bid for a leadership or a shard. */
@@ -43,15 +44,6 @@ async function lead(group: Group, { work, subject }: Candidacy, lease: Lease): P
   if (!signal.aborted) await once(signal, 'abort')
 }
 
-const INTERRUPTIONS = [
-  'ERR_TUTTI_ABORTED',
-  'ERR_TUTTI_LEFT',
-  'ERR_TUTTI_LEAVE_TIMEOUT',
-  'ERR_TUTTI_EXCLUDED',
-  'ERR_TUTTI_FATE_UNKNOWN',
-  'ERR_TUTTI_NOT_MEMBER',
-]
-
 /** The errors with which calls fail when a lease ends. */
 const isInterruption = (error: unknown): error is TuttiError =>
-  error instanceof TuttiError && INTERRUPTIONS.includes(error.code)
+  isGone(error) || hasCode(error, 'ERR_TUTTI_ABORTED', 'ERR_TUTTI_LEAVE_TIMEOUT')

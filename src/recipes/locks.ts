@@ -1,5 +1,6 @@
 import { type Group, type Replica, TuttiError } from 'tutti'
 import { abortable, onAbort } from '../async.js'
+import { hasCode } from '../errors.js'
 import { CONTROL, IN_ORDER, type Traffic } from '../runtime/traffic.js'
 import {
   LOCK_BARRIER,
@@ -145,8 +146,7 @@ export class Locks {
         if (!this.#waiting.delete(id)) return
         forget()
         // These errors mean that the name cannot be sent, so there is no claim.
-        const code = error instanceof TuttiError ? error.code : undefined
-        if (code !== 'ERR_TUTTI_OPTION' && code !== 'ERR_TUTTI_MESSAGE_SIZE') void this.#release(name, id, CONTROL)
+        if (!hasCode(error, 'ERR_TUTTI_OPTION', 'ERR_TUTTI_MESSAGE_SIZE')) void this.#release(name, id, CONTROL)
         reject(error)
       }
       const start = (token: bigint) => {

@@ -1,4 +1,5 @@
-import { type Group, type Replica, TuttiError } from 'tutti'
+import type { Group, Replica } from 'tutti'
+import { hasCode } from '../errors.js'
 import { CONTROL } from '../runtime/traffic.js'
 import type { MapChange, MapEntries } from '../services/machines/map.js'
 import { isConfirmed, report } from './shared-state.js'
@@ -65,8 +66,7 @@ export class MapExpiry {
         // Conditional: in another copy, these ids may belong to other timers.
         await isConfirmed(this.#replica.send({ expire }, { conditional: true, traffic: CONTROL }))
       } catch (error) {
-        if (error instanceof TuttiError && error.code === 'ERR_TUTTI_MESSAGE_SIZE' && expire.length > 1)
-          this.#batchMax = expire.length >> 1
+        if (hasCode(error, 'ERR_TUTTI_MESSAGE_SIZE') && expire.length > 1) this.#batchMax = expire.length >> 1
         else {
           if (!this.#isClosed) report(this.#group, `cannot expire entries of the ${this.#replica.name}`, error)
           return ALARM_MS_MAX

@@ -1,4 +1,4 @@
-import { TuttiError } from 'tutti'
+import { optionError } from '../errors.js'
 import { checkKey, wrongOption } from './arguments.js'
 
 const LISTED_MAX = 3
@@ -12,7 +12,7 @@ export function checkKeys(keys: readonly string[]): string[] {
   const distinct = new Set<string>()
   for (const key of keys) {
     checkKey(key, 'the key of a map')
-    if (distinct.has(key)) throw new TuttiError('ERR_TUTTI_OPTION', `map.updateMany got the key ${key} twice`)
+    if (distinct.has(key)) throw optionError(`map.updateMany got the key ${key} twice`)
     distinct.add(key)
   }
   return [...distinct]
@@ -22,7 +22,7 @@ export function checkValues(values: unknown, keys: readonly string[]): void {
   if (Array.isArray(values) && values.length === keys.length) return
   const expected = `an array of length ${keys.length}, with a value for each key`
   const given = Array.isArray(values) ? `its length is ${values.length}` : `its type is ${typeof values}`
-  throw new TuttiError('ERR_TUTTI_OPTION', `the result of map.updateMany's callback must be ${expected}, but ${given}`)
+  throw optionError(`the result of map.updateMany's callback must be ${expected}, but ${given}`)
 }
 
 /** Names keys in a message. */

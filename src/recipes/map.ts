@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { type ChangeOptions, type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
 import { abortable, checkSignal, throwIfAborted } from '../async.js'
+import { hasCode, optionError } from '../errors.js'
 import {
   BARRIER,
   type KeyUpdate,
@@ -458,7 +459,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       const outcome = this.#results.get(id)
       if (outcome !== undefined) return outcome
     } catch (error) {
-      const isExcluded = error instanceof TuttiError && error.code === 'ERR_TUTTI_EXCLUDED'
+      const isExcluded = hasCode(error, 'ERR_TUTTI_EXCLUDED')
       if (isExcluded && options.conditional && !this.#group.signal.aborted) return 'unsent'
       throw error
     } finally {
@@ -544,7 +545,7 @@ const needOf = (lifetime: Lifetime | undefined): ChangeOptions['needs'] => lifet
 
 function notCountable(key: string, by: number): never {
   const why = 'its value is not a number, or the sum would be out of range'
-  throw new TuttiError('ERR_TUTTI_OPTION', `cannot increment ${key} by ${by}: ${why}`)
+  throw optionError(`cannot increment ${key} by ${by}: ${why}`)
 }
 
 function checkWrite(key: string, signal: AbortSignal | undefined): void {

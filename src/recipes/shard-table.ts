@@ -1,5 +1,6 @@
-import { type ChangeOptions, type Group, type Replica, TuttiError } from 'tutti'
+import type { ChangeOptions, Group, Replica } from 'tutti'
 import { onAbort } from '../async.js'
+import { hasCode, optionError } from '../errors.js'
 import { IN_ORDER } from '../runtime/traffic.js'
 import {
   areSame,
@@ -68,7 +69,7 @@ export class ShardTable {
   /** @returns a function that removes the worker */
   enrol(name: string, worker: Worker): () => void {
     if (this.#enrolments.has(name))
-      throw new TuttiError('ERR_TUTTI_OPTION', `this member already works on the shards ${name}: end that call first`)
+      throw optionError(`this member already works on the shards ${name}: end that call first`)
     this.#enrolments.set(name, { worker })
     this.#review(name)
     return () => {
@@ -113,9 +114,7 @@ export class ShardTable {
     const other = this.#group.view.members.find(({ incarnation }) => workers.has(incarnation))
     if (other === undefined) return
     const problem = `${other.name} works on another list of the shards ${name} (${countOf(shards)}, and ${countOf(worker.shards)} here)`
-    worker.fail(
-      new TuttiError('ERR_TUTTI_OPTION', `${problem}: pass the same list, or end all calls before you change it`),
-    )
+    worker.fail(optionError(`${problem}: pass the same list, or end all calls before you change it`))
   }
 
   /** @param enrolment  undefined if this member no longer has a worker for that name */
@@ -157,7 +156,7 @@ export class ShardTable {
     try {
       await this.#replica.send({ ...change, byLoad: true }, { ...options, needs: BY_LOAD })
     } catch (error) {
-      if (!(error instanceof TuttiError && error.code === 'ERR_TUTTI_UNSUPPORTED')) throw error
+      if (!hasCode(error, 'ERR_TUTTI_UNSUPPORTED')) throw error
       await this.#replica.send(change, options)
     }
   }

@@ -1,5 +1,6 @@
 import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
+import { optionError } from '../errors.js'
 import type { ShardList } from '../services/machines/shards.js'
 import { rejectUnknownOptions } from '../unknown-options.js'
 import { checkFlag, checkFunction } from './arguments.js'
@@ -107,4 +108,4 @@ function checkList(list: unknown): ShardList {
 
 const isName = (name: unknown): boolean => typeof name === 'string' && name !== '' && name.length <= NAME_LENGTH_MAX
 
-const wrong = (problem: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', `shards: ${problem}`)
+const wrong = (problem: string): TuttiError => optionError(`shards: ${problem}`)

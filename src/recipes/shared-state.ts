@@ -1,4 +1,5 @@
-import { type Group, TuttiError } from 'tutti'
+import type { Group } from 'tutti'
+import { hasCode, stateError } from '../errors.js'
 
 /** Opens a replicated state once for each group, because all callers in a process share their member's copy. */
 export function oncePerGroup<T>(open: (group: Group) => Promise<T>): (group: Group | Promise<Group>) => Promise<T> {
@@ -21,8 +22,7 @@ export async function isConfirmed(change: Promise<void>): Promise<boolean> {
     await change
     return true
   } catch (error) {
-    const code = error instanceof TuttiError ? error.code : undefined
-    if (code !== 'ERR_TUTTI_EXCLUDED' && code !== 'ERR_TUTTI_FATE_UNKNOWN') throw error
+    if (!hasCode(error, 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN')) throw error
     return false
   }
 }
@@ -30,9 +30,7 @@ export async function isConfirmed(change: Promise<void>): Promise<boolean> {
 /** Reports a failure of work that no caller waits for. Once this member is leaving, the others take that work over. */
 export function report(group: Group, what: string, cause: unknown): void {
   if (group.signal.aborted) return
-  const error = new TuttiError('ERR_TUTTI_STATE', `${what}: ${cause instanceof Error ? cause.message : cause}`, {
-    cause,
-  })
+  const error = stateError(what, cause)
   if (group.listenerCount('error') > 0) group.emit('error', error)
   else process.emitWarning(`group ${group.name}: ${error.message}`, { type: 'TuttiWarning', code: error.code })
 }

@@ -3,6 +3,7 @@ import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
 import { type Outcome, PROTOCOLS } from '../commit/decision.js'
 import { describe, type PendingTransaction } from '../commit/entry.js'
+import { optionError } from '../errors.js'
 import type { TransactionManager } from '../services/transactions/manager.js'
 import type {
   Committed,
@@ -139,7 +140,7 @@ export class Transactions {
 }
 
 const wrong = (rule: string, value: unknown): TuttiError =>
-  new TuttiError('ERR_TUTTI_OPTION', `${rule}, not ${inspect(value, { depth: 0, maxStringLength: 60 })}`)
+  optionError(`${rule}, not ${inspect(value, { depth: 0, maxStringLength: 60 })}`)
 
 function checkText(what: string, value: unknown): void {
   if (typeof value !== 'string' || value === '') throw wrong(`${what} must be a string that is not empty`, value)

@@ -1,5 +1,5 @@
 import type { Key } from '../byzantine/keys.js'
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import { checkKeys, checkMemberList, checkOptions } from './options.js'
 
 type Members = Readonly<Record<string, Key>>
@@ -69,13 +69,9 @@ export function checkNewGroup(group: string | undefined, options: ByzantineResto
   checkText('trustCheckpoint', trustCheckpoint)
   if (group !== undefined) checkOptions(group, {})
   if (!names.includes(name))
-    throw new TuttiError(
-      'ERR_TUTTI_OPTION',
-      `name (--name) must be the member whose log this will be: one of ${names.join(', ')}`,
-    )
+    throw optionError(`name (--name) must be the member whose log this will be: one of ${names.join(', ')}`)
 }
 
 function checkText(option: string, value: unknown): void {
-  if (value !== undefined && typeof value !== 'string')
-    throw new TuttiError('ERR_TUTTI_OPTION', `${option} must be a string`)
+  if (value !== undefined && typeof value !== 'string') throw optionError(`${option} must be a string`)
 }

@@ -4,7 +4,7 @@ import type { Outbox } from '../contract/outbox.js'
 import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
 import type { Blocker } from '../engine/engine.js'
 import type { MemberEngine } from '../engine/member-engine.js'
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import { type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
 import type { Ports } from '../ports.js'
@@ -192,10 +192,7 @@ export class Driver {
   /** @throws TuttiError if a quorum is alive, or this member never votes */
   reform(): void {
     if (this.#engine.self.role === 'non-voter') {
-      throw new TuttiError(
-        'ERR_TUTTI_OPTION',
-        'a member with voter: false cannot re-form the group: call reform() at a voter',
-      )
+      throw optionError('a member with voter: false cannot re-form the group: call reform() at a voter')
     }
     if (!this.#engine.isStranded) {
       throw new TuttiError('ERR_TUTTI_QUORUM', 'a quorum of the view is alive, so the group continues by itself')

@@ -1,5 +1,5 @@
 import { Batch, type DeliveredEvent, Delivery, type GroupEvent, type Message, type MessageReader } from '../delivery.js'
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import type { ViewEvent } from '../types.js'
 import { viewEvent } from '../view/published.js'
 import { condense, type QueuedEvent } from './condensed-views.js'
@@ -273,7 +273,7 @@ export class EventQueue {
   iterate(): AsyncIterableIterator<GroupEvent> {
     return iterate({
       open: () => {
-        if (this.#isIterated) throw new TuttiError('ERR_TUTTI_OPTION', 'the group has an iterator already')
+        if (this.#isIterated) throw optionError('the group has an iterator already')
         this.#isIterated = true
       },
       next: () => this.#next(),

@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import type { MemberMeta } from '../types.js'
 import { META_BYTES_MAX } from '../wire/limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from '../wire/meta.js'
@@ -9,25 +9,27 @@ import { decodeMeta, encodeMeta, metaBytes } from '../wire/meta.js'
  */
 export function checkMeta(meta: unknown): MemberMeta | undefined {
   if (meta === undefined) return undefined
-  if (!isPlain(meta)) throw wrong('meta must be a plain object, such as { port: 3000 }')
+  if (!isPlain(meta)) throw optionError('meta must be a plain object, such as { port: 3000 }')
   checkJson(meta, 'meta', [])
   const bytes = metaBytes(meta)
   if (bytes > META_BYTES_MAX)
-    throw wrong(`meta has ${bytes} bytes as JSON, and the limit is ${META_BYTES_MAX}: keep larger data in a shared map`)
+    throw optionError(
+      `meta has ${bytes} bytes as JSON, and the limit is ${META_BYTES_MAX}: keep larger data in a shared map`,
+    )
   return decodeMeta(encodeMeta(meta))
 }
 
 /** @param parents  the objects and arrays that contain `value` */
 function checkJson(value: unknown, path: string, parents: readonly unknown[]): void {
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return
-  if (parents.includes(value)) throw wrong(`${path} contains itself`)
-  if (parents.length > META_BYTES_MAX) throw wrong(`meta has more than ${META_BYTES_MAX} bytes as JSON`)
+  if (parents.includes(value)) throw optionError(`${path} contains itself`)
+  if (parents.length > META_BYTES_MAX) throw optionError(`meta has more than ${META_BYTES_MAX} bytes as JSON`)
   const inside = [...parents, value]
   if (Array.isArray(value)) for (const [i, item] of value.entries()) checkJson(item, `${path}[${i}]`, inside)
   else if (isPlain(value)) {
     for (const [key, field] of Object.entries(value))
       if (field !== undefined) checkJson(field, `${path}.${key}`, inside)
-  } else throw wrong(`${path} must be a string, a finite number, a boolean, null, an array or a plain object`)
+  } else throw optionError(`${path} must be a string, a finite number, a boolean, null, an array or a plain object`)
 }
 
 /** Also for objects of another realm. */
@@ -36,5 +38,3 @@ function isPlain(value: unknown): value is MemberMeta {
   const prototype = Object.getPrototypeOf(value)
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
-
-const wrong = (message: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', message)

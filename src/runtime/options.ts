@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net'
 import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../byzantine/roster.js'
 import type { EngineConfig } from '../contract/config.js'
 import type { LoggedKnowledge } from '../engine/engine.js'
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import { checkKeyring, type Keyring } from '../seal/keyring.js'
 import type { Endpoint, GroupState, MemberMeta, Order } from '../types.js'
@@ -137,7 +137,7 @@ export function checkOptions(
   checkName('name', name)
   checkKeys('limits', limits, KNOWN_LIMITS)
   if (partition !== 'majority' && partition !== 'continue')
-    throw wrong(`partition is 'majority' or 'continue', not ${show(partition)}`)
+    throw optionError(`partition is 'majority' or 'continue', not ${show(partition)}`)
   const port = whole('port', options.port ?? DEFAULT_PORT, 1, 65_535)
   return {
     group,
@@ -255,7 +255,7 @@ export function checkSendOptions(options: { readonly signal?: unknown }, isTell 
 /** @throws TuttiError if `value` is not an order */
 export function checkOrder(what: string, value: unknown): Order {
   if (ORDERS.includes(value as Order)) return value as Order
-  throw wrong(`${what} is 'fifo', 'causal' or 'total', not ${show(value)}`)
+  throw optionError(`${what} is 'fifo', 'causal' or 'total', not ${show(value)}`)
 }
 
 type Voting = Pick<CheckedOptions, 'servers' | 'expect' | 'quorumMin' | 'votersMax' | 'witness' | 'voter'>
@@ -269,24 +269,25 @@ function votingOf(options: JoinOptions): Voting {
   const quorumMin = options.quorumMin === undefined ? majority : whole('quorumMin', options.quorumMin, 1, MEMBERS_MAX)
   if (votersMax !== undefined) whole('votersMax', votersMax, VOTERS_MAX_MIN, MEMBERS_MAX)
   if (servers !== undefined && (quorumMin! < majority! || quorumMin! > servers))
-    throw wrong(`servers: ${servers} implies quorumMin: ${majority}, so it cannot be ${quorumMin}: omit it`)
+    throw optionError(`servers: ${servers} implies quorumMin: ${majority}, so it cannot be ${quorumMin}: omit it`)
   for (const [option, voters] of Object.entries({ servers, quorumMin }))
     if ((voters ?? 0) > (votersMax ?? MEMBERS_MAX))
-      throw wrong(`${option} counts voters, so it cannot be ${voters} with votersMax: ${votersMax}`)
-  if (!voter && witness) throw wrong('a witness votes, so voter: false is not possible')
-  if (!voter && log !== undefined) throw wrong('a member with voter: false cannot keep a log')
+      throw optionError(`${option} counts voters, so it cannot be ${voters} with votersMax: ${votersMax}`)
+  if (!voter && witness) throw optionError('a witness votes, so voter: false is not possible')
+  if (!voter && log !== undefined) throw optionError('a member with voter: false cannot keep a log')
   // A non-voter may share its options with the servers, but has no say in the rules of the group.
   if (!voter) return { servers: undefined, expect, quorumMin: undefined, votersMax: undefined, witness, voter }
   return { servers, expect, quorumMin, votersMax, witness, voter }
 }
 
 function confirmOf({ confirm = 'all', voter, log, servers }: JoinOptions): 'majority' | undefined {
-  if (confirm !== 'all' && confirm !== 'majority') throw wrong(`confirm is 'all' or 'majority', not ${show(confirm)}`)
+  if (confirm !== 'all' && confirm !== 'majority')
+    throw optionError(`confirm is 'all' or 'majority', not ${show(confirm)}`)
   if (confirm === 'all' || voter === false) return undefined
   const missing = Object.entries({ log, servers }).flatMap(([option, value]) => (value === undefined ? option : []))
   if (missing.length === 0) return confirm
   const remedy = `pass ${missing.join(' and ')}, or voter: false if this member is not a server`
-  throw wrong(`confirm: 'majority' relies on the logs of a majority of the servers: ${remedy}`)
+  throw optionError(`confirm: 'majority' relies on the logs of a majority of the servers: ${remedy}`)
 }
 
 function explicitOf({ failureTimeoutMs, partition, slowMember, limits }: JoinOptions): GroupWideOption[] {
@@ -302,7 +303,7 @@ function roleOf({ witness, voter }: CheckedOptions): Role | undefined {
 function capOf(rate: unknown): number | undefined {
   if (rate === undefined || rate === Number.POSITIVE_INFINITY) return undefined
   if (typeof rate === 'number' && rate >= BYTES_PER_SECOND_MIN) return rate
-  throw wrong(
+  throw optionError(
     `bytesPerSecondMax must be a number of at least ${BYTES_PER_SECOND_MIN}, or Infinity for no cap, not ${show(rate)}`,
   )
 }
@@ -310,7 +311,8 @@ function capOf(rate: unknown): number | undefined {
 function slowMsOf(slowMember: unknown): number {
   if (slowMember === 'wait') return 0
   const { afterMs, then } = (slowMember ?? {}) as { afterMs?: unknown; then?: unknown }
-  if (then !== 'exclude') throw wrong(`slowMember is 'wait' or { afterMs, then: 'exclude' }, not ${show(slowMember)}`)
+  if (then !== 'exclude')
+    throw optionError(`slowMember is 'wait' or { afterMs, then: 'exclude' }, not ${show(slowMember)}`)
   warnOfUnknownOptions('slowMember', slowMember, new Set(['afterMs', 'then']))
   return whole('slowMember.afterMs', afterMs, 100, 3_600_000)
 }
@@ -329,11 +331,11 @@ export function address6Of(group: string): string {
 
 export function checkKeys(what: string, given: unknown, known: ReadonlySet<string>): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw wrong(`${what} must be an object, not ${show(given)}`)
+    throw optionError(`${what} must be an object, not ${show(given)}`)
   const prefix = what === 'options' ? '' : `${what}.`
   // Without `Object.keys`, which would allocate an array for each message.
   for (const key in given) {
-    if (!known.has(key)) throw wrong(unknownOption(key, known, prefix))
+    if (!known.has(key)) throw optionError(unknownOption(key, known, prefix))
   }
 }
 
@@ -342,25 +344,25 @@ function checkPlaces(options: JoinOptions): void {
   for (const [parent, known] of Object.entries({ limits: KNOWN_LIMITS, log: KNOWN_OF_LOG }))
     for (const key in options)
       if (known.has(key))
-        throw wrong(`unknown option ${key} (did you mean ${parent}.${key}?); known are ${[...KNOWN].join(', ')}`)
+        throw optionError(`unknown option ${key} (did you mean ${parent}.${key}?); known are ${[...KNOWN].join(', ')}`)
 }
 
 export function checkName(what: string, name: unknown): void {
   const bytes = typeof name === 'string' ? new TextEncoder().encode(name).length : 0
   if (bytes < 1 || bytes > NAME_BYTES_MAX)
-    throw wrong(`${what} must be a string of 1 to ${NAME_BYTES_MAX} bytes, not ${show(name)}`)
+    throw optionError(`${what} must be a string of 1 to ${NAME_BYTES_MAX} bytes, not ${show(name)}`)
   if (/\p{Surrogate}/u.test(name as string))
-    throw wrong(`${what} has an incomplete character, which UTF-8 cannot encode: ${JSON.stringify(name)}`)
+    throw optionError(`${what} has an incomplete character, which UTF-8 cannot encode: ${JSON.stringify(name)}`)
 }
 
 function peersOf(peers: unknown, defaultPort: number): CheckedOptions['peers'] {
   if (peers === undefined) return undefined
   if (typeof peers === 'function') return signal => callPeers(peers as PeersFunction, signal, defaultPort)
   const list = typeof peers === 'string' ? [peers] : peers
-  if (!Array.isArray(list)) throw wrong(`peers must be a string, an array or a function, not ${show(peers)}`)
+  if (!Array.isArray(list)) throw optionError(`peers must be a string, an array or a function, not ${show(peers)}`)
   const endpoints = endpointsOf(list, defaultPort)
   // An unset environment variable must not leave each member in a group of its own.
-  if (endpoints.length === 0 && list.length > 0) throw wrong('peers names no host; omit it to use multicast')
+  if (endpoints.length === 0 && list.length > 0) throw optionError('peers names no host; omit it to use multicast')
   return endpoints
 }
 
@@ -374,7 +376,8 @@ async function callPeers(peers: PeersFunction, signal: AbortSignal, defaultPort:
     throw new TuttiError('ERR_TUTTI_NETWORK', `The function \`peers\` has failed: ${why}`, { cause })
   }
   const list = typeof result === 'string' ? [result] : result
-  if (!Array.isArray(list)) throw wrong(`the function peers must return a string or an array, not ${show(result)}`)
+  if (!Array.isArray(list))
+    throw optionError(`the function peers must return a string or an array, not ${show(result)}`)
   return endpointsOf(list, defaultPort)
 }
 
@@ -387,19 +390,19 @@ function endpointOf(peer: unknown, defaultPort: number): Endpoint {
   if (typeof peer === 'object' && peer !== null) {
     const { address, port } = peer as Partial<Endpoint>
     if (typeof address !== 'string' || !isHost(address.trim()))
-      throw wrong(`peers[].address must be a host name or an IP address, not ${show(address)}`)
+      throw optionError(`peers[].address must be a host name or an IP address, not ${show(address)}`)
     return { address: address.trim(), port: whole('peers[].port', port, 1, 65_535) }
   }
   const entry = typeof peer === 'string' ? peer : ''
   if (isIPv6(entry)) {
     // '::1:7475' is a valid address too.
     if (!/[^:]:\d{4}$/.test(entry) || !entry.includes('::')) return { address: entry, port: defaultPort }
-    throw wrong(`${show(entry)} in peers may or may not end with a port: write '[address]' or '[address]:port'`)
+    throw optionError(`${show(entry)} in peers may or may not end with a port: write '[address]' or '[address]:port'`)
   }
   const [, bracketed, address = bracketed, port = defaultPort] =
     /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(entry) ?? []
   if (address === undefined || !isHost(address))
-    throw wrong(`peers are 'host', 'host:port' or '[address]:port', not ${show(peer)}`)
+    throw optionError(`peers are 'host', 'host:port' or '[address]:port', not ${show(peer)}`)
   return { address, port: whole('a port in peers', Number(port), 1, 65_535) }
 }
 
@@ -418,11 +421,12 @@ function logOf({
   if (log === undefined) return undefined
   checkKeys('log', log, KNOWN_OF_LOG)
   const { dir, sync = 'interval', checkpointBytes, timeoutMs = Math.max(LOG_TIMEOUT_MS, failureTimeoutMs) } = log
-  if (typeof dir !== 'string' || dir === '') throw wrong(`log.dir must be the path of a directory, not ${show(dir)}`)
-  if (!SYNC_LEVELS.includes(sync)) throw wrong(`log.sync is 'always', 'interval' or 'never', not ${show(sync)}`)
-  if (receive === false && byzantine === undefined) throw wrong('a member with receive: false cannot keep a log')
+  if (typeof dir !== 'string' || dir === '')
+    throw optionError(`log.dir must be the path of a directory, not ${show(dir)}`)
+  if (!SYNC_LEVELS.includes(sync)) throw optionError(`log.sync is 'always', 'interval' or 'never', not ${show(sync)}`)
+  if (receive === false && byzantine === undefined) throw optionError('a member with receive: false cannot keep a log')
   if (partition === 'continue')
-    throw wrong("a group with logs has one history, so partition: 'continue' is not possible")
+    throw optionError("a group with logs has one history, so partition: 'continue' is not possible")
   if (checkpointBytes !== undefined && checkpointBytes !== Number.POSITIVE_INFINITY)
     whole('log.checkpointBytes', checkpointBytes, 1, Number.MAX_SAFE_INTEGER)
   if (log.timeoutMs !== undefined && timeoutMs !== Number.POSITIVE_INFINITY)
@@ -436,11 +440,13 @@ const BYZANTINE_MESSAGE_BYTES_MIN = 1_024
 /** Returns the names of the members of a Byzantine group. */
 export function checkMemberList(option: string, members: unknown): string[] {
   if (typeof members !== 'object' || members === null || Symbol.iterator in members)
-    throw wrong(`${option} must be a plain object with the public keys by name`)
+    throw optionError(`${option} must be a plain object with the public keys by name`)
   const names = Object.keys(members)
   for (const each of names) checkName(`a name in ${option}`, each)
   if (names.length < 4 || names.length > BYZANTINE_MEMBERS_MAX || names.length % 3 !== 1)
-    throw wrong(`${option} needs 3k + 1 names for k faults (4, 7, 10 … ${BYZANTINE_MEMBERS_MAX}), not ${names.length}`)
+    throw optionError(
+      `${option} needs 3k + 1 names for k faults (4, 7, 10 … ${BYZANTINE_MEMBERS_MAX}), not ${names.length}`,
+    )
   return names
 }
 
@@ -455,7 +461,7 @@ function byzantineOf(options: JoinOptions): CheckedByzantineOptions | undefined 
   const { key, members, roundTimeoutMs = 250, checkpointBytes = 32 * MIB } = byzantine
   const names = checkMemberList('byzantine.members', members)
   if (!names.includes(name!))
-    throw wrong(`name must be one of byzantine.members (${names.join(', ')}), not ${show(name)}`)
+    throw optionError(`name must be one of byzantine.members (${names.join(', ')}), not ${show(name)}`)
   whole('expect', expect, 1, names.length)
   whole('limits.messageBytesMax', limits?.messageBytesMax ?? MIB, BYZANTINE_MESSAGE_BYTES_MIN, 1_024 * MIB)
   refuseInByzantineGroup(options)
@@ -495,8 +501,8 @@ function refuseInByzantineGroup(options: JoinOptions): void {
 function stateOf({ state, receive }: JoinOptions): GroupState | undefined {
   if (state === undefined) return undefined
   if (typeof state?.snapshot !== 'function' || typeof state.restore !== 'function')
-    throw wrong(`state must be an object with the functions snapshot and restore, not ${show(state)}`)
-  if (receive === false) throw wrong('a member with receive: false cannot have the state of the group')
+    throw optionError(`state must be an object with the functions snapshot and restore, not ${show(state)}`)
+  if (receive === false) throw optionError('a member with receive: false cannot have the state of the group')
   warnOfMisspeltOptions('state', state, ['manualCheckpoints'])
   return state
 }
@@ -504,32 +510,32 @@ function stateOf({ state, receive }: JoinOptions): GroupState | undefined {
 function logger(value: Logger | undefined): Logger | undefined {
   if (value === undefined) return undefined
   if (typeof value?.info === 'function' && typeof value.warn === 'function') return withoutControls(value)
-  throw wrong(`logger must have the methods info and warn, like console or a pino logger, not ${show(value)}`)
+  throw optionError(`logger must have the methods info and warn, like console or a pino logger, not ${show(value)}`)
 }
 
 function listener<T>(what: string, value: T): T {
   if (value === undefined || typeof value === 'function') return value
-  throw wrong(`${what} must be a function, not ${show(value)}`)
+  throw optionError(`${what} must be a function, not ${show(value)}`)
 }
 
 function signal(value: unknown): AbortSignal | undefined {
   if (value === undefined || value instanceof AbortSignal) return value
-  throw wrong(`signal must be an AbortSignal, not ${show(value)}`)
+  throw optionError(`signal must be an AbortSignal, not ${show(value)}`)
 }
 
 function whole(what: string, value: unknown, min: number, max: number): number {
   if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return value as number
-  throw wrong(`${what} must be a whole number from ${min} to ${max}, not ${show(value)}`)
+  throw optionError(`${what} must be a whole number from ${min} to ${max}, not ${show(value)}`)
 }
 
 export function checkFlag(what: string, value: unknown): boolean {
   if (typeof value === 'boolean') return value
-  throw wrong(`${what} must be true or false, not ${show(value)}`)
+  throw optionError(`${what} must be true or false, not ${show(value)}`)
 }
 
 function text(what: string, value: unknown): string | undefined {
   if (value === undefined || (typeof value === 'string' && value !== '')) return value as string | undefined
-  throw wrong(`${what} must be a string that is not empty, not ${show(value)}`)
+  throw optionError(`${what} must be a string that is not empty, not ${show(value)}`)
 }
 
 function show(value: unknown): string {
@@ -543,8 +549,4 @@ function show(value: unknown): string {
           : 'an object'
         : String(value)
   return shown.length > 60 ? `${shown.slice(0, 57)}...` : shown
-}
-
-function wrong(message: string): TuttiError {
-  return new TuttiError('ERR_TUTTI_OPTION', message)
 }

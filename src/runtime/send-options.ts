@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../errors.js'
 import type { Member, Order, View } from '../types.js'
 import { ORDERS, orderOfClass, SAFE_CLASS } from '../wire/order.js'
 import { untrusted } from './byzantine-options.js'
@@ -60,7 +60,7 @@ const encoder = new TextEncoder()
 export function bytesOf(data: Uint8Array | string, bytesMax: number): Uint8Array {
   const bytes = typeof data === 'string' ? encoder.encode(data) : data
   if (!(bytes instanceof Uint8Array)) {
-    throw new TuttiError('ERR_TUTTI_OPTION', 'a message must be a string or a Uint8Array')
+    throw optionError('a message must be a string or a Uint8Array')
   }
   if (bytes.length <= bytesMax) return bytes
   throw tooLarge(bytes.length, bytesMax)

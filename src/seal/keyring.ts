@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { TuttiError } from '../errors.js'
+import { optionError } from '../errors.js'
 import type { Plaintext } from '../types.js'
 import { secretsIn, wrongSecret } from './secrets.js'
 
@@ -41,7 +41,7 @@ export class GroupSecret {
 /** @throws TuttiError, whose message never quotes a value */
 export function checkKeyring(group: string, secret: unknown, plaintext: unknown): Keyring {
   if (plaintext !== undefined && plaintext !== 'send' && plaintext !== 'accept')
-    throw new TuttiError('ERR_TUTTI_OPTION', "plaintext is 'send' or 'accept'")
+    throw optionError("plaintext is 'send' or 'accept'")
   if (plaintext !== undefined && secret === undefined) throw wrongSecret('plaintext needs a secret')
   return { secrets: secretsIn(secret).map(each => new GroupSecret(group, each)), plaintext }
 }

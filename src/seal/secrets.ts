@@ -1,6 +1,6 @@
 // Reads secrets as people keep them in files and variables. Any line that is taken for a secret admits whoever can
 // guess it, so a line that may be something else is refused.
-import { TuttiError } from '../errors.js'
+import { optionError, type TuttiError } from '../errors.js'
 import { damageOf, decoded, linesOf, STRAY } from './damaged-text.js'
 import { ENCODED, mistakeIn } from './mistakes.js'
 
@@ -79,4 +79,4 @@ function checked(secret: Uint8Array): Uint8Array {
 }
 
 export const wrongSecret = (problem: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_OPTION', `${problem}; create one with \`tutti key --secret\``)
+  optionError(`${problem}; create one with \`tutti key --secret\``)

@@ -1,4 +1,4 @@
-import { TuttiError } from '../../errors.js'
+import { optionError, TuttiError } from '../../errors.js'
 import type { LogEntry, LogRecord } from '../../ports.js'
 import { BLOCK_HEADER_BYTES, blockBytes, encodeBlock, readBlock } from '../block.js'
 
@@ -74,7 +74,7 @@ function checkFirstLine(line: string, name: string): void {
   if (FIRST_LINE.startsWith(line)) throw damaged(name, `is incomplete: it ends after ${line.length} bytes`)
   if (line.startsWith(SIGNATURE))
     throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `A later release has written the backup ${name}: update tutti.`)
-  throw new TuttiError('ERR_TUTTI_OPTION', `${name} is not a file that \`tutti backup\` has written.`)
+  throw optionError(`${name} is not a file that \`tutti backup\` has written.`)
 }
 
 export const damaged = (name: string, problem: string): TuttiError =>

@@ -1,4 +1,4 @@
-import { TuttiError } from '../../errors.js'
+import { optionError } from '../../errors.js'
 import type { LogRecord } from '../../ports.js'
 import { tutti } from '../../wire/generated/control.js'
 import { type AgreedView, decodeView } from '../../wire/view-codec.js'
@@ -85,7 +85,7 @@ export async function openWholeBackup(bytes: AsyncIterable<Uint8Array>, name: st
   const backup = await openBackup(bytes, name)
   if (backup.removal.beginsAfter === 0) return backup
   const problem = `${name} has only the newest messages of a log, so it cannot be restored.`
-  throw new TuttiError('ERR_TUTTI_OPTION', `${problem} \`tutti log DIR --removed\` prints them.`)
+  throw optionError(`${problem} \`tutti log DIR --removed\` prints them.`)
 }
 
 /** Reads a whole backup, and so checks it. @throws TuttiError  see `decodeBackup` */

@@ -1,4 +1,4 @@
-import { TuttiError } from '../../errors.js'
+import { optionError, TuttiError } from '../../errors.js'
 import type { Disk } from '../disk.js'
 import { corrupt } from '../disk-log.js'
 import { readerOf } from '../log-reader.js'
@@ -14,8 +14,7 @@ export async function* copyStoppedLog(disk: Disk, timeOfDayMs: number): AsyncGen
   const scan = await scanLog(disk, ({ records }) => persisted.takeAll(records))
   if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
   if (persisted.isByzantine || scan.header?.version === BYZANTINE_LOG_VERSION)
-    throw new TuttiError(
-      'ERR_TUTTI_OPTION',
+    throw optionError(
       `${disk.path} has the log of a Byzantine group, whose signatures must be checked: pass the public keys of its members with --members.`,
     )
   if (persisted.isSalvaged) {

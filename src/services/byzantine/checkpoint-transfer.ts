@@ -1,7 +1,7 @@
 import { deferred } from '../../async.js'
 import type { StoredSnapshot } from '../../byzantine/snapshot-store.js'
 import type { CheckpointTask, DeliveredEvent, Delivery, StateEvent } from '../../delivery.js'
-import { messageOf, TuttiError } from '../../errors.js'
+import { stateError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
@@ -139,8 +139,7 @@ export class CheckpointTransfer implements Transfer {
     const holdEndMs = clock.now() + (draft.task.opensEpoch ? HOLD_MS_MAX : 0)
     for (let failures = 0; this.#drafts.has(draft) && this.#events.position === position; failures++) {
       const chunks = await this.#snapshot(state).catch(cause => {
-        const error = new TuttiError('ERR_TUTTI_STATE', `state.snapshot failed: ${messageOf(cause)}`, { cause })
-        if (failures === 0) reporter.alert(error)
+        if (failures === 0) reporter.alert(stateError('state.snapshot failed', cause))
         return null
       })
       if (chunks !== null || clock.now() >= holdEndMs) release()
@@ -252,7 +251,7 @@ export class CheckpointTransfer implements Transfer {
       // Later messages would be applied to the wrong state.
       this.#hasFailed = true
       this.#events.close()
-      this.#listener.onError(new TuttiError('ERR_TUTTI_STATE', `state.restore failed: ${messageOf(cause)}`, { cause }))
+      this.#listener.onError(stateError('state.restore failed', cause))
     }
     return null
   }

@@ -1,6 +1,6 @@
 import { type Deferred, deferred } from '../../async.js'
 import type { StoredSnapshot } from '../../byzantine/snapshot-store.js'
-import { messageOf, TuttiError } from '../../errors.js'
+import { messageOf, stateError, TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
 import { isKey, MAP_MACHINE } from '../machines/map.js'
 import { packChange, unpackState } from '../msgpack/index.js'
@@ -210,7 +210,6 @@ export class LocalCopy {
   }
 
   #failure(what: string, cause: unknown): TuttiError {
-    const message = `the replicated state ${this.replica.name} ${what}: ${messageOf(cause)}`
-    return new TuttiError('ERR_TUTTI_STATE', message, { cause })
+    return stateError(`the replicated state ${this.replica.name} ${what}`, cause)
   }
 }

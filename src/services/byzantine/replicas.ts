@@ -4,7 +4,7 @@ import type { Roster } from '../../byzantine/roster.js'
 import type { StoredSnapshot } from '../../byzantine/snapshot-store.js'
 import type { Upgrade } from '../../byzantine/upgrade.js'
 import type { Delivery } from '../../delivery.js'
-import { TuttiError } from '../../errors.js'
+import { optionError, TuttiError } from '../../errors.js'
 import { untrusted } from '../../runtime/byzantine-options.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { checkFlag } from '../../runtime/options.js'
@@ -100,7 +100,7 @@ export class ByzantineReplicas {
     lifecycle.check(options.signal)
     if (traitsOf(name).isArbiter) throw untrusted('a lock, a leader or runOnce')
     if (this.inputs.drained !== undefined) await abortable(this.inputs.drained, options.signal)
-    if (this.#open.has(name)) throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
+    if (this.#open.has(name)) throw optionError(`this member replicates ${name} already`)
     const copy: LocalCopy = new LocalCopy(name, machineOf(name, options as Machine, reporter), {
       resolve: change => this.#resolve(change),
       reporter,

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { deferred } from '../../async.js'
-import { TuttiError } from '../../errors.js'
+import { optionError, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import { bytesOf } from '../../runtime/send-options.js'
@@ -174,7 +174,7 @@ const isData = (value: unknown): value is Uint8Array | string =>
 
 function answerBytes(value: unknown, bytesMax: number): Uint8Array {
   if (isData(value)) return bytesOf(value, bytesMax)
-  throw new TuttiError('ERR_TUTTI_OPTION', `a handler must return a string or a Uint8Array, not ${inspect(value)}`)
+  throw optionError(`a handler must return a string or a Uint8Array, not ${inspect(value)}`)
 }
 
 function errorBytes(error: unknown, bytesMax: number): Uint8Array {

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { aborted, onAbort } from '../../async.js'
 import { type DeliveredEvent, Delivery, type Message, type StateEvent } from '../../delivery.js'
-import { isGone, TuttiError } from '../../errors.js'
+import { isGone, optionError, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import { checkFlag, checkKeys, checkSendOptions } from '../../runtime/options.js'
@@ -24,8 +24,6 @@ import type { Answer, AnswerOptions, CallHandler, CallOptions, CallReply } from 
 
 const KNOWN = new Set(['answer', 'electorateMin', 'safe', 'signal'])
 const MODES = ['first', 'all', 'majority']
-
-const wrong = (problem: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', problem)
 
 const POLL_MS = 10
 /** How long a member that leaves keeps answering the requests that count on it. */
@@ -95,9 +93,9 @@ export class Calls implements Service, ResponderHost {
     checkSendOptions(options, true)
     const { signal } = options
     this.context.lifecycle.check(signal)
-    if (typeof handler !== 'function') throw new TuttiError('ERR_TUTTI_OPTION', 'the handler must be a function')
+    if (typeof handler !== 'function') throw optionError('the handler must be a function')
     if (this.#responders.has(tag))
-      throw new TuttiError('ERR_TUTTI_OPTION', 'there is a handler already: abort its signal, or use another channel')
+      throw optionError('there is a handler already: abort its signal, or use another channel')
     const responder = new Responder(handler, events, this)
     this.#responders.set(tag, { responder, detach: onAbort(signal, () => this.stopAnswering(tag, aborted(signal!))) })
     this.#enroll(this.#enrollment)
@@ -317,11 +315,11 @@ function checkCallOptions(options: CallOptions): CallOptions {
   const { answer = 'majority', electorateMin, safe = true, signal } = options
   checkFlag('safe', safe)
   checkSendOptions({ signal })
-  if (!MODES.includes(answer)) throw wrong(`answer is 'first', 'all' or 'majority', not ${inspect(answer)}`)
+  if (!MODES.includes(answer)) throw optionError(`answer is 'first', 'all' or 'majority', not ${inspect(answer)}`)
   if (electorateMin !== undefined) {
-    if (answer !== 'majority') throw wrong("electorateMin needs answer: 'majority'")
+    if (answer !== 'majority') throw optionError("electorateMin needs answer: 'majority'")
     if (!Number.isInteger(electorateMin) || electorateMin < 1)
-      throw wrong(`electorateMin must be a whole number above 0, not ${inspect(electorateMin)}`)
+      throw optionError(`electorateMin must be a whole number above 0, not ${inspect(electorateMin)}`)
   }
   return { answer, electorateMin, safe, signal }
 }

@@ -1,5 +1,5 @@
 import { type Deferred, deferred } from '../../async.js'
-import { TuttiError } from '../../errors.js'
+import { optionError, TuttiError } from '../../errors.js'
 import {
   applicationChunks,
   type LoadedState,
@@ -351,8 +351,7 @@ export class Checkpointer {
 function checkIndex(index: number, last: number): void {
   if (Number.isInteger(index) && index >= 0 && index <= last) return
   const wanted = `that of a message that this member has received, from 0 to ${last}`
-  throw new TuttiError('ERR_TUTTI_OPTION', `the index of a checkpoint must be ${wanted}, not ${index}`)
+  throw optionError(`the index of a checkpoint must be ${wanted}, not ${index}`)
 }
 
-const needsState = () =>
-  new TuttiError('ERR_TUTTI_OPTION', 'checkpoint needs the option `state` of join, or the state as an argument')
+const needsState = () => optionError('checkpoint needs the option `state` of join, or the state as an argument')

@@ -1,4 +1,4 @@
-import { messageOf, TuttiError } from '../../errors.js'
+import { stateError } from '../../errors.js'
 import { type LoadedState, lastState } from '../../log/checkpoint-state.js'
 import { lastIndexIn } from '../../log/persistent-state.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -51,8 +51,8 @@ export class CheckpointSupplier {
   }
 
   #failed(cause: unknown): false {
-    const problem = `a checkpoint could not be sent to a witness: ${messageOf(cause)}`
-    if (!this.#checkpoints.isClosed) this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', problem, { cause }))
+    if (!this.#checkpoints.isClosed)
+      this.#context.reporter.alert(stateError('a checkpoint could not be sent to a witness', cause))
     return false
   }
 }

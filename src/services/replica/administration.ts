@@ -1,6 +1,6 @@
 import { aborted, onAbort } from '../../async.js'
 import { needsUpgrade } from '../../compat/releases.js'
-import { messageOf, TuttiError } from '../../errors.js'
+import { messageOf, optionError, TuttiError } from '../../errors.js'
 import { WRITE } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 import { MACHINES } from '../../wire/features.js'
@@ -104,8 +104,7 @@ export class StateAdministration {
   }
 
   async drop(name: string, options: StateCallOptions): Promise<void> {
-    if (traitsOf(name).isArbiter)
-      throw new TuttiError('ERR_TUTTI_OPTION', `${name} cannot be dropped: every member keeps it`)
+    if (traitsOf(name).isArbiter) throw optionError(`${name} cannot be dropped: every member keeps it`)
     await this.#find(name, options)
     const users = await this.#call<Member[]>(options.signal, resolve => ({
       // The notice follows the 'close' of a copy that this member has just closed.
@@ -204,10 +203,7 @@ export class StateAdministration {
     const names = (await this.list(options)).map(state => state.name)
     if (names.includes(name)) return
     const quoted = names.slice(0, 20).map(name => `'${name}'`)
-    throw new TuttiError(
-      'ERR_TUTTI_OPTION',
-      `the group has no replicated state '${name}': it has ${quoted.join(', ') || 'none'}`,
-    )
+    throw optionError(`the group has no replicated state '${name}': it has ${quoted.join(', ') || 'none'}`)
   }
 
   async #sendStored({ id }: DirectoryRound): Promise<void> {

@@ -1,4 +1,4 @@
-import { invariant, messageOf, TuttiError } from '../../errors.js'
+import { invariant, messageOf, stateError, type TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Member } from '../../types.js'
 import { hasFeature, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
@@ -284,8 +284,7 @@ export class Copy {
   }
 
   fail(what: string, cause: unknown): void {
-    const problem = `replicated state ${this.name}: ${what}: ${messageOf(cause)}`
-    this.#listener.onError(new TuttiError('ERR_TUTTI_STATE', problem, { cause }))
+    this.#listener.onError(stateError(`replicated state ${this.name}: ${what}`, cause))
   }
 
   async #load(failure: string, read: () => Promise<IndexedState>): Promise<void> {

@@ -1,7 +1,7 @@
 import { type Deferred, deferred } from '../../async.js'
 import { SearchLocator } from '../../compat/search-locator.js'
 import type { Message } from '../../delivery.js'
-import { TuttiError } from '../../errors.js'
+import { optionError, TuttiError } from '../../errors.js'
 import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
@@ -92,7 +92,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.context.lifecycle.check(options.signal)
     const kept = this.#open.get(name)
     if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))
-      throw new TuttiError('ERR_TUTTI_OPTION', `this member replicates ${name} already`)
+      throw optionError(`this member replicates ${name} already`)
     const opened = (kept ?? this.#add(name, machineOf(name, options as Machine, this.context.reporter))).use(
       options.signal,
     )

@@ -1,6 +1,6 @@
 import { inspect, types } from 'node:util'
 import { checkSignal } from '../../async.js'
-import { TuttiError } from '../../errors.js'
+import { optionError, type TuttiError } from '../../errors.js'
 import { checkName } from '../../runtime/options.js'
 import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { builtInMachine } from './built-in.js'
@@ -22,8 +22,7 @@ const RESULTS_LIMIT = 2_000_000
 
 export function checkReplicaOptions(name: string, options: StateMachine<unknown, unknown>): void {
   checkName('the name of the replicated state', name)
-  const refusal = (need: string): TuttiError =>
-    new TuttiError('ERR_TUTTI_OPTION', `the replicated state ${name} needs ${need}`)
+  const refusal = (need: string): TuttiError => optionError(`the replicated state ${name} needs ${need}`)
   if (typeof options?.initial !== 'function' || typeof options.apply !== 'function')
     throw refusal('the functions `initial` and `apply`')
   for (const key of ['initial', 'apply'] as const)

@@ -1,4 +1,4 @@
-import { messageOf } from '../../errors.js'
+import { attempt, messageOf } from '../../errors.js'
 import { channelMessages } from '../../log/channel-messages.js'
 import {
   firstState,
@@ -333,13 +333,7 @@ const mayHaveSkipped = (checkpoint: LoadedState | undefined, name: string): bool
   checkpoint !== undefined && !checkpoint.states.features && builtInMachine(name)?.extension !== undefined
 
 /** Undefined for a change that every release skips. The members that had the state open have reported it. */
-function decoded({ bytes }: EncodedChange): unknown {
-  try {
-    return unpackState(bytes)
-  } catch {
-    return undefined
-  }
-}
+const decoded = ({ bytes }: EncodedChange): unknown => attempt(() => unpackState(bytes))
 
 /** A checkpoint with a lag lacks changes of the records that it covers. */
 const firstRecordAfter = (checkpoint: LoadedState | undefined): number =>

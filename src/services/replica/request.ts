@@ -1,7 +1,7 @@
 // A request is a change with an id. Its bytes take the place of those of the change:
 //
 //   c1  <id>  <resultsMax>  <change>  [<since>]
-import { TuttiError } from '../../errors.js'
+import { optionError } from '../../errors.js'
 import { CHANGE, pack, unpackInPlace, withWriter } from '../msgpack/index.js'
 import { malformed, ValueReader } from '../msgpack/reader.js'
 import { RESERVED } from '../msgpack/types.js'
@@ -32,9 +32,8 @@ export function idOf({ id, safe }: ChangeOptions): string | undefined {
   if (id === undefined || id === null) return undefined
   const text = Number.isSafeInteger(id) || typeof id === 'bigint' ? String(id) : id
   if (typeof text !== 'string' || text === '' || text.length > ID_LENGTH_MAX)
-    throw new TuttiError('ERR_TUTTI_OPTION', `id must be an integer, or a string of 1 to ${ID_LENGTH_MAX} characters`)
-  if (safe === false)
-    throw new TuttiError('ERR_TUTTI_OPTION', 'a change with an id waits for its result: remove `safe: false`')
+    throw optionError(`id must be an integer, or a string of 1 to ${ID_LENGTH_MAX} characters`)
+  if (safe === false) throw optionError('a change with an id waits for its result: remove `safe: false`')
   return text
 }
 

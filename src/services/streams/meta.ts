@@ -1,4 +1,4 @@
-import { TuttiError } from '../../errors.js'
+import { attempt, optionError, TuttiError } from '../../errors.js'
 import { pack, unpack } from '../msgpack/index.js'
 
 /** What a sender says about its stream, such as a name and a size. */
@@ -10,10 +10,9 @@ const isMeta = (value: unknown): value is StreamMeta => Object.prototype.toStrin
 
 /** @throws TuttiError if `meta` is not an object, cannot be encoded, or has more than `bytesMax` bytes */
 export function packMeta(meta: unknown, bytesMax: number): Uint8Array {
-  if (!isMeta(meta))
-    throw new TuttiError('ERR_TUTTI_OPTION', "the meta of a stream must be an object, such as { name: 'image.iso' }")
+  if (!isMeta(meta)) throw optionError("the meta of a stream must be an object, such as { name: 'image.iso' }")
   if (meta.signal instanceof AbortSignal)
-    throw new TuttiError('ERR_TUTTI_OPTION', 'the signal is an option: call createWriteStream(meta, { signal })')
+    throw optionError('the signal is an option: call createWriteStream(meta, { signal })')
   const bytes = pack(meta)
   if (bytes.length <= Math.min(bytesMax, META_BYTES_MAX)) return bytes
   const limit = bytesMax < META_BYTES_MAX ? 'what limits.messageBytesMax allows' : `the maximum of ${META_BYTES_MAX}`
@@ -22,10 +21,6 @@ export function packMeta(meta: unknown, bytesMax: number): Uint8Array {
 
 /** Returns null if the bytes are malformed. */
 export function unpackMeta(bytes: Uint8Array): StreamMeta | null {
-  try {
-    const meta = unpack(bytes)
-    return isMeta(meta) ? meta : null
-  } catch {
-    return null
-  }
+  const meta = attempt(() => unpack(bytes))
+  return isMeta(meta) ? meta : null
 }

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import { messageOf, TuttiError } from '../../errors.js'
+import { messageOf, optionError, TuttiError } from '../../errors.js'
 import type { Member } from '../../types.js'
 import { REPORTS_PER_WINDOW, type StreamReport } from './messages.js'
 import type { StreamMeta } from './meta.js'
@@ -51,12 +51,12 @@ export class GroupReadStream extends Readable {
    * sender sees this member as 'failed'. Call it before the stream ends. Settles as `work` does.
    */
   async waitUntil<T>(work: PromiseLike<T>): Promise<T> {
-    if (typeof work?.then !== 'function') throw new TuttiError('ERR_TUTTI_OPTION', 'waitUntil takes a promise')
+    if (typeof work?.then !== 'function') throw optionError('waitUntil takes a promise')
     const isLate = this.#isOver && this.readableEnded
     this.#unsettled++
     try {
       const result = await work
-      if (isLate) throw new TuttiError('ERR_TUTTI_OPTION', 'waitUntil came after the end, so the sender has not waited')
+      if (isLate) throw optionError('waitUntil came after the end, so the sender has not waited')
       return result
     } catch (error) {
       this.refuse(error)

@@ -5,7 +5,7 @@ import { merge } from '../../commit/merge.js'
 import { OUTCOMES_KEPT, RecentOutcomes } from '../../commit/recent-outcomes.js'
 import type { OperationOf, TableOperation, TransactionTable } from '../../commit/table.js'
 import { needsUpgrade } from '../../compat/releases.js'
-import { isGone, messageOf, TuttiError } from '../../errors.js'
+import { isGone, stateError, TuttiError } from '../../errors.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { OUTCOMES } from '../../wire/features.js'
@@ -307,9 +307,7 @@ export class TransactionManager implements SessionOwner {
     if (this.#isClosed) return
     const { context, replicas } = this.#host
     if (error !== undefined && !isGone(error)) {
-      const failure = new TuttiError('ERR_TUTTI_STATE', `transactions ${this.name}: ${messageOf(error)}`, {
-        cause: error,
-      })
+      const failure = stateError(`transactions ${this.name}`, error)
       context.reporter.alert(failure)
       if (replicas.copy(this.#replica.name) === undefined) return this.close(failure)
     }

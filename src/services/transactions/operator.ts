@@ -1,6 +1,6 @@
 import { heuristicOf, siteOf } from '../../commit/entry.js'
 import type { TableOperation, TransactionTable } from '../../commit/table.js'
-import { TuttiError } from '../../errors.js'
+import { optionError, type TuttiError } from '../../errors.js'
 import type { Member } from '../../types.js'
 import type { Replica } from '../replica/replica.js'
 
@@ -13,7 +13,7 @@ export async function forget(
 ): Promise<number> {
   const { state } = replica
   const present = (): TuttiError =>
-    new TuttiError('ERR_TUTTI_OPTION', `${name} is in the group and finishes its transactions itself: stop it first`)
+    optionError(`${name} is in the group and finishes its transactions itself: stop it first`)
   if (view.some(({ incarnation }) => incarnation === state.members.get(name)?.incarnation)) throw present()
   const { length } = [...state.entries.values()].filter(
     entry => siteOf(entry, name)?.isDone === false || (entry.decision === null && entry.sites[0].name === name),
@@ -27,7 +27,7 @@ export const hasHeuristic = ({ entries }: TransactionTable, id: string): boolean
   entries.has(id) && heuristicOf(entries.get(id)!) !== undefined
 
 export const withoutHeuristic = (id: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_OPTION', `no transaction with the id '${id}' has a heuristic outcome`)
+  optionError(`no transaction with the id '${id}' has a heuristic outcome`)
 
 /** Counts the participants that cannot carry out a transaction's outcome as done. */
 export async function dismiss(

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { abortable, deferred } from '../../async.js'
 import type { Message } from '../../delivery.js'
-import { TuttiError } from '../../errors.js'
+import { optionError, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
@@ -65,8 +65,7 @@ export class CommitService implements Service, CommitHost {
     lifecycle.check(signal)
     const released = this.#managers.get(name)?.released
     if (released !== undefined) await this.#await(released, name, 'this member is still closing them', signal)
-    if (this.#managers.has(name))
-      throw new TuttiError('ERR_TUTTI_OPTION', `this member has opened the transactions ${name} already`)
+    if (this.#managers.has(name)) throw optionError(`this member has opened the transactions ${name} already`)
     if (this.channel.payloadBytesMax < MESSAGE_BYTES_MIN)
       throw new TuttiError('ERR_TUTTI_MESSAGE_SIZE', 'transactions need a limits.messageBytesMax of at least 2048')
     const held = await this.#recover(settings, signal)
@@ -176,5 +175,5 @@ function idsOf(held: Iterable<string>): string[] {
   const ids = typeof held === 'object' && Symbol.iterator in held ? [...held] : undefined
   if (ids?.every(id => typeof id === 'string')) return ids
   const shown = inspect(ids ?? held, { depth: 1, maxArrayLength: 3, maxStringLength: 60 })
-  throw new TuttiError('ERR_TUTTI_OPTION', `participant.recover must return a list of transaction ids, not ${shown}`)
+  throw optionError(`participant.recover must return a list of transaction ids, not ${shown}`)
 }

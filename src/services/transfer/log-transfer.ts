@@ -1,5 +1,5 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../../delivery.js'
-import { messageOf, TuttiError } from '../../errors.js'
+import { stateError, type TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { asFirstView, type EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
@@ -220,8 +220,7 @@ export class LogTransfer implements Transfer {
       failed: cause => {
         // The send has failed with the error that closed this member, which is reported already.
         if (this.checkpoints.isClosed) return
-        const problem = `the log could not be sent to a joiner: ${messageOf(cause)}`
-        this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', problem, { cause }))
+        this.#context.reporter.alert(stateError('the log could not be sent to a joiner', cause))
       },
     })
   }

@@ -1,5 +1,5 @@
 import { type DeliveredEvent, Delivery } from '../../delivery.js'
-import { messageOf, TuttiError } from '../../errors.js'
+import { stateError, TuttiError } from '../../errors.js'
 import { applicationChunks, type LoadedState, lastState } from '../../log/checkpoint-state.js'
 import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from '../../log/messages-record.js'
 import { typeOf } from '../../log/record.js'
@@ -236,8 +236,7 @@ export class Replay {
       await state.restore(applicationChunks(checkpoint), { from: undefined, index })
     } catch (cause) {
       if (cause instanceof TuttiError) throw cause
-      const why = messageOf(cause)
-      throw new TuttiError('ERR_TUTTI_STATE', `state.restore failed: ${why}`, { cause })
+      throw stateError('state.restore failed', cause)
     }
     this.#position = index
   }

@@ -1,5 +1,5 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../../delivery.js'
-import { messageOf, TuttiError } from '../../errors.js'
+import { hasCode, messageOf, stateError, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
@@ -209,13 +209,12 @@ export class SnapshotTransfer implements Transfer {
     if (this.#channel.payloadBytesMax < PAYLOAD_BYTES_MIN) return
     const sender = new TransferSender(this.#channel, to, FORMAT, isAwaited)
     const pacing = { nextTurn: this.#context.nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN }
-    const report = (problem: string, cause: unknown) =>
-      this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause }))
+    const report = (problem: string, cause: unknown) => this.#context.reporter.alert(stateError(problem, cause))
     try {
       await sender.sendAll(chunksOf(await this.#state!.snapshot(), pacing, sender.partBytes()))
     } catch (error) {
       // A member that is leaving may decline, and then another one sends the state.
-      if (!isAwaited() || (error instanceof TuttiError && error.code === 'ERR_TUTTI_LEFT')) return
+      if (!isAwaited() || hasCode(error, 'ERR_TUTTI_LEFT')) return
       report('state.snapshot failed', error)
       await sender.fail(error).catch(cause => report('the joiner could not be told of the failure', cause))
     }

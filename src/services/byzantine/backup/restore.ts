@@ -5,7 +5,7 @@ import { settingsDigest } from '../../../byzantine/log-owner.js'
 import { type Certified, JOURNAL_RECORD, type JournalRecord, type ListedMember } from '../../../byzantine/messages.js'
 import { digestOf } from '../../../byzantine/roster.js'
 import { batchDigest } from '../../../byzantine/statements.js'
-import { TuttiError } from '../../../errors.js'
+import { optionError, TuttiError } from '../../../errors.js'
 import { RECORD_TYPES } from '../../../log/record.js'
 import { EPOCHS_LOG_VERSION } from '../../../log/segment.js'
 import { toolWriter } from '../../../log/tool-writer.js'
@@ -37,7 +37,7 @@ export function checkTrust(
   if (unprovenCheckpoint === undefined || trusted !== undefined) return
   const problem = `${source} has a checkpoint without signatures, so an altered state would go unnoticed.`
   const remedy = `If you trust the member's disk, pass --trust-checkpoint with the digest that \`tutti backup\` has printed. This file's is ${unprovenCheckpoint}.`
-  throw new TuttiError('ERR_TUTTI_OPTION', `${problem} ${remedy}`)
+  throw optionError(`${problem} ${remedy}`)
 }
 
 /** Fills the empty log of the member `name`, and closes it. Returns the lineage of the new group. */

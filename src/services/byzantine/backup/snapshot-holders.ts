@@ -1,6 +1,7 @@
 import type { LedgerCheckpoint, ParsedEntry } from '../../../byzantine/ledger.js'
 import { digestOf, type Roster } from '../../../byzantine/roster.js'
 import type { SnapshotId, StoredSnapshot } from '../../../byzantine/snapshot-store.js'
+import { attempt } from '../../../errors.js'
 import { channelTag } from '../../../wire/channel-tags.js'
 import { readU32 } from '../../../wire/header.js'
 import { BYZANTINE_STATES_CHANNEL } from '../replicas.js'
@@ -15,11 +16,7 @@ const keyOf = ({ name, version, digest, length }: SnapshotId): string => JSON.st
 
 /** Undefined if it is malformed. */
 export function tableIn({ state }: LedgerCheckpoint): ReturnType<typeof decodeTable> | undefined {
-  try {
-    return decodeTable(state.subarray(4, 4 + readU32(state, 0)))
-  } catch {
-    return undefined
-  }
+  return attempt(() => decodeTable(state.subarray(4, 4 + readU32(state, 0))))
 }
 
 /** B45: finds the large snapshots that k + 1 members have attested. Restored members would attest any other one too. */

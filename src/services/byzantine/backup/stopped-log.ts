@@ -3,7 +3,7 @@ import { settingsDigest } from '../../../byzantine/log-owner.js'
 import { JOURNAL_RECORD, type JournalRecord } from '../../../byzantine/messages.js'
 import { digestOf, FIRST_EPOCH, Roster } from '../../../byzantine/roster.js'
 import { isSameSnapshot } from '../../../byzantine/snapshot-store.js'
-import { TuttiError } from '../../../errors.js'
+import { optionError, TuttiError } from '../../../errors.js'
 import type { Disk } from '../../../log/disk.js'
 import { corrupt } from '../../../log/disk-log.js'
 import { type LogReader, readerOf } from '../../../log/log-reader.js'
@@ -64,7 +64,7 @@ async function readLog(disk: Disk, source: string) {
   if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
   if (scan.header === undefined || records.length === 0) {
     const problem = `${source} has no records of a Byzantine group.`
-    throw new TuttiError('ERR_TUTTI_OPTION', `${problem} For any other group, leave out --members.`)
+    throw optionError(`${problem} For any other group, leave out --members.`)
   }
   const checkpoints: LedgerCheckpoint[] = []
   for (const number of scan.checkpoints.slice(-2)) checkpoints.push(await load(readerOf(disk, scan), number, source))
