@@ -27,7 +27,7 @@ export function onAbort(signal: AbortSignal | undefined, abort: () => void): () 
   return () => signal.removeEventListener('abort', abort)
 }
 
-const NOTHING = (): void => {}
+export const NOTHING = (): void => {}
 
 export function aborted(signal: AbortSignal): TuttiError {
   return new TuttiError('ERR_TUTTI_ABORTED', 'cancelled by its AbortSignal', { cause: signal.reason })

@@ -8,10 +8,10 @@ import { type BackupSummary, isByzantineBackup, openWholeBackup, verifyBackup } 
 import { restore } from './log/backup/restore.js'
 import { copyStoppedLog } from './log/backup/stopped.js'
 import { type Disk, naming } from './log/disk.js'
-import { type Reformed, reform } from './log/reform.js'
+import { type Reformed, type ReformOptions, reform } from './log/reform.js'
 import { type RemovedMessage, removedMessages } from './log/removed-messages.js'
 import { type Salvaged, salvage } from './log/salvage.js'
-import { numberIn } from './log/segment.js'
+import { isLogFile } from './log/segment.js'
 import { type LogSummary, summarize } from './log/summary.js'
 import { createLogDirectory, readBackupFile, writeBackupFile } from './node/backup-files.js'
 import { openDirectory, readDirectory } from './node/file-disk.js'
@@ -24,12 +24,7 @@ import { checkRestoreOptions, type RestoreOptions } from './runtime/restore-opti
 
 /** Reads the log in a directory, even while a member uses it, and returns what is in it. */
 export async function inspectLog(dir: string): Promise<LogSummary> {
-  const disk = await openExisting(dir)
-  try {
-    return await summarize(disk)
-  } finally {
-    await disk.release()
-  }
+  return withDisk(await openExisting(dir), summarize)
 }
 
 /**
@@ -50,17 +45,9 @@ export async function* readRemoved(dir: string): AsyncGenerator<RemovedMessage> 
  * absent.
  */
 export async function salvageLog(dir: string, out: string): Promise<Salvaged> {
-  const from = await openExisting(dir)
-  try {
-    const to = await naming({ path: out }, '', () => openDirectory(out))
-    try {
-      return await salvage(from, to, timer)
-    } finally {
-      await to.release()
-    }
-  } finally {
-    await from.release()
-  }
+  return withDisk(await openExisting(dir), async from =>
+    withDisk(await naming({ path: out }, '', () => openDirectory(out)), to => salvage(from, to, timer)),
+  )
 }
 
 /**
@@ -70,13 +57,7 @@ export async function salvageLog(dir: string, out: string): Promise<Salvaged> {
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED while a member uses the log, or an error of `openFileLog`
  */
 export async function reformLog(dir: string): Promise<Reformed> {
-  const disk = await lockExisting(dir)
-  const random = new NodeRandom()
-  try {
-    return await reform(disk, timer, { random: () => random.next(), timeOfDayMs: new NodeClock().timeOfDay() })
-  } finally {
-    await disk.release()
-  }
+  return withDisk(await lockExisting(dir), disk => reform(disk, timer, founding()))
 }
 
 /**
@@ -86,12 +67,7 @@ export async function reformLog(dir: string): Promise<Reformed> {
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED while a member uses the log
  */
 export async function setLogAside(dir: string): Promise<string> {
-  const disk = await lockExisting(dir)
-  try {
-    return await setAside(disk)
-  } finally {
-    await disk.release()
-  }
+  return withDisk(await lockExisting(dir), setAside)
 }
 
 /**
@@ -106,12 +82,10 @@ export async function backupLog(dir: string, file: string, byzantine?: Byzantine
   const disk = await lockExisting(dir).catch(error =>
     error.code === 'EROFS' ? openExisting(dir) : Promise.reject(error),
   )
-  try {
-    if (byzantine !== undefined) return await backupByzantineLog(disk, file, byzantine)
-    return await writeBackupFile(file, copyStoppedLog(disk, new NodeClock().timeOfDay()))
-  } finally {
-    await disk.release()
-  }
+  return withDisk(disk, async () => {
+    if (byzantine !== undefined) return backupByzantineLog(disk, file, byzantine)
+    return writeBackupFile(file, copyStoppedLog(disk, new NodeClock().timeOfDay()))
+  })
 }
 
 /**
@@ -145,8 +119,7 @@ export async function restoreLog(file: string, dir: string, options: RestoreOpti
   try {
     const backup = await openWholeBackup(bytes, file)
     const { group, terms } = checkRestoreOptions(options, backup.summary.group, backup.view)
-    const random = new NodeRandom()
-    const settings = { random: () => random.next(), timeOfDayMs: new NodeClock().timeOfDay(), terms }
+    const settings = { ...founding(), terms }
     await createLogDirectory(dir, async draft =>
       restore(backup, await openFileLog({ dir: draft, group, sync: 'never' }), settings),
     )
@@ -163,6 +136,14 @@ async function isByzantine(file: string, options: unknown): Promise<boolean> {
   throw optionError(`${file} is not the backup of a Byzantine group: leave out --members.`)
 }
 
+const withDisk = <T>(disk: Disk, use: (disk: Disk) => Promise<T>): Promise<T> => use(disk).finally(() => disk.release())
+
+/** The randomness and the time from which a new lineage begins. */
+function founding(): ReformOptions {
+  const random = new NodeRandom()
+  return { random: () => random.next(), timeOfDayMs: new NodeClock().timeOfDay() }
+}
+
 /** Opens the directory of a log that no member uses. */
 async function lockExisting(dir: string): Promise<Disk> {
   await (await openExisting(dir)).release()
@@ -176,9 +157,6 @@ async function openExisting(dir: string): Promise<Disk> {
   await disk?.release()
   throw optionError(`${dir} is not a directory with a message log.`)
 }
-
-const isLogFile = (name: string): boolean =>
-  numberIn('segment', name) !== undefined || numberIn('checkpoint', name) !== undefined
 
 export type { BackupSummary } from './log/backup/reader.js'
 export { type MessagesHead, messagesHead } from './log/messages-record.js'

@@ -76,7 +76,8 @@ const isOptions = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof AbortSignal)
 
 /** Also true for an object literal of another realm, as under Jest. */
-function isPlain(value: object): boolean {
+export function isPlain(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== 'object' || value === null) return false
   const prototype = Object.getPrototypeOf(value)
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { TuttiError } from '../errors.js'
 import { RECORD_TYPES } from '../log/record.js'
 import { EPOCHS_LOG_VERSION } from '../log/segment.js'
-import type { LogEntry, LogPort } from '../ports.js'
+import type { LogEntry, LogHandler, LogPort } from '../ports.js'
 import { Ledger, type LedgerCheckpoint, type LedgerEntry, readCheckpoint } from './ledger.js'
 import { foreign, LogOwner } from './log-owner.js'
 import {
@@ -24,16 +24,12 @@ const CHUNK_BYTES = 1_048_576
 /** A member that does not vote never waits for a sync, and could outrun its disk. */
 const UNWRITTEN_RECORDS_MAX = 64
 
-export interface JournalSink {
+export interface JournalSink extends Required<Pick<LogHandler, 'full' | 'stalled' | 'failed'>> {
   /** Something that the engine may wait for has happened. */
   progressed(): void
-  full(isFull: boolean): void
-  /** See LogHandler. */
-  stalled(ms: number): void
   /** A checkpoint could not be written. The log keeps the records that it would have replaced. */
   checkpointFailed(error: TuttiError): void
   checkpointSucceeded(): void
-  failed(error: TuttiError): void
 }
 
 /**

@@ -26,7 +26,7 @@ export async function* channelMessages(
   port: LogPort,
   persisted: PersistentState,
   tag: number,
-  { from, upTo }: { readonly from: number; readonly upTo: number } = { from: 1, upTo: Number.POSITIVE_INFINITY },
+  { from, upTo }: { readonly from: number; readonly upTo: number },
 ): AsyncGenerator<ChannelMessage> {
   let position = 0
   for await (const records of port.read(from, CHUNK_BYTES)) {

@@ -81,3 +81,6 @@ export function numberIn(kind: FileKind, name: string): number | undefined {
   const [, digits, extension] = /^(\d{16})\.(\w+)$/.exec(name) ?? []
   return extension === EXTENSIONS[kind] ? Number(digits) : undefined
 }
+
+export const isLogFile = (name: string): boolean =>
+  numberIn('segment', name) !== undefined || numberIn('checkpoint', name) !== undefined

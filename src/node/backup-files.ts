@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { optionError, TuttiError } from '../errors.js'
 import { type BackupSummary, verifyBackup } from '../log/backup/reader.js'
 import { type Disk, naming } from '../log/disk.js'
-import { numberIn } from '../log/segment.js'
+import { isLogFile } from '../log/segment.js'
 import { openDirectory, readDirectory } from './file-disk.js'
 
 const READ_BYTES = 1_048_576
@@ -67,7 +67,7 @@ export async function createLogDirectory(dir: string, fill: (draft: string) => P
   const disk = await naming({ path: dir }, '', () => openDirectory(dir))
   const draft = join(disk.path, DRAFT)
   try {
-    if (logFilesIn(await readdir(disk.path)).length > 0) {
+    if ((await readdir(disk.path)).some(isLogFile)) {
       const remedy = `Use another directory, or move that log aside with \`tutti log ${dir} --adopt\`.`
       throw optionError(`${dir} has a log already, which is never overwritten. ${remedy}`)
     }
@@ -87,13 +87,8 @@ export async function createLogDirectory(dir: string, fill: (draft: string) => P
  * whole.
  */
 async function moveUp(disk: Disk, draft: string): Promise<void> {
-  for (const name of logFilesIn(await readdir(draft))
-    .sort()
-    .reverse()) {
+  for (const name of (await readdir(draft)).filter(isLogFile).sort().reverse()) {
     await disk.rename(join(DRAFT, name), name)
     await disk.sync()
   }
 }
-
-const logFilesIn = (names: readonly string[]): string[] =>
-  names.filter(name => (numberIn('segment', name) ?? numberIn('checkpoint', name)) !== undefined)

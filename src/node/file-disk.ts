@@ -2,7 +2,7 @@ import { constants } from 'node:fs'
 import { type FileHandle, lstat, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { type Disk, type DiskEntry, type DiskFile, logError } from '../log/disk.js'
-import { numberIn } from '../log/segment.js'
+import { isLogFile } from '../log/segment.js'
 import { lockDirectory } from './directory-lock.js'
 
 /** Opens a directory for one log, creates it if necessary, and locks it until `release`. */
@@ -53,7 +53,7 @@ class FileDisk implements Disk {
       if (!stats.isFile()) throw new Error('it is not a regular file')
       return [{ name, bytes: stats.size }]
     } catch (error) {
-      if ((numberIn('segment', name) ?? numberIn('checkpoint', name)) === undefined) return []
+      if (!isLogFile(name)) return []
       if (!isMissing(error)) throw logError(this, name, error)
       if (await isLink(path)) throw logError(this, name, 'it is a link to a file that does not exist')
       // The owner of the log has deleted the file meanwhile.
@@ -83,7 +83,7 @@ class FileDisk implements Disk {
     if (bytes === 0 && (await isLink(path))) await unlink(path)
     const file = await open(path, constants.O_RDWR | constants.O_CREAT)
     if ((await file.stat()).size > bytes) await file.truncate(bytes)
-    return new HandleFile(file)
+    return { write: (pieces, at) => writeAll(file, pieces, at), sync: () => file.datasync(), close: () => file.close() }
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -118,30 +118,14 @@ async function isLink(path: string): Promise<boolean> {
   }
 }
 
-class HandleFile implements DiskFile {
-  readonly #handle: FileHandle
-
-  constructor(handle: FileHandle) {
-    this.#handle = handle
-  }
-
-  async write(pieces: readonly Uint8Array[], at: number): Promise<void> {
-    // If the disk becomes full in the middle, the system writes a part and reports no error. The attempt to write the
-    // rest does.
-    let rest = pieces
-    for (let offset = at; rest.length > 0; ) {
-      const { bytesWritten } = await this.#handle.writev(rest, offset)
-      offset += bytesWritten
-      rest = behind(rest, bytesWritten)
-    }
-  }
-
-  sync(): Promise<void> {
-    return this.#handle.datasync()
-  }
-
-  close(): Promise<void> {
-    return this.#handle.close()
+async function writeAll(file: FileHandle, pieces: readonly Uint8Array[], at: number): Promise<void> {
+  // If the disk becomes full in the middle, the system writes a part and reports no error. The attempt to write the
+  // rest does.
+  let rest = pieces
+  for (let offset = at; rest.length > 0; ) {
+    const { bytesWritten } = await file.writev(rest, offset)
+    offset += bytesWritten
+    rest = behind(rest, bytesWritten)
   }
 }
 

@@ -186,37 +186,25 @@ async function exchange(sender: UdpNetwork, listener: UdpNetwork, listenMs: numb
   const answered = new Map<string, Endpoint>()
   let multicast = false
   let trainsJoined = false
-  listener.start({
-    datagram: (bytes, from) => {
-      const received = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-      if (received.length < HEAD_BYTES || !received.subarray(0, MARK.length).equals(MARK)) return
-      if (received.subarray(MARK.length, MARK.length + ID_BYTES).equals(id)) {
-        multicast = true
-        trainsJoined ||= received.length > packet.length
-        return
-      }
-      heard.set(`${from.address} ${from.port}`, from)
-      // The two hosts would use the smaller one of their packet sizes.
-      const theirs = Math.max(HEAD_BYTES, received.readUInt16BE(SIZE_AT))
-      const answer = Buffer.alloc(Math.min(sender.packetBytes, theirs, ANSWER_FACTOR_MAX * received.length))
-      ANSWER.copy(answer)
-      received.copy(answer, MARK.length, MARK.length, MARK.length + ID_BYTES)
-      sender.unicast(from, answer, 0, answer.length)
-    },
-    failed: () => {},
-    refused: () => {},
-    overflowed: () => {},
+  listen(listener, (received, from) => {
+    if (received.length < HEAD_BYTES || !received.subarray(0, MARK.length).equals(MARK)) return
+    if (received.subarray(MARK.length, MARK.length + ID_BYTES).equals(id)) {
+      multicast = true
+      trainsJoined ||= received.length > packet.length
+      return
+    }
+    heard.set(`${from.address} ${from.port}`, from)
+    // The two hosts would use the smaller one of their packet sizes.
+    const theirs = Math.max(HEAD_BYTES, received.readUInt16BE(SIZE_AT))
+    const answer = Buffer.alloc(Math.min(sender.packetBytes, theirs, ANSWER_FACTOR_MAX * received.length))
+    ANSWER.copy(answer)
+    received.copy(answer, MARK.length, MARK.length, MARK.length + ID_BYTES)
+    sender.unicast(from, answer, 0, answer.length)
   })
-  sender.start({
-    datagram: (bytes, from) => {
-      const received = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-      const isAnswer = received.subarray(0, ANSWER.length).equals(ANSWER)
-      const isOurs = received.subarray(ANSWER.length, ANSWER.length + ID_BYTES).equals(id)
-      if (isAnswer && isOurs) answered.set(`${from.address} ${from.port}`, from)
-    },
-    failed: () => {},
-    refused: () => {},
-    overflowed: () => {},
+  listen(sender, (received, from) => {
+    const isAnswer = received.subarray(0, ANSWER.length).equals(ANSWER)
+    const isOurs = received.subarray(ANSWER.length, ANSWER.length + ID_BYTES).equals(id)
+    if (isAnswer && isOurs) answered.set(`${from.address} ${from.port}`, from)
   })
   for (let waited = 0; waited < listenMs; waited += SEND_EVERY_MS) {
     sender.multicast(train, 0, train.length, packet.length)
@@ -232,6 +220,15 @@ async function exchange(sender: UdpNetwork, listener: UdpNetwork, listenMs: numb
     trainsJoined,
     batchedReads: listener.readPath !== 'datagrams',
   }
+}
+
+function listen(port: UdpNetwork, receive: (bytes: Buffer, from: Endpoint) => void): void {
+  port.start({
+    datagram: (bytes, from) => receive(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), from),
+    failed: () => {},
+    refused: () => {},
+    overflowed: () => {},
+  })
 }
 
 function adviceFor(

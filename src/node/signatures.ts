@@ -12,10 +12,7 @@ const isSigned = (key: KeyObject, text: string, signature: Uint8Array): boolean 
 /** ECDSA with P-256 and SHA-256. @throws TuttiError if a key is invalid, or `key` is not that of `name` */
 export function openSignatures(name: string, key: Key, members: Readonly<Record<string, Key>>): SignaturePort {
   const own = parseKey('byzantine.key', key, 'private')
-  const keys = new Map(
-    Object.entries(members).map(([member, each]) => [member, parseKey(`byzantine.members.${member}`, each, 'public')]),
-  )
-  const port = portOf(own, keys)
+  const port = portOf(own, parseMembers('byzantine.members', members))
   checkFingerprints(name, fingerprintOf(own), port.fingerprints)
   return port
 }
@@ -25,11 +22,11 @@ export function openSignatures(name: string, key: Key, members: Readonly<Record<
  * @throws TuttiError if a key is invalid
  */
 export function openVerifier(option: string, members: Readonly<Record<string, Key>>): SignaturePort {
-  const keys = new Map(
-    Object.entries(members).map(([name, key]) => [name, parseKey(`${option}.${name}`, key, 'public')]),
-  )
-  return portOf(undefined, keys)
+  return portOf(undefined, parseMembers(option, members))
 }
+
+const parseMembers = (option: string, members: Readonly<Record<string, Key>>): Map<string, KeyObject> =>
+  new Map(Object.entries(members).map(([name, key]) => [name, parseKey(`${option}.${name}`, key, 'public')]))
 
 export const signWith = (key: KeyObject, text: string): Uint8Array =>
   sign('sha256', Buffer.from(text), { key, dsaEncoding })

@@ -2,6 +2,7 @@ import { invariant, TuttiError } from '../errors.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint, ReadPath } from '../types.js'
+import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../wire/limits.js'
 import { PREFIX_BYTES } from '../wire/packer.js'
 import { isSearch } from '../wire/sealed.js'
 import { DatagramSender } from './datagram-sender.js'
@@ -33,8 +34,6 @@ export type { UdpNetworkOptions }
 
 const RECEIVE_BUFFER_BYTES = 8 << 20
 const RECEIVE_BUFFER_BYTES_LOW = 1 << 20
-const TRAIN_BYTES_MAX = 65507
-const TRAIN_PACKETS_MAX = 64
 /** The interval at which `MovingNetwork` checks its interface too, so that an idle process wakes once for both. */
 const CHECK_MS = 1_000
 /** dgram reads a datagram that was waiting within this time after the one before it. */

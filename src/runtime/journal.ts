@@ -6,7 +6,7 @@ import type { PersistentState } from '../log/persistent-state.js'
 import { encodeRecord, RECORD_TYPES } from '../log/record.js'
 import { MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../log/segment.js'
 import { pledgersOf } from '../membership/leases/pledges.js'
-import type { LogEntry, LogPort } from '../ports.js'
+import type { LogEntry, LogHandler, LogPort } from '../ports.js'
 import type { Slab } from '../slab.js'
 import { fromHex } from '../wire/bytes.js'
 import { type AgreedView, encodeView } from '../wire/view-codec.js'
@@ -24,15 +24,9 @@ interface Awaited {
   readonly fail?: (error: TuttiError) => void
 }
 
-export interface JournalHost {
+export interface JournalHost extends Required<Pick<LogHandler, 'full' | 'stalled' | 'failed'>> {
   /** Records that something waits for are written or on disk. */
   progressed(): void
-  /** The disk is full, or has room again. */
-  full(isFull: boolean): void
-  /** The current call to the disk has taken this long; see `LogHandler`. */
-  stalled(ms: number): void
-  /** The log cannot be written any more. */
-  failed(error: TuttiError): void
 }
 
 /** Writes what a member delivers, installs and votes for to its log, and tells when it is on disk. */

@@ -1,5 +1,6 @@
 import { optionError } from '../errors.js'
 import type { MemberMeta } from '../types.js'
+import { isPlain } from '../unknown-options.js'
 import { META_BYTES_MAX } from '../wire/limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from '../wire/meta.js'
 
@@ -30,11 +31,4 @@ function checkJson(value: unknown, path: string, parents: readonly unknown[]): v
     for (const [key, field] of Object.entries(value))
       if (field !== undefined) checkJson(field, `${path}.${key}`, inside)
   } else throw optionError(`${path} must be a string, a finite number, a boolean, null, an array or a plain object`)
-}
-
-/** Also for objects of another realm. */
-function isPlain(value: unknown): value is MemberMeta {
-  if (typeof value !== 'object' || value === null) return false
-  const prototype = Object.getPrototypeOf(value)
-  return prototype === null || Object.getPrototypeOf(prototype) === null
 }

@@ -1,4 +1,4 @@
-import { aborted, onAbort } from '../async.js'
+import { aborted, NOTHING, onAbort } from '../async.js'
 import type { SendProgress } from '../contract/events.js'
 import { TuttiError } from '../errors.js'
 import { type Lane, PROTOCOL } from '../multicast/lane.js'
@@ -219,5 +219,3 @@ const overflow = (max: number) =>
     'ERR_TUTTI_OVERFLOW',
     `${max} sends wait already (limits.waitingSendsMax): wait for \`send\`, or use \`offer\``,
   )
-
-const NOTHING = (): void => {}

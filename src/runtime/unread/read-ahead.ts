@@ -1,3 +1,4 @@
+import { NOTHING } from '../../async.js'
 import { type DeliveredEvent, Delivery } from '../../delivery.js'
 import { TuttiError } from '../../errors.js'
 import { windowOf } from '../../multicast/flow-control.js'
@@ -271,5 +272,3 @@ const stuckCall = (bytes: number) =>
     `the result of this call waits behind more than the ${bytes} bytes that came for this member and are not read: do not ` +
       'await it in the loop that reads, or raise limits.windowBytesMax',
   )
-
-const NOTHING = (): void => {}

@@ -55,7 +55,6 @@ export class SnapshotKeeper {
   readonly #collections = new Set<Collection>()
   /** The states to review. While the log is replayed, the table is not final. */
   readonly #touched = new Set<string>()
-  #isScheduled = false
 
   constructor(context: MemberContext, host: KeeperHost) {
     this.#context = context
@@ -80,7 +79,7 @@ export class SnapshotKeeper {
   /** The target, the attestations or the base of that state may have changed. */
   touch(name: string): void {
     this.#touched.add(name)
-    this.#schedule(0)
+    this.#context.driver.schedule(0, this.#reviewTouched)
   }
 
   /** The table has replaced that history with the digest of a snapshot. */
@@ -116,7 +115,7 @@ export class SnapshotKeeper {
     this.#collections.add(collection)
     this.#complete(collection)
     return () => {
-      if (this.#collections.delete(collection)) this.#schedule(0)
+      if (this.#collections.delete(collection)) this.#context.driver.schedule(0, this.#reviewTouched)
     }
   }
 
@@ -163,17 +162,12 @@ export class SnapshotKeeper {
     done(found)
   }
 
-  #schedule(ms: number): void {
-    if (this.#isScheduled) return
-    this.#isScheduled = true
-    this.#context.driver.after(ms, () => {
-      this.#isScheduled = false
-      if (!this.#context.lifecycle.hasJoined) return this.#schedule(JOIN_POLL_MS)
-      for (const name of this.#touched) this.#review(name)
-      this.#touched.clear()
-      for (const collection of [...this.#collections]) this.#complete(collection)
-      this.#download()
-    })
+  readonly #reviewTouched = (): void => {
+    if (!this.#context.lifecycle.hasJoined) return this.#context.driver.schedule(JOIN_POLL_MS, this.#reviewTouched)
+    for (const name of this.#touched) this.#review(name)
+    this.#touched.clear()
+    for (const collection of [...this.#collections]) this.#complete(collection)
+    this.#download()
   }
 
   #review(name: string): void {

@@ -47,14 +47,10 @@ export class Batcher {
 
   flush(): void {
     const operations = this.#operations
-    this.clear()
-    for (let at = 0; at < operations.length; at += OPERATIONS_PER_CHANGE_MAX)
-      this.#write(operations.slice(at, at + OPERATIONS_PER_CHANGE_MAX))
-  }
-
-  clear(): void {
     this.#operations = []
     this.#lists = {}
+    for (let at = 0; at < operations.length; at += OPERATIONS_PER_CHANGE_MAX)
+      this.#write(operations.slice(at, at + OPERATIONS_PER_CHANGE_MAX))
   }
 
   #write(operations: TableOperation[]): void {

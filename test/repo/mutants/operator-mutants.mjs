@@ -70,7 +70,7 @@ export const operatorMutants = [
   {
     name: 'backup: restores over a log',
     file: 'src/node/backup-files.ts',
-    find: 'logFilesIn(await readdir(disk.path)).length > 0',
+    find: '(await readdir(disk.path)).some(isLogFile)',
     replace: 'false',
     tests: ['test/log/backup.test.ts'],
   },
