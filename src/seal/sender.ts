@@ -7,7 +7,9 @@ import type { GroupSecret } from './keyring.js'
 import { ReplayWindow } from './replay-window.js'
 
 export const TOKEN_BYTES = 16
-const RESEND_MS = 5
+/** The interval between the copies of a challenge doubles. Otherwise their responses would fill a slow link. */
+const RESEND_MS_MIN = 5
+const RESEND_MS_MAX = 160
 /** How long a challenge stays open. A later response would not show that its sender is still alive. */
 const CHALLENGE_MS = 5_000
 const CHALLENGES_MAX = 64
@@ -19,6 +21,7 @@ interface Challenge {
   readonly token: Uint8Array
   readonly expiresAtMs: number
   resendAtMs: number
+  resendMs: number
 }
 
 /** A sealed packet that waits for the response to a challenge. */
@@ -74,11 +77,13 @@ export class SenderEpoch {
   challenge(to: Endpoint, nowMs: number, cipher: CipherPort): Uint8Array | undefined {
     let challenge = this.#challenges.find(each => isSame(each.to, to) && nowMs < each.expiresAtMs)
     if (challenge === undefined) {
-      challenge = { to, token: cipher.randomBytes(TOKEN_BYTES), expiresAtMs: nowMs + CHALLENGE_MS, resendAtMs: nowMs }
+      const token = cipher.randomBytes(TOKEN_BYTES)
+      challenge = { to, token, expiresAtMs: nowMs + CHALLENGE_MS, resendAtMs: nowMs, resendMs: RESEND_MS_MIN }
       if (this.#challenges.push(challenge) > CHALLENGES_MAX) this.#challenges.shift()
     }
     if (nowMs < challenge.resendAtMs) return undefined
-    challenge.resendAtMs = nowMs + RESEND_MS
+    challenge.resendAtMs = nowMs + challenge.resendMs
+    challenge.resendMs = Math.min(2 * challenge.resendMs, RESEND_MS_MAX)
     return challenge.token
   }
 

@@ -92,6 +92,16 @@ test('a probe passes from any socket', () => {
   expect(b.take(new Host('x'), a.out)).toEqual(['probe'])
 })
 
+test('an unanswered challenge is repeated less and less often', () => {
+  const [a, b] = [new Host('a'), new Host('b')]
+  const sentAtMs: number[] = []
+  for (; b.nowMs < 500; b.nowMs++) {
+    b.take(a, a.seal('data'))
+    if (b.out.splice(0).length > 0) sentAtMs.push(b.nowMs)
+  }
+  expect(sentAtMs).toEqual([0, 5, 15, 35, 75, 155, 315, 475])
+})
+
 test('a later member ignores the recording of a whole session', () => {
   const [a, b, late] = ['a', 'b', 'late'].map(name => new Host(name))
   const first = a.seal('1')
