@@ -71,7 +71,8 @@ export class Drill {
     const { cluster } = this.#site
     cluster.heal()
     return cluster.progress.during('the recovery from all faults', RECOVERY_MS, async () => {
-      for (let ms = 0; !cluster.isInOneView; ms += 50) {
+      // Queues that the faults have built up outlast them.
+      for (let ms = 0; !cluster.isInOneView || !cluster.progress.isPrompt; ms += 50) {
         if (ms >= RETURN_MS) return cluster.mustSettle({ msMax: 0 })
         cluster.start()
         await cluster.sim.run(50)

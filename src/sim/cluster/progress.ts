@@ -65,6 +65,8 @@ export const probeChannelOf = ({ group }: HostProcess): Channel => group!.channe
 /** Lets the members send safe messages, which wait for the same acknowledgements and disks as writes do. */
 export class ProgressWatch {
   readonly periods: WatchedPeriod[] = []
+  /** Whether each probe of the last round has ended before the next round. */
+  isPrompt = false
   readonly #cluster: Watched
 
   constructor(cluster: Watched) {
@@ -96,6 +98,7 @@ export class ProgressWatch {
     }
     const probeAll = (): void => {
       if (isOver) return
+      this.isPrompt = sim.nowMs > fromMs && waiting.size === 0
       for (const process of this.#cluster.processes)
         if (process.isActive && process.group!.hasQuorum && !waiting.has(process)) void probe(process)
       sim.at(sim.nowMs + PROBE_MS, probeAll)
