@@ -125,8 +125,8 @@ export const orderMutants = [
   {
     name: 'orders: begins at index 1 as a joiner',
     file: 'src/membership/membership.ts',
-    find: 'this.#install(next, index, nowMs)\n    return true',
-    replace: 'this.#install(next, 0, nowMs)\n    return true',
+    find: 'this.#install(next, index, nowMs, unknownLeases(',
+    replace: 'this.#install(next, 0, nowMs, unknownLeases(',
     tests: ['test/protocol/scenarios/total.test.ts'],
   },
   {
