@@ -37,9 +37,11 @@ export class MQEmitterTutti extends LocalEmitter {
     this.#separator = options.separator || '/'
     this.#report = reporter(group)
     this.persistence = new Persistence(group, name, this.#report)
-    this.#channel = openChannel(group, name, channel => {
-      channel.on('message', message => this.#deliver(message, message.from.name === channel.self.name))
-    })
+    const open = (joined: Group): Channel =>
+      joined.channel(name).on('message', message => this.#deliver(message, message.from.name === joined.self.name))
+    // If the group has already joined, add the listener synchronously, so that no message is missed.
+    this.#channel = 'then' in group ? group.then(open) : Promise.resolve(open(group))
+    this.#channel.catch(process.emitWarning)
   }
 
   /**
@@ -62,7 +64,10 @@ export class MQEmitterTutti extends LocalEmitter {
   override close(done: () => void): void {
     const destroyed = this.persistence.destroy()
     super.close(() => void destroyed.then(done))
-    closeChannel(this.#channel)
+    this.#channel.then(
+      channel => channel.close(),
+      () => {},
+    )
   }
 
   async #send(content: [id: number, message: Message]): Promise<void> {
@@ -113,32 +118,4 @@ function read(bytes: Uint8Array): [id: number, message?: Message] {
   } catch {
     return [0]
   }
-}
-
-/**
- * Opens a channel of a group that may still be joining.
- * @param listen  adds the listeners before the channel receives anything
- * @returns the channel. If `join` fails, the promise rejects with its error, and the process prints a warning.
- */
-function openChannel(
-  group: Group | Promise<Group>,
-  name: string,
-  listen: (channel: Channel) => void,
-): Promise<Channel> {
-  const open = (joined: Group): Channel => {
-    const channel = joined.channel(name)
-    listen(channel)
-    return channel
-  }
-  const channel = 'then' in group ? group.then(open) : Promise.resolve(open(group))
-  channel.catch(process.emitWarning)
-  return channel
-}
-
-/** Closes the channel, even if the group is still joining. */
-function closeChannel(channel: Promise<Channel>): void {
-  channel.then(
-    opened => opened.close(),
-    () => {},
-  )
 }

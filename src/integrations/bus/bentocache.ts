@@ -24,48 +24,37 @@ interface Envelope<T> {
 
 export const bentocacheBus = (bus: AdaptedBus, report: ReportFailure): BentocacheBus => ({
   options: {},
-  factory: () => new BusTransport(bus, report),
+  factory: () => transportOf(bus, report),
 })
 
-class BusTransport implements Transport {
-  readonly #bus: AdaptedBus
-  readonly #report: ReportFailure
-  readonly #subscriptions = new Map<string, () => void>()
-  #id = ''
-
-  constructor(bus: AdaptedBus, report: ReportFailure) {
-    this.#report = report
-    this.#bus = bus
-  }
-
-  setId(id: string): this {
-    this.#id = id
-    return this
-  }
-
-  /** Does nothing, because the bus itself republishes lost messages. */
-  onReconnect(): void {}
-
-  publish(topic: string, payload: unknown): Promise<void> {
-    const published = this.#bus.publish(topic, { busId: this.#id, payload })
-    // bentocache does not pass the error on to its caller.
-    published.catch(error => this.#report('other caches may keep an old value', error))
-    return published
-  }
-
-  async subscribe<T>(topic: string, handler: (payload: T) => void | Promise<void>): Promise<void> {
-    await this.unsubscribe(topic)
-    // A cache that receives its own invalidation would drop the value that it has just written.
-    const subscriber = ({ busId, payload }: Envelope<T>) => (busId === this.#id ? undefined : handler(payload))
-    this.#subscriptions.set(topic, this.#bus.subscribe(topic, subscriber))
-  }
-
-  async unsubscribe(topic: string): Promise<void> {
-    this.#subscriptions.get(topic)?.()
-    this.#subscriptions.delete(topic)
-  }
-
-  async disconnect(): Promise<void> {
-    for (const topic of this.#subscriptions.keys()) await this.unsubscribe(topic)
+function transportOf(bus: AdaptedBus, report: ReportFailure): Transport {
+  const subscriptions = new Map<string, () => void>()
+  let ownId = ''
+  return {
+    setId(id) {
+      ownId = id
+      return this
+    },
+    // The bus itself republishes lost messages.
+    onReconnect() {},
+    publish(topic, payload) {
+      const published = bus.publish(topic, { busId: ownId, payload })
+      // bentocache does not pass the error on to its caller.
+      published.catch(error => report('other caches may keep an old value', error))
+      return published
+    },
+    async subscribe<T>(topic: string, handler: (payload: T) => void | Promise<void>) {
+      await this.unsubscribe(topic)
+      // A cache that receives its own invalidation would drop the value that it has just written.
+      const subscriber = ({ busId, payload }: Envelope<T>) => (busId === ownId ? undefined : handler(payload))
+      subscriptions.set(topic, bus.subscribe(topic, subscriber))
+    },
+    async unsubscribe(topic) {
+      subscriptions.get(topic)?.()
+      subscriptions.delete(topic)
+    },
+    async disconnect() {
+      for (const topic of subscriptions.keys()) await this.unsubscribe(topic)
+    },
   }
 }

@@ -77,7 +77,7 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
       this.#routes.delete(subscription)
       this.#receiver?.closed(subscription)
     },
-    malformed: () => this.#receiver!.malformed(),
+    malformed: () => this.#receiver!.channel.countMalformed(),
   }
   /** Undefined while the member is joining. */
   #receiver: Receiver | undefined
@@ -160,7 +160,8 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     if (typeof how !== 'function') return this.#subscribe(pattern, how)
     warnOfUnknownOptions('bus.subscribe with a callback', ignored, NO_OPTIONS)
     if (hasWildcard(pattern)) this.#warnOfWildcard(pattern)
-    return this.#listen(pattern, how as Subscriber)
+    // Wrap the subscriber, so that subscribing the same function twice gives two subscriptions.
+    return this.#routes.addSubscriber(pattern, data => how(data as never))
   }
 
   /** Returns an adapter for `cacheable`: `new Cacheable({ sync: { qified: bus.cacheable() } })`. */
@@ -228,11 +229,6 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     this.#routes.add(subscription)
     this.#receiver?.start(subscription)
     return subscription
-  }
-
-  /** Wraps the subscriber, so that subscribing the same function twice gives two subscriptions. */
-  #listen(topic: string, subscriber: Subscriber): () => void {
-    return this.#routes.addSubscriber(topic, data => subscriber(data))
   }
 
   #warnOfWildcard(topic: string): void {

@@ -19,7 +19,7 @@ export const TOTAL_AND_SAFE = DELIVERIES[0][1]
 
 export function checkBusOptions(options: BusOptions): void {
   rejectUnknownOptions('TopicBus', options, BUS_OPTIONS)
-  checkQueue(options)
+  checkFlag('queue', options.queue)
 }
 
 /** @throws TuttiError if an option is invalid, or the signal is aborted */
@@ -29,20 +29,20 @@ export function checkPublishOptions(options: PublishOptions): PublishMode {
   const { retain = false, order = 'total', safe = true, lost, signal } = options
   const deliveries = DELIVERIES[ORDERS.indexOf(order)]
   if (deliveries === undefined) throw wrong('order', "'total', 'causal' or 'fifo'", order)
-  if (typeof retain !== 'boolean') throw wrong('retain', 'true or false', retain)
-  if (typeof safe !== 'boolean') throw wrong('safe', 'true or false', safe)
+  checkFlag('retain', retain)
+  checkFlag('safe', safe)
   if (lost !== undefined && typeof lost !== 'function') throw wrong('lost', 'a function', lost)
   if (retain && order !== 'total') throw wrong('the order of a retained value', "'total'", order)
   if (lost !== undefined && !safe)
     throw new TuttiError('ERR_TUTTI_OPTION', 'lost needs a safe message: the bus does not track unsafe ones')
-  checkQueue(options)
+  checkFlag('queue', options.queue)
   checkUnaborted(signal)
   return deliveries[safe ? 1 : 0]
 }
 
 export function checkClearOptions(options: ClearOptions): void {
   rejectUnknownOptions('bus.clear', options, CLEAR_OPTIONS)
-  checkQueue(options)
+  checkFlag('queue', options.queue)
   checkUnaborted(options.signal)
 }
 
@@ -56,8 +56,8 @@ export function checkSubscribeOptions(options: SubscribeOptions): void {
   checkUnaborted(signal)
 }
 
-function checkQueue({ queue = true }: BusOptions): void {
-  if (typeof queue !== 'boolean') throw wrong('queue', 'true or false', queue)
+function checkFlag(name: string, value: unknown = false): void {
+  if (typeof value !== 'boolean') throw wrong(name, 'true or false', value)
 }
 
 function checkUnaborted(signal: AbortSignal | undefined): void {

@@ -131,10 +131,6 @@ export class Receiver {
     if (this.#full.delete(subscription)) queueMicrotask(() => this.#regulate())
   }
 
-  malformed(): void {
-    this.channel.countMalformed()
-  }
-
   #receive(message: Message): void {
     if (message === this.#relayed.first?.message) {
       const publication = this.#relayed.shift()!
@@ -147,7 +143,7 @@ export class Receiver {
       try {
         route = routes.ofMessage(message)
       } catch {
-        return this.malformed()
+        return this.channel.countMalformed()
       }
       if (route.readers === 0) continue
       const isExclusive = route.readers === 1 && this.#audiences.length === 1
@@ -163,7 +159,7 @@ export class Receiver {
     try {
       data = unpackAsMessage(publication.value)
     } catch {
-      return this.malformed()
+      return this.channel.countMalformed()
     }
     const { outlet } = this.channel
     for (const subscriber of subscribers) {
@@ -290,7 +286,7 @@ export class Receiver {
       changed: (bytes, message) => {
         const change = TOPIC_CHANGE.read(bytes)
         if (change !== null) this.#index?.changed(change)
-        if (change === null) this.malformed()
+        if (change === null) this.channel.countMalformed()
         else if (change[0] === 'clear') this.#numbers.delete(change[1])
         else {
           this.#relayed.push({ topic: change[1], value: change[2], from: message.from, isRetain: true, message })

@@ -46,7 +46,10 @@ export class LivePage {
 
   #open(response: ServerResponse): void {
     beginEvents(response)
-    response.on('close', () => this.#closed(response))
+    response.on('close', () => {
+      this.#clients.delete(response)
+      this.#stopIfUnwatched()
+    })
     this.#clients.add(response)
     if (this.#last) sendEvent(response, this.#last)
     this.#survey()
@@ -57,11 +60,6 @@ export class LivePage {
       this.#last = overview
       for (const client of this.#clients) sendEvent(client, overview)
     })
-  }
-
-  #closed(response: ServerResponse): void {
-    this.#clients.delete(response)
-    this.#stopIfUnwatched()
   }
 
   #stopIfUnwatched(): void {

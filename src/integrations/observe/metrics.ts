@@ -18,25 +18,10 @@ interface Value {
   readonly value: number
 }
 
+type NumericStat = { [Key in keyof Stats]: Stats[Key] extends number ? Key : never }[keyof Stats]
+
 /** The names of the counters, with their descriptions. `droppedPackets` is the sum of `dropped`. */
-const COUNTERS: Record<
-  Exclude<
-    keyof Stats,
-    | 'dropped'
-    | 'droppedPackets'
-    | 'droppedFrom'
-    | 'path'
-    | 'readPath'
-    | 'sealed'
-    | 'slowReaders'
-    | 'lagMs'
-    | 'diskFault'
-    | 'awaitedDisks'
-    | 'health'
-    | keyof Sending
-  >,
-  [string, string]
-> = {
+const COUNTERS: Record<Exclude<NumericStat, 'droppedPackets' | keyof Sending>, [string, string]> = {
   messagesIn: ['messages_delivered', 'Messages that this member has delivered, its own included'],
   messagesOut: ['messages_sent', 'Messages that this member has sent'],
   datagramsIn: ['datagrams_received', 'Datagrams that arrived'],
@@ -71,18 +56,26 @@ const COUNTERS: Record<
   safeAtClose: ['packets_safe_at_close', 'Safe packets that were delivered at the close of a view'],
 }
 
-const gauge = (
-  name: string,
-  aggregator: Aggregator,
-  help: string,
-  read: (group: Group) => number | boolean,
-): Metric => ({
-  name: `tutti_${name}`,
-  help,
-  type: 'gauge',
-  aggregator,
-  read: group => [{ labels: { group: group.name }, value: Number(read(group)) }],
-})
+/** A single value, a value for each set of labels, or none. */
+type Reading = number | boolean | readonly Value[] | undefined
+
+/** Labels each value of a reading with the name of its group. */
+function valuesOf({ name }: Group, reading: Reading = []): Value[] {
+  const values = typeof reading === 'object' ? reading : [{ labels: {}, value: Number(reading) }]
+  return values.map(({ labels, value }) => ({ labels: { group: name, ...labels }, value }))
+}
+
+function gauge(name: string, aggregator: Aggregator, help: string, read: (group: Group) => Reading): Metric {
+  return { name: `tutti_${name}`, help, type: 'gauge', aggregator, read: group => valuesOf(group, read(group)) }
+}
+
+function counter(name: string, help: string, read: (stats: Stats) => Reading): Metric {
+  return { name: `tutti_${name}_total`, help, type: 'counter', read: group => valuesOf(group, read(group.stats())) }
+}
+
+/** 1 for the current state, and 0 for the others. */
+const stateSet = (label: string, states: readonly string[], current: string | null): Value[] =>
+  states.map(state => ({ labels: { [label]: state }, value: Number(state === current) }))
 
 const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
 const DISK_FAULTS: readonly DiskFault[] = ['hung', 'full']
@@ -113,7 +106,7 @@ function seriesOf(
   const former = (memory.get(group) ?? []).filter(name => !names.includes(name))
   const named = [...former.slice(-FORMER_NAMES_MAX), ...names]
   memory.set(group, named)
-  return named.map(member => ({ labels: { group: group.name, member }, value: read(member) }))
+  return named.map(member => ({ labels: { member }, value: read(member) }))
 }
 
 function readSlowReaders(group: Group): Value[] {
@@ -143,78 +136,41 @@ export const METRICS: readonly Metric[] = [
     'Bytes of messages and repairs in the last second',
     group => group.stats().bytesPerSecond,
   ),
-  {
-    name: 'tutti_round_trip_seconds',
-    help: 'Round trip to the slowest receiver',
-    type: 'gauge',
-    aggregator: 'max',
-    read: group => {
-      const { roundTripMs } = group.stats()
-      return roundTripMs === null
-        ? []
-        : [{ labels: { group: group.name }, value: Math.round(1_000 * roundTripMs) / 1e6 }]
-    },
-  },
-  {
-    name: 'tutti_send_limited',
-    help: '1 for what has held this sender back for most of the last second',
-    type: 'gauge',
-    aggregator: 'max',
-    read: group => {
-      const { limitedBy } = group.stats()
-      return SEND_LIMITS.map(by => ({ labels: { group: group.name, by }, value: Number(by === limitedBy) }))
-    },
-  },
-  {
-    name: 'tutti_slow_reader',
-    help: '1 for each member whose application holds up the messages of this sender',
-    type: 'gauge',
-    aggregator: 'max',
-    read: readSlowReaders,
-  },
-  {
-    name: 'tutti_lag_seconds',
-    help: 'How far a member is behind the sequencer, in a group that confirms by majority',
-    type: 'gauge',
-    aggregator: 'max',
-    read: readLags,
-  },
-  {
-    name: 'tutti_disk_fault',
-    help: "1 while the disk of this member's log has that fault",
-    type: 'gauge',
-    aggregator: 'max',
-    read: group => {
-      const { diskFault } = group.stats()
-      return DISK_FAULTS.map(fault => ({ labels: { group: group.name, fault }, value: Number(fault === diskFault) }))
-    },
-  },
-  gauge('awaited_disks', 'max', 'Failed disks for which the group waits', group => group.stats().awaitedDisks.length),
-  {
-    name: 'tutti_faults_left',
-    help: 'Further faulty members that a Byzantine group tolerates',
-    type: 'gauge',
-    aggregator: 'min',
-    read: group => {
-      const { health } = group.stats()
-      return health === null ? [] : [{ labels: { group: group.name }, value: health.faultsLeft }]
-    },
-  },
-  ...Object.entries(COUNTERS).map(
-    ([counter, [name, help]]): Metric => ({
-      name: `tutti_${name}_total`,
-      help,
-      type: 'counter',
-      read: group => [{ labels: { group: group.name }, value: group.stats()[counter as keyof typeof COUNTERS] }],
-    }),
+  gauge('round_trip_seconds', 'max', 'Round trip to the slowest receiver', group => {
+    const { roundTripMs } = group.stats()
+    return roundTripMs === null ? undefined : Math.round(1_000 * roundTripMs) / 1e6
+  }),
+  gauge('send_limited', 'max', '1 for what has held this sender back for most of the last second', group =>
+    stateSet('by', SEND_LIMITS, group.stats().limitedBy),
   ),
-  {
-    name: 'tutti_packets_dropped_total',
-    help: 'Malformed and foreign packets, by cause',
-    type: 'counter',
-    read: group =>
-      Object.entries(group.stats().dropped).map(([cause, value]) => ({ labels: { group: group.name, cause }, value })),
-  },
+  gauge(
+    'slow_reader',
+    'max',
+    '1 for each member whose application holds up the messages of this sender',
+    readSlowReaders,
+  ),
+  gauge(
+    'lag_seconds',
+    'max',
+    'How far a member is behind the sequencer, in a group that confirms by majority',
+    readLags,
+  ),
+  gauge('disk_fault', 'max', "1 while the disk of this member's log has that fault", group =>
+    stateSet('fault', DISK_FAULTS, group.stats().diskFault),
+  ),
+  gauge('awaited_disks', 'max', 'Failed disks for which the group waits', group => group.stats().awaitedDisks.length),
+  gauge(
+    'faults_left',
+    'min',
+    'Further faulty members that a Byzantine group tolerates',
+    group => group.stats().health?.faultsLeft,
+  ),
+  ...Object.entries(COUNTERS).map(([key, [name, help]]) =>
+    counter(name, help, stats => stats[key as keyof typeof COUNTERS]),
+  ),
+  counter('packets_dropped', 'Malformed and foreign packets, by cause', ({ dropped }) =>
+    Object.entries(dropped).map(([cause, value]) => ({ labels: { cause }, value })),
+  ),
 ]
 
 const escaped = (text: string): string => text.replace(/[\\"\n]/g, found => (found === '\n' ? '\\n' : `\\${found}`))

@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks'
 import type { ServerCluster } from './cluster.js'
-import { type ClientSession, type ClusterCommand, matches, type Target } from './command.js'
+import { type ClientSession, matches, type Target } from './command.js'
 import type { Corkable } from './cork.js'
 import type { HistoryEntry } from './entry.js'
 import { copyValue, shareable } from './values.js'
@@ -50,11 +50,8 @@ export interface SocketNamespace {
 }
 
 /** A session with the events that its client has missed. */
-export interface RestoredSession {
-  readonly sid: string
-  readonly pid: string
+export interface RestoredSession extends ClientSession {
   readonly rooms: string[]
-  readonly data: unknown
   readonly missedPackets: unknown[][]
 }
 
@@ -106,7 +103,8 @@ export class Sessions {
     this.#changed.delete(id)
     this.#ended.delete(id)
     const pid = this.#nsp.sockets.get(id)?.pid
-    if (pid !== undefined && this.#saved.delete(pid)) this.#send({ type: 'forget', nsp: this.#nsp.name, pid })
+    if (pid !== undefined && this.#saved.delete(pid))
+      this.#cluster.send({ type: 'forget', nsp: this.#nsp.name, pid }, false)
   }
 
   /** Ends the session of a socket, so that its client cannot recover it. */
@@ -156,11 +154,7 @@ export class Sessions {
 
   #share({ sid, pid, rooms, data }: ClientSession, isConnected: boolean): void {
     const session = { sid, pid, rooms: namesOf(rooms), data: shareable(data, 'socket.data', this.#cluster.report) }
-    this.#send({ type: 'save', nsp: this.#nsp.name, session, isConnected })
-  }
-
-  #send(command: ClusterCommand): void {
-    this.#cluster.send(command, false)
+    this.#cluster.send({ type: 'save', nsp: this.#nsp.name, session, isConnected }, false)
   }
 }
 

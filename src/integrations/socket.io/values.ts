@@ -17,11 +17,9 @@ export const isObject = (value: unknown): value is Record<string, unknown> =>
  * Encodes the value with the semantics of JSON, which is what clients receive. Binary data and dates are preserved.
  * @throws TuttiError if the value is nested too deeply, which a client can cause; another error for a bigint or a cycle
  */
-export const encodeValue = (value: unknown): Uint8Array => encodePlain(plain(value, []))
-
-/** The copy comes from Node's pool, because allocating memory for each value takes longer than encoding it. */
-function encodePlain(value: unknown): Uint8Array {
-  const { buffer, byteOffset, length } = Buffer.from(encoder.encodeSharedRef(value))
+export function encodeValue(value: unknown): Uint8Array {
+  // The copy comes from Node's pool, because allocating memory for each value takes longer than encoding it.
+  const { buffer, byteOffset, length } = Buffer.from(encoder.encodeSharedRef(plain(value, [])))
   return new Uint8Array(buffer, byteOffset, length)
 }
 
