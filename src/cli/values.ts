@@ -30,3 +30,6 @@ export function toJson(value: unknown): string {
     character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   )
 }
+
+/** Reduces a value to JSON, because other members may have sent types that JSON lacks. */
+export const plain = (value: unknown): unknown => (value === undefined ? undefined : JSON.parse(toJson(value)))

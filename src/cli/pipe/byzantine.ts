@@ -1,7 +1,7 @@
 import { TuttiError } from 'tutti'
 import { readBytes, readPublicKeys } from '../key-files.js'
 import { wholeNumber } from '../member-options.js'
-import type { CommandOutcome, Fields, PipeExtension } from './extension.js'
+import type { Fields, PipeExtension } from './extension.js'
 import { badCommand } from './fields.js'
 import { withTimeout } from './timeout.js'
 
@@ -45,11 +45,10 @@ export const BYZANTINE: PipeExtension<ByzantineFlags> = {
     const { health } = pipe.group.stats()
     if (health !== null) pipe.event('health', health)
     pipe.group.on('health', changed => pipe.event('health', changed))
-    const reconfigure = (fields: Fields, signal: AbortSignal): Promise<CommandOutcome> =>
-      withTimeout(fields, signal, async limited => {
-        await pipe.group.reconfigure({ members: listOf(fields), signal: limited })
-        return { event: 'reconfigured' }
-      })
+    const reconfigure = withTimeout(async (fields, signal) => {
+      await pipe.group.reconfigure({ members: listOf(fields), signal })
+      return { event: 'reconfigured' }
+    })
     return { operations: { reconfigure } }
   },
 }

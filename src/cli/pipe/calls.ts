@@ -1,6 +1,6 @@
 import { type Answer, CallError, type CallOptions, type CallRequest, type Member, type Request } from 'tutti'
 import type { CommandOutcome, Fields, Pipe, PipeExtension } from './extension.js'
-import { badCommand, dataField, dataOf } from './fields.js'
+import { badCommand, dataField, dataOf, stringOf } from './fields.js'
 import { withTimeout } from './timeout.js'
 
 interface CallFlags {
@@ -44,8 +44,8 @@ export const callsExtension: PipeExtension<CallFlags> = {
     group.on('dissent', (answer, { index }) => pipe.event('dissent', { index, ...answerFields(answer) }))
     return {
       operations: {
-        ask: (fields, signal) => withTimeout(fields, signal, limited => ask(pipe, fields, limited)),
-        call: (fields, signal) => withTimeout(fields, signal, limited => call(pipe, fields, limited)),
+        ask: withTimeout((fields, signal) => ask(pipe, fields, signal)),
+        call: withTimeout((fields, signal) => call(pipe, fields, signal)),
       },
       responses: { reply: fields => requests.respond(fields), answer: fields => calls.respond(fields) },
     }
@@ -82,15 +82,13 @@ class Prompts {
     if (open === undefined)
       throw badCommand(`\`request\` must be the number of an open \`${this.#event}\` event (option ${this.#flag})`)
     if (error === undefined) open.resolve(dataOf(fields))
-    else if (typeof error === 'string') open.reject(new Error(error))
-    else throw badCommand('`error` must be a string')
+    else open.reject(new Error(stringOf(fields, 'error')))
     this.#open.delete(request)
   }
 }
 
 async function ask({ group }: Pipe, fields: Fields, signal: AbortSignal): Promise<CommandOutcome> {
-  if (typeof fields.to !== 'string') throw badCommand('`to` must be the name of a member')
-  const { from, data } = await group.ask(fields.to, dataOf(fields), { signal })
+  const { from, data } = await group.ask(stringOf(fields, 'to', 'the name of a member'), dataOf(fields), { signal })
   return { event: 'replied', from: from.name, data: dataField(data) }
 }
 

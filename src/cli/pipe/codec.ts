@@ -1,7 +1,7 @@
 import type { Departure, ErrorCode, Member, Message, Order, View } from 'tutti'
 import type { Fields } from './extension.js'
 import { EXTENSIONS } from './extensions.js'
-import { DATA_EXPECTED, dataJson, parseData } from './fields.js'
+import { badCommand, commandError, dataJson, dataOf, stringOf } from './fields.js'
 
 /**
  * The lines of `tutti pipe`: commands from its standard input, events to its standard output. docs/reference/pipe.md
@@ -48,7 +48,7 @@ export interface ExtensionCommand {
   readonly id?: string
 }
 
-export interface Refusal {
+interface Refusal {
   readonly op: 'refused'
   readonly code: ErrorCode
   readonly message: string
@@ -56,109 +56,81 @@ export interface Refusal {
 }
 
 export type MessageCommand =
-  | SendCommand
-  | TellCommand
+  | Queued
   | SnapshotCommand
   | CheckpointCommand
-  | ExtensionCommand
-  | { readonly op: 'stats' }
   | { readonly op: 'leave' }
   | { readonly op: 'reform' }
   | Refusal
 
 /** A command that waits for the group. */
-export type Queued = SendCommand | TellCommand | ExtensionCommand | { readonly op: 'stats' }
+export type Queued = SendCommand | TellCommand | ExtensionCommand | { readonly op: 'stats'; readonly id?: undefined }
 
 export function sizeOf(command: Queued): number {
   if (command.op === 'extension') return command.bytes
   return command.op === 'stats' ? 0 : Buffer.byteLength(command.data)
 }
 
-export function idOf(command: Queued): string | undefined {
-  return command.op === 'stats' ? undefined : command.id
-}
-
 const ORDERS = ['fifo', 'causal', 'total']
+const OP_HINT = 'use "send", "tell", "stats", "reform" or "leave"'
 
 /** Never throws: an invalid line becomes a refusal, with the id of the line if it has one. */
 export function parseCommand(line: string): MessageCommand {
+  let id: string | undefined
+  try {
+    const fields = fieldsOf(line)
+    if (typeof fields.id === 'string' && fields.op !== 'snapshot') id = fields.id
+    return commandOf(fields, id, line.length)
+  } catch (error) {
+    const { code, message } = commandError(error)
+    return { op: 'refused', code, message, id }
+  }
+}
+
+function fieldsOf(line: string): Fields {
   let value: unknown
   try {
     value = JSON.parse(line)
   } catch {
-    return refusal('the line is not valid JSON')
+    throw badCommand('the line is not valid JSON')
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    return refusal('a command is a JSON object, such as {"op":"send","data":"hello"}')
-  }
-  const fields = value as Fields
-  const id = typeof fields.id === 'string' ? fields.id : undefined
-  const isSent = fields.op === 'send' || fields.op === 'tell'
-  if (isSent && fields.id !== undefined && id === undefined) return refusal('`id` must be a string')
-  switch (fields.op) {
-    case 'send':
-      return parseSend(fields, id)
-    case 'tell':
-      return parseTell(fields, id)
-    case 'snapshot':
-      return parseSnapshot(fields)
-    case 'checkpoint':
-      return parseCheckpoint(fields, id)
-    case 'stats':
-    case 'leave':
-    case 'reform':
-      return { op: fields.op }
-    default:
-      return parseOther(fields, id, line.length)
-  }
+  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields
+  throw badCommand('a command is a JSON object, such as {"op":"send","data":"hello"}')
 }
 
-function parseCheckpoint({ after, data }: Fields, id: string | undefined): CheckpointCommand | Refusal {
-  const bytes = parseData(data)
-  if (bytes === undefined) return refusal(DATA_EXPECTED, id)
-  if (after !== undefined && !Number.isInteger(after)) return refusal('`after` must be the number of an event', id)
-  return { op: 'checkpoint', after: after as number | undefined, data: bytes, id }
+function commandOf(fields: Fields, id: string | undefined, bytes: number): MessageCommand {
+  const { op } = fields
+  if (op === 'stats' || op === 'leave' || op === 'reform') return { op }
+  if (op === 'snapshot') return { op, data: dataOf(fields), request: requestOf(fields), after: afterOf(fields) }
+  if (op === 'checkpoint') return { op, id, data: dataOf(fields), after: afterOf(fields) }
+  if (typeof op !== 'string') throw badCommand(`\`op\` is missing: ${OP_HINT}`)
+  if (op !== 'send' && op !== 'tell' && !EXTENSIONS.some(({ ops }) => ops.includes(op)))
+    throw badCommand(`there is no command ${JSON.stringify(op.slice(0, 40))}: ${OP_HINT}`)
+  if (fields.id !== id) throw badCommand('`id` must be a string')
+  if (op === 'send') return parseSend(fields, id)
+  if (op === 'tell') return { op, id, data: dataOf(fields), to: stringOf(fields, 'to', 'the name of a member') }
+  return { op: 'extension', name: op, fields, bytes, id }
 }
 
-function parseSnapshot({ request, after, data }: Fields): SnapshotCommand | Refusal {
-  const bytes = parseData(data)
-  if (bytes === undefined) return refusal(DATA_EXPECTED)
-  if (!Number.isInteger(request)) return refusal('`request` must be the number of a `snapshot` event')
-  if (after !== undefined && !Number.isInteger(after)) return refusal('`after` must be the number of an event')
-  return { op: 'snapshot', request: request as number, after: after as number | undefined, data: bytes }
+function requestOf({ request }: Fields): number {
+  if (!Number.isInteger(request)) throw badCommand('`request` must be the number of a `snapshot` event')
+  return request as number
 }
 
-function parseSend(fields: Fields, id: string | undefined): SendCommand | Refusal {
+function afterOf({ after }: Fields): number | undefined {
+  if (after !== undefined && !Number.isInteger(after)) throw badCommand('`after` must be the number of an event')
+  return after as number | undefined
+}
+
+function parseSend(fields: Fields, id: string | undefined): SendCommand {
   const { order, safe, durable } = fields
-  const data = parseData(fields.data)
-  if (data === undefined) return refusal(DATA_EXPECTED, id)
-  if (order !== undefined && !ORDERS.includes(order as string)) {
-    return refusal('`order` must be "fifo", "causal" or "total"', id)
-  }
-  if (safe !== undefined && typeof safe !== 'boolean') return refusal('`safe` must be true or false', id)
-  if (durable !== undefined && typeof durable !== 'boolean') return refusal('`durable` must be true or false', id)
+  const data = dataOf(fields)
+  if (order !== undefined && !ORDERS.includes(order as string))
+    throw badCommand('`order` must be "fifo", "causal" or "total"')
+  if (safe !== undefined && typeof safe !== 'boolean') throw badCommand('`safe` must be true or false')
+  if (durable !== undefined && typeof durable !== 'boolean') throw badCommand('`durable` must be true or false')
   return { op: 'send', data, id, order: order as Order | undefined, safe, durable }
 }
-
-function parseTell(fields: Fields, id: string | undefined): TellCommand | Refusal {
-  const data = parseData(fields.data)
-  if (data === undefined) return refusal(DATA_EXPECTED, id)
-  if (typeof fields.to !== 'string') return refusal('`to` must be the name of a member', id)
-  return { op: 'tell', to: fields.to, data, id }
-}
-
-function parseOther(fields: Fields, id: string | undefined, bytes: number): ExtensionCommand | Refusal {
-  const { op } = fields
-  if (typeof op !== 'string') return refusal('`op` is missing: use "send", "tell", "stats", "reform" or "leave"', id)
-  if (EXTENSIONS.some(({ ops }) => ops.includes(op)))
-    return fields.id === id ? { op: 'extension', name: op, fields, bytes, id } : refusal('`id` must be a string')
-  return refusal(
-    `there is no command ${JSON.stringify(op.slice(0, 40))}: use "send", "tell", "stats", "reform" or "leave"`,
-    id,
-  )
-}
-
-const refusal = (message: string, id?: string): Refusal => ({ op: 'refused', code: 'ERR_TUTTI_COMMAND', message, id })
 
 export function eventLine(event: string, n: number, t: number, fields: object): string {
   return `${JSON.stringify({ event, n, t, ...fields })}\n`

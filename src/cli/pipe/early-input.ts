@@ -1,6 +1,7 @@
 import type { TuttiError } from 'tutti'
 import { parseCommand } from './codec.js'
 import type { EventOutput } from './event-output.js'
+import { badCommand } from './fields.js'
 import type { InputLine } from './line-splitter.js'
 import { HELD_BYTES_MAX, HELD_COMMANDS_MAX, type PipeSession } from './session.js'
 
@@ -17,7 +18,7 @@ export class EarlyInput {
   add(lines: readonly InputLine[], output: EventOutput): void {
     for (const line of lines) {
       const op = 'text' in line ? parseCommand(line.text).op : undefined
-      if (op === 'reform') output.event('error', { code: 'ERR_TUTTI_COMMAND', message: TOO_EARLY })
+      if (op === 'reform') output.failure(badCommand(TOO_EARLY))
       else this.#lines.push(line)
       if ('text' in line) this.#chars += line.text.length
       this.isLeaving ||= op === 'leave'
@@ -34,11 +35,11 @@ export class EarlyInput {
   }
 
   /** Writes an error for each message, because this member never had a session. */
-  refuse(output: EventOutput, { code, message }: TuttiError): void {
+  refuse(output: EventOutput, reason: TuttiError): void {
     for (const line of this.#lines.splice(0)) {
       const command = 'text' in line ? parseCommand(line.text) : null
       if (command?.op === 'send' || command?.op === 'tell' || command?.op === 'extension')
-        output.event('error', { code, message, id: command.id })
+        output.failure(reason, command.id)
     }
   }
 }

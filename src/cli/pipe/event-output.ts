@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
-import type { Member, Message } from 'tutti'
+import type { Member, Message, TuttiError } from 'tutti'
 import { eventLine, messageLine, senderFields, toldLine } from './codec.js'
 import { IndexMap } from './index-map.js'
 
@@ -49,6 +49,11 @@ export class EventOutput {
 
   event(event: string, fields: object = {}): void {
     this.#add(eventLine(event, ++this.#n, this.#time(), fields))
+  }
+
+  /** Writes an `error` event, with the id of the command that has failed. */
+  failure({ code, message }: Pick<TuttiError, 'code' | 'message'>, id?: string): void {
+    this.event('error', { code, message, id })
   }
 
   /** Writes an event that replaces the program's state with the state after message `index`. */

@@ -1,6 +1,7 @@
 import { TuttiError } from 'tutti'
 import type { ExtensionCommand } from './codec.js'
 import type { Pipe, PipeCommands } from './extension.js'
+import { commandError } from './fields.js'
 
 /** Bounds on the running operations. Further ones are refused: pausing the input would also hold back responses. */
 const RUNNING_MAX = 10_000
@@ -66,8 +67,8 @@ export class ExtensionHost {
   }
 
   #fail(error: unknown, id: string | undefined): void {
-    const code = error instanceof TuttiError ? error.code : 'ERR_TUTTI_COMMAND'
-    this.#pipe.event('error', { code, message: (error as Error).message, id })
+    const { code, message } = commandError(error)
+    this.#pipe.event('error', { code, message, id })
   }
 }
 

@@ -22,10 +22,12 @@ export interface CommandOutcome extends Fields {
   readonly event: string
 }
 
+export type PipeOperation = (fields: Fields, signal: AbortSignal) => Promise<CommandOutcome>
+
 /** The commands of an extension, by `op`. Whatever one throws becomes an `error` event with the command's `id`. */
 export interface PipeCommands {
   /** Commands that start in input order, after the first view. `leave` waits for them, and then aborts `signal`. */
-  readonly operations?: Readonly<Record<string, (fields: Fields, signal: AbortSignal) => Promise<CommandOutcome>>>
+  readonly operations?: Readonly<Record<string, PipeOperation>>
   /** The program's responses to events. They run at once, even while the member leaves. */
   readonly responses?: Readonly<Record<string, (fields: Fields) => void>>
 }

@@ -4,19 +4,28 @@ import type { Fields } from './extension.js'
 
 export const badCommand = (message: string): TuttiError => new TuttiError('ERR_TUTTI_COMMAND', message)
 
+/** An error of any other class is blamed on the command. */
+export const commandError = (error: unknown): TuttiError =>
+  error instanceof TuttiError ? error : badCommand((error as Error).message)
+
 /**
  * Returns the field `data` of a command.
  * @throws TuttiError if it is malformed
  */
 export function dataOf(fields: Fields): Uint8Array | string {
   const data = parseData(fields.data)
-  if (data === undefined) throw badCommand(DATA_EXPECTED)
+  if (data === undefined) throw badCommand('`data` must be a string of valid Unicode, or {"base64":"..."}')
   return data
 }
 
-export const DATA_EXPECTED = '`data` must be a string of valid Unicode, or {"base64":"..."}'
+/** @throws TuttiError unless the field is a string */
+export function stringOf(fields: Fields, name: string, expected = 'a string'): string {
+  const value = fields[name]
+  if (typeof value !== 'string') throw badCommand(`\`${name}\` must be ${expected}`)
+  return value
+}
 
-export function parseData(data: unknown): Uint8Array | string | undefined {
+function parseData(data: unknown): Uint8Array | string | undefined {
   // Half a surrogate pair has no UTF-8 form, so encoding it would silently change the message.
   if (typeof data === 'string') return /\p{Surrogate}/u.test(data) ? undefined : data
   const base64 = typeof data === 'object' && data !== null && (data as Fields).base64

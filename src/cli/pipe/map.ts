@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { TuttiError } from 'tutti'
 import { ReplicatedMap, type WriteOptions } from 'tutti/map'
 import { abortable } from '../../async.js'
-import { toJson } from '../values.js'
-import type { CommandOutcome, Fields, Pipe, PipeExtension } from './extension.js'
-import { badCommand } from './fields.js'
+import { plain } from '../values.js'
+import type { Fields, Pipe, PipeExtension } from './extension.js'
+import { badCommand, stringOf } from './fields.js'
 import { withTimeout } from './timeout.js'
 
 interface MapFlags {
@@ -67,13 +67,11 @@ export const mapExtension: PipeExtension<MapFlags> = {
         return watch === undefined ? undefined : follow(map, watch === true ? '' : watch, pipe)
       })
       .catch(({ code, message }) => pipe.leaving.aborted || pipe.event('error', { code, message }))
-    const operation =
-      (run: Operation) =>
-      (fields: Fields, signal: AbortSignal): Promise<CommandOutcome> =>
-        withTimeout(fields, signal, async limited => ({
-          event: 'result',
-          ...(await run(await abortable(opening, limited), fields, limited)),
-        }))
+    const operation = (run: Operation) =>
+      withTimeout(async (fields, signal) => ({
+        event: 'result',
+        ...(await run(await abortable(opening, signal), fields, signal)),
+      }))
     return { operations: Object.fromEntries(Object.entries(OPERATIONS).map(([op, run]) => [op, operation(run)])) }
   },
 }
@@ -115,13 +113,7 @@ async function follow(map: ReplicatedMap<unknown>, prefix: string, pipe: Pipe): 
   }
 }
 
-/** Reduces a value to JSON, because other members may have stored types that JSON lacks. */
-const plain = (value: unknown): unknown => (value === undefined ? undefined : JSON.parse(toJson(value)))
-
-function keyOf({ key }: Fields): string {
-  if (typeof key !== 'string') throw badCommand('`key` must be a string')
-  return key
-}
+const keyOf = (fields: Fields): string => stringOf(fields, 'key')
 
 function valueIn({ value }: Fields): unknown {
   if (value === undefined) throw badCommand('`value` is missing')

@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { type Group, type JoinOptions, join, TuttiError } from 'tutti'
+import { deferred } from '../../async.js'
 import { EarlyInput } from './early-input.js'
 import type { EventOutput } from './event-output.js'
 import { EXTENSIONS } from './extensions.js'
@@ -37,10 +38,7 @@ export class PipeMember {
   #isWaitingForReader = false
   #sendTimer: NodeJS.Timeout | undefined
   #leaveTimer: NodeJS.Timeout | undefined
-  #reject!: (error: Error) => void
-  readonly #failed = new Promise<never>((_, reject) => {
-    this.#reject = reject
-  })
+  readonly #failed = deferred<never>()
 
   /** @param flags  the command-line flags, for the extensions */
   constructor(output: EventOutput, flags: object) {
@@ -59,17 +57,15 @@ export class PipeMember {
     subscribe('tutti:view', meet)
     subscribe('tutti:excluded', this.#excluded)
     // A second signal changes nothing: the member still leaves gracefully.
-    process.on('SIGTERM', this.#stop)
-    process.on('SIGINT', this.#stop)
-    process.on('SIGHUP', this.#stop)
+    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, this.#stop)
     this.#input.on('data', (chunk: Buffer) => this.#read(this.#splitter.push(chunk)))
     this.#input.on('end', () => {
       this.#read(this.#splitter.end())
       if (!stays) this.#leave()
     })
-    this.#input.on('error', error => this.#reject(error))
+    this.#input.on('error', error => this.#failed.reject(error))
     try {
-      await Promise.race([this.#live(group, { ...options, state }), this.#failed, this.#output.readerGone])
+      await Promise.race([this.#live(group, { ...options, state }), this.#failed.promise, this.#output.readerGone])
     } finally {
       unsubscribe('tutti:view', meet)
       unsubscribe('tutti:excluded', this.#excluded)
@@ -90,13 +86,12 @@ export class PipeMember {
    */
   async fail(error: unknown): Promise<void> {
     const reason = error instanceof TuttiError ? error : new TuttiError('ERR_TUTTI_LEFT', String(error))
-    const { code, message } = reason
     this.#session?.giveUp(reason)
     this.#early.refuse(this.#output, reason)
     // Cancelled messages reject in this turn, and write their own errors first.
     await nextTurn()
     this.#session?.abandon()
-    this.#output.event('error', { code, message })
+    this.#output.failure(reason)
     const left = this.#session?.hasLeft.catch(() => {})
     if (this.#output.error !== null) return Promise.race([left, delay(LEAVE_MS_MAX)])
     await Promise.all([
@@ -182,7 +177,7 @@ export class PipeMember {
     this.#leaveTimer = setTimeout(() => {
       const step = this.#session === null ? 'join the group' : 'leave the group gracefully'
       const message = `this member could not ${step} within ${limitMs / 1000} s after the request to leave`
-      this.#reject(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message))
+      this.#failed.reject(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message))
     }, limitMs)
     this.#session?.leave()
   }

@@ -11,16 +11,16 @@ import {
   type View,
   type ViewChange,
 } from 'tutti'
+import { deferred } from '../../async.js'
+import { Fifo } from '../../runtime/fifo.js'
 import { version } from '../version.js'
 import { PipeAsides } from './asides.js'
-import type { CheckpointCommand } from './codec.js'
 import {
+  type CheckpointCommand,
   type ExtensionCommand,
-  idOf,
   type MessageCommand,
   parseCommand,
   type Queued,
-  type Refusal,
   type SendCommand,
   sizeOf,
   type TellCommand,
@@ -28,12 +28,9 @@ import {
 } from './codec.js'
 import type { EventOutput } from './event-output.js'
 import { ExtensionHost, type OpenExtensions } from './extension-host.js'
+import { badCommand, commandError } from './fields.js'
 import type { InputLine } from './line-splitter.js'
-import { answerTo, type PipeState } from './state.js'
-
-/** Re-forms the group from this member, or writes an `error` event. */
-const reform = (group: Pick<Group, 'reform'>, output: EventOutput): Promise<void> =>
-  answer(output, undefined, async () => group.reform())
+import type { PipeState } from './state.js'
 
 /** The part of a group that a session uses. */
 export type PipeGroup = Pick<Group, 'self' | 'view' | 'send' | 'tell' | 'leave' | 'reform' | 'stats' | 'checkpoint'> &
@@ -61,8 +58,7 @@ export class PipeSession {
   readonly #onIdle: () => void
   /** Whether this member has its first view. */
   hasBegun = false
-  #queue: Queued[] = []
-  #queueAt = 0
+  readonly #queue = new Fifo<Queued>()
   #queueBytes = 0
   readonly #outstanding = new Set<Transmission>()
   #outstandingBytes = 0
@@ -72,10 +68,9 @@ export class PipeSession {
   shortfall: TuttiError | null = null
   readonly #leaving = new AbortController()
   #extensions: ExtensionHost | undefined
-  #resolveLeft!: (left: Promise<void>) => void
-  #hasLeft = new Promise<void>(resolve => {
-    this.#resolveLeft = resolve
-  })
+  readonly #left = deferred<unknown>()
+  /** Resolves when this member has left gracefully; rejects if it could not. */
+  readonly hasLeft = this.#left.promise as Promise<void>
   /** Whether the first view is written. */
   #hasView = false
   #leader: Member | undefined
@@ -96,7 +91,7 @@ export class PipeSession {
     this.#output = output
     this.#onIdle = onIdle
     // The caller awaits `hasLeft` only after all events are written. An earlier rejection must not end the process.
-    this.#hasLeft.catch(() => {})
+    this.hasLeft.catch(() => {})
     const { name, incarnation } = group.self
     output.event('ready', { version, name, incarnation })
     group.on('blocked', (reason: BlockReason, waiting: readonly string[]) => {
@@ -109,27 +104,20 @@ export class PipeSession {
     })
     group.on('reset', () => output.replacement('reset', 0))
     group.on('lost', (sent: Sent, error: TuttiError) => this.#asides.add(() => this.#lost(sent, error)))
-    group.on('error', ({ code, message }: TuttiError) =>
-      this.#asides.add(() => output.event('error', { code, message })),
-    )
+    group.on('error', (error: TuttiError) => this.#asides.add(() => output.failure(error)))
   }
 
   get isBusy(): boolean {
-    return this.#output.isFull || (this.hasBegun && this.#queueAt < this.#queue.length)
+    return this.#output.isFull || (this.hasBegun && this.#queue.size > 0)
   }
 
   get isLeaving(): boolean {
     return this.#leaving.signal.aborted
   }
 
-  /** Resolves when this member has left gracefully; rejects if it could not. */
-  get hasLeft(): Promise<void> {
-    return this.#hasLeft
-  }
-
   read(line: InputLine): void {
     if ('text' in line) this.#execute(parseCommand(line.text))
-    else this.#refuse({ op: 'refused', code: 'ERR_TUTTI_COMMAND', message: line.fault })
+    else this.#output.failure(badCommand(line.fault))
   }
 
   /** Opens the extensions. Call it when `join` has resolved, and before `follow`. */
@@ -179,8 +167,8 @@ export class PipeSession {
     else this.#output.message(event)
   }
 
-  #lost(sent: Sent, { code, message }: TuttiError): void {
-    this.#refuse({ op: 'refused', code, message, id: this.#ids.get(sent) })
+  #lost(sent: Sent, error: TuttiError): void {
+    this.#output.failure(error, this.#ids.get(sent))
     // The error was the final event of this message, so drop its `sent` event.
     const held = this.#heldSent.find(held => held.sent === sent)
     if (held === undefined) return
@@ -201,15 +189,12 @@ export class PipeSession {
     if (this.#cancellation.signal.aborted) return
     if (this.#extensions?.running.size) this.shortfall = reason
     this.#cancellation.abort(reason)
-    const rest = this.#queue.slice(this.#queueAt)
-    this.#queue = []
-    this.#queueAt = 0
-    for (const command of rest) {
+    for (const command of this.#queue.takeAll()) {
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
       else this.#unsent(command, reason)
     }
     this.#leaving.abort()
-    this.#resolveLeft(this.#group.leave())
+    this.#left.resolve(this.#group.leave())
   }
 
   /** Writes an error for each message whose result is still open, because this process ends before it is known. */
@@ -219,33 +204,31 @@ export class PipeSession {
     this.#extensions?.abandon()
     this.#asides.writeAll()
     this.#heldSent = []
-    for (const command of this.#outstanding) this.#refused(command, error)
+    for (const command of this.#outstanding) this.#output.failure(error, command.id)
     this.#outstanding.clear()
   }
 
   #execute(command: MessageCommand): void {
-    if (command.op === 'refused') return this.#refuse(command)
+    if (command.op === 'refused') return this.#output.failure(command, command.id)
     if (command.op === 'leave') return this.leave()
-    if (command.op === 'reform') return void reform(this.#group, this.#output)
+    if (command.op === 'reform') return this.#attempt(async () => this.#group.reform())
     if (command.op === 'snapshot') {
-      const fault = answerTo(this.#state, command)
-      return fault && this.#refuse(fault)
+      const fault = this.#state
+        ? this.#state.answer(command)
+        : badCommand('this member has no state: start it with --state')
+      return fault && this.#output.failure(fault)
     }
     if (command.op === 'extension' && this.#extensions?.respond(command)) return
-    if (command.op === 'checkpoint') return void writeCheckpoint(this.#group, this.#output, command)
+    if (command.op === 'checkpoint') return this.#attempt(() => this.#checkpoint(command), command.id)
     if (this.isLeaving) {
-      return this.#refuse({
-        op: 'refused',
-        code: 'ERR_TUTTI_LEFT',
-        message: 'this member is leaving the group and accepts no more commands',
-        id: idOf(command),
-      })
+      const message = 'this member is leaving the group and accepts no more commands'
+      return this.#output.failure({ code: 'ERR_TUTTI_LEFT', message }, command.id)
     }
     const bytes = sizeOf(command)
-    if (!this.hasBegun && (this.#queue.length >= HELD_COMMANDS_MAX || this.#queueBytes + bytes > HELD_BYTES_MAX)) {
+    if (!this.hasBegun && (this.#queue.size >= HELD_COMMANDS_MAX || this.#queueBytes + bytes > HELD_BYTES_MAX)) {
       const bounds = `${HELD_COMMANDS_MAX} commands or ${HELD_BYTES_MAX} bytes`
       const message = `more than ${bounds} before the first view: wait for the \`view\` event before sending more`
-      return this.#refuse({ op: 'refused', code: 'ERR_TUTTI_OVERFLOW', message, id: idOf(command) })
+      return this.#output.failure({ code: 'ERR_TUTTI_OVERFLOW', message }, command.id)
     }
     this.#queue.push(command)
     this.#queueBytes += bytes
@@ -254,20 +237,17 @@ export class PipeSession {
 
   #pump(): void {
     if (!this.hasBegun) return
-    while (this.#queueAt < this.#queue.length) {
+    const wasBusy = this.#queue.size > 0
+    while (this.#queue.size > 0) {
       if (this.#outstanding.size >= OUTSTANDING_MAX || this.#outstandingBytes >= OUTSTANDING_BYTES_MAX) return
-      const command = this.#queue[this.#queueAt++]
+      const command = this.#queue.shift()!
       this.#queueBytes -= sizeOf(command)
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
       else if (command.op === 'extension')
         this.#extensions!.run(command, this.#cancellation.signal).then(() => this.#leaveIfDrained())
       else this.#transmit(command)
     }
-    if (this.#queueAt > 0) {
-      this.#queue = []
-      this.#queueAt = 0
-      this.#onIdle()
-    }
+    if (wasBusy) this.#onIdle()
     this.#leaveIfDrained()
   }
 
@@ -302,7 +282,7 @@ export class PipeSession {
     const write = () => {
       if (!this.#outstanding.has(command)) return
       if (isGivenUp) this.#unsent(command, this.#cancellation.signal.reason)
-      else this.#refused(command, error)
+      else this.#output.failure(error, command.id)
       this.#settle(command)
     }
     // The cause is written first, for example the view without the receiver, or the exclusion of this member.
@@ -344,53 +324,34 @@ export class PipeSession {
   }
 
   #leaveIfDrained(): void {
-    if (!this.isLeaving || this.#queueAt < this.#queue.length || this.#outstanding.size > 0) return
+    if (!this.isLeaving || this.#queue.size > 0 || this.#outstanding.size > 0) return
     if (this.#extensions?.running.size) return
-    this.#resolveLeft(this.#group.leave())
+    this.#left.resolve(this.#group.leave())
   }
 
   #unsent(command: Transmission | ExtensionCommand, reason: TuttiError): void {
     this.shortfall = reason
-    this.#refused(command, reason)
+    this.#output.failure(reason, command.id)
   }
 
-  #refused({ id }: Transmission | ExtensionCommand, { code, message }: TuttiError): void {
-    this.#refuse({ op: 'refused', code, message, id })
+  /** Writes the program's state to the log. */
+  async #checkpoint({ after = this.#output.n, data, id }: CheckpointCommand): Promise<void> {
+    const { indexes, n } = this.#output
+    if (after > n) throw new Error(`a checkpoint cannot follow event ${after}: the last one is ${n}`)
+    if (after < indexes.replacedN)
+      throw new Error(
+        `event ${indexes.replacedN} has replaced the state after event ${after}: write a later checkpoint`,
+      )
+    const { index } = await this.#group.checkpoint({ data, index: indexes.upTo(after) })
+    indexes.forget(after)
+    this.#output.event('checkpointed', { index, id })
   }
 
-  #refuse({ code, message, id }: Refusal): void {
-    this.#output.event('error', { code, message, id })
+  #attempt(act: () => Promise<void>, id?: string): void {
+    act().catch(error => this.#output.failure(commandError(error), id))
   }
 }
 
 /** Whether the promise is still open after a turn of the event loop. */
 const isPending = (promise: Promise<unknown>): Promise<boolean> =>
   Promise.race([promise.then(() => false), nextTurn().then(() => true)])
-
-/** Writes the program's state to the log, and then an event: `checkpointed`, or `error`. */
-async function writeCheckpoint(
-  group: Pick<Group, 'checkpoint'>,
-  output: EventOutput,
-  { after = output.n, data, id }: CheckpointCommand,
-): Promise<void> {
-  const { indexes } = output
-  await answer(output, id, async () => {
-    if (after > output.n) throw new Error(`a checkpoint cannot follow event ${after}: the last one is ${output.n}`)
-    if (after < indexes.replacedN)
-      throw new Error(
-        `event ${indexes.replacedN} has replaced the state after event ${after}: write a later checkpoint`,
-      )
-    const { index } = await group.checkpoint({ data, index: indexes.upTo(after) })
-    indexes.forget(after)
-    output.event('checkpointed', { index, id })
-  })
-}
-
-async function answer(output: EventOutput, id: string | undefined, act: () => Promise<void>): Promise<void> {
-  try {
-    await act()
-  } catch (error) {
-    const code = error instanceof TuttiError ? error.code : 'ERR_TUTTI_COMMAND'
-    output.event('error', { code, message: (error as Error).message, id })
-  }
-}

@@ -1,7 +1,7 @@
 import { type GroupState, type StateOrigin, TuttiError } from 'tutti'
-import type { Refusal, SnapshotCommand } from './codec.js'
+import type { SnapshotCommand } from './codec.js'
 import type { EventOutput } from './event-output.js'
-import { dataField } from './fields.js'
+import { badCommand, dataField } from './fields.js'
 
 /** A request for the state, which the program has not answered. */
 interface Request {
@@ -23,7 +23,7 @@ export class PipeState implements GroupState {
   /** Whether a `restore` event was written since the last view. */
   hasRestored = false
 
-  constructor(output: EventOutput, manualCheckpoints = true) {
+  constructor(output: EventOutput, manualCheckpoints: boolean) {
     this.manualCheckpoints = manualCheckpoints
     this.#output = output
   }
@@ -53,12 +53,12 @@ export class PipeState implements GroupState {
   }
 
   /** Returns an error if the program has answered wrongly. The request then remains open. */
-  answer({ request, after, data }: SnapshotCommand): Refusal | undefined {
+  answer({ request, after, data }: SnapshotCommand): TuttiError | undefined {
     const at = this.#requests.findIndex(({ number }) => number === request)
-    if (at < 0) return wrong(`there is no open request ${request} for a snapshot`)
+    if (at < 0) return badCommand(`there is no open request ${request} for a snapshot`)
     const { messageN, resolve } = this.#requests[at]
     if (after !== undefined && after < messageN)
-      return wrong(`the snapshot ${request} must contain event ${messageN}, and is that after event ${after}`)
+      return badCommand(`the snapshot ${request} must contain event ${messageN}, and is that after event ${after}`)
     this.#requests.splice(at, 1)
     resolve(data)
     this.#onAnswer()
@@ -72,9 +72,3 @@ export class PipeState implements GroupState {
     this.#onAnswer()
   }
 }
-
-/** Passes the program's answer on to the state. Returns an error if the answer is invalid. */
-export const answerTo = (state: PipeState | undefined, command: SnapshotCommand): Refusal | undefined =>
-  state === undefined ? wrong('this member has no state: start it with --state') : state.answer(command)
-
-const wrong = (message: string): Refusal => ({ op: 'refused', code: 'ERR_TUTTI_COMMAND', message })

@@ -1,8 +1,8 @@
 import { finished } from 'node:stream/promises'
 import { type GroupReadStream, type GroupWriteStream, type StreamMeta, TuttiError } from 'tutti'
-import { toJson } from '../values.js'
+import { plain } from '../values.js'
 import type { CommandOutcome, Fields, Pipe, PipeExtension } from './extension.js'
-import { badCommand, dataField, dataOf } from './fields.js'
+import { badCommand, dataField, dataOf, stringOf } from './fields.js'
 
 interface StreamFlags {
   readonly streams?: boolean
@@ -119,7 +119,7 @@ class Readers {
     const stream = ++this.#last
     const { name, incarnation } = source.from
     this.#open.set(stream, source)
-    pipe.eventNow('stream', { stream, from: name, incarnation, meta: JSON.parse(toJson(source.meta)) })
+    pipe.eventNow('stream', { stream, from: name, incarnation, meta: plain(source.meta) })
     try {
       let length = 0
       for await (const chunk of source) {
@@ -153,7 +153,5 @@ class Readers {
   }
 }
 
-function errorOf({ error }: Fields): string | undefined {
-  if (error === undefined || typeof error === 'string') return error
-  throw badCommand('`error` must be a string')
-}
+const errorOf = (fields: Fields): string | undefined =>
+  fields.error === undefined ? undefined : stringOf(fields, 'error')

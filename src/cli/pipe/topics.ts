@@ -1,8 +1,8 @@
 import { TuttiError } from 'tutti'
 import { type PublishOptions, type SubscribeOptions, type Subscription, TopicBus } from 'tutti/bus'
-import { toJson } from '../values.js'
-import type { Fields, Pipe, PipeExtension } from './extension.js'
-import { badCommand } from './fields.js'
+import { plain } from '../values.js'
+import type { Pipe, PipeExtension } from './extension.js'
+import { badCommand, stringOf } from './fields.js'
 import { withTimeout } from './timeout.js'
 
 interface TopicFlags {
@@ -28,18 +28,16 @@ export const topicsExtension: PipeExtension<TopicFlags> = {
     // The API checks the values.
     return {
       operations: {
-        publish: (fields, signal) =>
-          withTimeout(fields, signal, async limited => {
-            const { retain, order, safe } = fields as PublishOptions
-            if (fields.data === undefined) throw badCommand('`data` must be a JSON value')
-            await bus().publish(topicOf(fields), fields.data, { retain, order, safe, signal: limited })
-            return { event: 'published' }
-          }),
-        clear: (fields, signal) =>
-          withTimeout(fields, signal, async limited => {
-            await bus().clear(topicOf(fields), { signal: limited })
-            return { event: 'cleared' }
-          }),
+        publish: withTimeout(async (fields, signal) => {
+          const { retain, order, safe } = fields as PublishOptions
+          if (fields.data === undefined) throw badCommand('`data` must be a JSON value')
+          await bus().publish(stringOf(fields, 'topic'), fields.data, { retain, order, safe, signal })
+          return { event: 'published' }
+        }),
+        clear: withTimeout(async (fields, signal) => {
+          await bus().clear(stringOf(fields, 'topic'), { signal })
+          return { event: 'cleared' }
+        }),
         async subscribe(fields) {
           const { overflow, highWaterMark } = fields as SubscribeOptions
           const pattern = fields.pattern as string
@@ -65,17 +63,12 @@ export const topicsExtension: PipeExtension<TopicFlags> = {
   },
 }
 
-function topicOf({ topic }: Fields): string {
-  if (typeof topic !== 'string') throw badCommand('`topic` must be a string')
-  return topic
-}
-
 /** While the program does not read, the messages stay in the subscription, so that its `overflow` decides. */
 async function forward(subscription: Subscription, pattern: string, pipe: Pipe): Promise<void> {
   for await (const { topic, data, from, retained } of subscription) {
     const { name, incarnation } = from
     const { dropped } = subscription
-    const json = JSON.parse(toJson(data ?? null))
+    const json = plain(data ?? null)
     pipe.eventNow('publication', { pattern, topic, from: name, incarnation, retained, dropped, data: json })
     await pipe.drained()
   }

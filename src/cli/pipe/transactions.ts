@@ -51,10 +51,8 @@ export const transactionsExtension: PipeExtension<TransactionFlags> = {
       () => pipe.eventNow('transactions', { name }),
       ({ code, message }) => pipe.leaving.aborted || pipe.event('error', { code, message }),
     )
-    const operation =
-      (run: (opened: Transactions, fields: Fields, signal: AbortSignal) => Promise<CommandOutcome>) =>
-      (fields: Fields, signal: AbortSignal): Promise<CommandOutcome> =>
-        withTimeout(fields, signal, async limited => run(await opening, fields, limited).catch(errorEvent))
+    const operation = (run: (opened: Transactions, fields: Fields, signal: AbortSignal) => Promise<CommandOutcome>) =>
+      withTimeout(async (fields, signal) => run(await opening, fields, signal).catch(errorEvent))
     // The API checks the values.
     return {
       operations: {
