@@ -1,18 +1,12 @@
 import { Command, Option } from 'commander'
-import { type Group, join, TuttiError } from 'tutti'
+import { type Group, TuttiError } from 'tutti'
 import { type BackupSummary, type ByzantineBackupOptions, backupLog } from 'tutti/log'
 import { writeBackupFile } from '../node/backup-files.js'
 import { thousands, wrapped } from './columns.js'
 import { readPublicKeys } from './key-files.js'
-import {
-  addNetworkOptions,
-  type NetworkFlags,
-  networkOptionsOf,
-  positiveNumber,
-  wholeNumber,
-} from './member-options.js'
+import { addNetworkOptions, type NetworkFlags, positiveNumber, wholeNumber } from './member-options.js'
 import { BYZANTINE_REMEDY, backupSources } from './operator/backup-sources.js'
-import { withOperator } from './operator/open.js'
+import { visit, withOperator } from './operator/open.js'
 import { print, printable } from './terminal.js'
 
 interface BackupFlags extends NetworkFlags {
@@ -96,13 +90,7 @@ async function backupGroup(name: string, file: string, flags: BackupFlags): Prom
   const blameSignal = (error: unknown): never => {
     throw stop.signal.reason ?? error
   }
-  const group = await join(name, {
-    ...networkOptionsOf(flags),
-    voter: false,
-    receive: false,
-    signal: stop.signal,
-    waiting: ({ remedy }) => process.stderr.write(`tutti: waiting: ${printable(remedy)}\n`),
-  }).catch(blameSignal)
+  const group = await visit(name, flags, stop.signal).catch(blameSignal)
   // The backup is valid even if leaving fails.
   const leave = () => group.leave().catch(() => {})
   stop.signal.addEventListener('abort', leave)

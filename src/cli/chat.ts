@@ -13,6 +13,7 @@ import {
   type ViewChange,
   type Waiting,
 } from 'tutti'
+import { abortable } from '../async.js'
 import { ChatPrompt } from './chat-prompt.js'
 import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags } from './member-options.js'
 import { NAME_STYLES, printable, type Style, styler } from './terminal.js'
@@ -119,7 +120,6 @@ class Chat {
   readonly #group: Group
   /** Aborted when this member has to leave. */
   readonly #stop: AbortController
-  readonly #stopped: Promise<void>
   readonly #lines: Interface
   readonly #prompt: ChatPrompt
   #isClosed = false
@@ -132,7 +132,6 @@ class Chat {
     this.#showsOwnLines = !this.#isTerminal || order === 'total'
     this.#group = group
     this.#stop = stop
-    this.#stopped = new Promise(resolve => stop.signal.addEventListener('abort', () => resolve()))
     this.#lines = createInterface({ input: process.stdin, output: this.#isTerminal ? process.stdout : undefined })
     this.#prompt = new ChatPrompt(this.#lines)
     print = text => this.#print(text)
@@ -147,9 +146,7 @@ class Chat {
       this.#print(style('yellow', `excluded, because ${EXCLUSIONS[reason]}; joining again`)),
     )
     group.on('lost', () => this.#print(style('yellow', 'one of your lines may not have reached the others')))
-    group.on('blocked', (_reason, waiting) =>
-      this.#print(style('dim', `waiting for ${printable(waiting.join(', ')) || 'the group'}`)),
-    )
+    group.on('blocked', (_reason, waiting) => this.#note(`waiting for ${printable(waiting.join(', ')) || 'the group'}`))
     group.on('error', error => this.#print(style('red', printable(error.message))))
     const { signal } = this.#stop
     signal.addEventListener('abort', () => this.#lines.close())
@@ -183,8 +180,7 @@ class Chat {
       if (signal.aborted) return false
       const text = line.trim()
       if (text === '/quit') break
-      // The signal cannot cancel a partly sent message, so the loop stops waiting for it after an abort.
-      if (this.#isMessage(text)) await Promise.race([this.#send(this.#unescaped(line), signal), this.#stopped])
+      if (this.#isMessage(text)) await this.#send(this.#unescaped(line), signal)
       else if (!this.#isTerminal) this.#obey(text)
       if (signal.aborted) return false
       this.#sendTimer?.refresh()
@@ -214,13 +210,8 @@ class Chat {
   }
 
   #obey(text: string): void {
-    if (text === '/help') this.#print(HELP.map(line => style('dim', line)).join('\n'))
-    else if (text === '/who')
-      this.#print(
-        whoLines(this.#group)
-          .map(line => style('dim', line))
-          .join('\n'),
-      )
+    if (text === '/help') this.#note(...HELP)
+    else if (text === '/who') this.#note(...whoLines(this.#group))
     else if (text === '/quit') this.#lines.close()
     else if (text === '/reform') this.#reform()
     else if (text !== '') this.#print(style('red', `there is no command ${text}: see /help, or send it as /${text}`))
@@ -243,7 +234,8 @@ class Chat {
 
   async #send(line: string, signal: AbortSignal): Promise<void> {
     try {
-      await this.#group.send(line, { signal })
+      // The signal cannot cancel a partly sent message, so stop waiting for it after an abort.
+      await abortable(this.#group.send(line, { signal }), signal)
     } catch (error) {
       if (!signal.aborted) throw error
     }
@@ -255,13 +247,17 @@ class Chat {
     const { address, port } = this.#group.self.endpoint
     const place = this.#isTerminal ? ` (at ${address}, port ${port})` : ''
     const names = (members: readonly Member[]) => members.map(member => printable(member.name)).join(', ')
-    if (isFirst) return this.#print(style('dim', `here: ${names(view.members)}${place}`))
+    if (isFirst) return this.#note(`here: ${names(view.members)}${place}`)
     // A member that was restarted is in both lists.
     for (const [reason, why] of Object.entries(DEPARTURES)) {
       const left = departures.filter(departure => departure.reason === reason).map(({ member }) => member)
-      if (left.length > 0) this.#print(style('dim', `left: ${names(left)}${why}`))
+      if (left.length > 0) this.#note(`left: ${names(left)}${why}`)
     }
-    if (joined.length > 0) this.#print(style('dim', `joined: ${names(joined)}`))
+    if (joined.length > 0) this.#note(`joined: ${names(joined)}`)
+  }
+
+  #note(...lines: string[]): void {
+    this.#print(lines.map(line => style('dim', line)).join('\n'))
   }
 
   /** Prints above the line that is being typed. */

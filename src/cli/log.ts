@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { Command, Option } from 'commander'
+import { Command } from 'commander'
 import {
   inspectLog,
   type LogSummary,
@@ -13,6 +13,7 @@ import {
 } from 'tutti/log'
 import { columns, shortened, thousands, wrapped } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
+import { addExclusiveOptions } from './member-options.js'
 import { removalLines, removedLine } from './removed-lines.js'
 import { print, printable, styler } from './terminal.js'
 
@@ -28,29 +29,16 @@ interface LogFlags {
 const NAME_CHARS_MAX = 30
 
 export function logCommand(): Command {
-  return new Command('log')
+  const command = new Command('log')
     .description("inspect or verify a member's message log, or repair a group that cannot continue")
     .argument('<dir>', 'the directory of the log')
-    .option('--verify', 'only check every block and checkpoint')
-    .addOption(new Option('--salvage <out>', 'copy everything that is readable to a new directory').conflicts('verify'))
-    .addOption(
-      new Option('--adopt', 'move the log aside, so that the member takes over the history of another group').conflicts(
-        ['verify', 'salvage'],
-      ),
-    )
-    .addOption(
-      new Option('--reform', 'let the member re-form the group from this log, without the other members').conflicts([
-        'verify',
-        'salvage',
-        'adopt',
-      ]),
-    )
-    .addOption(
-      new Option(
-        '--removed',
-        'print the messages that the member has removed, because the group lacked them',
-      ).conflicts(['verify', 'salvage', 'adopt', 'reform']),
-    )
+  return addExclusiveOptions(command, {
+    '--verify': 'only check every block and checkpoint',
+    '--salvage <out>': 'copy everything that is readable to a new directory',
+    '--adopt': 'move the log aside, so that the member takes over the history of another group',
+    '--reform': 'let the member re-form the group from this log, without the other members',
+    '--removed': 'print the messages that the member has removed, because the group lacked them',
+  })
     .option('--json', 'print one JSON object; with --removed, one for each message')
     .addHelpText(
       'after',

@@ -82,3 +82,19 @@ export function positiveNumber(text: string): number {
   }
   return value
 }
+
+export function atLeast(min: number): (text: string) => number {
+  return text => {
+    const value = wholeNumber(text)
+    if (value < min) throw new InvalidArgumentError(`It must be at least ${min}.`)
+    return value
+  }
+}
+
+/** Adds options of which at most one may be given. */
+export function addExclusiveOptions(command: Command, descriptions: Readonly<Record<string, string>>): Command {
+  const options = Object.entries(descriptions).map(([flags, description]) => new Option(flags, description))
+  const names = options.map(option => option.attributeName())
+  for (const [i, option] of options.entries()) command.addOption(option.conflicts(names.slice(0, i)))
+  return command
+}

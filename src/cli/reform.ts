@@ -3,11 +3,10 @@ import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { wrapped } from './columns.js'
 import { addNetworkOptions, type NetworkFlags } from './member-options.js'
-import { memberTable } from './operator/member-table.js'
 import { withOperator } from './operator/open.js'
 import type { Operator } from './operator/operator.js'
 import { planReform, type ReformedGroup, type ReformPlan, reformGroup, reviewPlan } from './operator/reforming.js'
-import { historyText } from './operator/reports.js'
+import { historyText, memberTable } from './operator/reports.js'
 import { print, printable } from './terminal.js'
 
 interface ReformFlags extends NetworkFlags {

@@ -36,8 +36,8 @@ import {
 } from 'tutti/sim'
 import { columns } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
-import { positiveNumber, wholeNumber } from './member-options.js'
-import { LiveBlock, styler } from './terminal.js'
+import { atLeast, positiveNumber, wholeNumber } from './member-options.js'
+import { LiveBlock, print, styler } from './terminal.js'
 
 const WORKLOAD_OF = {
   messages: messageWorkload,
@@ -67,22 +67,11 @@ const WORKLOADS_OF_FLAG: Partial<Record<keyof SimFlags, typeof WORKLOADS>> = {
   twins: ['byzantine'],
 }
 
-interface SimFlags {
+interface SimFlags extends Omit<ScheduleOptions, 'release'> {
   readonly workload: (typeof WORKLOADS)[number]
   readonly release?: string
   readonly upgrade: boolean
-  readonly members?: number
   readonly twins?: number
-  readonly seconds?: number
-  readonly messages?: number
-  readonly faults?: number | readonly FaultKind[]
-  readonly orders?: readonly Order[]
-  readonly sealed?: boolean
-  readonly congested?: boolean
-  readonly logs?: boolean
-  readonly votersMax?: number
-  readonly servers?: number
-  readonly confirm?: 'all' | 'majority'
   readonly seed?: number
   readonly seeds: number
   readonly trace?: string
@@ -281,18 +270,6 @@ function verdict(guarantees: readonly string[], violations: readonly Violation[]
       ...(more > 0 ? [`  and ${more} more`] : []),
     ]
   })
-}
-
-function print(lines: readonly string[]): void {
-  process.stdout.write(`${lines.join('\n')}\n`)
-}
-
-function atLeast(min: number): (text: string) => number {
-  return text => {
-    const value = wholeNumber(text)
-    if (value < min) throw new InvalidArgumentError(`It must be at least ${min}.`)
-    return value
-  }
 }
 
 function faultsOf(text: string): number | FaultKind[] {

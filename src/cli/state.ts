@@ -1,6 +1,6 @@
 import { once } from 'node:events'
-import { Command, Option } from 'commander'
-import { type Group, type Health, join, type Member, type MemberReport, type StateInfo, TuttiError } from 'tutti'
+import { Command } from 'commander'
+import { type Group, type Health, type Member, type MemberReport, type StateInfo, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, type PendingTransaction } from '../commit/entry.js'
 import { commonHealth } from '../health.js'
@@ -12,10 +12,9 @@ import { dismiss, forget, hasHeuristic, withoutHeuristic } from '../services/tra
 import { table, wrapped } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
 import { healthTable } from './health-table.js'
-import { addNetworkOptions, type NetworkFlags, networkOptionsOf, positiveNumber } from './member-options.js'
-import { memberTable } from './operator/member-table.js'
-import { withOperator } from './operator/open.js'
-import { hasQuorum, silentIn } from './operator/reports.js'
+import { addExclusiveOptions, addNetworkOptions, type NetworkFlags, positiveNumber } from './member-options.js'
+import { visit, withOperator } from './operator/open.js'
+import { hasQuorum, memberTable, silentIn } from './operator/reports.js'
 import { requireSeats, type SeatInfo, seatsIn, seatTable } from './operator/seats.js'
 import { checkRetainedFlags, type RetainedFlags, retainedLines } from './retained.js'
 import { shardLines, shardsIn } from './shard-lines.js'
@@ -49,48 +48,15 @@ export function stateCommand(): Command {
     .argument('<group>', 'name of the group')
     .argument('[map]', 'name of a map whose entries to print')
     .option('--json', 'print JSON: one object, or one line for each entry')
-    .option('--drop <state>', 'delete a state that no application has open')
-    .addOption(new Option('--accept-loss <state>', 'stop waiting for holders that will not return').conflicts('drop'))
-    .addOption(
-      new Option('--forget <member>', 'finish transactions without a member that will not return').conflicts([
-        'drop',
-        'acceptLoss',
-      ]),
-    )
-    .addOption(
-      new Option('--dismiss <transaction>', 'finish a transaction with a heuristic outcome').conflicts([
-        'drop',
-        'acceptLoss',
-        'forget',
-      ]),
-    )
-    .addOption(
-      new Option('--seats', 'list only the seats, without joining').conflicts([
-        'drop',
-        'acceptLoss',
-        'forget',
-        'dismiss',
-      ]),
-    )
-    .addOption(
-      new Option('--topics [pattern]', 'print the retained values of all topics, or of those that match').conflicts([
-        'drop',
-        'acceptLoss',
-        'forget',
-        'dismiss',
-        'seats',
-      ]),
-    )
-    .addOption(
-      new Option('--verify', 'compare the copies of all maps and custom states; exit with 1 if they differ').conflicts([
-        'drop',
-        'acceptLoss',
-        'forget',
-        'dismiss',
-        'seats',
-        'topics',
-      ]),
-    )
+  addExclusiveOptions(command, {
+    '--drop <state>': 'delete a state that no application has open',
+    '--accept-loss <state>': 'stop waiting for holders that will not return',
+    '--forget <member>': 'finish transactions without a member that will not return',
+    '--dismiss <transaction>': 'finish a transaction with a heuristic outcome',
+    '--seats': 'list only the seats, without joining',
+    '--topics [pattern]': 'print the retained values of all topics, or of those that match',
+    '--verify': 'compare the copies of all maps and custom states; exit with 1 if they differ',
+  })
     .option('--bus <name>', 'with --topics: name of the bus (default: bus)')
     .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
     .addHelpText(
@@ -127,6 +93,7 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       ? new TuttiError('ERR_TUTTI_ABORTED', `no result from the group ${name} within ${flags.timeout} s`)
       : error
   }
+  endWithReader()
   if (flags.seats) return showSeats(name, map, flags)
   const isOverview = (map ?? target ?? flags.topics ?? flags.verify) === undefined
   const reports = isOverview ? await surveyed(name, flags, signal) : []
@@ -134,18 +101,11 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
   if (health !== undefined && reports.every(({ health }) => health))
     return showHealth(health, reports.some(hasQuorum), flags.json === true)
   if (reports.length > 0 && !reports.some(hasQuorum)) return showStranded(name, reports, flags.json === true)
-  const group = await join(name, {
-    ...networkOptionsOf(flags),
-    voter: false,
-    receive: false,
-    signal,
-    waiting: ({ remedy }) => process.stderr.write(`tutti: waiting: ${printable(remedy)}\n`),
-  }).catch(timedOut)
+  const group = await visit(name, flags, signal).catch(timedOut)
   // A slow reader of the output must not keep this member in the group.
   const lines = await query(group, map, flags, seatsIn(reports), signal)
     .catch(timedOut)
     .finally(() => group.leave())
-  endWithReader()
   for (const line of lines) if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
 }
 
@@ -159,7 +119,6 @@ async function showSeats(name: string, map: string | undefined, flags: StateFlag
   if (map !== undefined) throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --seats')
   const reports = await withOperator(name, flags, operator => operator.find(all => all.some(hasQuorum)))
   const seats = requireSeats(name, reports)
-  endWithReader()
   print(flags.json ? [toJson({ hasQuorum: reports.some(hasQuorum), seats })] : seatTable(seats))
 }
 
@@ -170,7 +129,6 @@ const seatsField = (seats: readonly SeatInfo[]): { seats?: readonly SeatInfo[] }
 
 /** Prints the health of a Byzantine group, whose states only its members can read. */
 function showHealth(health: Health, hasQuorum: boolean, isJson: boolean): void {
-  endWithReader()
   print(isJson ? [toJson({ hasQuorum, health })] : healthTable(health))
   if (!hasQuorum) process.exitCode = FAILED
 }
@@ -180,7 +138,6 @@ function showStranded(name: string, members: readonly MemberReport[], isJson: bo
   const advice = members.some(({ standing }) => standing?.history !== null)
     ? `has no quorum, so its states cannot be read. It continues when the missing members are back. If they are lost for good, run \`tutti reform ${name}\`.`
     : 'has not begun: it waits for more servers.'
-  endWithReader()
   if (isJson) print([toJson({ hasQuorum: false, members, missing: silentIn(members), ...seatsField(seats) })])
   else print([...memberTable(members), '', ...seatLines(seats), ...wrapped(printable(`${name} ${advice}`))])
   process.exitCode = FAILED
@@ -203,19 +160,16 @@ async function query(
   const has = (name: string): boolean => states.some(state => state.name === name)
   // Accept the name of a map with or without the prefix that the list shows.
   const resolve = (name: string): string => (!has(name) && has(MAP_PREFIX + name) ? MAP_PREFIX + name : name)
+  const done = (result: object, text: string): string[] => [json ? toJson(result) : printable(text)]
   if (drop !== undefined) {
     await group.dropState(resolve(drop), { signal })
-    return [json ? toJson({ dropped: resolve(drop) }) : printable(`dropped ${resolve(drop)}`)]
+    return done({ dropped: resolve(drop) }, `dropped ${resolve(drop)}`)
   }
   if (acceptLoss !== undefined) {
     if (states.find(({ name }) => name === resolve(acceptLoss))?.awaited.length === 0)
       throw new TuttiError('ERR_TUTTI_STATE', `${resolve(acceptLoss)} is not waiting for any absent holder`)
     await group.acceptLoss(resolve(acceptLoss), { signal })
-    return [
-      json
-        ? toJson({ accepted: resolve(acceptLoss) })
-        : printable(`${resolve(acceptLoss)} no longer waits for absent holders`),
-    ]
+    return done({ accepted: resolve(acceptLoss) }, `${resolve(acceptLoss)} no longer waits for absent holders`)
   }
   const tables = states.filter(({ name }) => name.startsWith(TRANSACTIONS_PREFIX))
   const openTable = (name: string) => group.replicate(name, { ...TRANSACTIONS_MACHINE, signal })
@@ -225,18 +179,17 @@ async function query(
     let count = 0
     for (const { name } of readable) count += await forget(await openTable(name), group.view.members, member, signal)
     if (count === 0) throw new TuttiError('ERR_TUTTI_OPTION', `no transaction in an open table waits for '${member}'`)
-    return [
-      json
-        ? toJson({ forgotten: member, transactions: count })
-        : printable(`forgot ${member} in ${count} transaction${count === 1 ? '' : 's'}`),
-    ]
+    return done(
+      { forgotten: member, transactions: count },
+      `forgot ${member} in ${count} transaction${count === 1 ? '' : 's'}`,
+    )
   }
   if (id !== undefined) {
     const replicas = await Promise.all(readable.map(({ name }) => openTable(name)))
     const affected = replicas.filter(({ state }) => hasHeuristic(state, id))
     if (affected.length === 0) throw withoutHeuristic(id)
     for (const replica of affected) await dismiss(replica, id, signal)
-    return [json ? toJson({ dismissed: id }) : printable(`dismissed ${id}`)]
+    return done({ dismissed: id }, `dismissed ${id}`)
   }
   if (map !== undefined) {
     const name = [MAP_PREFIX + map, map].find(name => name.startsWith(MAP_PREFIX) && has(name))

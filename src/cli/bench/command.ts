@@ -1,23 +1,16 @@
 import { writeFile } from 'node:fs/promises'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
-import type { FailoverResult, SealingResult, Spread } from 'tutti/bench'
-import { type BenchReport, reportPicture, SCALE_SIZES } from 'tutti/bench'
-import { columns, thousands } from '../columns.js'
+import { reportPicture, SCALE_SIZES } from 'tutti/bench'
 import { endWithReader } from '../exit.js'
-import { positiveNumber, wholeNumber } from '../member-options.js'
-import { styler } from '../terminal.js'
+import { atLeast, positiveNumber, wholeNumber } from '../member-options.js'
 import { version } from '../version.js'
-import { byzantineTable } from './byzantine.js'
 import { feedCommand } from './feed.js'
-import { atLeastOne, listWithin, within } from './flags.js'
+import { listWithin, refuseFlagsOfParent, within } from './flags.js'
 import { linksCommand } from './links.js'
-import { machine } from './machine.js'
+import { machine } from './output.js'
 import { type BenchFlags, runWorkloads, WORKLOADS, type WorkloadName } from './run.js'
-import { scaleTable } from './scale.js'
-import { latencyTable, logTable, lossTable, programTable, throughputTable, transactionTable } from './tables.js'
+import { tablesOf } from './tables.js'
 import { wireCommand } from './wire.js'
-
-const cells = ({ median, worst }: Spread): string[] => [median.toFixed(0), worst.toFixed(0)]
 
 const WORDS =
   'w0: ordinary programs, w1: throughput, w2: by order, w3: latency, w4: failover and joins, w5: goodput under loss, w6: message logs, w7: transactions, w8: Byzantine mode, w9: encrypted groups, scale: large groups'
@@ -36,8 +29,8 @@ export function benchCommand(): Command {
     .option('--groups <sizes>', 'group sizes for scale, comma-separated', groupsOf, [...SCALE_SIZES])
     .option('--voters-max <n>', 'the votersMax option for scale', text => within(text, 3, GROUP_MAX), 7)
     .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
-    .option('--samples <n>', 'number of latencies that w3 measures at each load', atLeastOne, 5000)
-    .option('--repetitions <n>', 'number of runs; the result is their median (default: 3; 10 in w4)', atLeastOne)
+    .option('--samples <n>', 'number of latencies that w3 measures at each load', atLeast(1), 5000)
+    .option('--repetitions <n>', 'number of runs; the result is their median (default: 3; 10 in w4)', atLeast(1))
     .addOption(
       new Option('--api <api>', 'deprecated, use w0: the listener in w1, w2, w3 and w5').choices(['batch', 'message']),
     )
@@ -98,43 +91,20 @@ Examples:
   sudo tutti bench w5 --loss 0,5
   sudo tutti bench --svg results.svg`,
     )
-    .action(async (workloads: readonly WorkloadName[], flags: BenchFlags) => runBench(workloads, flags))
+    .hook('preAction', (bench, command) => {
+      if (command !== bench) refuseFlagsOfParent(command)
+      endWithReader()
+    })
+    .action(runBench)
 }
 
 async function runBench(workloads: readonly WorkloadName[], flags: BenchFlags): Promise<void> {
-  endWithReader()
   const report = await runWorkloads(workloads, flags)
   const { members, seconds, repetitions } = flags
   const output = { version, machine: machine(), members, seconds, repetitions, ...report }
   process.stdout.write(flags.json ? `${JSON.stringify(output)}\n` : tablesOf(report).join('\n'))
   // The picture comes last, so that the results are printed even if the file cannot be written.
   if (flags.svg !== undefined) await writeFile(flags.svg, reportPicture(output))
-}
-
-function tablesOf({
-  programs,
-  results,
-  latency,
-  failover,
-  loss,
-  logs,
-  transactions,
-  byzantine,
-  sealing,
-  scale,
-}: BenchReport): string[] {
-  const tables: string[] = []
-  if (programs.length > 0) tables.push(programTable(programs))
-  if (results.length > 0) tables.push(throughputTable(results))
-  if (latency !== undefined) tables.push(latencyTable(latency))
-  if (failover !== undefined) tables.push(failoverTable(failover))
-  if (loss !== undefined) tables.push('skipped' in loss ? `W5 was skipped: ${loss.skipped}\n` : lossTable(loss))
-  if (logs !== undefined) tables.push(logTable(logs))
-  if (transactions !== undefined) tables.push(transactionTable(transactions))
-  if (byzantine !== undefined) tables.push(byzantineTable(byzantine))
-  if (sealing !== undefined) tables.push(sealingTable(sealing))
-  if (scale !== undefined) tables.push(scaleTable(scale))
-  return tables
 }
 
 /** Largest message that a group accepts by default. */
@@ -161,36 +131,3 @@ const GROUP_MAX = 1_500
 const groupsOf = (text: string): number[] => listWithin(text, 3, GROUP_MAX).sort((a, b) => a - b)
 
 const membersOf = (text: string): number => within(text, 2, 32)
-
-/** Table of W4. Times are in milliseconds. */
-function failoverTable(result: FailoverResult): string {
-  const { members, repetitions, failovers, quietGapMs, falseExclusions } = result
-  const rows = failovers.map(({ event, viewMs, votersMs, gapMs, views }) => [
-    `${event}, N = ${members}`,
-    ...cells(viewMs),
-    ...(votersMs === undefined ? ['', ''] : cells(votersMs)),
-    ...cells(gapMs),
-    ...cells(views),
-  ])
-  const head = ['W4, ms', 'new view', 'worst', 'voters', 'worst', 'gap', 'worst', 'views', 'worst']
-  const [first, ...rest] = columns([head, ...rows])
-  const lines = [
-    styler(process.stdout)('bold', first),
-    ...rest,
-    `medians and worst values of ${repetitions}; gap: longest time between two deliveries, without any event ${cells(quietGapMs).join(', worst ')} ms`,
-    `exclusions of members that were alive: ${falseExclusions}`,
-  ]
-  return lines.map(line => `${line}\n`).join('')
-}
-
-function sealingTable(results: readonly SealingResult[]): string {
-  const rows = results.map(({ name, bytes, messagesPerSecond, cpuMicrosPerMessage, cpuRatio }) => [
-    name,
-    thousands(bytes),
-    thousands(messagesPerSecond),
-    cpuMicrosPerMessage.toFixed(2),
-    cpuRatio.toFixed(2),
-  ])
-  const [head, ...rest] = columns([['W9', 'bytes', 'messages/s', 'CPU µs', 'CPU / plain'], ...rows])
-  return [styler(process.stdout)('bold', head), ...rest].map(line => `${line}\n`).join('')
-}

@@ -11,39 +11,25 @@ import {
   whyNoBroker,
 } from 'tutti/bench'
 import { thousands } from '../columns.js'
-import { endWithReader } from '../exit.js'
-import { positiveNumber } from '../member-options.js'
 import { version } from '../version.js'
-import { atLeastOne, listWithin, refuseFlagsOfParent, releaseIn, within } from './flags.js'
-import { machine } from './machine.js'
-import { BenchProgress } from './progress.js'
-import { fixed, textOf } from './table-text.js'
+import { addComparisonOptions, type ComparisonFlags, listWithin, releaseIn, within } from './flags.js'
+import { fixed, machine, tableText, withProgress } from './output.js'
 
-interface FeedFlags {
+interface FeedFlags extends ComparisonFlags {
   readonly rates: readonly number[]
-  readonly bytes: number
-  readonly baseline?: string
-  readonly warmUp: number
-  readonly seconds: number
-  readonly repetitions: number
-  readonly json?: boolean
 }
 
+const WARM_UP_SECONDS = 6
 /** The approximate time that it takes to start the processes. */
 const SET_UP_SECONDS = 0.5
 /** With fewer messages in a measurement, one more or less would change every figure by over a tenth. */
 const MESSAGES_MIN = 10
 
 export function feedCommand(): Command {
-  return new Command('feed')
+  const command = new Command('feed')
     .description('measure the CPU cost and latency of a modest feed, beside bare UDP, NATS and Redis')
     .option('--rates <n>', 'messages per second, comma-separated', text => listWithin(text, 1, 10_000), [1_000, 100])
     .option('--bytes <n>', 'size of a message', text => within(text, 8, 8_192), 100)
-    .option('--baseline <dir>', 'also measure this older build of tutti')
-    .option('--warm-up <s>', 'duration of the traffic before each measurement', positiveNumber, 6)
-    .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
-    .option('--repetitions <n>', 'number of runs; the result is their median', atLeastOne, 3)
-    .option('--json', 'print one JSON object')
     .addHelpText(
       'after',
       `
@@ -62,14 +48,10 @@ Examples:
   tutti bench feed
   tutti bench feed --rates 1000 --warm-up 25 --baseline ../tutti-0.3`,
     )
-    .action(async (_: unknown, command: Command) => {
-      refuseFlagsOfParent(command)
-      await measure(command.optsWithGlobals())
-    })
+  return addComparisonOptions(command, WARM_UP_SECONDS).action(() => measure(command.optsWithGlobals()))
 }
 
 async function measure(flags: FeedFlags): Promise<void> {
-  endWithReader()
   const { rates, bytes, baseline, warmUp: warmUpSeconds, seconds, repetitions } = flags
   if (Math.min(...rates) * seconds < MESSAGES_MIN)
     throw new TuttiError('ERR_TUTTI_OPTION', `a measurement needs ${MESSAGES_MIN} messages; raise --seconds or --rates`)
@@ -79,10 +61,10 @@ async function measure(flags: FeedFlags): Promise<void> {
   const builds: FeedSystem[] = baseline === undefined ? ['tutti'] : ['tutti', 'baseline']
   const cases = rates.flatMap(rate => [...builds, 'bare UDP' as const, ...brokers].map(system => ({ system, rate })))
   const runs = repetitions * cases.length
-  const progress = new BenchProgress('feed', runs, runs * (SET_UP_SECONDS + warmUpSeconds + seconds))
   const options = { bytes, baseline, warmUpSeconds, seconds, repetitions }
-  const feed = await runFeed(cases, { ...options, onRun: run => progress.step(nameOf(run)) })
-  progress.end()
+  const feed = await withProgress('feed', runs, runs * (SET_UP_SECONDS + warmUpSeconds + seconds), step =>
+    runFeed(cases, { ...options, onRun: run => step(nameOf(run)) }),
+  )
   const servers = Object.fromEntries(brokers.map(name => [name, brokerVersion(name)]))
   const output = { version, machine: machine(), servers, ...options, feed }
   process.stdout.write(flags.json ? `${JSON.stringify(output)}\n` : feedTable(feed))
@@ -100,13 +82,11 @@ function installedBrokers(): BrokerName[] {
 const nameOf = ({ system, rate }: FeedCase): string => `${system}, ${thousands(rate)}/s`
 
 function feedTable(results: readonly FeedResult[]): string {
-  return textOf([
-    ['feed', 'messages/s', 'all µs', 'publisher', 'subscriber', 'p50 ms', 'p99 ms'],
-    ...results.map(result => [
-      nameOf(result),
-      ...[result.messagesPerSecond, result.totalMicros, result.publisherMicros, result.subscriberMicros].map(thousands),
-      fixed(result.p50Ms, 3),
-      fixed(result.p99Ms, 3),
-    ]),
+  const rows = results.map(result => [
+    nameOf(result),
+    ...[result.messagesPerSecond, result.totalMicros, result.publisherMicros, result.subscriberMicros].map(thousands),
+    fixed(result.p50Ms, 3),
+    fixed(result.p99Ms, 3),
   ])
+  return tableText(['feed', 'messages/s', 'all µs', 'publisher', 'subscriber', 'p50 ms', 'p99 ms'], rows)
 }

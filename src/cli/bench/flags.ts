@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { TuttiError } from 'tutti'
 import { loadRelease, type Release } from 'tutti/sim'
-import { wholeNumber } from '../member-options.js'
+import { atLeast, positiveNumber, wholeNumber } from '../member-options.js'
 
 export function within(text: string, min: number, max: number): number {
   const value = wholeNumber(text)
@@ -13,12 +13,6 @@ export function within(text: string, min: number, max: number): number {
 /** Parses a comma-separated list, and drops repetitions. */
 export function listWithin(text: string, min: number, max: number): number[] {
   return [...new Set(text.split(',').map(each => within(each.trim(), min, max)))]
-}
-
-export function atLeastOne(text: string): number {
-  const count = wholeNumber(text)
-  if (count < 1) throw new InvalidArgumentError('It must be at least 1.')
-  return count
 }
 
 export const releaseIn = (dir: string): Promise<Release> =>
@@ -34,4 +28,23 @@ export function refuseFlagsOfParent(command: Command): void {
     if (!isShared && bench.getOptionValueSource(option.attributeName()) === 'cli')
       throw new TuttiError('ERR_TUTTI_OPTION', `${option.long} is not an option of \`tutti bench ${command.name()}\``)
   }
+}
+
+/** The flags of the subcommands that compare tutti with other systems. */
+export interface ComparisonFlags {
+  readonly bytes: number
+  readonly baseline?: string
+  readonly warmUp: number
+  readonly seconds: number
+  readonly repetitions: number
+  readonly json?: boolean
+}
+
+export function addComparisonOptions(command: Command, warmUpSeconds: number): Command {
+  return command
+    .option('--baseline <dir>', 'also measure this older build of tutti')
+    .option('--warm-up <s>', 'duration of the traffic before each measurement', positiveNumber, warmUpSeconds)
+    .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
+    .option('--repetitions <n>', 'number of runs; the result is their median', atLeast(1), 3)
+    .option('--json', 'print one JSON object')
 }

@@ -1,5 +1,5 @@
 import { type LinkFigures, type LinkResult, type LinkScenario, linkChanges } from 'tutti/bench'
-import { fixed, percent, type TableRow, textOf } from './table-text.js'
+import { fixed, percent, type TableRow, tableText } from './output.js'
 
 const TRAFFIC_NAMES = ['Mbit/s', 'goodput %', 'wire', 'p99 sender', 'p99 other', 'TCP %']
 const FEED_NAMES = ['MB/s', 'wire', 'p99', 'max', 'straggler']
@@ -21,7 +21,7 @@ export function linksTable(results: readonly LinkResult[]): string {
   ]
   return tables
     .filter(rows => rows.length > 1)
-    .map(textOf)
+    .map(([head, ...rows]) => tableText(head, rows))
     .join('\n')
 }
 

@@ -11,13 +11,11 @@ import {
   simulateLinks,
   whyNoShapedLinks,
 } from 'tutti/bench'
-import { endWithReader } from '../exit.js'
 import { positiveNumber, wholeNumber } from '../member-options.js'
 import { version } from '../version.js'
-import { refuseFlagsOfParent, releaseIn } from './flags.js'
+import { releaseIn } from './flags.js'
 import { linksList, linksTable } from './links-table.js'
-import { machine } from './machine.js'
-import { BenchProgress } from './progress.js'
+import { machine, withProgress } from './output.js'
 
 interface LinksFlags {
   readonly list?: boolean
@@ -84,21 +82,19 @@ Examples:
   sudo tutti bench links --real '^four/8M' --seconds 60`,
     )
     .action(async (scenarios: readonly LinkScenario[] | undefined, _: unknown, command: Command) => {
-      refuseFlagsOfParent(command)
       await measure(chosen(scenarios ?? LINK_SCENARIOS, command), command.optsWithGlobals())
     })
 }
 
 async function measure(scenarios: readonly LinkScenario[], flags: LinksFlags): Promise<void> {
-  endWithReader()
   const print = (object: object, text: string): void =>
     void process.stdout.write(flags.json ? `${JSON.stringify(object)}\n` : text)
   if (flags.list) return print({ scenarios }, linksList(scenarios))
   const [runner, playable] = flags.real ? [realRunner(), scenarios] : await simulatedRunner(scenarios, flags)
   const seconds = flags.real ? 2 * (SET_UP_SECONDS + flags.seconds) : SCENARIO_SECONDS
-  const progress = new BenchProgress('links', playable.length, seconds * playable.length)
-  const links = await runLinks(playable, runner, ({ name }) => progress.step(name))
-  progress.end()
+  const links = await withProgress('links', playable.length, seconds * playable.length, step =>
+    runLinks(playable, runner, ({ name }) => step(name)),
+  )
   print({ version, machine: machine(), seed: flags.real ? undefined : flags.seed, links }, linksTable(links))
 }
 

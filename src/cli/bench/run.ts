@@ -1,13 +1,14 @@
 import {
   type Api,
   type BenchReport,
+  BYZANTINE_CASES,
+  type ByzantineResult,
   type FailoverResult,
   type Figures,
   type LatencyResult,
-  type LogResult,
   type LossResult,
-  type ProgramResult,
   runOneToOne,
+  runScale,
   runW0,
   runW1,
   runW2,
@@ -16,17 +17,18 @@ import {
   runW5,
   runW6,
   runW7,
+  runW8,
   runW9,
-  type SealingResult,
+  SCALE_STEPS,
+  type ScalePoint,
+  scaleRuns,
   type TransactionResult,
   type W1Options,
   type WorkloadResult,
   whyNoNamespaces,
 } from 'tutti/bench'
 import { thousands } from '../columns.js'
-import { byzantine } from './byzantine.js'
-import { BenchProgress } from './progress.js'
-import { scale } from './scale.js'
+import { type ReportRun, withProgress } from './output.js'
 
 export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w7', 'w8', 'w9'] as const
 export type WorkloadName = (typeof WORKLOADS)[number] | 'scale'
@@ -69,21 +71,23 @@ const LOG_LEVELS = 4
 const W7_RUNS = 4
 const W9_RUNS = 4
 const SEALED_BYTES = 1000
+/** The approximate time that it takes to simulate one member. */
+const MEMBER_SECONDS = 0.7
 
 /** Runs workloads in the order of their numbers. */
 export async function runWorkloads(workloads: readonly WorkloadName[], flags: BenchFlags): Promise<BenchReport> {
   const report: BenchReport = { programs: [], results: [] }
-  if (workloads.includes('w0')) report.programs = await programs(flags)
+  if (workloads.includes('w0')) report.programs = await bySize('W0', W0_RUNS, PROGRAM_SIZES, flags, runW0)
   if (workloads.includes('w1')) report.results.push(...(await throughput(flags)))
   if (workloads.includes('w2')) report.results.push(...(await orders(flags)))
   if (workloads.includes('w3')) report.latency = await latency(flags)
   if (workloads.includes('w4')) report.failover = await failover(flags)
   if (workloads.includes('w5')) report.loss = await loss(flags)
-  if (workloads.includes('w6')) report.logs = await logs(flags)
+  if (workloads.includes('w6')) report.logs = await bySize('W6', LOG_LEVELS, [LOG_BYTES], flags, runW6)
   if (workloads.includes('w7')) report.transactions = await transactions(flags)
-  if (workloads.includes('w8')) report.byzantine = await byzantine({ ...lengthOf(flags), members: flags.members })
-  if (workloads.includes('w9')) report.sealing = await sealing(flags)
-  if (workloads.includes('scale')) report.scale = await scale(flags.groups, flags.votersMax)
+  if (workloads.includes('w8')) report.byzantine = await byzantine(flags)
+  if (workloads.includes('w9')) report.sealing = await bySize('W9', W9_RUNS, [SEALED_BYTES], flags, runW9)
+  if (workloads.includes('scale')) report.scale = await scale(flags)
   return report
 }
 
@@ -99,126 +103,118 @@ const waysOf = ({ trains, api }: BenchFlags) => ({ trains, api })
 
 const secondsOf = (runs: number, flags: BenchFlags) => runs * (flags.seconds + warmUpOf(flags) + START_SECONDS)
 
-async function programs(flags: BenchFlags): Promise<ProgramResult[]> {
-  const { sizes = PROGRAM_SIZES, members, repetitions = REPETITIONS } = flags
-  const runs = sizes.length * repetitions * W0_RUNS
-  const progress = new BenchProgress('W0', runs, secondsOf(runs, flags))
-  const results: ProgramResult[] = []
-  for (const bytes of sizes) results.push(...(await runW0({ ...optionsOf(flags, 'W0', bytes, progress), members })))
-  progress.end()
-  return results
+/**
+ * Runs a workload with each message size.
+ * @param roundRuns  the number of its runs for one size and one repetition
+ */
+function bySize<Result>(
+  label: string,
+  roundRuns: number,
+  defaultSizes: readonly number[],
+  flags: BenchFlags,
+  run: (options: SizeOptions & { readonly members: number }) => Promise<Result[]>,
+): Promise<Result[]> {
+  const { sizes = defaultSizes, members, repetitions = REPETITIONS } = flags
+  const runs = sizes.length * repetitions * roundRuns
+  return withProgress(label, runs, secondsOf(runs, flags), async step => {
+    const results: Result[] = []
+    for (const bytes of sizes) results.push(...(await run({ ...optionsOf(flags, label, bytes, step), members })))
+    return results
+  })
 }
 
 async function throughput(flags: BenchFlags): Promise<WorkloadResult[]> {
   const { sizes = SIZES, members, repetitions = REPETITIONS } = flags
   const runs = (sizes.length + 1) * repetitions * (W1_RUNS + (flags.api === 'batch' ? 1 : 0))
-  const progress = new BenchProgress('W1', runs, secondsOf(runs, flags))
-  const results: WorkloadResult[] = []
-  for (const bytes of sizes)
-    results.push(...(await runW1({ ...optionsOf(flags, 'W1', bytes, progress), ...waysOf(flags), members })))
-  results.push(
-    ...(await runOneToOne({ ...optionsOf(flags, 'one to one', ONE_TO_ONE_BYTES, progress), ...waysOf(flags) })),
-  )
-  progress.end()
-  return results
+  return withProgress('W1', runs, secondsOf(runs, flags), async step => {
+    const results: WorkloadResult[] = []
+    for (const bytes of sizes)
+      results.push(...(await runW1({ ...optionsOf(flags, 'W1', bytes, step), ...waysOf(flags), members })))
+    results.push(
+      ...(await runOneToOne({ ...optionsOf(flags, 'one to one', ONE_TO_ONE_BYTES, step), ...waysOf(flags) })),
+    )
+    return results
+  })
 }
 
-async function orders(flags: BenchFlags): Promise<WorkloadResult[]> {
-  const { sizes = SIZES, members, repetitions = REPETITIONS } = flags
-  const runs = sizes.length * repetitions * W2_RUNS
-  const progress = new BenchProgress('W2', runs, secondsOf(runs, flags))
-  const results: WorkloadResult[] = []
-  for (const bytes of sizes)
-    results.push(...(await runW2({ ...optionsOf(flags, 'W2', bytes, progress), ...waysOf(flags), members })))
-  progress.end()
-  return results
-}
+const orders = (flags: BenchFlags): Promise<WorkloadResult[]> =>
+  bySize('W2', W2_RUNS, SIZES, flags, options => runW2({ ...options, ...waysOf(flags) }))
 
-function optionsOf(
-  flags: BenchFlags,
-  label: string,
-  bytes: number,
-  progress: BenchProgress,
-): Omit<W1Options, 'trains' | 'api'> {
+type SizeOptions = Omit<W1Options, 'trains' | 'api'>
+
+function optionsOf(flags: BenchFlags, label: string, bytes: number, step: ReportRun): SizeOptions {
   return {
     ...lengthOf(flags),
     bytes,
-    onRun: (program, figures) => progress.step(`${label}, ${bytes} B: ${program} ${rate(figures)}`),
+    onRun: (program, figures) => step(`${label}, ${bytes} B: ${program} ${rate(figures)}`),
   }
 }
 
 async function latency(flags: BenchFlags): Promise<LatencyResult> {
   const { members, seconds, samples, repetitions = REPETITIONS } = flags
   const runs = repetitions * (1 + LATENCY_LOADS)
-  const progress = new BenchProgress('W3', runs, secondsOf(repetitions, flags) + runs * LATENCY_SECONDS)
-  const result = await runW3({
-    members,
-    seconds,
-    samples,
-    repetitions,
-    api: flags.api,
-    onRun: (name, { p50Ms, p99Ms }) =>
-      progress.step(`W3, ${name}: p50 ${p50Ms.toFixed(3)}, p99 ${p99Ms.toFixed(3)} ms`),
-  })
-  progress.end()
-  return result
+  return withProgress('W3', runs, secondsOf(repetitions, flags) + runs * LATENCY_SECONDS, step =>
+    runW3({
+      members,
+      seconds,
+      samples,
+      repetitions,
+      api: flags.api,
+      onRun: (name, { p50Ms, p99Ms }) => step(`W3, ${name}: p50 ${p50Ms.toFixed(3)}, p99 ${p99Ms.toFixed(3)} ms`),
+    }),
+  )
 }
 
 async function failover({ members, repetitions = FAILOVER_REPETITIONS }: BenchFlags): Promise<FailoverResult> {
-  const progress = new BenchProgress('W4', repetitions * FAILOVER_EVENTS, repetitions * FAILOVER_SECONDS)
-  const onRun = (event: string, viewMs: number) => progress.step(`W4, ${event}: ${viewMs.toFixed(0)} ms`)
-  const result = await runW4({ members, repetitions, onRun })
-  progress.end()
-  return result
+  return withProgress('W4', repetitions * FAILOVER_EVENTS, repetitions * FAILOVER_SECONDS, step =>
+    runW4({ members, repetitions, onRun: (event, viewMs) => step(`W4, ${event}: ${viewMs.toFixed(0)} ms`) }),
+  )
 }
 
 async function loss(flags: BenchFlags): Promise<LossResult | { readonly skipped: string }> {
-  const { members, seconds, repetitions = REPETITIONS } = flags
+  const { members, repetitions = REPETITIONS } = flags
   const skipped = whyNoNamespaces()
   if (skipped !== undefined) return { skipped }
   const runs = repetitions * LOSS_ORDERS * flags.loss.length
-  const progress = new BenchProgress('W5', runs, secondsOf(runs, flags))
-  const result = await runW5({
-    members,
-    lossPercents: flags.loss,
-    seconds,
-    warmUpSeconds: warmUpOf(flags),
-    repetitions,
-    api: flags.api,
-    onRun: (name, figures) => progress.step(`W5, ${name}: ${rate(figures)}`),
-  })
-  progress.end()
-  return result
-}
-
-async function logs(flags: BenchFlags): Promise<LogResult[]> {
-  const { sizes = [LOG_BYTES], members, repetitions = REPETITIONS } = flags
-  const runs = sizes.length * repetitions * LOG_LEVELS
-  const progress = new BenchProgress('W6', runs, secondsOf(runs, flags))
-  const results: LogResult[] = []
-  for (const bytes of sizes) results.push(...(await runW6({ ...optionsOf(flags, 'W6', bytes, progress), members })))
-  progress.end()
-  return results
+  return withProgress('W5', runs, secondsOf(runs, flags), step =>
+    runW5({
+      members,
+      lossPercents: flags.loss,
+      ...lengthOf(flags),
+      api: flags.api,
+      onRun: (name, figures) => step(`W5, ${name}: ${rate(figures)}`),
+    }),
+  )
 }
 
 async function transactions(flags: BenchFlags): Promise<TransactionResult[]> {
   const { seconds, repetitions = REPETITIONS } = flags
   const runs = repetitions * W7_RUNS
-  const progress = new BenchProgress('W7', runs, secondsOf(W7_RUNS, flags) + (runs - W7_RUNS) * (seconds + 1))
-  const onRun = (subject: string, perSecond: number) => progress.step(`W7, ${subject}: ${thousands(perSecond)} calls/s`)
-  const results = await runW7({ seconds, warmUpSeconds: warmUpOf(flags), repetitions, onRun })
-  progress.end()
-  return results
+  return withProgress('W7', runs, secondsOf(W7_RUNS, flags) + (runs - W7_RUNS) * (seconds + 1), step =>
+    runW7({ ...lengthOf(flags), onRun: (subject, calls) => step(`W7, ${subject}: ${thousands(calls)} calls/s`) }),
+  )
 }
 
-async function sealing(flags: BenchFlags): Promise<SealingResult[]> {
-  const { sizes = [SEALED_BYTES], members, repetitions = REPETITIONS } = flags
-  const runs = sizes.length * repetitions * W9_RUNS
-  const progress = new BenchProgress('W9', runs, secondsOf(runs, flags))
-  const results: SealingResult[] = []
-  for (const bytes of sizes) results.push(...(await runW9({ ...optionsOf(flags, 'W9', bytes, progress), members })))
-  progress.end()
-  return results
+/** Runs W8 with the largest group of 3k + 1 that `members` allows, and at least four. */
+function byzantine(flags: BenchFlags): Promise<ByzantineResult[]> {
+  const length = lengthOf(flags)
+  const runs = length.repetitions * BYZANTINE_CASES.length
+  const members = Math.max(4, flags.members - ((flags.members - 1) % 3))
+  return withProgress('W8', runs, runs * (length.seconds + length.warmUpSeconds), step =>
+    runW8({ ...length, members, onRun: ({ name }) => step(`W8, N = ${members}: ${name}`) }),
+  )
+}
+
+function scale({ groups: sizes, votersMax }: BenchFlags): Promise<ScalePoint[]> {
+  const runs = scaleRuns({ sizes, votersMax })
+  const seconds = MEMBER_SECONDS * runs.reduce((sum, { members }) => sum + members, 0)
+  return withProgress('scale', runs.length * SCALE_STEPS.length, seconds, step =>
+    runScale({
+      sizes,
+      votersMax,
+      onStep: (run, name) => step(`${thousands(run.members)} members, ${run.votersMax ?? 'all'} voters: ${name}`),
+    }),
+  )
 }
 
 const rate = ({ messagesPerSecond }: Figures): string => `${thousands(messagesPerSecond)} messages/s`

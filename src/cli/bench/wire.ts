@@ -2,43 +2,29 @@ import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { runWire, type WireCase, type WireResult, whyNoWire } from 'tutti/bench'
 import { thousands } from '../columns.js'
-import { endWithReader } from '../exit.js'
-import { positiveNumber } from '../member-options.js'
 import { version } from '../version.js'
-import { atLeastOne, listWithin, refuseFlagsOfParent, releaseIn, within } from './flags.js'
-import { machine } from './machine.js'
-import { BenchProgress } from './progress.js'
-import { fixed, percent, textOf } from './table-text.js'
+import { addComparisonOptions, type ComparisonFlags, listWithin, releaseIn, within } from './flags.js'
+import { fixed, machine, percent, tableText, withProgress } from './output.js'
 
-interface WireFlags {
+interface WireFlags extends ComparisonFlags {
   readonly mbit: readonly number[]
   readonly receivers: number
-  readonly bytes: number
   readonly peers?: boolean
   readonly sealed?: boolean
-  readonly baseline?: string
-  readonly warmUp: number
-  readonly seconds: number
-  readonly repetitions: number
-  readonly json?: boolean
 }
 
+const WARM_UP_SECONDS = 4
 /** The approximate time that it takes to make the hosts and to start their processes. */
 const SET_UP_SECONDS = 1
 
 export function wireCommand(): Command {
-  return new Command('wire')
+  const command = new Command('wire')
     .description('measure the CPU cost of packets that arrive one by one, beside TCP; needs Linux and root')
     .option('--mbit <rates>', 'rates of the link, comma-separated', text => listWithin(text, 1, 10_000), [100, 1_000])
     .option('--receivers <n>', 'number of receivers', text => within(text, 1, 31), 1)
     .option('--bytes <n>', 'size of a message', text => within(text, 1, 65_536), 1_000)
     .option('--peers', 'the group uses peers instead of multicast')
     .option('--sealed', 'the group has a secret')
-    .option('--baseline <dir>', 'also measure this older build of tutti')
-    .option('--warm-up <s>', 'duration of the traffic before each measurement', positiveNumber, 4)
-    .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
-    .option('--repetitions <n>', 'number of runs; the result is their median', atLeastOne, 3)
-    .option('--json', 'print one JSON object')
     .addHelpText(
       'after',
       `
@@ -57,14 +43,10 @@ Examples:
   sudo tutti bench wire --mbit 1000 --receivers 5
   sudo tutti bench wire --mbit 100 --peers --sealed --baseline ../tutti-0.3`,
     )
-    .action(async (_: unknown, command: Command) => {
-      refuseFlagsOfParent(command)
-      await measure(command.optsWithGlobals())
-    })
+  return addComparisonOptions(command, WARM_UP_SECONDS).action(() => measure(command.optsWithGlobals()))
 }
 
 async function measure(flags: WireFlags): Promise<void> {
-  endWithReader()
   const { receivers, bytes, baseline, warmUp: warmUpSeconds, seconds, repetitions } = flags
   const { peers: hasPeers = false, sealed: isSealed = false } = flags
   if (baseline !== undefined && (await releaseIn(baseline)).lacks?.has('secret') && isSealed)
@@ -76,10 +58,10 @@ async function measure(flags: WireFlags): Promise<void> {
   const systems: WireCase['system'][] = baseline === undefined ? ['tutti', 'TCP'] : ['tutti', 'baseline', 'TCP']
   const cases = flags.mbit.flatMap(mbit => systems.map(system => ({ system, mbit, receivers })))
   const runs = repetitions * cases.length
-  const progress = new BenchProgress('wire', runs, runs * (SET_UP_SECONDS + warmUpSeconds + seconds))
   const options = { bytes, hasPeers, isSealed, baseline, warmUpSeconds, seconds, repetitions }
-  const wire = await runWire(cases, { ...options, onRun: run => progress.step(nameOf(run)) })
-  progress.end()
+  const wire = await withProgress('wire', runs, runs * (SET_UP_SECONDS + warmUpSeconds + seconds), step =>
+    runWire(cases, { ...options, onRun: run => step(nameOf(run)) }),
+  )
   const output = { version, machine: machine(), ...options, wire }
   process.stdout.write(flags.json ? `${JSON.stringify(output)}\n` : wireTable(wire))
 }
@@ -87,15 +69,13 @@ async function measure(flags: WireFlags): Promise<void> {
 const nameOf = ({ system, mbit }: WireCase): string => `${system}, ${thousands(mbit)} Mbit/s`
 
 function wireTable(results: readonly WireResult[]): string {
-  return textOf([
-    ['wire', 'goodput %', 'receiver %', 'µs/packet', 'sender %', 'µs/packet'],
-    ...results.map(result => [
-      nameOf(result),
-      percent(result.goodput),
-      percent(result.receiverCores),
-      fixed(result.receiverMicrosPerPacket, 1),
-      percent(result.senderCores),
-      fixed(result.senderMicrosPerPacket, 1),
-    ]),
+  const rows = results.map(result => [
+    nameOf(result),
+    percent(result.goodput),
+    percent(result.receiverCores),
+    fixed(result.receiverMicrosPerPacket, 1),
+    percent(result.senderCores),
+    fixed(result.senderMicrosPerPacket, 1),
   ])
+  return tableText(['wire', 'goodput %', 'receiver %', 'µs/packet', 'sender %', 'µs/packet'], rows)
 }

@@ -1,10 +1,9 @@
 import { hash } from 'node:crypto'
-import { Command } from 'commander'
 import { type FaultProof, verifyProof } from 'tutti'
 import { keyPaths, readPublicKeys, writeKeyPairs } from '../key-files.js'
 import { styler } from '../terminal.js'
 import type { PipeEvent } from './pipe-child.js'
-import { type DemoPlayer, DemoStage } from './stage.js'
+import type { DemoPlayer, DemoScript, DemoStage } from './stage.js'
 
 /** The first name in the alphabet is the first primary. */
 const MEMBERS = ['bass', 'cello', 'viola', 'violin']
@@ -14,18 +13,10 @@ const ROUND_TIMEOUT_MS = 3_000
 const ATTEMPTS_MAX = 200
 const MESSAGES = 100
 
-export function byzantineDemo(): Command {
-  return new Command('byzantine')
-    .description('one of four members equivocates; the others agree anyway, and prove it')
-    .option('--json', 'print only one JSON object, at the end')
-    .action(({ json = false }: { json?: boolean }) => DemoStage.run(stage => perform(stage, json)))
-}
-
 const eventsOf = ({ events }: DemoPlayer, name: string): PipeEvent[] => events.filter(({ event }) => event === name)
 
-async function perform(stage: DemoStage, isJson: boolean): Promise<boolean> {
+export const byzantineDemo: DemoScript = async (stage, say) => {
   const style = styler(process.stdout)
-  const say = (line: string): unknown => isJson || process.stdout.write(`${line}\n`)
   say(`${MEMBERS.join(', ')} keep a ledger. Four members tolerate one liar.`)
   writeKeyPairs(stage.dir, MEMBERS)
   const [faulty, ...honest] = await Promise.all(MEMBERS.map(name => start(stage, name)))
@@ -50,8 +41,7 @@ async function perform(stage: DemoStage, isJson: boolean): Promise<boolean> {
   const held = isProven && members.every(({ digest }) => digest === members[0].digest)
   if (held) say(style('green', '\nThe digests are equal, and the public key alone confirms the proof.'))
   else say(style('red', isProven ? '\nThe digests differ.' : '\nThe proof is invalid.'))
-  if (isJson) process.stdout.write(`${JSON.stringify({ held, members, proof })}\n`)
-  return held
+  return { held, members, proof }
 }
 
 async function start(stage: DemoStage, name: string, ...flags: string[]): Promise<DemoPlayer> {

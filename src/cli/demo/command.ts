@@ -9,12 +9,20 @@ import { commitDemo } from './commit.js'
 import { DemoDisplay, type DemoFlags } from './display.js'
 import { DemoMember } from './member.js'
 import { type DemoProof, prove } from './proof.js'
-import { DemoStage, notInTime, STEP_MS_MAX } from './stage.js'
+import { DemoStage, namedDemo, notInTime, STEP_MS_MAX } from './stage.js'
 import { voteDemo } from './vote.js'
 import { addDiagramOptions, type DiagramFlags, showDiagram } from './web/command.js'
 
 /** The subcommands of `tutti demo`. */
-const NAMED_DEMOS: readonly (() => Command)[] = [commitDemo, voteDemo, byzantineDemo]
+const NAMED_DEMOS: readonly Parameters<typeof namedDemo>[] = [
+  [
+    'commit',
+    'the coordinator of a transaction is killed: two-phase commit blocks, the other protocols finish',
+    commitDemo,
+  ],
+  ['vote', 'three processes answer a call, and the one that is wrong is outvoted', voteDemo],
+  ['byzantine', 'one of four members equivocates; the others agree anyway, and prove it', byzantineDemo],
+]
 
 /** The strongest order: all members deliver the messages of all senders in one sequence. */
 const ORDER: Order = 'total'
@@ -52,7 +60,7 @@ Examples:
       if (!(await showDiagram(flags, command))) await DemoStage.run(stage => new Demo(stage, flags).run())
     })
   addDiagramOptions(command)
-  for (const demo of NAMED_DEMOS) command.addCommand(demo().exitOverride())
+  for (const demo of NAMED_DEMOS) command.addCommand(namedDemo(...demo))
   return command
 }
 

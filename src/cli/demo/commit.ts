@@ -1,9 +1,8 @@
 import { join } from 'node:path'
-import { Command } from 'commander'
 import { PROTOCOLS, type Protocol } from '../../commit/decision.js'
 import { styler } from '../terminal.js'
 import type { PipeEvent } from './pipe-child.js'
-import { type DemoPlayer, DemoStage } from './stage.js'
+import type { DemoPlayer, DemoScript, DemoStage } from './stage.js'
 
 const NAMES = ['shop', 'stock', 'payments']
 const [COORDINATOR] = NAMES
@@ -19,16 +18,8 @@ interface Result {
   readonly outcomes: Readonly<Record<string, string>>
 }
 
-export function commitDemo(): Command {
-  return new Command('commit')
-    .description('the coordinator of a transaction is killed: two-phase commit blocks, the other protocols finish')
-    .option('--json', 'print only one JSON object, at the end')
-    .action(({ json = false }: { json?: boolean }) => DemoStage.run(stage => perform(stage, json)))
-}
-
-async function perform(stage: DemoStage, isJson: boolean): Promise<boolean> {
+export const commitDemo: DemoScript = async (stage, say) => {
   const style = styler(process.stdout)
-  const say = (line: string): unknown => isJson || process.stdout.write(`${line}\n`)
   say(`Three processes with logs take part in each order: ${NAMES.join(', ')}.`)
   const results: Result[] = []
   for (const protocol of PROTOCOLS) {
@@ -44,8 +35,7 @@ async function perform(stage: DemoStage, isJson: boolean): Promise<boolean> {
       ? style('green', '\nEvery order had one outcome. Only two-phase commit blocked.')
       : style('red', '\nA protocol had an unexpected result.'),
   )
-  if (isJson) process.stdout.write(`${JSON.stringify({ held, results })}\n`)
-  return held
+  return { held, results }
 }
 
 async function killCoordinator(stage: DemoStage, protocol: Protocol, say: (line: string) => void): Promise<Result> {

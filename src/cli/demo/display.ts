@@ -1,5 +1,4 @@
 import type { WriteStream } from 'node:tty'
-import type { Stats } from 'tutti'
 import { columns, shortened, thousands, wrapped } from '../columns.js'
 import { LiveBlock, type Style, styler } from '../terminal.js'
 import type { DemoMember } from './member.js'
@@ -63,7 +62,7 @@ export class DemoDisplay {
 
   /** Adds a line about something that the demo does to a member, after the views that preceded it. */
   event(sentence: string): void {
-    this.#news.push(...this.#newViews(), ...this.#coloured('yellow', wrapped(sentence, `${this.#time}  `)))
+    this.#news.push(...this.#newViews(), ...this.#coloured('yellow', sentence, `${this.#time}  `))
   }
 
   stop(): void {
@@ -158,11 +157,7 @@ export class DemoDisplay {
   }
 
   #verdict({ sent, lost, faults }: DemoProof): string[] {
-    if (faults.length > 0)
-      return this.#coloured(
-        'red',
-        [...faults, 'FAILED'].flatMap(line => wrapped(line)),
-      )
+    if (faults.length > 0) return [...faults, 'FAILED'].flatMap(line => this.#coloured('red', line))
     const { nacks, repairs } = this.#sums()
     const loss =
       `${percent(this.#flags.loss)} of all packets were lost on purpose. The members sent ${thousands(nacks)} ` +
@@ -175,7 +170,7 @@ export class DemoDisplay {
       ...wrapped(loss),
       ...(lost > 0 ? wrapped(died) : []),
       ...this.#returned(),
-      ...this.#coloured('green', wrapped(delivered)),
+      ...this.#coloured('green', delivered),
     ]
   }
 
@@ -188,8 +183,8 @@ export class DemoDisplay {
     )
   }
 
-  #coloured(style: Style, lines: readonly string[]): string[] {
-    return lines.map(line => this.#style(style, line))
+  #coloured(style: Style, text: string, lead?: string): string[] {
+    return wrapped(text, lead).map(line => this.#style(style, line))
   }
 
   #result({ views, sequences, sent, lost, faults }: DemoProof): object {
@@ -203,12 +198,11 @@ export class DemoDisplay {
 
   #sums() {
     const sum = (count: (member: DemoMember) => number) => this.#members.reduce((n, member) => n + count(member), 0)
-    const stat = (count: (stats: Stats) => number) => sum(({ stats }) => (stats === null ? 0 : count(stats)))
     return {
       sent: sum(member => member.sent),
       delivered: sum(member => member.deliveredCount),
-      nacks: stat(stats => stats.nacksSent),
-      repairs: stat(stats => stats.repairsSent),
+      nacks: sum(member => member.stats?.nacksSent ?? 0),
+      repairs: sum(member => member.stats?.repairsSent ?? 0),
     }
   }
 }

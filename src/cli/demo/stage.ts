@@ -3,7 +3,9 @@ import { EventEmitter, once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Command } from 'commander'
 import { endWithReader, FAILED } from '../exit.js'
+import { print } from '../terminal.js'
 import { PipeChild, type PipeEvent } from './pipe-child.js'
 import { causeAt } from './view-line.js'
 
@@ -116,4 +118,22 @@ export function notInTime(awaited: string): Error {
   const remedy =
     'Either this machine is too busy for so many members, or `tutti probe --interface 127.0.0.1` finds a fault.'
   return new Error(`waited ${STEP_MS_MAX / 1000} s for ${awaited}. ${remedy}`)
+}
+
+/** The script of a subcommand of `tutti demo`. `held` tells whether it has shown what it claims. */
+export type DemoScript = (stage: DemoStage, say: (line: string) => void) => Promise<{ readonly held: boolean }>
+
+/** With --json, the script's result is printed instead of what it says. */
+export function namedDemo(name: string, description: string, perform: DemoScript): Command {
+  return new Command(name)
+    .description(description)
+    .option('--json', 'print only one JSON object, at the end')
+    .exitOverride()
+    .action(({ json }: { json?: boolean }) =>
+      DemoStage.run(async stage => {
+        const result = await perform(stage, line => json || print([line]))
+        if (json) print([JSON.stringify(result)])
+        return result.held
+      }),
+    )
 }

@@ -1,7 +1,6 @@
-import { Command } from 'commander'
 import { styler } from '../terminal.js'
 import type { PipeEvent } from './pipe-child.js'
-import { type DemoPlayer, DemoStage } from './stage.js'
+import type { DemoPlayer, DemoScript, DemoStage } from './stage.js'
 
 const REPLICAS = ['violin', 'viola', 'cello']
 const [CALLER, VICTIM, FAULTY] = REPLICAS
@@ -21,16 +20,8 @@ function divide(request: string, isFaulty: boolean): string {
   return ((isFaulty ? dividend - 256 : dividend) / divisor).toFixed(6)
 }
 
-export function voteDemo(): Command {
-  return new Command('vote')
-    .description('three processes answer a call, and the one that is wrong is outvoted')
-    .option('--json', 'print only one JSON object, at the end')
-    .action(({ json = false }: { json?: boolean }) => DemoStage.run(stage => perform(stage, json)))
-}
-
-async function perform(stage: DemoStage, isJson: boolean): Promise<boolean> {
+export const voteDemo: DemoScript = async (stage, say) => {
   const style = styler(process.stdout)
-  const say = (line: string): unknown => isJson || process.stdout.write(`${line}\n`)
   say(`Three replicas compute ${REQUEST}. ${FAULTY} has a faulty divider.`)
   const [caller, victim] = await Promise.all(REPLICAS.map(name => startReplica(stage, name)))
   const call = (id: string, options: object): Promise<PipeEvent> => {
@@ -87,8 +78,7 @@ async function perform(stage: DemoStage, isJson: boolean): Promise<boolean> {
     [masked, restarted].every(({ value, outvoted }) => value === divide(REQUEST, false) && outvoted === FAULTY) &&
     crashed.error === NO_MAJORITY
   say(held ? style('green', '\nThe wrong answer never won.') : style('red', '\nA vote had an unexpected result.'))
-  if (isJson) process.stdout.write(`${JSON.stringify({ held, answers, masked, crashed, restarted })}\n`)
-  return held
+  return { held, answers, masked, crashed, restarted }
 }
 
 async function startReplica(stage: DemoStage, name: string): Promise<DemoPlayer> {

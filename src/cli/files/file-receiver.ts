@@ -6,8 +6,7 @@ import type { FileCount, IncomingFile } from './file-count.js'
 import { fileMetaOf, repeatMetaOf } from './file-meta.js'
 import type { FileStore, StoredFile } from './file-store.js'
 import type { TransferProgress } from './progress.js'
-import { answerWithIncarnations, isSender, sayGoodbye } from './roles.js'
-import { everyTick, TICK_MS } from './ticks.js'
+import { answerWithIncarnations, isSender, sayGoodbye, TICK_MS } from './roles.js'
 
 export interface ReceiverOptions {
   readonly store: FileStore
@@ -54,7 +53,7 @@ export class FileReceiver {
       for (const { name } of joined) this.#departed.delete(name)
     })
     group.on('error', ({ message }) => this.#progress.notice(message))
-    const stopTicks = count && everyTick(() => this.#finishIfCounted(TICK_MS))
+    const ticks = count && setInterval(() => this.#finishIfCounted(TICK_MS), TICK_MS)
     const detach = onAbort(interrupted, () => this.#finish('asked'))
     const ending = await new Promise<Ending>(resolve => {
       this.#finish = resolve
@@ -62,7 +61,7 @@ export class FileReceiver {
       group.on('waiting', ({ reason }) => reason === 'search' && group.continuesApart && resolve('stranded'))
     })
     detach()
-    stopTicks?.()
+    clearInterval(ticks)
     if (ending === 'asked') sayGoodbye(group)
     // Leaving times out while another member stalls, which takes nothing away from the stored files.
     await group.leave().catch(({ message }) => this.#progress.notice(message))

@@ -10,9 +10,8 @@ import type { Checksums } from './checksums.js'
 import { type Digest, FILE_CHUNK_BYTES, type FileMeta, type RepeatMeta } from './file-meta.js'
 import type { TransferProgress } from './progress.js'
 import { Receipts } from './receipts.js'
-import { incarnationsOf, isSender, onGoodbye } from './roles.js'
+import { incarnationsOf, isSender, onGoodbye, TICK_MS } from './roles.js'
 import type { SourceFile } from './source-files.js'
-import { everyTick, TICK_MS } from './ticks.js'
 
 export interface SenderOptions {
   readonly sources: readonly SourceFile[]
@@ -59,8 +58,8 @@ export class FileSender {
     // An exclusion can abort the signal before the last view's event.
     this.#group.on('excluded', () => this.#receipts.viewed([], []))
     onGoodbye(this.#group, receiver => this.#receipts.quit(receiver))
-    const stopTicks = everyTick(() => this.#receipts.passed(TICK_MS))
-    await this.#sendAll().finally(stopTicks)
+    const ticks = setInterval(() => this.#receipts.passed(TICK_MS), TICK_MS)
+    await this.#sendAll().finally(() => clearInterval(ticks))
     for (const { receiver, files, reason } of this.#receipts.shortfalls)
       this.#progress.notice(`${receiver} has not confirmed ${files.join(', ')}: ${reason}`)
     const missed = this.#receipts.missed(this.#options.receiversMin)

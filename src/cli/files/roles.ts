@@ -6,6 +6,9 @@ import type { Group, Member } from 'tutti'
 export const SENDER = { tutti: 'send' }
 export const isSender = ({ meta }: Member): boolean => meta?.tutti === SENDER.tutti
 
+/** Timeouts count ticks. They do not run while this process stalls, so they do not blame the others for that. */
+export const TICK_MS = 100
+
 const CHANNEL = 'tutti receive'
 
 /**

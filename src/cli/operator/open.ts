@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { openObserver } from 'tutti'
+import { type Group, join, openObserver } from 'tutti'
 import { type NetworkFlags, networkOptionsOf } from '../member-options.js'
+import { printable } from '../terminal.js'
 import { Operator } from './operator.js'
 
 /** Runs `use` with an operator on the real network. */
@@ -16,3 +17,13 @@ export async function withOperator<T>(
     await observer.close()
   }
 }
+
+/** Joins a group for the duration of a command, without a vote and without receiving its messages. */
+export const visit = (group: string, flags: NetworkFlags, signal: AbortSignal): Promise<Group> =>
+  join(group, {
+    ...networkOptionsOf(flags),
+    voter: false,
+    receive: false,
+    signal,
+    waiting: ({ remedy }) => process.stderr.write(`tutti: waiting: ${printable(remedy)}\n`),
+  })

@@ -1,4 +1,6 @@
 import { type MemberReport, TuttiError } from 'tutti'
+import { textOf } from '../../wire/endpoints.js'
+import { table } from '../columns.js'
 
 /** Whether the member is part of a group that continues by itself. An older release says only why it cannot send. */
 export const hasQuorum = ({ standing, place, waiting }: MemberReport): boolean =>
@@ -34,4 +36,20 @@ export function historyText({ standing, version }: MemberReport): string {
   if (standing.history === null) return 'nothing'
   const { view, index } = standing.history
   return view === 0 ? 'an outdated state' : `view ${view}, message ${index}`
+}
+
+/** The processes that have answered, what each has and waits for, and the members that are silent. */
+export function memberTable(reports: readonly MemberReport[]): string[] {
+  const rows = reports.map(report => {
+    const { name, endpoint, place, waiting, standing } = report
+    return [
+      standing?.isWitness ? `${name} (witness)` : name,
+      textOf(endpoint),
+      `${place?.view ?? '-'}`,
+      historyText(report),
+      waiting?.members.join(', ') || (waiting?.reason ?? '-'),
+    ]
+  })
+  const silent = silentIn(reports).map(name => [name, 'no answer', '-', '-', '-'])
+  return table([['MEMBER', 'ADDRESS', 'VIEW', 'HAS', 'WAITS FOR'], ...rows, ...silent])
 }

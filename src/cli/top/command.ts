@@ -83,18 +83,17 @@ function showLive(observer: Observer): void {
 }
 
 async function serve(observer: Observer, port: number): Promise<void> {
-  const failed = new AbortController()
-  const page = observePage(observer, { continuous: true, signal: failed.signal })
-  const server = createServer((request, response) => {
-    if (isAddress(request.headers.host)) page(request, response)
-    else response.writeHead(403, { 'content-type': 'text/plain' }).end('Open this page by its IP address.\n')
-  }).listen(port, '127.0.0.1')
+  const server = createServer().listen(port, '127.0.0.1')
   try {
     await once(server, 'listening')
   } catch (error) {
-    failed.abort()
     await observer.close()
     throw error
   }
+  const page = observePage(observer, { continuous: true })
+  server.on('request', (request, response) => {
+    if (isAddress(request.headers.host)) page(request, response)
+    else response.writeHead(403, { 'content-type': 'text/plain' }).end('Open this page by its IP address.\n')
+  })
   process.stdout.write(`http://127.0.0.1:${(server.address() as AddressInfo).port}/\n`)
 }

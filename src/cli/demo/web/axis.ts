@@ -51,21 +51,16 @@ export function foldedAxis(marks: readonly Mark[], focus: readonly PacketType[])
   }
   const positions = [0]
   for (const scale of scales) positions.push(positions.at(-1)! + scale)
+  const onAxis = (ms: number): number => Math.max(0, Math.min(endMs - 1, ms))
   return {
     length: positions[endMs],
     folds,
     positionOf(ms) {
-      const whole = Math.max(0, Math.min(endMs - 1, Math.floor(ms)))
+      const whole = onAxis(Math.floor(ms))
       return positions[whole] + (ms - whole) * scales[whole]
     },
     timeAt(position) {
-      const whole = Math.max(
-        0,
-        Math.min(
-          endMs - 1,
-          positions.findLastIndex(each => each <= position),
-        ),
-      )
+      const whole = onAxis(positions.findLastIndex(each => each <= position))
       return whole + (position - positions[whole]) / scales[whole]
     },
   }

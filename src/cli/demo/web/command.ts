@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises'
-import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { textOf } from '../../../wire/endpoints.js'
 import { wholeNumber } from '../../member-options.js'
-import { printable, styler } from '../../terminal.js'
+import { print, printable, styler } from '../../terminal.js'
 
 export interface DiagramFlags {
   readonly web?: true | number
@@ -44,13 +44,11 @@ async function serve(host: string, wanted: true | number, seed: number | undefin
   const port = await site.listen(host, wanted === true ? undefined : wanted, WEB_PORT)
   const style = styler(process.stdout)
   const urls = addressesOf(host).map(address => {
-    const url = `http://${isIP(address) === 6 ? `[${address}]` : address}:${port}/`
+    const url = `http://${textOf({ address, port })}/`
     return `  ${style('bold', seed === undefined ? url : `${url}#seed=${seed}`)}`
   })
   const hint = host === LOOPBACK ? 'For phones and other machines, add --listen 0.0.0.0. ' : ''
-  process.stdout.write(
-    ['The demo is open at', '', ...urls, '', style('dim', `${hint}Press Ctrl-C to stop.`), ''].join('\n'),
-  )
+  print(['The demo is open at', '', ...urls, '', style('dim', `${hint}Press Ctrl-C to stop.`)])
   await new Promise(resolve => process.once('SIGINT', resolve).once('SIGTERM', resolve))
   site.close()
 }

@@ -17,7 +17,8 @@ export class Labels {
 
   /** Keeps labels away from a symbol. */
   reserve({ x, y }: Point, halfWidth: number, halfHeight: number): void {
-    this.#add({ left: x - halfWidth, right: x + halfWidth, top: y - halfHeight, bottom: y + halfHeight })
+    this.#boxes.push({ left: x - halfWidth, right: x + halfWidth, top: y - halfHeight, bottom: y + halfHeight })
+    if (this.#boxes.length > BOXES_MAX) this.#boxes.shift()
   }
 
   /** Reserves and returns the first of these centres at which the text overlaps nothing. */
@@ -31,9 +32,5 @@ export class Labels {
     )
     if (centre !== undefined) this.reserve(centre, halfWidth, halfHeight)
     return centre
-  }
-
-  #add(box: Box): void {
-    if (this.#boxes.push(box) > BOXES_MAX) this.#boxes.shift()
   }
 }
