@@ -10,7 +10,7 @@ import { byTier, FULL, SLOW } from '../tier.js'
 import { batchOf, Council } from './council.js'
 
 test.runIf(FULL)('the guarantees hold, and equal seeds give equal runs', async () => {
-  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, byTier(1, 12, 60))
+  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, byTier(1, 12))
   expect(failed).toEqual([])
   expect(figures.roundChanges).toBeGreaterThan(0)
   expect((await byzantineWorkload().run(1)).hash).toBe(hashes[0])

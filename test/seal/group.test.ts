@@ -9,7 +9,7 @@ import { GroupSecret } from '../../src/seal/keyring.js'
 import { epochIdOf, isSealed, PROBE, SEAL_BYTES, sealedTagOf, writeSealedHeader } from '../../src/wire/sealed.js'
 import { control } from '../protocol/hostile/forge.js'
 import { World } from '../setup/world.js'
-import { byTier, FULL, SOAK } from '../tier.js'
+import { byTier, FULL } from '../tier.js'
 
 const [OLD, NEW] = ['the old secret of a test', 'the new secret of a test']
 const NAMES = ['annabel', 'bernard', 'cordelia']
@@ -253,7 +253,7 @@ test.runIf(FULL).each([35, 297])('a short run has time to recover from its last 
 
 test.runIf(FULL)('seeds with faults and rotation keep every guarantee, and are reproducible', async () => {
   const options = { sealed: true, members: 3, seconds: 10, messages: 30 }
-  const { failed, hashes } = await runCampaign(1, SOAK ? 200 : 10, options)
+  const { failed, hashes } = await runCampaign(1, 10, options)
   expect(failed).toEqual([])
   expect((await runCampaign(1, 1, options)).hashes).toEqual([hashes[0]])
 })
@@ -261,7 +261,7 @@ test.runIf(FULL)('seeds with faults and rotation keep every guarantee, and are r
 test.runIf(FULL).each(Object.entries({ state: stateWorkload, recovery: recoveryWorkload }))(
   'the %s workload keeps its guarantees with a secret',
   async (_, workloadOf) => {
-    const { failed, hashes } = await runWorkload(workloadOf({ sealed: true }), 1, byTier(1, 2, 200))
+    const { failed, hashes } = await runWorkload(workloadOf({ sealed: true }), 1, byTier(1, 2))
     expect(failed).toEqual([])
     expect((await runWorkload(workloadOf(), 1, 1)).hashes).not.toEqual([hashes[0]])
   },

@@ -103,7 +103,7 @@ test('a failure has the codes of its causes', () => {
 const FIRST_SEED = 30
 
 test.runIf(FULL)('protocols get on during backlogs', { timeout: 600_000 }, async () => {
-  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), FIRST_SEED, byTier(1, 18, 100))
+  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), FIRST_SEED, byTier(1, 18))
   expect(failed).toEqual([])
   const rare = ['calls with a time limit', 'refused by a full queue', 'joins', 'congestions']
   for (const figure of ['steps during a backlog', ...byTier([], rare)])

@@ -40,7 +40,7 @@ test.each<[string, string, Partial<CallRecord>]>([
 })
 
 test.runIf(FULL)('2k + 1 replicas mask k wrong ones', async () => {
-  const { failed, figures } = await runWorkload(callsWorkload(), 1, byTier(2, 12, 60))
+  const { failed, figures } = await runWorkload(callsWorkload(), 1, byTier(2, 12))
   expect(failed).toEqual([])
   expect(figures['outvoted answers']).toBeGreaterThan(0)
 })

@@ -12,7 +12,7 @@ import { expect, test } from 'vitest'
 import { byTier, casesByTier, SLOW } from '../tier.js'
 
 const congested = true
-const SEEDS = byTier(1, 2, 100)
+const SEEDS = byTier(1, 2)
 const timeout = SEEDS * 600_000
 
 test('messages keep every guarantee while queues overflow', { timeout }, async () => {

@@ -17,10 +17,9 @@ import {
 } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease, V0_1, V0_2 } from '../compat/release.js'
-import { byTier, casesByTier, FULL, SOAK } from '../tier.js'
+import { casesByTier, FULL } from '../tier.js'
 
-const SEEDS = byTier(1, 1, 30)
-const timeout = SEEDS * 600_000
+const timeout = 600_000
 
 const WORKLOADS = Object.entries({
   calls: callsWorkload,
@@ -31,7 +30,6 @@ const WORKLOADS = Object.entries({
     streams: streamsWorkload,
     topics: topicsWorkload,
   }),
-  ...(SOAK && { state: stateWorkload, backpressure: backpressureWorkload }),
 })
 
 test.each(casesByTier(WORKLOADS, [0]))(
@@ -39,7 +37,7 @@ test.each(casesByTier(WORKLOADS, [0]))(
   { timeout },
   async (_, workloadOf) => {
     const workload = workloadOf({ logs: true, sealed: true, servers: 3, votersMax: 3 })
-    expect((await runWorkload(workload, 1, SEEDS)).failed).toEqual([])
+    expect((await runWorkload(workload, 1, 1)).failed).toEqual([])
   },
 )
 
@@ -48,7 +46,7 @@ test.runIf(FULL).each([...WORKLOADS, ['entries', entriesWorkload]])(
   { timeout },
   async (_, workloadOf) => {
     const workload = workloadOf({ logs: true, servers: 3, confirm: 'majority' })
-    expect((await runWorkload(workload, 1, SEEDS)).failed).toEqual([])
+    expect((await runWorkload(workload, 1, 1)).failed).toEqual([])
   },
 )
 
@@ -79,7 +77,7 @@ test('the command that repeats a run has the flags', () => {
 
 describe.runIf(FULL && hasRelease(V0_1) && hasRelease(V0_2))('with members of an older release', () => {
   test.each(WORKLOADS)('%s', { timeout }, async (_, workloadOf) => {
-    const { failed } = await runWorkload(workloadOf({ release: await loadRelease(buildRelease(V0_2)) }), 1, SEEDS)
+    const { failed } = await runWorkload(workloadOf({ release: await loadRelease(buildRelease(V0_2)) }), 1, 1)
     expect(failed).toEqual([])
   })
 

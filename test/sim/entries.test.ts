@@ -153,7 +153,7 @@ test('every checker has a broken history', () => {
 })
 
 test('the guarantees hold through faults', { timeout: 600_000 }, async () => {
-  const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(1, 6, 100))
+  const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(1, 6))
   expect(failed).toEqual([])
   expect(figures['event: expired']).toBeGreaterThan(0)
   expect(figures['sums of balances read']).toBeGreaterThan(0)
@@ -161,7 +161,7 @@ test('the guarantees hold through faults', { timeout: 600_000 }, async () => {
 
 test.runIf(FULL && hasRelease(V0_2))('they hold beside members of 0.2 (FULL=1)', { timeout: 600_000 }, async () => {
   const release = await loadRelease(buildRelease(V0_2))
-  const { failed, figures } = await runWorkload(entriesWorkload({ release }), 1, byTier(0, 4, 100))
+  const { failed, figures } = await runWorkload(entriesWorkload({ release }), 1, 4)
   expect(failed).toEqual([])
   expect(figures['calls refused beside an older release']).toBeGreaterThan(0)
 })

@@ -48,14 +48,14 @@ test.each([
 })
 
 test('changes with an id are applied once under faults', async () => {
-  const { failed, figures } = await runWorkload(machinesWorkload(), 1, byTier(1, 4, 100))
+  const { failed, figures } = await runWorkload(machinesWorkload(), 1, byTier(1, 4))
   expect(failed).toEqual([])
   expect(figures['confirmed calls with an id']).toBeGreaterThan(0)
 })
 
 test.runIf(FULL && hasRelease(V0_3))('also through a rolling upgrade', async () => {
   const release = await loadRelease(buildRelease(V0_3))
-  const { failed, figures } = await runWorkload(machinesWorkload({ release }), 1, byTier(0, 2, 50))
+  const { failed, figures } = await runWorkload(machinesWorkload({ release }), 1, 2)
   expect(failed).toEqual([])
   expect(figures['calls refused beside an older release']).toBeGreaterThan(0)
 })

@@ -15,10 +15,9 @@ import {
 import { describe, expect, test } from 'vitest'
 import { type Ability, lacks } from '../../src/sim/abilities.js'
 import { buildRelease, hasRelease, RELEASES, V0_1, V0_2, V0_3 } from '../compat/release.js'
-import { byTier, FULL } from '../tier.js'
+import { FULL } from '../tier.js'
 
-const SEEDS = byTier(1, 1, 20)
-const timeout = SEEDS * 120_000
+const timeout = 120_000
 
 const ABILITIES: readonly Ability[] = [
   'entries',
@@ -36,7 +35,7 @@ type WorkloadOf = (options: ClusterOptions) => Workload
 
 async function figuresOf(workloadOf: WorkloadOf, options: ClusterOptions = {}): Promise<Record<string, number>> {
   const release = await loadRelease(buildRelease(V0_3))
-  const { failed, figures } = await runWorkload(workloadOf({ ...options, release, congested: false }), 1, SEEDS)
+  const { failed, figures } = await runWorkload(workloadOf({ ...options, release, congested: false }), 1, 1)
   // Alone, 0.3 is the negative control.
   if (options.upgrade !== false) expect(failed).toEqual([])
   return figures

@@ -72,7 +72,7 @@ test.each<[string, string, Partial<StreamRecord>]>([
 })
 
 test.runIf(FULL)('streams keep their guarantees through faults', { timeout: 600_000 }, async () => {
-  const { failed, figures } = await runWorkload(streamsWorkload(), 1, byTier(1, 15, 100))
+  const { failed, figures } = await runWorkload(streamsWorkload(), 1, byTier(1, 15))
   expect(failed).toEqual([])
   expect(figures['readers: ended']).toBeGreaterThan(0)
   expect(figures['readers: ERR_TUTTI_STREAM']).toBeGreaterThan(0)

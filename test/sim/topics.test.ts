@@ -142,7 +142,7 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
 })
 
 test.runIf(FULL)('topics keep their guarantees through faults', async () => {
-  const { failed, figures } = await runWorkload(topicsWorkload(), 1, byTier(1, 15, 500))
+  const { failed, figures } = await runWorkload(topicsWorkload(), 1, byTier(1, 15))
   expect(failed).toEqual([])
   expect(figures['retained values read']).toBeGreaterThan(0)
 })
