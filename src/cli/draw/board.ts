@@ -1,6 +1,5 @@
 import { EventEmitter } from 'node:events'
-import type { Channel, Group, Message, Replica } from 'tutti'
-import { isLost } from '../../integrations/reporter.js'
+import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
 import {
   apply,
   type Drawing,
@@ -52,6 +51,8 @@ type BoardChange = Update | { readonly merge: Drawing }
 /** The maximum number of open pages at one member. */
 export const PEOPLE_MAX = 50
 export const NAME_CHARS_MAX = 40
+/** After one of these errors, the member's next incarnation may send the change again. */
+const SEPARATED: readonly string[] = ['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN']
 
 /**
  * This member's part in the whiteboard. Finished strokes are a replicated state, so every member has them in the same
@@ -89,7 +90,7 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
     this.#channel = channel
     this.#replica = replica
     this.#drawing = replica.state
-    replica.on('change', change => this.emit('news', isUpdate(change) ? { update: change } : this.#whole))
+    replica.on('change', change => this.#publish(isUpdate(change) ? { update: change } : this.#whole))
     replica.on('replaced', drawing => this.#replaced(drawing))
     channel.on('message', message => this.#received(message))
     channel.on('view', (_view, { stayed }) => this.#viewChanged(stayed.length === 0))
@@ -145,9 +146,13 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
     return { group: group.name, members }
   }
 
+  #publish(news: News): void {
+    this.emit('news', news)
+  }
+
   #wait(waiting: readonly string[] | null): void {
     this.#waiting = waiting
-    this.emit('news', { waiting })
+    this.#publish({ waiting })
   }
 
   /**
@@ -158,7 +163,7 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
   #replaced(drawing: Drawing): void {
     const former = this.#drawing
     this.#drawing = drawing
-    this.emit('news', this.#whole)
+    this.#publish(this.#whole)
     if (lacks(drawing, former)) this.#merging = this.#merge(former)
   }
 
@@ -166,15 +171,14 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
     try {
       await this.#replica.send({ merge: former })
     } catch (error) {
-      // The member's next incarnation sends the change again.
-      if (isLost(error)) await this.#merge(former)
+      if (error instanceof TuttiError && SEPARATED.includes(error.code)) await this.#merge(former)
     }
   }
 
   #viewChanged(isNewIncarnation: boolean): void {
     const present = new Set(this.#channel.view.members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#people.keys()) if (!present.has(incarnation)) this.#people.delete(incarnation)
-    this.emit('news', this.#members)
+    this.#publish(this.#members)
     // The others have forgotten the people at this member.
     if (isNewIncarnation) this.#announce()
   }
@@ -189,12 +193,12 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
     const content = parse(message.text())
     if (!isRecord(content)) return
     const { live, people } = content
-    if (isLive(live)) this.emit('news', { live })
+    if (isLive(live)) this.#publish({ live })
     if (!Array.isArray(people) || people.length > PEOPLE_MAX || !people.every(isPerson)) return
     const { incarnation } = message.from
     const isNew = !this.#people.has(incarnation) && incarnation !== this.#channel.self.incarnation
     this.#people.set(incarnation, people)
-    this.emit('news', this.#members)
+    this.#publish(this.#members)
     // A member that is new to this one does not know the people here either.
     if (isNew) this.#announce()
   }

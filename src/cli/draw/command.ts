@@ -1,7 +1,6 @@
 import { hostname } from 'node:os'
 import { Command } from 'commander'
 import { type Group, join, TuttiError } from 'tutti'
-import { textOf } from '../../wire/endpoints.js'
 import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
 import { printable, styler } from '../terminal.js'
 import { Board, NAME_CHARS_MAX } from './board.js'
@@ -86,7 +85,7 @@ async function draw(groupName: string, flags: DrawFlags): Promise<void> {
 function greeting(group: Group, listen: string, port: number): string {
   const { address } = group.self.endpoint
   const host = EVERY_ADDRESS.includes(listen) ? address : listen
-  const url = `http://${textOf({ address: host, port })}`
+  const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`
   const secret = group.stats().sealed ? ' --secret-file FILE' : ''
   const lines = ['', `The whiteboard is open at ${style('bold', url)}`, '']
   lines.push(`On other machines of this network:  tutti draw ${printable(group.name)}${secret}`)

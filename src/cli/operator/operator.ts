@@ -1,7 +1,6 @@
 import { type MemberReport, type Observer, TuttiError } from 'tutti'
 import { commonHealth } from '../../health.js'
 import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
-import { keyOf } from '../../wire/endpoints.js'
 import type { Instruction, InstructionOutcome } from '../../wire/instruction.js'
 
 /** The time between two surveys. A member answers each endpoint at most once a second. */
@@ -37,7 +36,7 @@ export class Operator {
   async survey(isEnough: (reports: readonly MemberReport[]) => boolean = () => false): Promise<MemberReport[]> {
     // An excluded member has a new incarnation, but keeps its endpoint.
     const byEndpoint = new Map<string, MemberReport>()
-    const add = (report: MemberReport) => byEndpoint.set(keyOf(report.endpoint), report)
+    const add = (report: MemberReport) => byEndpoint.set(`${report.endpoint.address} ${report.endpoint.port}`, report)
     this.#observer.on('report', add)
     for (let surveys = 0; surveys < SURVEYS_MAX; surveys++) {
       await this.#timer.sleep(Math.max(0, this.#surveyAtMs - this.#timer.now()))
@@ -84,8 +83,8 @@ export class Operator {
   /** Sends approvals of new members to a Byzantine group. Returns one answer of each process. */
   async approve(requests: readonly ApprovalRequest[]): Promise<ApprovalAnswer[]> {
     const answers = new Map<string, ApprovalAnswer>()
-    this.#observer.approve(requests, (answer, from) => {
-      if (answers.get(keyOf(from))?.refusal === undefined) answers.set(keyOf(from), answer)
+    this.#observer.approve(requests, (answer, { address, port }) => {
+      if (answers.get(`${address} ${port}`)?.refusal === undefined) answers.set(`${address} ${port}`, answer)
     })
     await this.#timer.sleep(APPROVAL_MS)
     return [...answers.values()]
@@ -98,10 +97,10 @@ export class Operator {
 
   /** Surveys until the reports satisfy `isDone`, or the time is over. Returns the last ones. */
   async watch(isDone: (reports: readonly MemberReport[]) => boolean, timeoutMs: number): Promise<MemberReport[]> {
-    const isOver = this.deadline(timeoutMs)
+    const untilMs = this.#timer.now() + timeoutMs
     for (;;) {
       const reports = await this.survey(isDone)
-      if (isDone(reports) || isOver()) return reports
+      if (isDone(reports) || this.#timer.now() >= untilMs) return reports
     }
   }
 

@@ -1,5 +1,4 @@
 import { type MemberReport, TuttiError } from 'tutti'
-import { textOf } from '../../wire/endpoints.js'
 import { table } from '../columns.js'
 
 /** Whether the member is part of a group that continues by itself. An older release says only why it cannot send. */
@@ -42,9 +41,10 @@ export function historyText({ standing, version }: MemberReport): string {
 export function memberTable(reports: readonly MemberReport[]): string[] {
   const rows = reports.map(report => {
     const { name, endpoint, place, waiting, standing } = report
+    const host = endpoint.address.includes(':') ? `[${endpoint.address}]` : endpoint.address
     return [
       standing?.isWitness ? `${name} (witness)` : name,
-      textOf(endpoint),
+      `${host}:${endpoint.port}`,
       `${place?.view ?? '-'}`,
       historyText(report),
       waiting?.members.join(', ') || (waiting?.reason ?? '-'),

@@ -12,7 +12,6 @@ import {
   type ViewChange,
 } from 'tutti'
 import { deferred } from '../../async.js'
-import { Fifo } from '../../runtime/fifo.js'
 import { version } from '../version.js'
 import { PipeAsides } from './asides.js'
 import {
@@ -58,7 +57,8 @@ export class PipeSession {
   readonly #onIdle: () => void
   /** Whether this member has its first view. */
   hasBegun = false
-  readonly #queue = new Fifo<Queued>()
+  #queue: Queued[] = []
+  #queueAt = 0
   #queueBytes = 0
   readonly #outstanding = new Set<Transmission>()
   #outstandingBytes = 0
@@ -108,7 +108,7 @@ export class PipeSession {
   }
 
   get isBusy(): boolean {
-    return this.#output.isFull || (this.hasBegun && this.#queue.size > 0)
+    return this.#output.isFull || (this.hasBegun && this.#queueAt < this.#queue.length)
   }
 
   get isLeaving(): boolean {
@@ -189,7 +189,10 @@ export class PipeSession {
     if (this.#cancellation.signal.aborted) return
     if (this.#extensions?.running.size) this.shortfall = reason
     this.#cancellation.abort(reason)
-    for (const command of this.#queue.takeAll()) {
+    const rest = this.#queue.slice(this.#queueAt)
+    this.#queue = []
+    this.#queueAt = 0
+    for (const command of rest) {
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
       else this.#unsent(command, reason)
     }
@@ -225,7 +228,7 @@ export class PipeSession {
       return this.#output.failure({ code: 'ERR_TUTTI_LEFT', message }, command.id)
     }
     const bytes = sizeOf(command)
-    if (!this.hasBegun && (this.#queue.size >= HELD_COMMANDS_MAX || this.#queueBytes + bytes > HELD_BYTES_MAX)) {
+    if (!this.hasBegun && (this.#queue.length >= HELD_COMMANDS_MAX || this.#queueBytes + bytes > HELD_BYTES_MAX)) {
       const bounds = `${HELD_COMMANDS_MAX} commands or ${HELD_BYTES_MAX} bytes`
       const message = `more than ${bounds} before the first view: wait for the \`view\` event before sending more`
       return this.#output.failure({ code: 'ERR_TUTTI_OVERFLOW', message }, command.id)
@@ -237,17 +240,20 @@ export class PipeSession {
 
   #pump(): void {
     if (!this.hasBegun) return
-    const wasBusy = this.#queue.size > 0
-    while (this.#queue.size > 0) {
+    while (this.#queueAt < this.#queue.length) {
       if (this.#outstanding.size >= OUTSTANDING_MAX || this.#outstandingBytes >= OUTSTANDING_BYTES_MAX) return
-      const command = this.#queue.shift()!
+      const command = this.#queue[this.#queueAt++]
       this.#queueBytes -= sizeOf(command)
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
       else if (command.op === 'extension')
         this.#extensions!.run(command, this.#cancellation.signal).then(() => this.#leaveIfDrained())
       else this.#transmit(command)
     }
-    if (wasBusy) this.#onIdle()
+    if (this.#queueAt > 0) {
+      this.#queue = []
+      this.#queueAt = 0
+      this.#onIdle()
+    }
     this.#leaveIfDrained()
   }
 
@@ -324,7 +330,7 @@ export class PipeSession {
   }
 
   #leaveIfDrained(): void {
-    if (!this.isLeaving || this.#queue.size > 0 || this.#outstanding.size > 0) return
+    if (!this.isLeaving || this.#queueAt < this.#queue.length || this.#outstanding.size > 0) return
     if (this.#extensions?.running.size) return
     this.#left.resolve(this.#group.leave())
   }

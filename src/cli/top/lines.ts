@@ -1,6 +1,5 @@
 import type { MemberReport, ReportedCounter, Sending } from 'tutti'
 import type { MemberOverview, Overview, Wait } from 'tutti/observe'
-import { textOf } from '../../wire/endpoints.js'
 import { columns, LINE_CHARS_MAX, shortened, thousands, wrapped } from '../columns.js'
 import { healthTable } from '../health-table.js'
 import { rateText } from '../rates.js'
@@ -114,8 +113,9 @@ function identitiesOf(members: readonly MemberOverview[]): string[] {
     const title = `  ${shortened(printable(name), NAME_CHARS_MAX)}`
     if (report === undefined) return [title, '-', '-', '-']
     const { endpoint, voter, version } = report
+    const host = endpoint.address.includes(':') ? `[${endpoint.address}]` : endpoint.address
     const vote = voter === null ? '?' : voter ? 'yes' : 'no'
-    return [title, textOf(endpoint), vote, shortened(printable(version), VERSION_CHARS_MAX)]
+    return [title, `${host}:${endpoint.port}`, vote, shortened(printable(version), VERSION_CHARS_MAX)]
   })
   const [head, ...lines] = columns([['  member', 'address', 'vote', 'version'], ...rows])
   return [styler(process.stdout)('dim', head), ...lines]

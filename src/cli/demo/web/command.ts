@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
+import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { textOf } from '../../../wire/endpoints.js'
 import { wholeNumber } from '../../member-options.js'
 import { print, printable, styler } from '../../terminal.js'
 
@@ -44,7 +44,7 @@ async function serve(host: string, wanted: true | number, seed: number | undefin
   const port = await site.listen(host, wanted === true ? undefined : wanted, WEB_PORT)
   const style = styler(process.stdout)
   const urls = addressesOf(host).map(address => {
-    const url = `http://${textOf({ address, port })}/`
+    const url = `http://${isIP(address) === 6 ? `[${address}]` : address}:${port}/`
     return `  ${style('bold', seed === undefined ? url : `${url}#seed=${seed}`)}`
   })
   const hint = host === LOOPBACK ? 'For phones and other machines, add --listen 0.0.0.0. ' : ''
