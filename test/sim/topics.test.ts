@@ -16,7 +16,13 @@ function history() {
   })
   const got = (id: number, retained = false): Yield => ({ id, topic: calls[id].topic, from: 'a', retained, step: 9 })
   const [a, b] = ['a', 'b'].map((id): ProcessRecord => {
-    const receipts = [0, 1, 2, 4, 5, 6].map(id => ({ id, topic: calls[id].topic, token: BigInt(id), segment: 0 }))
+    const receipts = [0, 1, 2, 4, 5, 6].map(id => ({
+      id,
+      topic: calls[id].topic,
+      token: BigInt(id),
+      view: id,
+      segment: 0,
+    }))
     const options = { pattern: '*', overflow: 'wait', highWaterMark: 2 } as const
     const result = { yields: [got(1, true), got(5), got(6)], dropped: 0, unreadMax: 2, isComplete: true }
     const subscription: SubscriptionRecord = { ...options, begin: 4, segment: 0, isStartCalm: true, ...result }
@@ -31,6 +37,14 @@ test('a correct history passes', () => {
 })
 
 const { assign } = Object
+
+test('two values of one view do not conflict, even if a publisher crashes before the confirmation', () => {
+  const concurrent = history()
+  assign(concurrent.calls[0], { step: 2, hosts: ['b'] })
+  assign(concurrent.calls[1], { mustYield: true })
+  for (const { receipts } of concurrent.processes) assign(receipts[1], { view: 0 })
+  expect(checkTopics(concurrent)).toEqual([])
+})
 
 /** b reads from the start, is separated at the end, and has dropped one message. */
 function dropAtGap(id: number, gaps: SubscriptionRecord['gaps'], life = 1) {

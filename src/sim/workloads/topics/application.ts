@@ -150,12 +150,14 @@ export class TopicsApplication implements Application {
     const bus = new release.TopicBus!(group)
     const era = BigInt(scene.era)
     let token: Token | undefined
+    let view = 0
     // Note the token before the bus calls the subscribers.
     group.channel('bus').prependListener('message', message => {
       token = message.token && (era << 64n) + message.token
+      view = message.view
     })
     for (const topic of [...TOPICS, UNSAFE_TOPIC])
-      bus.subscribe<number>(topic, data => this.#received(data, topic, token))
+      bus.subscribe<number>(topic, data => this.#received(data, topic, token, view))
     bus.on('missed', () => {
       this.#segment++
       this.#isSeparated = false
@@ -190,9 +192,9 @@ export class TopicsApplication implements Application {
     if (!isRefusal && !isRefusalOfLeaver(error, this.process)) this.#scene.timeline.failed(this.process.id, error)
   }
 
-  #received(id: number, topic: string, token: Token | undefined): void {
+  #received(id: number, topic: string, token: Token | undefined, view: number): void {
     const { order, safe } = this.#scene.calls[id]
-    this.record.receipts.push({ id, topic, token, segment: this.#segment })
+    this.record.receipts.push({ id, topic, token, view, segment: this.#segment })
     if (order === 'total' && safe) this.#token = token
     this.#scene.timeline.count(this.process.id, 'messages received', `${id} at ${token}`)
     this.#hasMetOld ||= this.#oldMembers.length > 0

@@ -136,11 +136,14 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
 
   /** A queued value does not overwrite a later one that was confirmed while its publisher was out of the group. */
   *'retained-conflict'({ id }, { calls, ordered }) {
-    const last = new Map<string, TopicCall>()
-    for (const call of ordered.map(receipt => calls[receipt.id]).filter(({ kind }) => kind === 'retain')) {
-      const newer = last.get(call.topic)
-      last.set(call.topic, call)
-      if (call.process !== id || !call.mustYield || newer?.outcome !== 'confirmed') continue
+    const last = new Map<string, TopicReceipt>()
+    for (const receipt of ordered.filter(each => calls[each.id].kind === 'retain')) {
+      const before = last.get(receipt.topic)
+      last.set(receipt.topic, receipt)
+      // A publisher that was out of the group has returned in a later view.
+      if (before === undefined || before.view === receipt.view) continue
+      const [call, newer] = [calls[receipt.id], calls[before.id]]
+      if (call.process !== id || !call.mustYield || newer.outcome !== 'confirmed') continue
       const mayBeCleared = calls.some(
         ({ kind, topic, outcome, step }) =>
           kind === 'clear' && topic === call.topic && (outcome !== 'confirmed' || step > call.step),

@@ -54,6 +54,7 @@ export interface TopicReceipt {
   readonly topic: string
   /** Undefined if the message is not in total order. */
   readonly token?: Token | undefined
+  readonly view: number
   /** The number of 'missed' events before it. */
   readonly segment: number
 }
