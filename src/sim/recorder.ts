@@ -13,6 +13,7 @@ export interface SendDefaults {
   readonly order?: Order
   readonly safe?: boolean
   readonly state?: object | undefined
+  readonly witness?: boolean
 }
 
 /**
@@ -165,7 +166,8 @@ export class Recorder {
   }
 
   #recovered({ orphans }: { orphans: number }): void {
-    this.#event({ event: 'recovered', orphans, ...(this.#defaults.state && { upTo: this.#group?.events.position }) })
+    const { state, witness } = this.#defaults
+    this.#event({ event: 'recovered', orphans, ...((state || witness) && { upTo: this.#group?.events.position }) })
   }
 
   #view({ lineage, id, members, primary }: View, { stayed }: ViewChange): void {

@@ -97,7 +97,7 @@ type MemberEvent =
   | { readonly event: 'state'; readonly at: string; readonly state: string }
   /**
    * Shows that the group has logs, so all its messages are safe and in total order. `upTo` is the last index in the
-   * application's `state`.
+   * application's `state`, or in the log of a witness, which replays nothing of its checkpoint.
    */
   | { readonly event: 'recovered'; readonly orphans?: number; readonly upTo?: number | undefined }
   /** The application has replaced its state with one that contains the messages up to `index`. */

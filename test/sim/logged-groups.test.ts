@@ -60,3 +60,16 @@ test('a wrong index after a restart is a violation', async () => {
   )
   expect(checkTrace(broken).map(({ checker }) => checker)).toContain('total-order')
 })
+
+test('the trace says how far the checkpoint of a witness reaches', async () => {
+  const world = new LoggedWorld()
+  const members = await world.startThree()
+  for (let i = 0; i < 2; i++) {
+    await world.fill(members[0], 50)
+    await world.until(Promise.all(members.map(({ group }) => group.checkpoint())))
+  }
+  const witness = await world.spawn('w', { witness: true, state: undefined })
+  await world.run(200)
+  expect(witness.texts).toEqual([])
+  expect(world.trace).toContainEqual(expect.objectContaining({ process: 'w#1', event: 'recovered', upTo: 100 }))
+})
