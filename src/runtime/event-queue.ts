@@ -277,7 +277,12 @@ export class EventQueue {
         this.#isIterated = true
       },
       next: () => this.#next(),
-      more: () => (this.#hasEnded ? null : this.#awoken()),
+      more: () => {
+        if (!this.#hasEnded) return this.#awoken()
+        // The loop does not wait for the rest of a replay. Listeners must not get the events after that gap.
+        this.#drop()
+        return null
+      },
       close: () => {
         this.#isIterated = false
         this.discarder?.onIteratorEnd()
