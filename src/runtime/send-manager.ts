@@ -1,7 +1,7 @@
 import type { EngineEvent } from '../contract/events.js'
 import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { PENDING, REFUSED } from '../engine/engine.js'
-import { TuttiError } from '../errors.js'
+import type { TuttiError } from '../errors.js'
 import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
 import type { View } from '../types.js'
 import { isSafeClass, orderOfClass } from '../wire/order.js'
@@ -9,7 +9,7 @@ import { lacksSeats } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
 import { InFlight, type Lost, type ViewOutcome } from './in-flight.js'
 import { tooLarge } from './send-options.js'
-import { type PendingSend, SendQueue, type Sent } from './send-queue.js'
+import { notMember, type PendingSend, SendQueue, type Sent } from './send-queue.js'
 
 const TO_GROUP = ''
 
@@ -168,7 +168,7 @@ export class SendManager {
   install(view: View): void {
     for (const [to, queue] of this.#queues) {
       if (to === TO_GROUP || view.members.some(member => member.incarnation === to)) continue
-      queue.fail(new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group'))
+      queue.fail(notMember())
       this.#queues.delete(to)
     }
   }

@@ -165,23 +165,20 @@ export class SendQueue {
   }
 
   /**
-   * The stream has ended, so messages that are sent in parts are never completed. Other sends can wait for the next
-   * stream.
+   * The stream has ended, so messages that are sent in parts are never completed. Those of protocols end with it: a
+   * request of this incarnation must not pass for one of the next. Other sends can wait for the next stream.
    */
   onStreamEnd(cause?: TuttiError): void {
     const partial = this.#partial
     this.#partial = []
     for (const owner of partial) owner?.reject(inPart(cause))
+    this.#rejectAll(this.#control.removeAll(ALL), cause ?? notMember())
   }
 
   /** Rejects all sends, because nothing more is sent. */
   fail(error: TuttiError): void {
     this.onStreamEnd(error)
-    for (const line of [this.#control, this.#inOrder])
-      this.#rejectAll(
-        line.removeAll(() => true),
-        error,
-      )
+    this.withdraw(ALL, error)
   }
 
   /** Rejects the sends that wait now and may fail. The rest of a message that is sent in parts still follows. */
@@ -208,6 +205,10 @@ export class SendQueue {
     if (traffic.isBounded) this.#bounded--
   }
 }
+
+const ALL = (): boolean => true
+
+export const notMember = (): TuttiError => new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group')
 
 const inPart = (cause?: TuttiError) =>
   new TuttiError('ERR_TUTTI_FATE_UNKNOWN', 'only a part of the message was sent; whether it was delivered is unknown', {

@@ -8,6 +8,7 @@ import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
 import type { SendManager } from './send-manager.js'
 import { bytesOf, classOf } from './send-options.js'
+import { notMember } from './send-queue.js'
 import type { Traffic } from './traffic.js'
 import type { ReadAhead } from './unread/read-ahead.js'
 
@@ -70,8 +71,7 @@ export class ServiceChannel {
   async tell(incarnation: string, data: Uint8Array, traffic: Traffic, signal?: AbortSignal): Promise<unknown> {
     this.#context.lifecycle.checkOpen()
     throwIfAborted(signal)
-    if (this.#context.member(incarnation) === undefined)
-      throw new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group')
+    if (this.#context.member(incarnation) === undefined) throw notMember()
     return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal, traffic)
   }
 

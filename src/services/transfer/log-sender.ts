@@ -16,6 +16,7 @@ interface Joiner {
   readonly boundary: number
   /** Allows the log to be trimmed again. */
   readonly release: () => void
+  hasAsked: boolean
 }
 
 export interface LogSenderHost {
@@ -64,7 +65,7 @@ export class LogSender {
     }
     for (const joiner of joiners) {
       if (this.#joiners.has(joiner)) continue
-      this.#joiners.set(joiner, { boundary, release: this.#journal.retain('records') })
+      this.#joiners.set(joiner, { boundary, release: this.#journal.retain('records'), hasAsked: false })
       for (const request of this.#early.take(joiner)) this.requested(joiner, request)
     }
   }
@@ -75,6 +76,9 @@ export class LogSender {
       if (request[0] !== 'more') this.#early.replace(by, request)
       return
     }
+    // Before 0.4: the request of a joiner's earlier incarnation can precede its own. It would mix up the two answers.
+    if (request[0] !== 'more' && joiner.hasAsked) return
+    joiner.hasAsked = true
     const link = this.#host.link(by, () => this.#joiners.get(by) === joiner)
     const given = request[0] !== 'more' ? this.#give(link, joiner.boundary, request) : this.#giveMore(link, request)
     this.#giving++

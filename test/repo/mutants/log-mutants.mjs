@@ -23,6 +23,20 @@ export const logMutants = [
     'protocol/recovery/removed-messages',
   ),
   mutant(
+    'sends the request of an earlier incarnation',
+    'runtime/send-queue.ts',
+    'this.#rejectAll(this.#control.removeAll(ALL), cause ?? notMember())',
+    'if (cause) this.#rejectAll(this.#control.removeAll(ALL), cause)',
+    'compat/interrupted-transfer',
+  ),
+  mutant(
+    'answers the request of an earlier incarnation too',
+    'services/transfer/log-sender.ts',
+    'joiner.hasAsked = true',
+    '',
+    'compat/interrupted-transfer',
+  ),
+  mutant(
     'removes messages before they are saved',
     'services/transfer/log-receiver.ts',
     'await host.keep(shared)',
