@@ -102,11 +102,13 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
   const states = root.fork()
   const durationMs = seconds * 1_000
   const names = namesOf(count ?? (votersMax === undefined ? (servers ?? sizeOfGroup(random)) : 4 * votersMax))
+  // Two full sets of servers with empty logs would each found a group, and such groups never merge.
+  const faultsFromMs = logs && servers && names.length >= 2 * servers ? FAULTS_FROM_MS : 0
   const faults = inStorms(
     faultsOf(options.faults ?? 3 + random.below(4), names, durationMs, random, votersMax),
     durationMs,
     random,
-  )
+  ).filter(({ atMs }) => atMs >= faultsFromMs)
   const compound = root.fork()
   if (options.faults === undefined && compound.chance(0.25))
     faults.push(...compoundFaultOf(names, durationMs, compound))
