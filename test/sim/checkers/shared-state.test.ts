@@ -166,6 +166,16 @@ test('a member that has left is no holder, although its `leave` has not returned
   expect(check([LEAVING, ['d', call(3, 'open'), view('X', 'bd', 2), LOST, copy('opened')]]).violations).toEqual([])
 })
 
+test('a leaver owes its state to a member that began to open it before `leave`, but not after', () => {
+  const opening: Step = ['b', call(3, 'open')]
+  const brokenBy = (...steps: Step[]) =>
+    check([['a', ...set(1)], ...steps, ['b', view('X', 'b', 2), LOST, copy('opened')]]).violations.map(
+      each => each.checker,
+    )
+  expect(brokenBy(['a', call(2, 'leave')], opening)).toEqual([])
+  expect(brokenBy(opening, ['a', call(2, 'leave')])).toEqual(['no-stale-open'])
+})
+
 test('every checker and every exception has a history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(STATE_CHECKERS)))
   expect(new Set(EXCUSED.map(([exception]) => exception))).toEqual(new Set(EXCEPTIONS))

@@ -66,7 +66,7 @@ export function* noStaleOpen(history: StateHistory): Generator<StateFinding> {
         history.lineageAt(write.outcome!) === history.lineageAt(entry) &&
         !isLossAccepted(history, write, atMs)
       const missing = [...holdings]
-        .flatMap(([holder, held]) => (open !== undefined && hadLeft(history, holder, open) ? [] : held))
+        .flatMap(([holder, held]) => (open !== undefined && hadLeft(history, holder, open, atMs) ? [] : held))
         .find(write => !writes.includes(write) && history.isConfirmed(write) && isOwed(history.calls.get(write)!))
       if (missing !== undefined)
         yield { process, what: `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(missing)}` }
@@ -96,10 +96,9 @@ function isLossKnown(history: StateHistory, write: StateCall, opened: StateRecor
   )
 }
 
-/** Whether a process had left the group before a call of another one. Its own `leave` may return much later. */
-function hadLeft(history: StateHistory, process: string, call: StateRecord<'call'>): boolean {
-  // A call right after `join` precedes the event of the first view.
-  const view = history.all('view', call.process).findLast(({ atMs }) => atMs <= call.atMs)
+/** Whether a process began to leave before a call of another one, and was out of the view when that ended. */
+function hadLeft(history: StateHistory, process: string, call: StateRecord<'call'>, endMs: number): boolean {
+  const view = history.all('view', call.process).findLast(({ atMs }) => atMs <= endMs)
   const [name] = process.split('#')
   if (view === undefined || view.voters.includes(name) || view.others.includes(name)) return false
   return history.all('call', process).some(({ op, atMs }) => op === 'leave' && atMs < call.atMs)
