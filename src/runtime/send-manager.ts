@@ -217,8 +217,8 @@ export class SendManager {
       if (isSafeClass(waiting.class)) this.#listener.onHeld(!this.#context.hasParking)
       if (progress !== undefined && !this.#isUnreported(waiting.class))
         return this.#inFlightOf(incarnation).add(waiting, progress)
-      const { lineage, id: view } = this.#context.engine.view
-      const sent = { lineage, view }
+      const { engine } = this.#context
+      const sent = progress ?? { lineage: engine.view.lineage, view: engine.view.id }
       waiting.resolve(sent)
       return sent
     }

@@ -193,3 +193,19 @@ test.runIf(FULL)('a slow reader still limits the other senders while its own mem
   // Unread messages lie in the two windows, and in those that count as consumed while their reader awaits a send.
   expect((sent - read) * 400).toBeLessThan(12 * 16_384)
 })
+
+test('a loop can read its backlog while its member has no view', async () => {
+  const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
+  for (const member of [a, b]) listen(member)
+  const loop = c[Symbol.asyncIterator]()
+  await loop.next()
+  for (const sender of [a, b, c]) for (let i = 0; i < 300; i++) sender.send('x'.repeat(300)).catch(() => {})
+  // A slow reader keeps the allowance small, so that part of the backlog does not count as read.
+  for (let i = 0; i < 10; i++) await sim.until(loop.next().then(() => sim.sleep(20)))
+  sim.pause('c', 2_000)
+  c.once('rejoining', () => sim.partition(['c']))
+  await sim.run(2_500)
+  const types = new Set<string>()
+  while (!types.has('excluded')) types.add((await sim.until(loop.next())).value.type)
+  expect(types).toContain('message')
+})
