@@ -216,3 +216,14 @@ test('only the core keeps retained values, and a follower while it has a bus', a
   await sim.runUntil(() => d.view.members.length === 4)
   expect(await holders()).toBe('abd')
 })
+
+test("a subscription that begins just before the event 'missed' is told of that gap", async () => {
+  const { groups, c, cutOff, heal } = await world()
+  const log: string[] = []
+  c.subscribe('earlier')
+  c.on('missed', () => log.push('event'))
+  await cutOff()
+  groups[2].channel('bus').once('view', () => void c.subscribe('x', { missed: () => log.push('option') }).next())
+  await heal()
+  expect(log).toEqual(['event', 'option'])
+})

@@ -112,6 +112,8 @@ export class Receiver {
   /** Gives the subscription the values that were retained before the current position in the channel. */
   start(subscription: TopicSubscription, since = this.#readCount): void {
     if (this.#hasLeft && this.#resume === undefined) return subscription.end()
+    // The application has yet to learn of the gap, so this subscription seems to have begun before it.
+    if (this.#isMissedDue) subscription.awaitRetained()
     if (this.#unsearched.size === 0) queueMicrotask(() => this.#review())
     const { pattern } = subscription
     const key = `${since} ${pattern}`
