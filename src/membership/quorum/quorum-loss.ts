@@ -122,12 +122,12 @@ export class QuorumLoss {
 
   /**
    * Whether to give up the view: a restart needs this member's seat, or the quorum is long gone while this member is
-   * still joining or others have restarted from their logs.
+   * still joining, could never continue the group, or others have restarted from their logs.
    */
   shouldStartOver(nowMs: number): boolean {
-    const { view, self } = this.#context
+    const { view, self, role } = this.#context
     if (nowMs < this.#seatNeededUntilMs) return true
-    const mayStartOver = (this.hasRestartedPeers && view.logged) || !isEnrolled(view, self)
+    const mayStartOver = (view.logged ? this.hasRestartedPeers : role === 'non-voter') || !isEnrolled(view, self)
     return mayStartOver && nowMs - this.quorumAtMs >= START_OVER_MS
   }
 

@@ -297,6 +297,17 @@ describe('a server that restarts beside an excluded member, with no stated size,
   })
 })
 
+test('a client among the followers lets the servers begin anew, and gives them its map', async () => {
+  const options = { servers: 3, votersMax: 3 }
+  const shop = await stocked('abc', options)
+  await shop.open('d', { voter: false })
+  for (const name of 'abc') shop.crash(name)
+  await shop.open('abc', options)
+  await shop.untilStocked('abcd')
+  await shop.until(shop.maps.d.set('pears', 4))
+  expect(shop.groups.d.view.members).toHaveLength(4)
+})
+
 describe('a provisional lineage', () => {
   test('grants no lease and confirms no write for an excluded member, which can re-form it', async () => {
     const shop = await stocked('abcde', { expect: 3 })
