@@ -47,7 +47,7 @@ describe('a message waits for a majority of the seats (M1)', () => {
   test('of both kinds during a change, absent ones included', () => {
     const seatsOf = (ids: string) => [...ids].map(id => ({ id, name: id }))
     const members = [...'abcdg'].map(seat => ({ seat }))
-    const view = { members, seats: seatsOf('abdx'), formerSeats: seatsOf('abc') }
+    const view = { members, seats: seatsOf('bcdx'), formerSeats: seatsOf('abx') }
     const majority = new SeatMajority(view as never)
     for (let set = 0; set < 32; set++) {
       const has = (rank: number) => (set >> rank) % 2 === 1
