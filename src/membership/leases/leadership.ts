@@ -48,7 +48,7 @@ export interface FormerLeases {
   readonly ownMs: number
   /** With seats: the last time at which `quorumMin` voters supported this member in an earlier view. */
   readonly supportedAtMs: number
-  /** The tenures of the core of the view before, by incarnation. */
+  /** The tenures of the members of the view before, by incarnation. */
   readonly tenures: ReadonlyMap<string, Tenure>
 }
 
@@ -85,16 +85,16 @@ export class Leadership {
   readonly #support: LeaseSupport
   readonly #view: AgreedView
   readonly #leader: number
-  /** By rank in the core. */
+  /** By rank. */
   readonly #tenures: readonly Tenure[]
   readonly former: FormerLeases
 
   constructor(view: AgreedView, support: LeaseSupport, former: FormerLeases, nowMs: number) {
     this.#view = view
     this.#leader = leaderOf(view)
-    this.#tenures = view.members
-      .slice(0, view.votersMax)
-      .map(({ incarnation }) => former.tenures.get(incarnation) ?? { sinceMs: nowMs, echoedAtMs: NEVER })
+    this.#tenures = view.members.map(
+      ({ incarnation }) => former.tenures.get(incarnation) ?? { sinceMs: nowMs, echoedAtMs: NEVER },
+    )
     this.#support = support
     this.former = former
   }
@@ -164,15 +164,13 @@ export class Leadership {
     const stayingAs = view.members.findIndex(({ incarnation }) => incarnation === members[this.#leader]?.incarnation)
     const isDeposed = stayingAs >= 0 && stayingAs !== leaderOf(view)
     const tenureOf = (rank: number): Tenure => ({ ...this.#tenures[rank], echoedAtMs: this.#echoedAtMs(rank) })
-    const tenures = new Map(
-      members.slice(0, this.#view.votersMax).map(({ incarnation }, rank) => [incarnation, tenureOf(rank)]),
-    )
+    const tenures = new Map(members.map(({ incarnation }, rank) => [incarnation, tenureOf(rank)]))
     const hasSeats = this.#view.seats !== undefined && view.seats !== undefined
     // A majority of the seats has promised this era before any member entered it, and has extended no older lease
     // since. So a newcomer's probation ends with that of the others.
     if (hasSeats) {
       const sinceMs = this.#probationFromMs
-      for (const { incarnation } of view.members.slice(0, view.votersMax))
+      for (const { incarnation } of view.members)
         if (!tenures.has(incarnation)) tenures.set(incarnation, { sinceMs, echoedAtMs: NEVER })
     }
     return {

@@ -31,6 +31,16 @@ test.each([1, 2, 3, 4])('a fresh lineage waits for the lease of a member that is
   expect(world.groups.a.hasQuorum).toBe(false)
 })
 
+test('a follower that gets a vote has served its probation already', async () => {
+  const world = new World({}, { quorumMin: 2, votersMax: 3 })
+  for (const name of 'abcde') await world.add(name)
+  await world.run(1_500)
+  for (const name of 'bc') await world.leave(name)
+  await world.untilOne('a', 'd', 'e')
+  await world.run(600)
+  expect(world.leaders).toEqual(['a'])
+})
+
 test.each([1, 2, 3])('a lease lasts while a third server comes and goes (%i)', async seed => {
   const world = await servers('ab', seed)
   const changes: boolean[] = []
