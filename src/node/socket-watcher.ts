@@ -1,4 +1,5 @@
 import type { Socket } from 'node:dgram'
+import { isMainThread } from 'node:worker_threads'
 import type { Libc, PollHandle } from './native-socket.js'
 
 /** The part of dgram's handle that Node has no public call for. */
@@ -10,10 +11,12 @@ interface DgramHandle {
 const READABLE = { readable: true }
 const POLL_MS = 1
 
-/** Undefined if this runtime's dgram is built differently. */
+/** Undefined if this runtime's dgram is built differently, or a watcher would endanger the process. */
 export function handleOf(socket: Socket): DgramHandle | undefined {
   // Bun imitates Node's handle, but ends the process when an addon asks libuv to watch a descriptor.
   if (process.versions.bun !== undefined) return undefined
+  // koffi aborts the process if a worker thread is terminated just before or during a watcher's callback.
+  if (!isMainThread) return undefined
   const state = Object.getOwnPropertySymbols(socket).find(({ description }) => description === 'state symbol')
   const handle = state && (socket as never as Record<symbol, { handle?: DgramHandle }>)[state]?.handle
   return typeof handle?.recvStop === 'function' && typeof handle.recvStart === 'function' ? handle : undefined
@@ -23,7 +26,7 @@ export function handleOf(socket: Socket): DgramHandle | undefined {
  * Calls a reader when a socket has datagrams, or once a millisecond, while dgram does not read that socket.
  *
  * libuv allows one watcher for a descriptor, and dgram needs its own to send. So this one watches a duplicate. A second
- * dgram socket owns that duplicate, and closes it even if a worker thread is terminated.
+ * dgram socket owns that duplicate, and closes it.
  */
 export class SocketWatcher {
   readonly #libc: Libc

@@ -234,20 +234,24 @@ describe.runIf(libc)('tutti falls back to dgram and loses nothing', () => {
 })
 
 describe.runIf(libc)('no descriptor outlives a member in a worker thread', () => {
-  const program = (port: number) => `
+  const program = (port: number, isBusy: boolean) => `
     const { parentPort } = require('node:worker_threads')
     import(${JSON.stringify(new URL('../../dist/src/index.js', import.meta.url).href)}).then(async ({ join }) => {
       const options = { interface: '127.0.0.1', port: ${port}, expect: 2 }
       const [a, b] = await Promise.all([join('worker', options), join('worker', options)])
-      b.once('message', () => parentPort.postMessage(b.stats().readPath))
+      // Node.js 20 can abort if a worker is terminated while dgram reads, so that one is held outside of a read.
+      b.once('message', () => setImmediate(() => {
+        parentPort.postMessage(b.stats().readPath)
+        while (${isBusy});
+      }))
       parentPort.once('message', () => Promise.all([a.leave(), b.leave()]))
       await a.send('hello')
     })`
 
   test.each(['leaves', 'is terminated'])('that %s', async end => {
     const before = sockets()
-    const worker = new Worker(program(freePort()), { eval: true, execArgv: [] })
-    expect(await once(worker, 'message')).toEqual(['batches'])
+    const worker = new Worker(program(freePort(), end !== 'leaves'), { eval: true, execArgv: [] })
+    expect(await once(worker, 'message')).toEqual(['datagrams'])
     const exited = once(worker, 'exit')
     if (end === 'leaves') worker.postMessage('leave')
     else void worker.terminate()
