@@ -157,7 +157,7 @@ class TraceReader {
         this.#view(reading, line)
         break
       case 'message':
-        process.hasReplayed ||= line.replay === true
+        life.hasReplayed ||= line.replay === true
         if (!line.replay) this.#deliver(reading, line)
         else if (line.index! > (reading.replayed.at(-1)?.index ?? 0)) reading.replayed.push(line)
         else reading.replayed = [line]
@@ -320,7 +320,6 @@ function begun(id: string): Reading {
     group: '',
     isNamed: false,
     isLeaving: false,
-    hasReplayed: false,
     lives: [],
     sends: [],
     tells: [],
@@ -334,7 +333,15 @@ function begun(id: string): Reading {
 function born(process: TracedProcess, incarnation: string): Life {
   const ordinal = process.lives.length
   const endLine = Number.POSITIVE_INFINITY
-  const history = { sends: [], deliveries: [], ownReplayed: [], told: [], stays: [], blockedBy: new Set<string>() }
+  const history = {
+    sends: [],
+    deliveries: [],
+    hasReplayed: false,
+    ownReplayed: [],
+    told: [],
+    stays: [],
+    blockedBy: new Set<string>(),
+  }
   return { process, ordinal, incarnation, fate: 'live', endLine, ...history }
 }
 

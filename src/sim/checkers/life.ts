@@ -117,6 +117,8 @@ export interface Life {
   endLine: number
   readonly sends: SentMessage[]
   readonly deliveries: TracedDelivery[]
+  /** Whether it has delivered a message from its log. */
+  hasReplayed: boolean
   /** Its own messages from before its first view event, which an application that reads late gets in the replay. */
   readonly ownReplayed: string[]
   readonly told: Told[]
@@ -133,8 +135,6 @@ export interface TracedProcess {
   /** Whether the trace has its `ready` event, and so the incarnations of its lives. */
   isNamed: boolean
   isLeaving: boolean
-  /** Whether it has delivered a message from its log. */
-  hasReplayed: boolean
   readonly lives: Life[]
   /** Sends of all its lives, in order. `attribute` finds the life that packed each. */
   readonly sends: SentMessage[]

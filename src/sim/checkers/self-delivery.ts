@@ -38,12 +38,12 @@ export const selfDelivery: Checker = {
 
 function isOwed(
   process: TracedProcess,
-  { fate, stays }: Life,
+  { fate, stays, hasReplayed }: Life,
   { refused, packedIn, line, hasId, isOutside, sentView }: SentMessage,
 ): boolean {
   if (refused || (fate !== 'live' && fate !== 'left')) return false
   // `leave` does not wait for a replay, which precedes the first view.
-  if (fate === 'left' && stays.length === 0 && process.hasReplayed) return false
+  if (fate === 'left' && stays.length === 0 && hasReplayed) return false
   // The application gets no message that the group's state contains, and its next view is the one with the state.
   const next = stays.find(stay => stay.line > line)
   if (isOutside && sentView !== undefined && sentView < (next?.id ?? Number.POSITIVE_INFINITY)) return false
