@@ -26,5 +26,7 @@ export const SEARCH_MS = 300
 export const SURVIVOR_LISTEN_MS = 700
 /** With seats: how long after the beacon of a group with a quorum a member begins no ballot for a restart. */
 export const SEATS_DEFER_MS = 700
+/** How long after a sign of its own lineage an excluded member enters no other one. */
+export const OWN_LINEAGE_MS = 700
 /** How long a request to join or a beacon shows that its sender is there. */
 export const PRESENT_MS = 1_500

@@ -5,7 +5,7 @@ import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame, textOf } from '../../wire/endpoints.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { VERSION } from '../../wire/header.js'
-import { JOIN_MS_MAX, JOIN_MS_MIN, SEARCH_MS } from '../../wire/timing.js'
+import { JOIN_MS_MAX, JOIN_MS_MIN, OWN_LINEAGE_MS, SEARCH_MS } from '../../wire/timing.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { AnnouncedLogs, announcedLogOf } from '../restart/announced-logs.js'
@@ -81,6 +81,8 @@ export class Discovery {
   #foundAtMs: number
   /** When the last sign of a group arrived. */
   #groupAtMs = Number.NEGATIVE_INFINITY
+  /** The lineage that has excluded this member, and when it was last seen to have a quorum. */
+  readonly #excludedBy: { readonly lineage: string | null; seenAtMs: number } | undefined
   /** When this member last sent a request in response to a member's status. */
   #answeredAtMs = Number.NEGATIVE_INFINITY
   /** Incarnations of the joiners with precedence that this member has heard since its last request. */
@@ -116,6 +118,7 @@ export class Discovery {
     this.#lineage = lineage
     this.#effects = effects
     this.#deafUntilMs = wasExcluded && isDeaf ? fromMs + DEAF_MS_MAX : 0
+    this.#excludedBy = wasExcluded ? { lineage, seenAtMs: rejoinAtMs } : undefined
     this.#unreached = wasExcluded ? unreached : []
     this.#deferMs = past === 'new' ? DEFER_MS : GIVEN_UP_MS
     this.#fromMs = fromMs
@@ -169,6 +172,10 @@ export class Discovery {
     this.#signs.answerAtMs = this.#signs.invitedAtMs = nowMs
     if (this.#options.disk.hasFailed || (!this.#signs.group && nowMs < this.#deafUntilMs)) return
     const into = toHex(lineage ?? new Uint8Array())
+    // 1. b restarts behind a partition, and waits for a second member. 2. The group excludes c. 3. b invites c first.
+    // 4. They confirm writes, which the merge with the group discards.
+    const own = this.#excludedBy
+    if (own !== undefined && own.lineage !== into && nowMs < own.seenAtMs + OWN_LINEAGE_MS) return
     // Two groups that do not reach each other may both invite this member. One would then wait for a member that never
     // comes.
     const { invitation } = this
@@ -247,6 +254,8 @@ export class Discovery {
   onBeacon({ lineage, origin, canDecide }: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
     const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
     if (this.#origin !== undefined && this.#origin !== theirs) return
+    const own = this.#excludedBy
+    if (canDecide && lineage && toHex(lineage) === own?.lineage) own.seenAtMs = Math.max(own.seenAtMs, nowMs)
     this.#onGroupFound(canDecide === true, nowMs)
     this.#coordinator = from
     if (nowMs >= this.#fromMs) this.#request(from)

@@ -326,6 +326,30 @@ describe('a provisional lineage', () => {
     await shop.runUntil(() => isConfirmed, 3_000)
   })
 
+  test.each([
+    ['is silent for a moment', 'a', 'c', 200],
+    ['sends beacons, and misses its requests', 'c', 'a', 3_000],
+  ])('gets no excluded member whose own coordinator %s', async (_, from, to, cutMs) => {
+    const shop = await stocked('abcd', { quorumMin: 2 })
+    await shop.powerOff('d')
+    const connect = shop.partition(['d'])
+    await shop.open('d')
+    shop.groups.c.once('rejoining', () => {
+      connect()
+      for (const name of 'ab')
+        for (const [x, y] of [
+          [name, 'd'],
+          ['d', name],
+        ])
+          shop.cut(x, y)
+      shop.at(shop.nowMs + cutMs, shop.cut(from, to))
+    })
+    shop.pause('c', 2_000)
+    await shop.run(8_000)
+    expect(shop.groups.a.view.members.map(({ name }) => name)).toEqual(['a', 'b', 'c'])
+    expect(shop.groups.d.view.members.map(({ name }) => name)).toEqual(['d'])
+  })
+
   test.each<JoinOptions>([{ voter: false }, {}])('of an empty log keeps out a client with %j', async client => {
     const shop = new Shop(1)
     const server = (dir: string) => ({ expect: 2, quorumMin: 2, log: { dir } })

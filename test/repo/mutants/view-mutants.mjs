@@ -465,6 +465,20 @@ export const viewMutants = [
     tests: ['test/protocol/scenarios/quorum-min.test.ts'],
   },
   {
+    name: 'lets an excluded member enter another lineage at once',
+    file: 'src/membership/discovery/discovery.ts',
+    find: 'seenAtMs: rejoinAtMs',
+    replace: 'seenAtMs: 0',
+    tests: ['test/protocol/scenarios/outages.test.ts'],
+  },
+  {
+    name: 'lets an excluded member enter another lineage despite the beacons of its own',
+    file: 'src/membership/discovery/discovery.ts',
+    find: 'Math.max(own.seenAtMs, nowMs)',
+    replace: 'own.seenAtMs',
+    tests: ['test/protocol/scenarios/outages.test.ts'],
+  },
+  {
     name: 'lets a witness found a group',
     file: 'src/membership/discovery/discovery.ts',
     find: 'profile.role === undefined ?',
