@@ -75,7 +75,10 @@ class StreamsRun implements StreamsStage {
     await this.#faults.drill()
     await this.#cluster.mustSettle({ calmMs: 200 })
     for (const application of this.#cluster.applications.slice(0, 2)) application.act(true)
-    await this.#cluster.mustSettle()
+    // The application of a removed host may still be reading what arrived before it left.
+    const haveEnded = () =>
+      this.streams.every(({ record }) => record.readings.every(each => each.outcome !== undefined))
+    await this.#cluster.mustSettle({ also: haveEnded })
   }
 
   applicationOf({ name, incarnation }: Member): Streamer | undefined {
