@@ -225,6 +225,24 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
   })
 })
 
+test.each([
+  [10, 2],
+  [3, 7],
+])('an ephemeral entry that goes before its owner has caught up is not confirmed (%i, %i)', async (delayMs, ms) => {
+  const { sim, exclude, a, c } = await mapWorld(LOGS)
+  await exclude('c')
+  await sim.until(a.map.set('missed', 1))
+  await sim.runUntil(() => !c.group.hasQuorum)
+  const setting = c.map.set('own', 1, { ephemeral: true }).catch(error => error.code)
+  sim.heal()
+  sim.impair({ delayMs: [delayMs, delayMs] })
+  await sim.runUntil(() => a.map.has('own'))
+  await sim.run(ms)
+  expect(c.map.has('own')).toBe(false)
+  sim.pause('c', 2_500)
+  expect(await sim.until(setting)).toBe('ERR_TUTTI_FATE_UNKNOWN')
+})
+
 test('a replay of the log removes ephemeral entries at the same places', async () => {
   const { sim, start, a, b, c } = await mapWorld(LOGS)
   await sim.until(Promise.all([a.map.set('own', 1, { ephemeral: true }), c.map.set('k', 1, { ephemeral: true })]))

@@ -425,6 +425,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       // value may be obsolete there.
       if (copy.machine instanceof CustomMachine || this.taps.has(copy.name)) writes.takeBack()
       copy.suspend()
+      // A copy that was still loading does not suspend its writes.
+      writes.suspend()
       writes.abandon()
     }
   }

@@ -241,12 +241,14 @@ export class WriteQueue {
     const { write, outcome } = attempt
     if (outcome === 'void') return
     attempt.isDetached = !write.safe
+    const hasLostView = this.#states.locator === undefined
     // With logs every message is safe, so its result may come only with the exclusion.
-    if (attempt.isDetached && this.#states.locator === undefined) this.abandon()
+    if (attempt.isDetached && hasLostView) this.abandon()
     if (!write.safe || (outcome === 'applied' && this.#states.hasEnoughVoters)) write.settle()
     // The others delivered it after they had excluded this member, but none of them may have held the state.
     else if (outcome === 'unknown') this.#onLost(attempt, this.#closed ?? unknownFate())
-    else this.#finish(write, outcome === 'applied' && !this.#copy.isCurrent ? unknownFate() : undefined)
+    else
+      this.#finish(write, hasLostView || (outcome === 'applied' && !this.#copy.isCurrent) ? unknownFate() : undefined)
   }
 
   #onLost(attempt: Attempt, error: TuttiError): void {

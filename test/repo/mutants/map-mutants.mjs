@@ -36,6 +36,20 @@ export const mapMutants = [
     tests: ['test/recipes/map-lifetimes.test.ts'],
   },
   {
+    name: 'maps: confirms a withheld write after a second exclusion',
+    file: 'src/services/replica/manager.ts',
+    find: 'writes.suspend()',
+    replace: '',
+    tests: ['test/recipes/map-lifetimes.test.ts'],
+  },
+  {
+    name: 'maps: confirms a write that becomes safe just before a second exclusion',
+    file: 'src/services/replica/write-queue.ts',
+    find: 'hasLostView || ',
+    replace: '',
+    tests: ['test/recipes/map-lifetimes.test.ts'],
+  },
+  {
     name: 'maps: brings back an entry that its owner was deleting',
     file: 'src/recipes/map-ephemerals.ts',
     find: 'this.#removals.add(removal)',

@@ -54,7 +54,7 @@ export const topicMutants = [
   {
     name: 'topics: waits for ever for a write that only the others have delivered',
     file: 'src/services/replica/write-queue.ts',
-    find: '    if (attempt.isDetached && this.#states.locator === undefined) this.abandon()\n',
+    find: '    if (attempt.isDetached && hasLostView) this.abandon()\n',
     replace: '',
     tests,
   },
