@@ -25,7 +25,7 @@ const STRANGERS_MAX = 16
 const REFUSAL_BYTES_MAX = 256
 const SUCCESSIONS_SENT_MAX = 64
 
-/** The members of a proposed list that are not heard, where the others are no quorum of it. */
+/** The members of a proposed list that are not heard or cannot vote, where the others are no quorum of it. */
 export interface Absence {
   readonly members: readonly string[]
   readonly remedy: string
@@ -135,13 +135,16 @@ export class Handover {
     const roster = this.#roster
     if (this.isBetween || this.isRetired || this.approvals.certified !== undefined) return undefined
     const next = roster.with(members, FIRST_EPOCH)
-    const running = this.#peers.all.filter(peer => !peer.isSilent(nowMs)).map(({ name }) => name)
+    // A member that has restarted without a log votes only after a quorum has decided its claim (B17).
+    const running = this.#peers.all
+      .filter(peer => !peer.isSilent(nowMs) && peer.status?.isVoter)
+      .map(({ name }) => name)
     running.push(roster.names[this.#rank])
     const isHeard = (name: string): boolean =>
       (running.includes(name) && next.keeps(roster, name)) || this.applicants.has(next, name, nowMs)
     const absent = next.names.filter(name => !isHeard(name))
     if (absent.length <= next.faultsMax) return undefined
-    const remedy = `too few of the new members run: start ${absent.length - next.faultsMax} of ${absent.join(', ')} with the new list, and with byzantine.firstStart if they are new. If they run, compare their keys and options`
+    const remedy = `too few of the new members run: start ${absent.length - next.faultsMax} of ${absent.join(', ')} with the new list, and with byzantine.firstStart if they are new. If they run, let them finish joining, and compare their keys and options`
     return { members: absent, remedy }
   }
 

@@ -338,6 +338,7 @@ test('a convicted primary cannot keep its place, and its conviction ends with th
 test('B28: a removed member stays until a quorum of the new ones has the state', async () => {
   const world = new ByzantineWorld()
   const [a, b, , d] = await world.startAll()
+  await world.run(300)
   world.crash('c')
   await change(world, [a, b, d], NEW_D)
   const { frames } = world.auditor.lives.get('d#1')!

@@ -168,3 +168,21 @@ test('B38: members approve a list only while they hear a quorum of it, with the 
   const [f] = await world.until(Promise.all([enter(world, 'f', SEVEN), calls]))
   await world.talk(f, 1)
 })
+
+test.runIf(SLOW)('B38: a group shrinks only once enough of the remaining members vote again', async () => {
+  const world = new ByzantineWorld({ members: SEVEN })
+  const others = (await world.startAll('abcdefg')).slice(2)
+  for (const name of 'ab') {
+    world.crash(name)
+    world.impair({ loss: 1 }, { to: name })
+  }
+  const restarts = [...'ab'].map(name => world.spawn(name))
+  await world.run(2_000)
+  const calls = others.map(({ group }) => group.reconfigure({ members }))
+  await world.run(3_000)
+  expect(world.reports.findLast(({ call }) => call === 'reconfigure')).toMatchObject({ members: ['a', 'b'] })
+  world.heal()
+  await world.until(Promise.all([...restarts, ...calls]))
+  await world.talk(others[0], 1)
+  expect(others[0].group.view.members).toHaveLength(4)
+})

@@ -173,6 +173,13 @@ export const epochMutants = [
     tests: NEWCOMERS,
   },
   {
+    name: 'epochs: B38 members count one that cannot vote',
+    file: 'src/byzantine/handover.ts',
+    find: ' && peer.status?.isVoter',
+    replace: '',
+    tests: NEWCOMERS,
+  },
+  {
     name: 'epochs: B38 members approve a list that has no quorum',
     file: 'src/byzantine/handover.ts',
     find: 'absent.length <= next.faultsMax',

@@ -164,6 +164,8 @@ class ByzantineRun implements ByzantineStage {
     // With more than k twins, no new list could have at most k faulty members.
     const mayChange = this.#faults(this.list) <= faultsMaxOf(this.list) && random.chance(0.3)
     const next = mayChange ? await this.#prepareChange() : undefined
+    // A member that restarts just before the change is a fault in the next list too.
+    if (next !== undefined) this.#allot(this.list, next)
     const changeAt = random.below(CALLS_PER_PHASE)
     this.#disturb()
     for (let call = 0; call < CALLS_PER_PHASE; call++) {
@@ -258,7 +260,6 @@ class ByzantineRun implements ByzantineStage {
   /** All members approve the list, also after a restart. Some newcomers start at once. */
   #beginChange(next: List): void {
     const before = this.list
-    this.#allot(before, next)
     this.list = next
     this.isChanging = true
     this.#changes++
