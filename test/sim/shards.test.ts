@@ -112,6 +112,14 @@ test.each(BROKEN)('%s catches: %s', (checker, what, lines) => {
   expect(violationsOf(lines)).toContainEqual(expect.stringMatching(`^${checker}: .*${what}`))
 })
 
+test('a call that got null counts as a rival only if its member was separated meanwhile', () => {
+  const separated: Line = ['b', { type: 'separated' }]
+  const lines = [attempt('a', 1), attempt('b', 2), result('a', 1, 'taken'), result('b', 2, 'taken')]
+  const nulls = (at: number) => violationsOf(lines.toSpliced(at, 0, separated)).filter(each => each.includes('null'))
+  // The call of b is never excused, because it is no rival of itself.
+  expect([0, 3, 4].map(at => nulls(at).length)).toEqual([2, 1, 2])
+})
+
 test('every checker has a broken history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(SHARD_CHECKERS)))
 })

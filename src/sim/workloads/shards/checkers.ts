@@ -110,12 +110,18 @@ function* minimalMovement(history: ShardsHistory): Generator<Finding<Exception>>
 function* ifAvailable(history: ShardsHistory): Generator<Finding<Exception>> {
   const outcomes = new Map(history.all('return').map(entry => [entry.call, entry]))
   const [calls, calms] = [history.all('call'), history.all('calm')]
+  // A separated member loses its place in the queue, and may be turned away when it claims the lock again.
+  const mayHaveBeenFirst = ({ call, process, atMs }: ShardsRecord<'call'>): boolean => {
+    const end = outcomes.get(call)
+    if (end?.outcome !== 'taken') return true
+    return history.all('separated', process).some(each => each.atMs >= atMs && each.atMs <= end.atMs)
+  }
   for (const call of calls) {
     const end = outcomes.get(call.call)
     if (end?.outcome !== 'taken') continue
     const sinceMs = calms.findLast(({ atMs }) => atMs <= call.atMs)?.atMs ?? 0
     const isRival = (other: ShardsRecord<'call'>) =>
-      other.atMs >= sinceMs && other.atMs <= end.atMs && outcomes.get(other.call)?.outcome !== 'taken'
+      other !== call && other.atMs >= sinceMs && other.atMs <= end.atMs && mayHaveBeenFirst(other)
     if (!call.ifAvailable || !calls.some(isRival))
       yield { process: call.process, what: `got null for a free lock ${at(end)}` }
   }
