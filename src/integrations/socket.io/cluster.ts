@@ -89,8 +89,11 @@ export class ServerCluster {
     change => this.#submit(change),
     error => this.report(error),
   )
-  /** The ids of commands that this server has already delivered, but that the others may only receive later. */
-  #orphans = new Set<string>()
+  /**
+   * The ids of commands that this server has already delivered, but that the others may only receive later, even after
+   * further merges. The values say when this server found that out.
+   */
+  readonly #orphans = new Map<string, number>()
   readonly #reportedAtMs = new Map<string, number>()
 
   constructor(group: Promise<Group>, options: ServerClusterOptions) {
@@ -388,11 +391,15 @@ export class ServerCluster {
       const { id, from, token, command } = entry
       this.#token = token
       if (command === undefined) this.malformed++
-      else this.#deliver({ command, from, isOwn: this.#queue.isOwn(id) })
+      else if (!this.#orphans.delete(id)) this.#deliver({ command, from, isOwn: this.#queue.isOwn(id) })
       this.#queue.settle(id)
     }
-    for (const { id, bytes } of orphans) if (this.#queue.isOwn(id)) this.#queue.orphaned(id, bytes)
-    this.#orphans = new Set(orphans.map(({ id }) => id))
+    const nowMs = performance.now()
+    for (const [id, atMs] of this.#orphans) if (nowMs - atMs > this.#options.keepMs) this.#orphans.delete(id)
+    for (const { id, bytes } of orphans) {
+      this.#orphans.set(id, nowMs)
+      if (this.#queue.isOwn(id)) this.#queue.orphaned(id, bytes)
+    }
   }
 
   #deliver(received: Received): void {

@@ -174,7 +174,7 @@ test('a server that has closed does not wait for answers', async () => {
   expect(await servers[0].fetchSockets()).toEqual([])
 })
 
-test.runIf(FULL).for(Array.from({ length: byTier(1, 8, 60) }, (_, i) => i + 1))(
+test.runIf(FULL).for(Array.from({ length: byTier(1, 26, 60) }, (_, i) => i + 1))(
   'through repeated partitions, each client receives each broadcast once: seed %i (FULL=1)',
   async seed => {
     const { sim, servers, clients } = await open({ seed, partition: seed % 2 === 0 ? 'continue' : 'majority' })
