@@ -77,7 +77,7 @@ describe('links', () => {
     },
   )
 
-  test("another member's message is decided while the primary sends a large one", async () => {
+  test.runIf(SLOW)("another member's message is decided while the primary sends a large one", async () => {
     const world = new ByzantineWorld({}, LINKS)
     const [a, b] = await world.startAll()
     const blocked = vi.fn()

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import type { ByzantineStatus } from '../../src/byzantine/messages.js'
 import { signStatus } from '../../src/byzantine/peers.js'
 import { type App, ByzantineWorld, members } from '../setup/byzantine-world.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -83,25 +83,28 @@ describe.each([
     expect(copy.get('by')).toBe('the old d')
   })
 
-  test.each([false, true])('four grow to seven with one of them down, and shrink (early: %s)', async isEarly => {
-    const world = new ByzantineWorld(setup)
-    const [a, b, c] = await world.startAll()
-    await world.talk(a, 3)
-    world.crash('d')
-    const early = enter(world, isEarly ? 'efg' : 'ef', SEVEN, true)
-    await world.run(isEarly ? 6_000 : 0)
-    expect(world.reports.some(({ remedy }) => remedy.includes('call reconfigure'))).toBe(isEarly)
-    await change(world, [a, b, c], SEVEN)
-    const late = enter(world, isEarly ? '' : 'g', SEVEN)
-    const [e, f, g] = (await world.until(Promise.all([early, late]))).flat()
-    expect(e.group.stats().health).toMatchObject({ faultsMax: 2 })
-    world.crash('c')
-    await expectInStep(world, [a, b, e, f, g])
-    await change(world, [a, b, e, f, g], { b: 'b', e: 'e', f: 'f', g: 'g' })
-    await expectInStep(world, [b, e, f, g])
-    expect(g.group.stats().health).toMatchObject({ faultsMax: 1, faultsLeft: 1 })
-    expect(g.group.view).toMatchObject({ id: 3, lineage: a.group.view.lineage })
-  })
+  test.runIf(SLOW).each([false, true])(
+    'four grow to seven with one of them down, and shrink (early: %s)',
+    async isEarly => {
+      const world = new ByzantineWorld(setup)
+      const [a, b, c] = await world.startAll()
+      await world.talk(a, 3)
+      world.crash('d')
+      const early = enter(world, isEarly ? 'efg' : 'ef', SEVEN, true)
+      await world.run(isEarly ? 6_000 : 0)
+      expect(world.reports.some(({ remedy }) => remedy.includes('call reconfigure'))).toBe(isEarly)
+      await change(world, [a, b, c], SEVEN)
+      const late = enter(world, isEarly ? '' : 'g', SEVEN)
+      const [e, f, g] = (await world.until(Promise.all([early, late]))).flat()
+      expect(e.group.stats().health).toMatchObject({ faultsMax: 2 })
+      world.crash('c')
+      await expectInStep(world, [a, b, e, f, g])
+      await change(world, [a, b, e, f, g], { b: 'b', e: 'e', f: 'f', g: 'g' })
+      await expectInStep(world, [b, e, f, g])
+      expect(g.group.stats().health).toMatchObject({ faultsMax: 1, faultsLeft: 1 })
+      expect(g.group.view).toMatchObject({ id: 3, lineage: a.group.view.lineage })
+    },
+  )
 
   test.runIf(FULL)('a member that sleeps while all others are replaced follows the approvals', async () => {
     const world = new ByzantineWorld(setup)

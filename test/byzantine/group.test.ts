@@ -3,7 +3,7 @@ import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { ByzantineWorld, members } from '../setup/byzantine-world.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 
 const code = (name: string) => ({ code: `ERR_TUTTI_${name}` })
 const LOGGED = { log: { dir: 'log' }, hasState: true, checkpointBytes: 65_536 }
@@ -159,24 +159,27 @@ describe('restarts', () => {
     }
   })
 
-  test('B10: a power cut of all members at any step of a height loses nothing that was delivered', async () => {
-    const outcomes = new Set<number>()
-    for (let cutMs = 0; !outcomes.has(4); cutMs += byTier(5, 0.5, 0.05)) {
-      const world = new ByzantineWorld(LOGGED)
-      const before = await world.startAll()
-      await world.talk(before[1], 1)
-      before[0].group.offer('in doubt')
-      await world.run(cutMs)
-      outcomes.add(before.filter(({ texts }) => texts.length === 2).length)
-      for (const name of 'abcd') world.crash(name, { losesPower: true })
-      const [, b] = await world.startAll('abd')
-      await world.until(b.group.send('after', { durable: true }))
-      await world.run(300)
-      for (const { texts } of before) expect(b.texts.slice(0, texts.length)).toEqual(texts)
-      expect(world.check()).toEqual([])
-    }
-    expect(outcomes).toContain(0)
-  })
+  test.runIf(SLOW)(
+    'B10: a power cut of all members at any step of a height loses nothing that was delivered',
+    async () => {
+      const outcomes = new Set<number>()
+      for (let cutMs = 0; !outcomes.has(4); cutMs += byTier(5, 0.5, 0.05)) {
+        const world = new ByzantineWorld(LOGGED)
+        const before = await world.startAll()
+        await world.talk(before[1], 1)
+        before[0].group.offer('in doubt')
+        await world.run(cutMs)
+        outcomes.add(before.filter(({ texts }) => texts.length === 2).length)
+        for (const name of 'abcd') world.crash(name, { losesPower: true })
+        const [, b] = await world.startAll('abd')
+        await world.until(b.group.send('after', { durable: true }))
+        await world.run(300)
+        for (const { texts } of before) expect(b.texts.slice(0, texts.length)).toEqual(texts)
+        expect(world.check()).toEqual([])
+      }
+      expect(outcomes).toContain(0)
+    },
+  )
 
   test.runIf(FULL)('a log keeps two checkpoints, and refuses other options', async () => {
     const world = new ByzantineWorld(LOGGED)

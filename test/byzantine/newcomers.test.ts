@@ -34,7 +34,7 @@ describe.each([
   ['without logs', SETUP],
   ['with logs', LOGGED],
 ])('B35: %s, loops that await their sends do not stop', (_, setup) => {
-  test.each<[string, string, string, List]>([
+  test.runIf(SLOW).each<[string, string, string, List]>([
     ['a group that grows', 'abcd', 'e', SEVEN],
     ['a group that replaces a key while a member is down', 'abd', 'd', NEW_D],
   ])('%s', async (_, names, newcomer, list) => {

@@ -171,7 +171,7 @@ describe('a restored group', () => {
     await site.expectHistory(await site.restart('wxyz', listOf('wxyz')), e.texts)
   })
 
-  test('B45: has the large snapshots that k + 1 members have attested, and no others', async () => {
+  test.runIf(SLOW)('B45: has the large snapshots that k + 1 members have attested, and no others', async () => {
     const site = new Site(8_388_608)
     const old = await site.startAll()
     const maps = await Promise.all(old.map(({ group }) => ReplicatedMap.open(group, 'm')))

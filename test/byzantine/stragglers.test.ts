@@ -23,7 +23,7 @@ describe('a member behind a slow port', () => {
     ['a gigabit', { mbit: 1_000, warmUpMs: 500, measureMs: 1_000 }, 0.85],
   ]
 
-  test.each(cases.slice(0, byTier(1, cases.length)))(
+  test.runIf(SLOW).each(cases.slice(0, byTier(1, cases.length)))(
     'fills it with data: %s',
     async (_, changes, goodputMin, wireMax = 1.5) => {
       const figures = await simulateLinks({ ...base, ...changes })

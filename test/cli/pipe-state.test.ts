@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from 'vitest'
+import { SLOW } from '../tier.js'
 import { killAll, type Line, ownGroup, PipeProcess } from './pipe-process.js'
 
 afterAll(killAll)
@@ -51,7 +52,7 @@ test.concurrent('a program gives its state to a joiner, which receives it before
   expect(stateAfter(c.events)).toEqual(stateAfter(b.events))
 })
 
-test.concurrent('wrong answers are refused, and the request remains open', async () => {
+test.runIf(SLOW).concurrent('wrong answers are refused, and the request remains open', async () => {
   const group = ownGroup()
   const a = program('a', group)
   await a.first('view')

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { checkTrace } from '../../src/sim/checkers/index.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 import { killAll, type Line, ownGroup, PipeProcess, runTutti, traceOf } from './pipe-process.js'
 
 afterEach(killAll)
@@ -156,22 +156,25 @@ describe('tutti pipe with real processes', () => {
     expect(await a.leave()).toBe(0)
   })
 
-  it('sends all messages of its input, skips blank lines and byte order marks, and leaves at the end', async () => {
-    const input =
-      '\ufeff{"op":"send","data":"1","id":"a"}\r\n\r\n \t\n\nrubbish\n\ufeff{"op":"fly","id":"b"}\n{"op":"checkpoint","id":"c"}\n{"op":"send","data":"2"}'
-    const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a'], { input })
-    expect(stderr).toBe('')
-    expect(code).toBe(0)
-    const lines = linesOf(stdout)
-    expect(lines.filter(line => line.event === 'message').map(line => line.data)).toEqual(['1', '2'])
-    expect(lines.filter(line => line.event === 'error').map(line => [line.code, line.id])).toEqual([
-      ['ERR_TUTTI_COMMAND', undefined],
-      ['ERR_TUTTI_COMMAND', 'b'],
-      ['ERR_TUTTI_COMMAND', 'c'],
-    ])
-    expect(lines.filter(line => line.event === 'sent').map(line => line.id)).toEqual(['a'])
-    expect(lines.at(-1).event).toBe('left')
-  })
+  it.runIf(SLOW)(
+    'sends all messages of its input, skips blank lines and byte order marks, and leaves at the end',
+    async () => {
+      const input =
+        '\ufeff{"op":"send","data":"1","id":"a"}\r\n\r\n \t\n\nrubbish\n\ufeff{"op":"fly","id":"b"}\n{"op":"checkpoint","id":"c"}\n{"op":"send","data":"2"}'
+      const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a'], { input })
+      expect(stderr).toBe('')
+      expect(code).toBe(0)
+      const lines = linesOf(stdout)
+      expect(lines.filter(line => line.event === 'message').map(line => line.data)).toEqual(['1', '2'])
+      expect(lines.filter(line => line.event === 'error').map(line => [line.code, line.id])).toEqual([
+        ['ERR_TUTTI_COMMAND', undefined],
+        ['ERR_TUTTI_COMMAND', 'b'],
+        ['ERR_TUTTI_COMMAND', 'c'],
+      ])
+      expect(lines.filter(line => line.event === 'sent').map(line => line.id)).toEqual(['a'])
+      expect(lines.at(-1).event).toBe('left')
+    },
+  )
 
   it.runIf(FULL)(
     'exits with 1 and writes an error for each unsent id if it cannot leave within 5 s (FULL=1)',

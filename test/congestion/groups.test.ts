@@ -2,7 +2,7 @@ import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation, type SimulationOptions } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 
 /** 100 Mbit/s. */
 const LINK = 12_500
@@ -77,7 +77,7 @@ test("writes and view changes do not wait behind a stream in its sender's interf
   expect(maps.map(map => map.get('apples'))).toEqual([3, 3, 3])
 })
 
-test('reports on safe messages leave most of the link to the messages', async () => {
+test.runIf(SLOW)('reports on safe messages leave most of the link to the messages', async () => {
   const lan = new Lan()
   const groups = await lan.members(6)
   flood(groups[1], { order: 'total', safe: true })

@@ -46,24 +46,27 @@ describe('the short path gives the history of the long one', () => {
   const optionsOf = (i: number): SendOptions | undefined =>
     i % 11 === 0 ? { order: 'total' } : i % 13 === 0 ? { safe: true } : i % 17 === 0 ? { order: 'causal' } : undefined
 
-  test.each(seeds(byTier(4, 12, 400)))('in feeds of every order, with loss, tells and a crash: seed %i', async seed => {
-    const { short, expected } = await compare(async () => {
-      const sim = new Simulation({ seed })
-      const groups = await groupsOf(sim, 'abcd')
-      if (seed % 2 === 1) sim.impair({ loss: 0.05 })
-      for (let i = 0; i < 300; i++) {
-        const group = groups[(i % 7) % 3]
-        if (i % 50 === 25) void group.tell('b', 'alone')
-        else group.offer(`message ${i}`, optionsOf(i))
-        if (i === 150) sim.crash('d')
-        await sim.run(1 + (i % 9))
-      }
-      await sim.run(500)
-      return sim.hash
-    })
-    expect(expected).toBeGreaterThan(300)
-    expect(short).toBeGreaterThan(expected)
-  })
+  test.runIf(SLOW).each(seeds(byTier(4, 12, 400)))(
+    'in feeds of every order, with loss, tells and a crash: seed %i',
+    async seed => {
+      const { short, expected } = await compare(async () => {
+        const sim = new Simulation({ seed })
+        const groups = await groupsOf(sim, 'abcd')
+        if (seed % 2 === 1) sim.impair({ loss: 0.05 })
+        for (let i = 0; i < 300; i++) {
+          const group = groups[(i % 7) % 3]
+          if (i % 50 === 25) void group.tell('b', 'alone')
+          else group.offer(`message ${i}`, optionsOf(i))
+          if (i === 150) sim.crash('d')
+          await sim.run(1 + (i % 9))
+        }
+        await sim.run(500)
+        return sim.hash
+      })
+      expect(expected).toBeGreaterThan(300)
+      expect(short).toBeGreaterThan(expected)
+    },
+  )
 
   test.each([100, 1_000])('in a feed of %i bytes a message that outlasts its window', async bytes => {
     const { expected } = await compare(async () => {

@@ -142,7 +142,7 @@ describe('what users can observe keeps its order', () => {
     expect(applied).toEqual(upTo(accepted))
   })
 
-  test('writes that fill the window apply in order across view changes', async () => {
+  test.runIf(SLOW)('writes that fill the window apply in order across view changes', async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
     const [map, copy] = await openMaps([a, b])
     const applied: number[] = []
@@ -321,15 +321,18 @@ describe('unread messages stay bounded', () => {
     expect(jobs.accepted).toBe(accepted)
   })
 
-  test.each(casesByTier([{}, { votersMax: 3 }], [0]))('a view change opens no new window (%o)', async options => {
-    const [a, , , b] = await membersOf(sim, ['a', 'x', 'y', 'b'], { ...QUIET, ...options })
-    const jobs = queueJobs(a, b, 500)
-    for (let i = 0; i < 20; i++) await sim.until((await join('visitor', options)).leave())
-    expect(jobs.accepted * 1_000).toBeLessThan(2.5 * WINDOW_BYTES)
-    jobs.resume()
-    await sim.runUntil(() => jobs.read.length === 500)
-    expect(jobs.read).toEqual(upTo(500))
-  })
+  test.runIf(SLOW).each(casesByTier([{}, { votersMax: 3 }], [0]))(
+    'a view change opens no new window (%o)',
+    async options => {
+      const [a, , , b] = await membersOf(sim, ['a', 'x', 'y', 'b'], { ...QUIET, ...options })
+      const jobs = queueJobs(a, b, 500)
+      for (let i = 0; i < 20; i++) await sim.until((await join('visitor', options)).leave())
+      expect(jobs.accepted * 1_000).toBeLessThan(2.5 * WINDOW_BYTES)
+      jobs.resume()
+      await sim.runUntil(() => jobs.read.length === 500)
+      expect(jobs.read).toEqual(upTo(500))
+    },
+  )
 
   test.runIf(FULL).each(['send', 'tell'])('short-lived senders fill heldBytesMax, and no more (%s)', async method => {
     const heldBytesMax = 50_000

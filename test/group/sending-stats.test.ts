@@ -4,7 +4,7 @@ import type { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { ByzantineWorld } from '../setup/byzantine-world.js'
 import { Feed, LINK, lanOf, samples } from '../setup/traffic.js'
-import { casesByTier, FULL } from '../tier.js'
+import { casesByTier, FULL, SLOW } from '../tier.js'
 
 /** `bytesPerSecond`, `roundTripMs` and `limitedBy`. */
 
@@ -122,7 +122,7 @@ test.runIf(FULL)('a state transfer shows at its provider', async () => {
   await sim.until(joining)
 })
 
-test('a member that has left has no limit', async () => {
+test.runIf(SLOW)('a member that has left has no limit', async () => {
   const { sim, groups } = await lanOf('ab', {}, {}, {}, 'b')
   const [a] = groups
   a.on('waiting', () => {})

@@ -4,7 +4,7 @@ import type { Group, JoinOptions, Waiting } from 'tutti'
 import type { Simulation, SimulationOptions } from 'tutti/sim'
 import { afterEach, describe, expect, test } from 'vitest'
 import { Feed, lanOf, SlowReader, samples } from '../setup/traffic.js'
-import { byTier, casesByTier, FULL } from '../tier.js'
+import { byTier, casesByTier, FULL, SLOW } from '../tier.js'
 
 const limits = { windowBytesMax: 65_536 }
 const excluding = (afterMs: number): JoinOptions => ({
@@ -73,7 +73,7 @@ describe('a reader that is slow but steady', () => {
     },
   )
 
-  test('is excluded although the view changes again and again', async () => {
+  test.runIf(SLOW)('is excluded although the view changes again and again', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', excluding(2_000))
     reader('c', 5)
     void pace(sim, sender, 0.2)
@@ -103,7 +103,7 @@ describe('a reader that is slow but steady', () => {
     },
   )
 
-  test('is named without a member of its section that cannot answer the sender', async () => {
+  test.runIf(SLOW)('is named without a member of its section that cannot answer the sender', async () => {
     const { sim, sender, blocks, reader } = await feedOf('abcdefghi', 'h', { votersMax: 3 })
     reader('h', 20)
     sim.cut('g', 'a')
@@ -197,7 +197,7 @@ describe('nobody is named or excluded', () => {
     expect([blocks, excluded]).toEqual([[], []])
   })
 
-  test('for a reader that gets through the window in 30 ms, however fast the sender is', async () => {
+  test.runIf(SLOW)('for a reader that gets through the window in 30 ms, however fast the sender is', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', excluding(500))
     reader('c', 0.45)
     new Feed(sender)
@@ -219,7 +219,7 @@ describe('nobody is named or excluded', () => {
 
   const SLOW_PORT = { bytesPerMs: 125, queueBytes: 32_000 }
   describe.each(casesByTier([undefined, 3], [0]))('with votersMax %s', votersMax => {
-    test.each(
+    test.runIf(SLOW).each(
       casesByTier<[string, (sim: Simulation) => void, JoinOptions?]>(
         [
           ['a slow port', sim => sim.shape(SLOW_PORT, 'e')],

@@ -6,7 +6,7 @@ import { TOPICS_MACHINE } from '../../src/services/machines/topics.js'
 import { ValueReader } from '../../src/services/msgpack/reader.js'
 import { ByzantineWorld } from '../setup/byzantine-world.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -145,7 +145,7 @@ describe('beyond highWaterMark', () => {
     return Object.assign(progress, { done: loop() })
   }
 
-  test.each([
+  test.runIf(SLOW).each([
     ['plain', FAST],
     ['retained', { retain: true, safe: false }],
   ])("'wait' slows the publisher of %s messages, names the member, and loses nothing", async (_, options) => {
@@ -282,7 +282,7 @@ describe('a retained value', () => {
     expect(log).toEqual(['x=1 (retained)', 'y=2', 'y=3'])
   })
 
-  test("keeps its place among the publisher's messages through a view change", async () => {
+  test.runIf(SLOW)("keeps its place among the publisher's messages through a view change", async () => {
     const { buses } = await busesOf('ab')
     const log = read(buses[1].subscribe('x'))
     const joining = join('c')

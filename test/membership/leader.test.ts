@@ -3,7 +3,7 @@ import { Leadership, unknownLeases } from '../../src/membership/leases/leadershi
 import { electorateOfVoters } from '../../src/paxos/quorum.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from '../protocol/scenarios/story.js'
-import { byTier } from '../tier.js'
+import { byTier, SLOW } from '../tier.js'
 import { viewOf } from './views.js'
 
 const TOTAL = 2
@@ -77,7 +77,7 @@ test('the next member leads at once if the leader has left, or its process has d
   expect(leaderOf(story, c)).toBe('c')
 })
 
-test('a member that stood still delivers nothing in total order before it has received a quorum', () => {
+test.runIf(SLOW)('a member that stood still delivers nothing in total order before it has received a quorum', () => {
   for (let seed = 1; seed <= 10; seed++) {
     const story = new Story({ seed })
     const [a, b, c] = story.group('a', 'b', 'c')

@@ -5,7 +5,7 @@ import { LEASE_MS } from '../../src/wire/timing.js'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
 import type { Application } from '../setup/logged-world.js'
 import { namesIn, SeatedWorld } from '../setup/logged-world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 const TIMEOUT_MS = 5_000
 
@@ -83,14 +83,17 @@ describe('a lock in a bare majority of the seats', () => {
     await expectHandover(held, c)
   })
 
-  test('ends before a server that kept running grants it, which has lost its quorum to a crash', async () => {
-    const { members, held } = await start({ names: 'abcde', absent: 'de' })
-    await world.run(TIMEOUT_MS)
-    world.partition(['a'])
-    world.crash('c')
-    await world.restart('d', 'e')
-    await expectHandover(held, members[1])
-  })
+  test.runIf(SLOW)(
+    'ends before a server that kept running grants it, which has lost its quorum to a crash',
+    async () => {
+      const { members, held } = await start({ names: 'abcde', absent: 'de' })
+      await world.run(TIMEOUT_MS)
+      world.partition(['a'])
+      world.crash('c')
+      await world.restart('d', 'e')
+      await expectHandover(held, members[1])
+    },
+  )
 
   test('ends with the lease while the partner lacks the view on disk', async () => {
     const [a, , c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: TIMEOUT_MS })

@@ -11,7 +11,7 @@ import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from '../../s
 import type { NetworkHandler } from '../../src/ports.js'
 import { HEADER_BYTES, lengthOf, writeU16 } from '../../src/wire/header.js'
 import { freePort } from '../ports.js'
-import { byTier } from '../tier.js'
+import { byTier, SLOW } from '../tier.js'
 import { sockets } from './loopback.js'
 
 const libc = await loadNative()
@@ -248,7 +248,7 @@ describe.runIf(libc)('no descriptor outlives a member in a worker thread', () =>
       await a.send('hello')
     })`
 
-  test.each(['leaves', 'is terminated'])('that %s', async end => {
+  test.runIf(SLOW).each(['leaves', 'is terminated'])('that %s', async end => {
     const before = sockets()
     const worker = new Worker(program(freePort(), end !== 'leaves'), { eval: true, execArgv: [] })
     expect(await once(worker, 'message')).toEqual(['datagrams'])

@@ -3,7 +3,7 @@ import type { Group, JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { SMALL_WINDOW } from '../setup/world.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -357,7 +357,7 @@ describe('an application with a state', () => {
     expect(joiner.texts).toEqual([...sent, 'last'])
   })
 
-  test('joins while the member that sends its log writes a checkpoint', async () => {
+  test.runIf(SLOW)('joins while the member that sends its log writes a checkpoint', async () => {
     // The log takes much longer on its way than the checkpoint.
     sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536, bytesPerMs: 400 })
     const { group, texts } = await open('a')

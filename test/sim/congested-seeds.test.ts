@@ -15,7 +15,7 @@ const congested = true
 const SEEDS = byTier(1, 2)
 const timeout = SEEDS * 600_000
 
-test('messages keep every guarantee while queues overflow', { timeout }, async () => {
+test.runIf(SLOW)('messages keep every guarantee while queues overflow', { timeout }, async () => {
   const workload = messageWorkload({ congested, ...byTier({ members: 3, seconds: 10, messages: 20 }, {}) })
   const { failed, figures } = await runWorkload(workload, 1, SEEDS)
   expect(failed).toEqual([])

@@ -17,7 +17,7 @@ import {
 } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease, V0_1, V0_2 } from '../compat/release.js'
-import { casesByTier, FULL } from '../tier.js'
+import { casesByTier, FULL, SLOW } from '../tier.js'
 
 const timeout = 600_000
 
@@ -32,7 +32,7 @@ const WORKLOADS = Object.entries({
   }),
 })
 
-test.each(casesByTier(WORKLOADS, [0]))(
+test.runIf(SLOW).each(casesByTier(WORKLOADS, [0]))(
   '%s: servers with logs, a secret and followers',
   { timeout },
   async (_, workloadOf) => {

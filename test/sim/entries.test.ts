@@ -14,7 +14,7 @@ import {
   type RegisterOp,
 } from '../../src/sim/workloads/entries/history.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 
 type Line = readonly [process: string, observation: EntriesObservation]
 
@@ -152,7 +152,7 @@ test('every checker has a broken history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(ENTRY_CHECKERS)))
 })
 
-test('the guarantees hold through faults', { timeout: 600_000 }, async () => {
+test.runIf(SLOW)('the guarantees hold through faults', { timeout: 600_000 }, async () => {
   const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(1, 6))
   expect(failed).toEqual([])
   expect(figures['event: expired']).toBeGreaterThan(0)

@@ -5,7 +5,7 @@ import { DISK_FAILURE } from '../../src/sim/cluster/faults.js'
 import { WorkloadHistory } from '../../src/sim/cluster/history.js'
 import { MACHINE_CHECKERS } from '../../src/sim/workloads/machines/checkers.js'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 
 const call = { kind: 'id', id: 'x', era: 0 }
 const returned = (result, more = {}) => ({ type: 'return', ...call, result, ...more })
@@ -47,7 +47,7 @@ test.each([
   ).toBe(checker)
 })
 
-test('changes with an id are applied once under faults', async () => {
+test.runIf(SLOW)('changes with an id are applied once under faults', async () => {
   const { failed, figures } = await runWorkload(machinesWorkload(), 1, byTier(1, 4))
   expect(failed).toEqual([])
   expect(figures['confirmed calls with an id']).toBeGreaterThan(0)

@@ -12,7 +12,7 @@ import { DATA, flagsOf, HEADER_BYTES, lengthOf, orderOf, readU32, SAFE } from '.
 import { CAUSAL, FIFO, SAFE_CLASS, TOTAL } from '../../src/wire/order.js'
 import { trainSlabs } from '../../src/wire/packer.js'
 import { FIRST_SEQ, plus } from '../../src/wire/seqno.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier, FULL, SLOW } from '../tier.js'
 import { fromHex, readGolden, toHex } from '../wire/golden.js'
 import { groupTag, KINDS, packet } from '../wire/reference.js'
 
@@ -121,7 +121,7 @@ describe('messages on any channels', () => {
     fc.assert(property, RUNS)
   })
 
-  test('have no switch between them unless every receiver reads it', () => {
+  test.runIf(SLOW)('have no switch between them unless every receiver reads it', () => {
     const property = fc.property(anyMessages, messages => {
       const packets = write(messages, { writesSwitches: false })
       expect(read(packets, { readsSwitches: false })).toMatchObject({ messages, malformed: 0 })

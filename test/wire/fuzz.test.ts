@@ -9,7 +9,7 @@ import { tutti } from '../../src/wire/generated/control.js'
 import { HEADER_BYTES, readU32, writeU16, writeU32 } from '../../src/wire/header.js'
 import { encodeView } from '../../src/wire/view-codec.js'
 import { Harness, type Member } from '../engine/harness.js'
-import { byTier } from '../tier.js'
+import { byTier, SLOW } from '../tier.js'
 import { fromHex, GROUP, readGolden } from './golden.js'
 import { bodyNames, encodeBody, groupTag, type Header, packet, refinished, runsOf, vectorOf } from './reference.js'
 
@@ -444,7 +444,7 @@ describe(`${HARMLESS} datagrams from outside the group`, () => {
 
 describe(`${LIES} forged datagrams in the name of a member`, () => {
   // Without authentication, a process that forges packets can end a group. The only guarantee is that nothing throws.
-  test('can end a group, but cause no exception', { timeout: 600_000 }, () => {
+  test.runIf(SLOW)('can end a group, but cause no exception', { timeout: 600_000 }, () => {
     const generation = 500
     for (let seed = 0; seed < LIES / generation; seed++) {
       const net = new Harness({ seed, config: { group: GROUP } })
@@ -531,7 +531,7 @@ test('a member ignores a NACK with more ranges than a member ever requests', () 
   expect(b.engine.counters.dropped.malformed).toBe(1)
 })
 
-test('forged packets with numbers beyond those of a member do not close its window for good', () => {
+test.runIf(SLOW)('forged packets with numbers beyond those of a member do not close its window for good', () => {
   const net = new Harness({ config: { group: GROUP, windowBytesMax: 16_384 } })
   const { members, view } = liveGroup(net)
   const [a, b] = members
@@ -757,7 +757,7 @@ describe('an almost valid data packet with an order', () => {
     for (const { log } of members) expect(log.filter(line => line.startsWith('b'))).toEqual(expected)
   })
 
-  test('order runs for packets that never arrive take no memory', () => {
+  test.runIf(SLOW)('order runs for packets that never arrive take no memory', () => {
     const net = new Harness({ config: { group: GROUP } })
     const { members, view } = liveGroup(net)
     const [a, b] = members

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { planReform, reformGroup, reviewPlan } from '../../../src/cli/operator/reforming.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 
@@ -96,7 +96,7 @@ test('a member whose quorum is back refuses, and a copy of that instruction has 
   expect(c.group.view).toMatchObject({ lineage, id })
 })
 
-test('a plan is void once its founder is in another view', async () => {
+test.runIf(SLOW)('a plan is void once its founder is in another view', async () => {
   const { world, d, operator } = await stranded()
   const plan = await world.until(planReform(operator))
   await world.until(reformGroup(operator, plan))

@@ -2,7 +2,7 @@ import { text } from 'node:stream/consumers'
 import type { JoinOptions } from 'tutti'
 import { expect, test, vi } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 
 const log = { dir: 'log', checkpointBytes: 3_000 }
 
@@ -48,18 +48,21 @@ test.runIf(FULL).each([[1, 600], byTier([20, 30], [50, 12])])(
   },
 )
 
-test('a program without `state` keeps the messages that follow a checkpoint, also through a witness', async () => {
-  const world = new SmallLogs()
-  const a = await world.spawn('a', stateless)
-  await world.spawn('w', { ...stateless, witness: true, logger: { info() {}, warn() {} } })
-  await world.count(a, 100)
-  expect(world.sizes('a', '.state')).not.toEqual([])
-  await world.fill(a)
-  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*option `state`/)])
-  await world.until(a.group.leave())
-  expect(a.texts).toHaveLength(150)
-  for (const name of ['b', 'a']) expect((await world.spawn(name, stateless)).texts).toEqual(a.texts)
-})
+test.runIf(SLOW)(
+  'a program without `state` keeps the messages that follow a checkpoint, also through a witness',
+  async () => {
+    const world = new SmallLogs()
+    const a = await world.spawn('a', stateless)
+    await world.spawn('w', { ...stateless, witness: true, logger: { info() {}, warn() {} } })
+    await world.count(a, 100)
+    expect(world.sizes('a', '.state')).not.toEqual([])
+    await world.fill(a)
+    expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*option `state`/)])
+    await world.until(a.group.leave())
+    expect(a.texts).toHaveLength(150)
+    for (const name of ['b', 'a']) expect((await world.spawn(name, stateless)).texts).toEqual(a.texts)
+  },
+)
 
 test.runIf(FULL)('a state replaces its messages, and is carried over while only a map changes', async () => {
   const world = new SmallLogs()

@@ -3,7 +3,7 @@ import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
 import { SMALL_WINDOW } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 type Fault = 'hung' | 'hung in its syncs' | 'full'
 
@@ -257,7 +257,7 @@ describe('a member whose disk has no room for the checkpoint of the others', () 
     return world
   }
 
-  test('steps out, and returns when it has', async () => {
+  test.runIf(SLOW)('steps out, and returns when it has', async () => {
     const world = await returned()
     expect([world.members('a'), world.groups.c.stats().diskFault]).toEqual(['ab', 'full'])
     world.repair('c')

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { isBlank } from '../../../src/membership/restart/restart-rules.js'
 import type { AgreedView } from '../../../src/wire/view-codec.js'
 import { SeatedWorld, votersIn } from '../../setup/logged-world.js'
+import { SLOW } from '../../tier.js'
 
 /** a and b wait for a third server. */
 async function halfStarted(seed = 1) {
@@ -33,7 +34,7 @@ test('a server that still waits for its first start does not insist on the lost 
   expect(votersIn(b)).toEqual(['a', 'b', 'c'])
 })
 
-test('a blank log does not replace the group that the others have established without it', async () => {
+test.runIf(SLOW)('a blank log does not replace the group that the others have established without it', async () => {
   const { world, joins } = await halfStarted()
   world.crash('b')
   const [a] = await Promise.all([joins[0], world.spawn('c'), world.spawn('d')])

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { SeatedWorld } from '../../setup/logged-world.js'
+import { SLOW } from '../../tier.js'
 
 test.each([8, 20])('a server leaves gracefully while it confirms a write every %i ms', async intervalMs => {
   const world = new SeatedWorld()
@@ -11,7 +12,7 @@ test.each([8, 20])('a server leaves gracefully while it confirms a write every %
   await expect(world.until(c.group.leave(), 500)).resolves.toBeUndefined()
 })
 
-test('a server leaves gracefully although some of its confirmations are always in flight', async () => {
+test.runIf(SLOW)('a server leaves gracefully although some of its confirmations are always in flight', async () => {
   const world = new SeatedWorld()
   const [a, , c] = await world.found()
   world.impair({ delayMs: [10, 10] })

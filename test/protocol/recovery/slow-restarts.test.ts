@@ -1,6 +1,7 @@
 import type { Waiting } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
+import { SLOW } from '../../tier.js'
 
 const NAMES = ['a', 'b', 'c']
 
@@ -33,7 +34,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     expect(a.texts).toEqual(b.texts)
   })
 
-  test('succeeds if each call of the disks takes half a second', async () => {
+  test.runIf(SLOW)('succeeds if each call of the disks takes half a second', async () => {
     const world = await afterPowerCut()
     for (const name of NAMES) world.disk(name, 'log').delayMs = 500
     const remedies: string[] = []

@@ -1,7 +1,7 @@
 import type { Group, JoinOptions, Replica } from 'tutti'
 import { expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
 
@@ -32,7 +32,7 @@ class Witnessed extends LoggedWorld {
   }
 }
 
-test.each([{ servers: 3, quorumMin: undefined }, ...(FULL ? [{}] : [])])(
+test.runIf(SLOW).each([{ servers: 3, quorumMin: undefined }, ...(FULL ? [{}] : [])])(
   'with %j a witness trims its log, and alone supplies a custom state, a map and the `state`',
   async options => {
     const world = new Witnessed()

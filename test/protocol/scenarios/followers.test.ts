@@ -218,7 +218,7 @@ describe('reports', () => {
     expect(Object.values(texts).flat()).toHaveLength(NAMES.length)
   })
 
-  test.each([
+  test.runIf(SLOW).each([
     ['from a member to its head', ['fh']],
     ['from the sender to a member', ['jf']],
     ['from the sender to a voter', ['ja']],
@@ -258,7 +258,7 @@ describe('reports', () => {
     },
   )
 
-  test('a follower stays out while the link to the one that watches it is broken', async () => {
+  test.runIf(SLOW)('a follower stays out while the link to the one that watches it is broken', async () => {
     const world = await largeGroup()
     world.cut('k', 'l')
     await world.run(8_000)

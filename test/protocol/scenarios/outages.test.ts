@@ -5,7 +5,7 @@ import { Census } from '../../../src/membership/quorum/census.js'
 import { precedes } from '../../../src/membership/quorum/precedence.js'
 import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 import { total } from './orders.js'
 import { Story, viewsOf } from './story.js'
 
@@ -131,7 +131,7 @@ describe('if the dead voters cannot have decided anything', () => {
 })
 
 describe('if the dead voters may have gone on', () => {
-  test.each<[JoinOptions, number]>([
+  test.runIf(SLOW).each<[JoinOptions, number]>([
     [{}, 5],
     [{ quorumMin: 2 }, 2],
     [{ servers: 5 }, 3],
@@ -178,7 +178,7 @@ describe('if the dead voters may have gone on', () => {
     expect(shop.reportedLosses).toEqual(['d'])
   })
 
-  test('the survivor of a later view continues, not the senior', async () => {
+  test.runIf(SLOW)('the survivor of a later view continues, not the senior', async () => {
     const shop = await stocked('abcde', { quorumMin: 2 })
     const connect = shop.partition(['a'])
     // The senior is the sequencer, and so delivers more messages than the others.

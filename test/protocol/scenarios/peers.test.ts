@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { SLOW } from '../../tier.js'
 import { Story } from './story.js'
 
 const NAMES = [...'abcde']
@@ -16,7 +17,7 @@ function withSparseLists(seed: number): Story {
   return story
 }
 
-test('members with incomplete lists of peers become one group, in any order of their starts', () => {
+test.runIf(SLOW)('members with incomplete lists of peers become one group, in any order of their starts', () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const story = withSparseLists(seed)
     for (const name of NAMES) story.in(story.random() % 2_000, () => story.start(name))

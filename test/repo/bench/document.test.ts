@@ -91,7 +91,7 @@ describe('measuring sections', () => {
     })
   })
 
-  it('ends a hung round at the time limit', async () => {
+  it.runIf(SLOW)('ends a hung round at the time limit', async () => {
     const hung = 'await new Promise(() => setInterval(() => {}, 1000))'
     expect(await measure({ hung }, 0.005)).toEqual({ saved: [], problems: ['hung: 0 of 2 rounds completed'] })
   })

@@ -4,7 +4,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 let sim: Simulation
 let warnings: string[]
@@ -69,7 +69,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     return members
   }
 
-  test('waits for an outdated holder for a minute, says so, and begins afresh', async () => {
+  test.runIf(SLOW)('waits for an outdated holder for a minute, says so, and begins afresh', async () => {
     const { b, map } = await outdatedHolder()
     map.close()
     const opening = ReplicatedMap.open(b, 'prices')
@@ -118,7 +118,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await isPending(ReplicatedMap.open(b, 'prices'), 65_000)).toBe(true)
   })
 
-  test('still waits for an outdated holder if the last current one has died', async () => {
+  test.runIf(SLOW)('still waits for an outdated holder if the last current one has died', async () => {
     const { third, map } = await outdatedHolder()
     await start('c')
     const kept = await start('d')

@@ -6,7 +6,7 @@ import { GroupDissector } from '../../../src/sim/diagram/dissector.js'
 import type { AudienceAct, Mark } from '../../../src/sim/diagram/marks.js'
 import { ACTS_MAX, PLAYGROUND, Playground, RUN_MS_MAX } from '../../../src/sim/diagram/playground.js'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 import { factsOf, knownAt, observePlayground, packetsOf, statesOf } from './facts.js'
 
 const act = (atMs: number, verb: AudienceAct['verb'], value = ''): AudienceAct => ({ atMs, verb, value })
@@ -129,7 +129,7 @@ test('refuses bad acts, and goes on without them', async () => {
   expect([...playground.scene.lanes.keys()]).toEqual(['violin', 'viola', 'guest 0'])
 })
 
-test.each(Array.from({ length: byTier(1, 3, 150) }, (_, i) => i + 1))(
+test.runIf(SLOW).each(Array.from({ length: byTier(1, 3, 150) }, (_, i) => i + 1))(
   'no audience can make a member fail, or the marks disagree with the trace: seed %i',
   async seed => {
     const random = new SeededRandom(seed)
