@@ -32,8 +32,8 @@ export class ControlSender {
   readonly #outbox: Outbox
   /** By source of beacons: how many bytes of requests to join it may still receive. */
   readonly #allowances = new Map<string, number>()
-  /** Length of the last beacon. It counts only if a request answers it, because others may be answered by a beacon. */
-  #beaconBytes = 0
+  /** The `bytes` of `answerBeacon` while it runs. They count only for a request: a beacon may be the answer instead. */
+  #beaconBytes: number | undefined
   /** An idle member repeats one probe and one answer, so it keeps their packets. */
   #lastProbe: Encoded | undefined
   #lastAnswer: Encoded | undefined
@@ -60,13 +60,21 @@ export class ControlSender {
     for (const packet of packets) this.#outbox.sendFrame(to, packet)
   }
 
-  /** Notes the size of a beacon or status that a request to join may answer. A long request needs several of them. */
-  onBeacon(bytes: number): void {
+  /**
+   * Calls `handle` for a beacon or status, and limits the requests to join with which it answers. A long request needs
+   * several beacons.
+   * @param bytes  the beacon's length, divided by the number of processes that answer it
+   */
+  answerBeacon<T>(bytes: number, handle: () => T): T {
     this.#beaconBytes = bytes
+    const result = handle()
+    this.#beaconBytes = undefined
+    return result
   }
 
-  /** Adds the last beacon to the allowance of `to`, and subtracts the packets. Returns false if it is too small. */
+  /** Adds the beacon to the allowance of `to`, and subtracts the packets. Returns false if it is too small. */
   #spend(to: Endpoint, packets: readonly Uint8Array[]): boolean {
+    if (this.#beaconBytes === undefined) return true
     const allowance = (this.#allowances.get(keyOf(to)) ?? 0) + BEACON_RETURN_MAX * this.#beaconBytes
     const rest = packets.reduce((bytes, { length }) => bytes - length, allowance)
     this.#allowances.set(keyOf(to), rest >= 0 ? rest : allowance)

@@ -4,6 +4,7 @@ import type { Membership } from '../membership/membership.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
 import { ControlReader } from '../wire/control-codec.js'
+import type { tutti } from '../wire/generated/control.js'
 import { DATA, kindOf, lengthOf, NO_RANK, rankOf, viewTagOf } from '../wire/header.js'
 import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 import type { Train } from '../wire/train.js'
@@ -124,7 +125,6 @@ export class Router {
     if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)
     this.wasProbe = (body.body === 'probe' || body.body === 'alive') && lengthOf(bytes, at) === this.#datagramBytes
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
-    if (body.hail || body.beat) sender.onBeacon(lengthOf(bytes, at))
     if (isOurs) {
       const isRank = rank < current.view.members.length && rank !== current.rank
       if (!isRank && !body.alive) return countDrop(counters, 'rank')
@@ -139,9 +139,16 @@ export class Router {
     const isValid =
       isOurs && membership.watch !== null
         ? membership.onViewFrame(rank, body, nowMs)
-        : membership.onOtherFrame(tag, rank, body, from, nowMs)
+        : this.#onOtherFrame(tag, rank, body, lengthOf(bytes, at), from)
     if (!isValid) countDrop(counters, 'malformed')
     else if (body.body === undefined) countDrop(counters, 'unknown')
     else if (!isOurs && tag !== 0) countDrop(counters, 'view')
+  }
+
+  #onOtherFrame(tag: number, rank: number, body: tutti.Control, length: number, from: Endpoint): boolean {
+    const { membership, sender } = this.#to
+    const handle = (): boolean => membership.onOtherFrame(tag, rank, body, from, this.#nowMs)
+    if (!body.hail && !body.beat) return handle()
+    return sender.answerBeacon(length / (1 + membership.otherJoiners(this.#nowMs)), handle)
   }
 }

@@ -89,6 +89,8 @@ export class Discovery {
   readonly #crowd = new Set<string>()
   /** By incarnation: when a joiner without a log that has been in a group was last heard. */
   readonly #formerAtMs = new LRUCache<string, number>({ max: CROWD })
+  /** By incarnation: when any other joiner was last heard. */
+  readonly #heardAtMs = new LRUCache<string, number>({ max: CROWD })
   /** The last member that has invited this one or sent a beacon. */
   #coordinator: Endpoint | undefined
   readonly #signs: Signs = {
@@ -278,6 +280,7 @@ export class Discovery {
 
   /** Another process requests to join. */
   onJoin(incarnation: string, { lineage, origin }: tutti.Join.$Properties, nowMs: number): void {
+    if (incarnation !== this.#options.self.incarnation) this.#heardAtMs.set(incarnation, nowMs)
     // A joiner that knows a lineage founds a group late or never, so this member must not wait for it.
     if (lineage?.length) {
       if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerAtMs.set(incarnation, nowMs)
@@ -288,6 +291,11 @@ export class Discovery {
     if (incarnation >= this.#options.self.incarnation) return
     this.#defer(nowMs)
     if (this.#crowd.size < CROWD) this.#crowd.add(incarnation)
+  }
+
+  /** The number of other joiners that receive the same beacons. With `peers`, each one gets a datagram of its own. */
+  otherJoiners(nowMs: number): number {
+    return this.#options.hasPeers ? 0 : [...this.#heardAtMs.values()].filter(atMs => nowMs - atMs < DEFER_MS).length
   }
 
   /** Incarnations of the joiners that have been in a group, and so may hold replicated states that a founder lacks. */

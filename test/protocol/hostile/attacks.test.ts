@@ -93,10 +93,9 @@ async function refusedBy(member: PipeProcess): Promise<number> {
   return secret + forged + replayed + unproven
 }
 
-/** @param answerers  the number of processes that answer one multicast */
-async function expectUnharmed(troupe: Troupe, attacker: Attacker, answerers = 1): Promise<void> {
+async function expectUnharmed(troupe: Troupe, attacker: Attacker): Promise<void> {
   expect(Math.max(...troupe.running.map(peakBytes))).toBeLessThan(MEMORY_BYTES_MAX)
-  expect(Math.max(0, ...attacker.returns)).toBeLessThanOrEqual(answerers * RETURN_MAX)
+  expect(Math.max(0, ...attacker.returns)).toBeLessThanOrEqual(RETURN_MAX)
   expect(await troupe.faults()).toEqual([])
 }
 
@@ -120,8 +119,7 @@ async function withstand(attack: Attack): Promise<void> {
     troupe.start('newcomer')
     await troupe.allDeliverAll()
     expect(recoveryMs).toBeLessThan(RECOVERY_MS_MAX)
-    // Joiners have no coordinator that would answer for all of them.
-    await expectUnharmed(troupe, attacker, isEarly ? 3 : 1)
+    await expectUnharmed(troupe, attacker)
   } finally {
     attacker.close()
     await troupe.remove()

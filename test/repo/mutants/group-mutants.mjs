@@ -169,6 +169,13 @@ export const groupMutants = [
     tests: ['test/protocol/hostile/repairs.test.ts'],
   },
   {
+    name: 'outsiders: gives each joiner the whole amplification limit',
+    file: 'src/engine/router.ts',
+    find: ' / (1 + membership.otherJoiners(this.#nowMs))',
+    replace: '',
+    tests: ['test/protocol/hostile/amplification.test.ts'],
+  },
+  {
     name: 'outsiders: answers each beacon with a long request',
     file: 'src/engine/control-sender.ts',
     find: 'return rest >= 0',
