@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import type { Group, JoinOptions } from 'tutti'
+import type { Group, JoinOptions, Replica } from 'tutti'
 import { lock } from 'tutti/lock'
 import { expect, test } from 'vitest'
 import { backupSources } from '../../../src/cli/operator/backup-sources.js'
@@ -100,12 +100,15 @@ test('the commands tell a restore on one server from a restore on two', async ()
   await expectBoth(/x and y run separate groups.*--adopt/, /x and y run separate groups/)
 })
 
-test('a custom state survives that the source has never opened', async () => {
+test.each(['open', 'closed'])('a custom state survives that the source has never opened, %s elsewhere', async state => {
   const world = new OperatedWorld()
   const [a, b] = await world.startAll('ab', CHECKPOINTS)
-  const sum = await world.until(a.group.replicate('sum', SUM))
+  let sum: Replica<number, number> | undefined
   for (const n of [1, 2]) {
+    if (sum === undefined || state === 'closed') sum = await world.until(a.group.replicate('sum', SUM))
     await world.until(sum.send(n))
+    // The checkpoint can then borrow no snapshot, and lacks the change.
+    if (state === 'closed') await world.until(Promise.resolve(sum.close()))
     await world.confirm(a, `${n}`)
     await world.until(b.group.checkpoint())
   }

@@ -182,8 +182,11 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     world.spawn('c', { ...OPTIONS[option], logger: pino({ enabled: false }) }).catch(() => {})
     await world.run(500)
     world.break('c', 'hung')
+    const fromMs = world.nowMs
     await world.open('ab', OPTIONS[option])
     await world.until(world.write('a', 1))
+    // c falls silent after `log.timeoutMs`. Otherwise a and b would also wait for its ballot and its turn to expire.
+    expect(world.nowMs - fromMs).toBeLessThan(12_000)
   })
 })
 
