@@ -24,7 +24,7 @@ import {
   soleTerms,
   withConfirm,
 } from './negotiation.js'
-import { assignState } from './state-holders.js'
+import { assignState, isSoleKeeper } from './state-holders.js'
 
 /**
  * A view admits as many joiners as it keeps members, or this many if that is more. Forged joiners can therefore only
@@ -61,7 +61,7 @@ export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChang
  *
  * @param staying  the members of `view` that neither leave nor are excluded, by seniority
  * @param last  the most senior member of `view`. It stays although it wants to leave, if the next view would have no
- *   voter, or if no other member has the group's log yet
+ *   voter, or if no other member has the group's log or replicated states yet
  * @param tag  random, not 0
  */
 export function nextView(
@@ -101,7 +101,8 @@ function successor(
   const { received, profiles, leavers = [] } = knowledge
   const stays = (peer: Peer): boolean => !isAmong(leavers, peer)
   const others = [...staying, ...joiners.map(({ peer }) => peer)]
-  const remaining = isLogLeaving(view, others, received) ? [last, ...staying] : staying
+  const isLastNeeded = isLogLeaving(view, others, received) || areStatesLeaving(view, staying, others, knowledge)
+  const remaining = isLastNeeded ? [last, ...staying] : staying
   const joining = admissible(view, remaining, joiners)
   const servers = nextServers(view, remaining.filter(stays), profiles, joining)
   const seatIn = (profile: Profile | undefined) => (view.logged && servers !== undefined ? profile?.seat : undefined)
@@ -206,6 +207,21 @@ export function isLogLeaving({ logged }: AgreedView, others: readonly Peer[], re
   const keepers = others.filter(({ hasLog }) => hasLog)
   const hasAll = ({ state, incarnation }: Peer) => state === 'held' || received.has(incarnation)
   return logged && keepers.length > 0 && !keepers.some(hasAll)
+}
+
+/**
+ * Whether a leaver must stay for one more view, because only joiners would continue a group without logs. They would
+ * open its replicated states empty. A sole voter has already given the joiners in its view time to open them.
+ */
+function areStatesLeaving(
+  view: AgreedView,
+  staying: readonly Peer[],
+  others: readonly Peer[],
+  { mayVote, hasChanges }: Knowledge,
+): boolean {
+  const hasWaited = isSoleKeeper(view, 0) && staying.length > 0
+  if (view.logged || hasWaited || !others.some(peer => isAbleToVote(view, peer))) return false
+  return !staying.some(peer => peer.voter || (isAbleToVote(view, peer) && mayVote(peer.incarnation))) && hasChanges()
 }
 
 /** Those of `joiners` that may enter the view after `view`, in which `staying` stay. */

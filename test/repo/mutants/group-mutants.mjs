@@ -169,6 +169,13 @@ export const groupMutants = [
     tests: ['test/protocol/hostile/repairs.test.ts'],
   },
   {
+    name: 'leaving: lets joiners continue the group without its states',
+    file: 'src/membership/agreement/next-view.ts',
+    find: ' || areStatesLeaving(view, staying, others, knowledge)',
+    replace: '',
+    tests: ['test/services/replica/state-directory.test.ts'],
+  },
+  {
     name: 'outsiders: gives each joiner the whole amplification limit',
     file: 'src/engine/router.ts',
     find: ' / (1 + membership.otherJoiners(this.#nowMs))',

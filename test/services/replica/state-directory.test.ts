@@ -4,7 +4,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { FULL, SLOW } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 
 let sim: Simulation
 let warnings: string[]
@@ -233,6 +233,19 @@ describe('a state whose only holder is outside the group', () => {
     expect(atB.state).toEqual(['a', 'b'])
   })
 })
+
+test.each(byTier([0], [-20, -10, -5, 0, 5, 10]))(
+  'a joiner gets the state if it starts %i ms after all members have begun to leave',
+  async offsetMs => {
+    const groups = [await start('a'), await start('b')]
+    const [map] = [await mapAt(groups[0]), await mapAt(groups[1])]
+    await sim.until(map.set('tea', 3))
+    const left = sim.sleep(50).then(() => Promise.all(groups.map(group => group.leave())))
+    await sim.run(50 + offsetMs)
+    expect([[...(await mapAt(await start('c')))], warnings]).toEqual([[['tea', 3]], []])
+    await sim.until(left)
+  },
+)
 
 describe('a state whose last holder has gone', () => {
   /** Only a has the map. Once it has gone, so does b, and only members that never met a remain. */
