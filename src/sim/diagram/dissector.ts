@@ -137,7 +137,8 @@ export class GroupDissector implements Dissector {
     if (kindOf(packet, 0) === CONTROL) {
       const control = this.#control.read(packet, 0, NOBODY)
       if (control == null) return { type: 'status', label: 'fragment' }
-      if (control.decide) this.#noteView(control.decide.value!.next!)
+      // A decision to merge into another lineage has no next view.
+      if (control.decide?.value?.next) this.#noteView(control.decide.value.next)
       return { ...this.#ofControl(packet, control), ...(view && controlInView(control, rankOf(packet, 0), view)) }
     }
     const key = keyOf(packet, rankOf(packet, 0), seqOf(packet, 0))

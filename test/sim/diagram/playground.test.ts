@@ -83,6 +83,12 @@ test.runIf(FULL)(
   },
 )
 
+test.runIf(FULL)('a group that has formed behind a partition merges after it', async () => {
+  const acts = [act(0, 'split'), act(10, 'kill', 'cello'), act(20, 'restart', 'cello'), act(30, 'add', 'bass')]
+  const { marks, facts } = await observePlayground(1, 3, [...acts, act(2_000, 'heal')], 4_000)
+  expect(factsOf(marks).views).toEqual(facts.views)
+})
+
 test('more than eight members suppress NACKs', async () => {
   const { marks, facts } = await observePlayground(1, 9, [act(0, 'loss', '30')], 800)
   expect(factsOf(marks)).toEqual(facts)
