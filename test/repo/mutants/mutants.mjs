@@ -262,8 +262,8 @@ export const mutants = [
   {
     name: 'leaves before it has sent its direct messages to itself',
     file: 'src/engine/direct-streams.ts',
-    find: 'return true\n    return this.#isSelfAwaited',
-    replace: 'return true\n    return false',
+    find: 'let isAwaited = this.#isSelfAwaited',
+    replace: 'let isAwaited = false',
     tests: ['test/group/tells.test.ts'],
   },
   {
