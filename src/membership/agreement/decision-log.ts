@@ -48,8 +48,8 @@ interface DecisionAnswer extends KnownDecision {
  */
 export class DecisionLog {
   readonly #entries = new Map<number, LoggedDecision>()
-  /** By lineage: the last view that this member was in. */
-  readonly #entered = new Map<string, number>()
+  /** By lineage: the last view that this member was in, and its incarnation there. */
+  readonly #entered = new Map<string, { readonly id: number; readonly incarnation: string }>()
   /** `join` resolves only once a member is enrolled. Before that, its application has received nothing. */
   wasEnrolled = false
   /** The last view that this process was in. */
@@ -78,19 +78,20 @@ export class DecisionLog {
     this.wasEnrolled ||= isEnrolled(view, rank)
     this.lastView = view
     this.#entered.delete(lineage)
-    this.#entered.set(lineage, id)
+    this.#entered.set(lineage, { id, incarnation: view.members[rank].incarnation })
     if (this.#entered.size > DECISIONS_MAX) this.#entered.delete(this.#entered.keys().next().value!)
   }
 
   /**
    * Whether this member must not enter that view, because it was in it or in a later one, and would vote there a second
    * time: 1. b votes on the successor of the view. 2. b gives up the lineage. 3. b rejoins, and a member that knows no
-   * later view admits it there. 4. b votes for another successor. The view right after its last one is forbidden too,
-   * because its members entered it from the end of that one.
+   * later view admits it there. 4. b votes for another successor. The same incarnation must not enter the next view
+   * either, because the others assume that it has delivered the last one to its end.
    */
-  isOver({ lineage, id }: AgreedView): boolean {
+  isOver({ lineage, id, members }: AgreedView): boolean {
     const entered = this.#entered.get(lineage)
-    return entered !== undefined && id <= entered + 1
+    if (entered === undefined || id > entered.id + 1) return false
+    return id <= entered.id || members.some(({ incarnation }) => incarnation === entered.incarnation)
   }
 
   /** The decision for member `rank` of the view with that tag, unless it is unknown or was sent there just before. */
