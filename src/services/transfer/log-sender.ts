@@ -56,10 +56,11 @@ export class LogSender {
    * There is a new view.
    * @param joiners  incarnations of the members to which this one sends its log
    * @param boundary  number of the record of that view
+   * @param isFirst  the view does not follow this member's last one, so its joiners begin anew too
    */
-  installed(joiners: readonly string[], boundary: number): void {
+  installed(joiners: readonly string[], boundary: number, isFirst: boolean): void {
     for (const [gone, { release }] of this.#joiners) {
-      if (joiners.includes(gone)) continue
+      if (!isFirst && joiners.includes(gone)) continue
       this.#joiners.delete(gone)
       release()
     }
