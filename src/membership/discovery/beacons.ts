@@ -219,7 +219,9 @@ export class Beacons {
    * 3. b joins c. 4. Both sides lead.
    */
   #mayMove(beacon: tutti.Hail.$Properties, watch: ViewWatch, areMissingDead: boolean): boolean {
-    if (losesQuorumMin(beacon, watch) || compareWeight(claimIn(beacon), this.#claimOf(watch)) < 0) return false
+    if (losesQuorumMin(beacon, watch)) return false
+    // Confirmed writes outrank weight, so a voter may have continued the group and lost the merge.
+    if (this.leadOver(beacon, watch) > 0) return watch.quorumLoss.hasVoterMovedOn && beacon.substance?.confirms === true
     return beacon.forks !== PROVISIONAL_FORKS || isProvisional(watch) || areMissingDead
   }
 

@@ -46,6 +46,8 @@ export interface QuorumContext extends VoterContacts {
 export class QuorumLoss {
   /** Whether other members have restarted from their logs, and need this one. */
   hasRestartedPeers = false
+  /** Whether a voter has answered from a later view or another lineage. It will neither return nor count as dead. */
+  hasVoterMovedOn = false
   /** Until when a restart could use this member's seat. */
   #seatNeededUntilMs = 0
   /** Like `#seatNeededUntilMs` for groups without seats, where a restarted server sends only requests to join. */

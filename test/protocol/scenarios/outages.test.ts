@@ -517,3 +517,18 @@ test('a survivor does not wait for more processes beside a lighter group that ru
   await shop.untilStocked('ac')
   expect(shop.reportedLosses).toEqual(['c'])
 })
+
+test('a survivor follows another one into a lighter lineage that has confirmed writes', async () => {
+  const shop = await stocked('abcde', { quorumMin: 2 })
+  await shop.powerOff('abc')
+  const connectD = shop.partition(['d'])
+  const connectE = shop.partition(['e'])
+  await shop.open('abc')
+  await shop.until(shop.maps.a.set('pears', 4))
+  shop.groups.d.reform()
+  connectD()
+  await shop.untilOne(...'abcd')
+  connectE()
+  await shop.untilOne(...'abcde')
+  await shop.runUntil(() => shop.maps.e.get('pears') === 4, 1_000)
+})
