@@ -37,7 +37,6 @@ const POINTS: Record<string, (counters: string[][], marks: Mark[][]) => void> = 
     expect(knownAt(marks, 'cello', Infinity, 'data')).toEqual({ 'Sequence numbers': 'horn #2', 'Held back': '' })
     expect(without).toEqual(['15', '0'])
     expect(Number(sent) + Number(suppressed)).toBe(15)
-    expect(Number(suppressed)).toBeGreaterThan(0)
   },
   orders: ([fifo, causal, total], [, marks]) => {
     // The vector of A comes from the engine of cello, and the clocks from deliveries.
@@ -117,6 +116,14 @@ describe.each(CHAPTERS)('the chapter $name', chapter => {
     }
     POINTS[chapter.name](panels.map(countersOf), panels)
   })
+})
+
+// The waits are random, so in a rare run every NACK leaves before the first one arrives.
+test('suppression saves most NACKs on average', async () => {
+  const script = CHAPTERS.find(({ name }) => name === 'nacks')!.scripts['With suppression']
+  let sent = 0
+  for (const seed of SEEDS) sent += Number(countersOf((await script(seed)).take())[0])
+  expect(sent / SEEDS.length).toBeLessThan(15 / 2)
 })
 
 test.runIf(FULL)('a seed repeats a chapter, and another one gives another run', async () => {
