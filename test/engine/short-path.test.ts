@@ -80,17 +80,37 @@ describe('the short path gives the history of the long one', () => {
     })
     expect(expected).toBeGreaterThan(400)
   })
+})
 
+// Hashes can differ under faults although no work is skipped: congestion control and the lease are sampled in long
+// turns, and an idle wake-up shifts the random numbers of a simulated process.
+describe('a long turn finds nothing to do after a short one', () => {
   const quick = { state: stateWorkload, calls: callsWorkload, topics: topicsWorkload }
   const messages = (options: object) => messageWorkload({ ...options, ...(!SOAK && { seconds: 15, messages: 40 }) })
   const workloads = FULL ? { ...quick, messages } : quick
+  const outputOf = ({ outbox }: Engine) =>
+    [outbox.bytes, outbox.probes, outbox.deliveries, outbox.events].map(({ length }) => length).join()
+
   test
     .runIf(SLOW)
     .each(Object.keys(workloads).flatMap(name => seeds(byTier(1, 2, 100)).map(seed => [name, seed] as const)))(
     'under the faults of the workload %s: seed %i',
     async (name, seed) => {
-      const { short } = await compare(async () => (await workloads[name]({ congested: false }).run(seed)).hash)
-      expect(short).toBeGreaterThan(0)
+      const skipped: string[] = []
+      let checked = 0
+      Engine.prototype.endShortTurn = function (nowMs) {
+        const isShort = endShortTurn.call(this, nowMs)
+        // After deliveries, the driver runs another turn.
+        if (!isShort || this.outbox.deliveries.length > 0) return isShort
+        const output = outputOf(this)
+        this.endTurn(nowMs)
+        checked++
+        if (outputOf(this) !== output) skipped.push(`${this.self.name} at ${nowMs}: ${output}, then ${outputOf(this)}`)
+        return true
+      }
+      await workloads[name]({ congested: false }).run(seed)
+      expect(skipped).toEqual([])
+      expect(checked).toBeGreaterThan(0)
     },
   )
 })
