@@ -412,7 +412,7 @@ export class ByzantineEngine implements MemberEngine {
 
   /** Goes to the later epoch that the others report, if batches do not lead there. Returns whether it did. */
   #follow(): boolean {
-    const roster = this.#handover.destination(this.#isBusy, this.#nowMs)
+    const roster = this.#handover.destination(this.#isBusy, this.status.hasView, this.#nowMs)
     if (roster === undefined) return false
     if (this.#isIn(roster)) this.#enter(roster)
     else {

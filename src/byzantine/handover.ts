@@ -44,6 +44,8 @@ export class Handover {
   /** By the name of a member, or the endpoint of another process. */
   readonly #answeredAtMs = new Map<string, number>()
   #stuck: { readonly height: number; readonly sinceMs: number } | undefined
+  /** The later epoch to which no batches have led this member in time. */
+  #missed: Roster | undefined
 
   /** @param listed  see `Lookout` */
   constructor(roster: Roster, rank: number, ledger: Ledger, peers: Peers, listed: Roster | undefined) {
@@ -68,18 +70,25 @@ export class Handover {
 
   /** B28: a retired member may go once k + 1 honest members can bring all others into the next epoch. */
   get isRelieved(): boolean {
-    const next = this.#ledger.roster
+    return this.#isEstablished(this.#ledger.roster)
+  }
+
+  #isEstablished(next: Roster): boolean {
     const latest = this.lookout.latest?.epoch.number ?? 0
-    return latest > next.epoch.number || this.lookout.holdersIn(next).length >= next.quorum
+    return latest > this.#roster.epoch.number + 1 || this.lookout.holdersIn(next).length >= next.quorum
+  }
+
+  #staysIn(next: Roster): boolean {
+    return next.keeps(this.#roster, this.#roster.names[this.#rank])
   }
 
   get blocker(): Blocker | null {
-    if (this.isBetween || (this.#ledger.lacksState && !this.isRetired)) {
-      const remedy = `this member waits for a checkpoint from ${this.#roster.faultsMax + 1} of the group's current members: check that they run, and read their messages`
+    const next = this.isRetired ? this.#ledger.roster : this.#missed
+    if (this.isBetween || (next === undefined ? this.#ledger.lacksState : this.#staysIn(next))) {
+      const remedy = `this member waits for a checkpoint from ${(next ?? this.#roster).faultsMax + 1} of the group's current members: check that they run, and read their messages`
       return { reason: 'view-change', members: [], remedy }
     }
-    if (!this.isRetired) return null
-    const next = this.#ledger.roster
+    if (next === undefined) return null
     const holders = this.lookout.holdersIn(next)
     const members = next.names.filter(name => !holders.includes(name))
     const remedy = `this member has been removed, and stays until ${next.quorum} of the new members have the state: start ${members.join(', ')}`
@@ -244,13 +253,17 @@ export class Handover {
    * The later epoch to which this member must move without the batches in between.
    * @param isBusy  this member takes no batches at the moment
    */
-  destination(isBusy: boolean, nowMs: number): Roster | undefined {
+  destination(isBusy: boolean, hasJoined: boolean, nowMs: number): Roster | undefined {
     const { latest } = this.lookout
     const { height } = this.#ledger
     if (latest === undefined || this.isBetween || height === 1) return latest
     if (this.isRetired) return latest.epoch.number > this.#ledger.roster.epoch.number ? latest : undefined
     if (isBusy || this.#stuck?.height !== height) this.#stuck = { height, sinceMs: nowMs }
-    return nowMs - this.#stuck.sinceMs >= PATIENCE_MS ? latest : undefined
+    this.#missed = nowMs - this.#stuck.sinceMs >= PATIENCE_MS ? latest : undefined
+    // Perhaps only one honest member has the last batch. The way to a second one then leads through this epoch.
+    const mayGo = (next: Roster): boolean =>
+      this.#staysIn(next) ? !hasJoined || this.lookout.hasCheckpoint(next) : this.#isEstablished(next)
+    return this.#missed !== undefined && mayGo(latest) ? latest : undefined
   }
 }
 

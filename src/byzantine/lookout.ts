@@ -1,3 +1,4 @@
+import { certifiedCheckpoints } from './catch-up.js'
 import type { ByzantineStatus, SignedStatus, Succession } from './messages.js'
 import { statusText } from './peers.js'
 import { epochOf, isSameEpoch, type Roster } from './roster.js'
@@ -77,6 +78,12 @@ export class Lookout {
     const holds = (status: ByzantineStatus): boolean =>
       !status.isStalled && status.checkpoints.some(({ height }) => height >= epoch.base)
     return [...(this.#trusted.get(digest)?.statuses ?? [])].flatMap(([name, status]) => (holds(status) ? name : []))
+  }
+
+  /** Whether k + 1 members of that epoch list the same one of its checkpoints. */
+  hasCheckpoint({ digest, epoch, names, faultsMax }: Roster): boolean {
+    const signers = names.map((name, rank) => ({ rank, status: this.#trusted.get(digest)?.statuses.get(name) }))
+    return certifiedCheckpoints(signers, epoch.base, faultsMax).length > 0
   }
 
   #trust(roster: Roster, epochMin: number): void {

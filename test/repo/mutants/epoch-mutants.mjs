@@ -117,6 +117,20 @@ export const epochMutants = [
     tests: SCENARIOS,
   },
   {
+    name: 'epochs: B26 a member gives up its epoch before the next one has a checkpoint',
+    file: 'src/byzantine/handover.ts',
+    find: '!hasJoined || this.lookout.hasCheckpoint(next)',
+    replace: 'true',
+    tests: SCENARIOS,
+  },
+  {
+    name: 'epochs: B28 a removed member that lacks the last batch does not stay',
+    file: 'src/byzantine/handover.ts',
+    find: ': this.#isEstablished(next)',
+    replace: ': true',
+    tests: SCENARIOS,
+  },
+  {
     name: 'epochs: B28 a removed member goes at once',
     file: 'src/byzantine/handover.ts',
     find: '.length >= next.quorum',
