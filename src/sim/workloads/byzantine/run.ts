@@ -134,8 +134,11 @@ class ByzantineRun implements ByzantineStage {
     const { sim } = this
     const violations: Violation[] = []
     try {
-      await this.#start(this.#hosts)
-      await this.#start(this.#twins)
+      this.#cluster.start()
+      await this.#untilJoined(this.#hosts)
+      // A newer twin would sign for a checkpoint format that crashes the other process, and with it the simulation.
+      for (const { host, name } of this.#twins) this.#cluster.start([host], this.#cluster.process(name)!.release)
+      await this.#untilJoined(this.#twins)
       for (let phase = 0; phase < PHASES; phase++) await this.#phase()
       // Members that have diverged never settle.
       if (!sim.check().some(({ checker }) => checker === 'total-order')) {
@@ -153,8 +156,7 @@ class ByzantineRun implements ByzantineStage {
     return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines }
   }
 
-  async #start(hosts: readonly ChainHost[]): Promise<void> {
-    this.#cluster.start(hosts.map(({ host }) => host))
+  async #untilJoined(hosts: readonly ChainHost[]): Promise<void> {
     await this.sim.runUntil(() => hosts.every(({ pending }) => pending === 0), SETTLE_MS)
   }
 
