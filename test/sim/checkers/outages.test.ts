@@ -434,3 +434,13 @@ test.for<[string, Step[], string[]]>([
   const { violations } = check(MEMORY, [...merge, ['a1', copy(2), { type: 'discarded', writes: [1] }], ...end])
   expect(violations.map(({ checker }) => checker)).toEqual(expected)
 })
+
+test.for<[string, boolean, boolean, string[]]>([
+  ['of 0.3 behind a partition', true, false, []],
+  ['of 0.3 on a healthy network', true, true, ['no-lost-write']],
+  ['of this release behind a partition', false, false, ['no-lost-write']],
+])('restarted servers join a founder %s, and replace the map later', ([, isOld, isHealthy, expected]) => {
+  const founder: Step = ['d1', { type: 'start', host: 'd', name: 'd', role: 'server', isOld, lacksRecovery: false }]
+  const steps = replaced([network(isHealthy), founder, ...view(1, 'd1', 'Y'), network(true), 5_000, ...kill('d1')])
+  expect(check(MEMORY, steps).violations.map(({ checker }) => checker)).toEqual(expected)
+})

@@ -68,14 +68,20 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
   // A lineage with such a member states no weight, so either side can win a merge.
   const isUnweighed = ({ process, lacksRecovery, atMs }: OutageRecord<'start'>): boolean =>
     lacksRecovery && history.stopMs(process) > write.atMs && atMs < read.atMs
-  if (rivals.length > 0 && history.all('start').some(isUnweighed)) return 'write lost beside an older release'
+  // Before 0.4, a founder keeps its provisional lineage when it hears a survivor, and later servers establish it.
+  const hasOldFounder = (rival: OutageRecord): boolean =>
+    history.all('start').some(({ process, isOld }) => isOld && process === founderApart(history, rival))
+  if (rivals.some(rival => hasOldFounder(rival) || history.all('start').some(isUnweighed)))
+    return 'write lost beside an older release'
   const keeps = (process: string): boolean =>
     history.stopMs(process) === Infinity &&
     awaitsSilentHost(history, process) &&
     history
       .all('copy', process)
       .every(({ atMs, writes }) => atMs <= holders.get(process)! || writes.includes(write.call))
-  return [...holders.keys()].some(keeps) && wasFoundedApart(history, read) ? KEPT : undefined
+  // Without logs and a stated size, nothing prevents a second group behind a partition.
+  const isSecondGroup = history.scope.size === 'none' && founderApart(history, read) !== undefined
+  return [...holders.keys()].some(keeps) && isSecondGroup ? KEPT : undefined
 }
 
 /** Whether the reader's group continues from a survivor that lacked the write, and that has warned of such a loss. */
@@ -104,14 +110,11 @@ function descendants(history: OutageHistory, process: string, fromMs: number): S
   return lineages
 }
 
-/**
- * Whether the reader's lineage began while the network was disturbed. Without logs and a stated size, nothing prevents
- * that.
- */
-function wasFoundedApart(history: OutageHistory, { process }: OutageRecord<'read'>): boolean {
-  const { lineage } = history.viewAt(process)!
-  const { atMs } = history.all('view').find(view => view.lineage === lineage)!
-  return history.scope.size === 'none' && history.wasDisturbed(atMs - MEETING_MS, atMs)
+/** The founder of the lineage in which this happened, if it began while the network was disturbed. */
+function founderApart(history: OutageHistory, { process, atMs }: OutageRecord): string | undefined {
+  const lineage = history.viewAt(process, atMs)?.lineage
+  const first = history.all('view').find(view => view.lineage === lineage)
+  return first && history.wasDisturbed(first.atMs - MEETING_MS, first.atMs) ? first.process : undefined
 }
 
 /** The processes that got the write, and when. */
