@@ -1,4 +1,5 @@
 import type { TuttiError } from '../../errors.js'
+import type { SendOptions } from '../../runtime/send-options.js'
 import { lacks } from '../abilities.js'
 import type { SeededRandom } from '../random.js'
 import type { SimDisk } from '../sim-disk.js'
@@ -54,6 +55,15 @@ export function isRefusalOfLeaver({ code, cause }: TuttiError, process: HostProc
   // The locks of releases before 0.4 give no cause.
   const isOfDisk = cause === undefined ? process.isOld && process.hasFailingDisk : isDiskFailure(cause)
   return code === 'ERR_TUTTI_LEFT' && (process.isLeaving || isOfDisk)
+}
+
+/** Offers a plain message. A member that its disk has stopped refuses it a moment before it reports the failure. */
+export function offerAt(process: HostProcess, data: string, options?: SendOptions): void {
+  try {
+    process.group?.offer(data, options)
+  } catch (error) {
+    if (!isRefusalOfLeaver(error as TuttiError, process)) throw error
+  }
 }
 
 /** Behind a queue of a second, the view changes of a leaver can take longer than `leave` waits. */

@@ -2,7 +2,7 @@ import type { TuttiError } from '../../../errors.js'
 import type { Group } from '../../../group/group.js'
 import type { GroupState, Member } from '../../../types.js'
 import { SimCluster } from '../../cluster/cluster.js'
-import { FaultInjector } from '../../cluster/faults.js'
+import { FaultInjector, offerAt } from '../../cluster/faults.js'
 import { MOVES_WITH_NEW_HOSTS } from '../../cluster/moves.js'
 import { type ClusterOptions, namesOf } from '../../cluster/options.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
@@ -154,9 +154,9 @@ class CallsRun {
   #act(application: Caller): void {
     const { group, isRunning, isLeaving } = application.process
     if (group === undefined || !isRunning || isLeaving) return
-    group.offer(String(this.#random.below(1_000)))
+    offerAt(application.process, String(this.#random.below(1_000)))
     this.#call(application, false)
-    group.offer(String(this.#random.below(1_000)))
+    offerAt(application.process, String(this.#random.below(1_000)))
   }
 
   #crash(hosts: readonly string[]): Promise<void> {

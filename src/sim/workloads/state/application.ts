@@ -6,6 +6,7 @@ import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Waiting } from '../../../runtime/wait-monitor.js'
 import type { Order, View } from '../../../types.js'
+import { offerAt } from '../../cluster/faults.js'
 import type { HostProcess } from '../../cluster/process.js'
 import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
 import type { Simulation } from '../../simulation.js'
@@ -102,7 +103,7 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
    */
   send(order: Order): void {
     if (this.stage.plan.checkpointBytes === undefined)
-      this.process.group!.offer(`${this.process.id} ${++this.#sends}`, { order })
+      offerAt(this.process, `${this.process.id} ${++this.#sends}`, { order })
   }
 
   runOnce(key: string): void {

@@ -6,6 +6,7 @@ import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { GroupReadStream } from '../../../services/streams/read-stream.js'
 import type { GroupWriteStream } from '../../../services/streams/write-stream.js'
 import type { Member } from '../../../types.js'
+import { offerAt } from '../../cluster/faults.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
 import type { SeededRandom } from '../../random.js'
@@ -74,9 +75,9 @@ export class Streamer implements Application {
   act(isCalm: boolean): void {
     const { group, isActive } = this.process
     if (!isActive) return
-    group!.offer('before')
+    offerAt(this.process, 'before')
     if (!this.process.lacks('streams')) this.#write(group!, isCalm)
-    group!.offer('after')
+    offerAt(this.process, 'after')
   }
 
   async #join(options: JoinOptions): Promise<void> {

@@ -7,6 +7,7 @@ import type {
 } from '../../../recipes/transactions.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Order } from '../../../types.js'
+import { offerAt } from '../../cluster/faults.js'
 import { describe } from '../../cluster/history.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
@@ -143,8 +144,9 @@ export class ResourceHost implements Application {
    * Sends a plain message for the message checkers, unless the logs take checkpoints, which would then need a `state`.
    */
   send(order: Order): void {
-    if (this.#stage.join.log?.checkpointBytes !== undefined || this.#session?.process.isLeaving) return
-    this.#session?.process.group?.offer(`${this.name} ${this.#stage.history.length}`, { order })
+    const process = this.#session?.process
+    if (this.#stage.join.log?.checkpointBytes !== undefined || process === undefined || process.isLeaving) return
+    offerAt(process, `${this.name} ${this.#stage.history.length}`, { order })
   }
 
   note(observation: TransactionsObservation): void {
