@@ -65,6 +65,17 @@ interface Reading {
   justBroken: { readonly stay: Stay | undefined; readonly t: number | undefined } | undefined
 }
 
+/** An excluded joiner may enter again as the same incarnation. Its application has none of the earlier views. */
+function waiveTellsToExcludedJoiners({ process, stays }: Life, byIncarnation: History['byIncarnation']): void {
+  for (const { before, incarnations, lineage, id, line } of stays) {
+    for (const { name, incarnation } of before?.members ?? []) {
+      const first = byIncarnation.get(incarnation)?.stays[0]
+      if (incarnations.has(incarnation) || first?.lineage !== lineage || first.id < id) continue
+      for (const tell of process.tells) if (tell.to === name && tell.line < line) tell.refused = true
+    }
+  }
+}
+
 class TraceReader {
   readonly #readings = new Map<string, Reading>()
   readonly #decrees = new Map<number, Decree>()
@@ -108,11 +119,13 @@ class TraceReader {
       livesOf.set(name, (livesOf.get(name) ?? 0) + 1)
     }
     attribute(processes, place(processes, lives))
+    const byIncarnation = new Map(lives.map(life => [life.incarnation, life]))
+    for (const life of lives) waiveTellsToExcludedJoiners(life, byIncarnation)
     return {
       processes,
       lives,
       bySender: new Map(lives.map(life => [selfOf(life), life])),
-      byIncarnation: new Map(lives.map(life => [life.incarnation, life])),
+      byIncarnation,
       livesOf,
       decrees: this.#decrees,
       hasChannels: this.#hasChannels,
@@ -133,7 +146,7 @@ class TraceReader {
       process.sends.push(item)
       if (line.order === undefined) this.#unordered.set(item, process)
     } else if (line.op === 'tell') {
-      item = { key: this.#keys.of(line.data), to: line.to, refused: false, isUnsent: false }
+      item = { key: this.#keys.of(line.data), to: line.to, line: this.#line, refused: false, isUnsent: false }
       process.tells.push(item)
     } else {
       if (line.op === 'leave') process.isLeaving = true

@@ -31,6 +31,8 @@ export interface SentMessage {
 export interface Tell {
   readonly key: string
   readonly to: string
+  /** Place in the trace. */
+  readonly line: number
   refused: boolean
   isUnsent: boolean
 }

@@ -230,16 +230,19 @@ it('requires a causal message of an excluded member, unless it may depend on a l
   expect(whatIsWrong(parting('c sends zero causally', 'one totally'))).toEqual(violation)
 })
 
-it('requires what a member was told, but not what an earlier incarnation was told that never joined', () => {
-  const toldTo = (first: string) =>
+it('requires what a joiner was told, unless it was excluded before it had joined', () => {
+  const toldTo = (first: string, second = '', later = '') =>
     whatIsWrong(`
     a starts
     a sees 1: a ${first}
     a tells b hello
-    a sees 2: a
+    a sees 2: a ${second}
     a sees 3: a b
+    ${later}
     b starts
     b sees 3: a b`)
-  expect(toldTo('b')).toEqual(['lacks 1 message of a, first "hello"'])
+  expect(toldTo('b', 'b')).toEqual(['lacks 1 message of a, first "hello"'])
+  expect(toldTo('b', '', 'a tells b again')).toEqual(['lacks 1 message of a, first "again"'])
+  expect(toldTo('b')).toEqual([])
   expect(toldTo('b*')).toEqual([])
 })
