@@ -80,7 +80,8 @@ export class OverdueReports {
   requests(nowMs: number, slackMs: number): Pick<tutti.Announce.$Properties, 'sections' | 'waiting'> {
     const { topology, roundTrip, out } = this.#options
     const waitedMs = nowMs - this.sinceMs - slackMs
-    if (out.isWedged) return {}
+    // A view change may need the votes of the unreachable members, and only an answer ends their suspicion.
+    if (out.isWedged) return { waiting: [...this.#requests.keys()] }
     // These are asked at once, because a reader that is slow but steady makes progress all the time.
     const readers = [...new Set([...laggingReadersOf(out), ...out.blockingReaders])].slice(0, DIRECT_MEMBERS_MAX)
     if (waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))

@@ -258,6 +258,21 @@ describe('reports', () => {
     },
   )
 
+  test.runIf(SLOW)(
+    'a voter that was deaf withdraws its accusations during a view change that needs its vote',
+    async () => {
+      const world = await largeGroup()
+      listen(world)
+      for (const name of NAMES.slice(1)) world.cut(name, 'a')
+      world.crash('c', { isSilent: true })
+      void world.groups.a.channel('c').send('unanswered', { safe: true })
+      await world.run(3_000)
+      // The first packet that it receives again wedges its stream.
+      world.onStep('prepare', () => world.heal())
+      await untilView(world, 'abdefghijkl', 5_000)
+    },
+  )
+
   test.runIf(SLOW)('a follower stays out while the link to the one that watches it is broken', async () => {
     const world = await largeGroup()
     world.cut('k', 'l')

@@ -48,6 +48,13 @@ export const followerMutants = [
     tests: ['test/group/slow-readers.test.ts'],
   },
   {
+    name: 'followers: stops asking unreachable members during a view change',
+    file: 'src/view/sections/overdue-reports.ts',
+    find: 'return { waiting: [...this.#requests.keys()] }',
+    replace: 'return {}',
+    tests,
+  },
+  {
     name: 'followers: never bypasses a head',
     file: 'src/view/sections/overdue-reports.ts',
     find: 'if (waitedMs < DIRECT_MS) return',
