@@ -9,7 +9,7 @@ import { allSeats, holdsSeat } from '../../wire/seats.js'
 import { type AgreedView, lacksSeats, type Peer, type ViewDecision } from '../../wire/view-codec.js'
 import type { ClosableStreams, MembershipOptions } from '../effects.js'
 import { weightOf } from '../quorum/precedence.js'
-import { canTakeOver, nextEra, nextSeating, seatedQuorumMin, votesBySeats } from '../quorum/seating.js'
+import { canTakeOverLater, nextEra, nextSeating, seatedQuorumMin, votesBySeats } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
 import {
   announced,
@@ -76,7 +76,7 @@ export function nextView(
   const leavers = knowledge.leavers?.filter(peer => holdsSeat(view, peer)) ?? []
   if (leavers.length === 0 || !lacksSeats(without.next)) return without
   const others = without.next.members.filter(peer => !isAmong(leavers, peer))
-  if (!canTakeOver(without.next, others)) return without
+  if (!canTakeOverLater(without.next, others)) return without
   const present = view.members.filter(peer => isAmong(staying, peer) || isAmong(leavers, peer))
   const handover = successor(view, present, last, joiners, { ...knowledge, leavers }, tag)
   return lacksSeats(handover.next) ? without : handover

@@ -5,7 +5,7 @@ import { FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters, type Peer, type ViewDecision } from '../../wire/view-codec.js'
 import type { MembershipOptions } from '../effects.js'
-import { canTakeOver, isChangeOpen, wouldReseat } from '../quorum/seating.js'
+import { canTakeOver, canTakeOverLater, isChangeOpen, wouldReseat } from '../quorum/seating.js'
 import { isAbleToVote, spreadVotes } from '../quorum/voters.js'
 import { isResized, type Joiner, nextFeatures, nextTerms } from './negotiation.js'
 import { isLogLeaving, nextView } from './next-view.js'
@@ -100,11 +100,11 @@ export class RequestedChanges {
     if (!isNeeded) this.#request(nowMs + COLLECT_MS)
   }
 
-  /** Whether the leaver must hand its seat over, which has to wait until another seat has the log. */
+  /** Whether the leaver must hand its seat over, which has to wait until another server has the log. */
   #awaitsSeats(rank: number, staying: readonly Peer[]): boolean {
     const view = this.#view
-    if (!isChangeOpen(view) || !holdsSeat(view, view.members[rank])) return false
-    return !isSeatMajority(view, staying) && canTakeOver(view, staying)
+    if (!holdsSeat(view, view.members[rank]) || isSeatMajority(view, staying)) return false
+    return canTakeOverLater(view, staying) && (isChangeOpen(view) || !canTakeOver(view, staying))
   }
 
   /** The member has the group's state, and wants to vote. */

@@ -68,6 +68,13 @@ export const canTakeOver = ({ seats, servers }: AgreedView, members: readonly Pe
   servers !== undefined &&
   isSeatMajority({ seats: wantedSeats(seats, members, servers) }, members)
 
+/** As `canTakeOver`, once those that are receiving the log have it. */
+export const canTakeOverLater = (view: AgreedView, members: readonly Peer[]): boolean =>
+  canTakeOver(
+    view,
+    members.map(peer => (peer.state === 'awaited' ? { ...peer, state: 'held' } : peer)),
+  )
+
 /** Whether the next view must keep the former seats. No other change can begin until then. */
 export const isChangeOpen = (view: AgreedView): boolean => view.formerSeats !== undefined && !isChangeStored(view)
 

@@ -3,7 +3,7 @@ import { lock } from 'tutti/lock'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Application } from '../../setup/logged-world.js'
 import { namesIn, SeatedWorld, votersIn } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -40,6 +40,23 @@ describe('leavers', () => {
     expect(votersIn(d)).toEqual(['d', 'e', 'f'])
     world.cutPower('d', 'e', 'f')
     expect((await world.restart('e', 'f'))[0].texts).toEqual(['one', 'two'])
+  })
+
+  test.runIf(SLOW).each([
+    ['hand their seats to it', false, ['a', 'd']],
+    ['go if it fails', true, ['a']],
+  ])('wait for a spare that is receiving the log, and %s', async (_, fails, names) => {
+    const [a, ...others] = await world.found()
+    await world.write(a, 'one')
+    void world.spawn('d').catch(() => {})
+    await world.runUntil(() => namesIn(a).includes('d'))
+    world.disk('d', 'log').syncDelayMs = 300
+    const leaving = Promise.all(others.map(({ group }) => group.leave()))
+    await world.run(200)
+    expect(votersIn(a)).toEqual(['a', 'b', 'c'])
+    if (fails) world.cutPower('d')
+    await world.until(leaving, 3_000)
+    expect(votersIn(a)).toEqual(names)
   })
 
   test.each([

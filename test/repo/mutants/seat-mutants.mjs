@@ -133,6 +133,13 @@ export const seatMutants = [
     MOVES,
   ),
   mutant(
+    'leavers do not wait for a spare that is receiving the log',
+    'membership/quorum/seating.ts',
+    "{ ...peer, state: 'held' }",
+    'peer',
+    MOVES,
+  ),
+  mutant(
     'a joiner is admitted over a broken link',
     'membership/discovery/admission.ts',
     'unreached.length > 0 && !lacksVoters(view)',
