@@ -120,6 +120,12 @@ test('a call that got null counts as a rival only if its member was separated me
   expect([0, 3, 4].map(at => nulls(at).length)).toEqual([2, 1, 2])
 })
 
+test('an owner outside the view must be awaited only if it has called leave by then', () => {
+  const lines = [revoke('a', 2), grant('b', '1', 3, 3n, [...'bc']), without('b', 'graceful')]
+  expect(violationsOf(lines.toSpliced(1, 0, LEAVE))).toEqual([expect.stringMatching(/^handover/)])
+  expect(violationsOf(lines.toSpliced(2, 0, LEAVE))).toEqual([])
+})
+
 test('every checker has a broken history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(SHARD_CHECKERS)))
 })

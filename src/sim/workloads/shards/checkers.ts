@@ -18,13 +18,15 @@ const leasesOf = (history: ShardsHistory): Leases<ShardsRecord, ShardsRecord<'gr
 /** The work of the old owner has stopped before the new one starts, unless the group has excluded the old one. */
 function* handover(history: ShardsHistory): Generator<Finding<Exception>> {
   const departures = history.all('view').flatMap(view => view.departures)
-  const hasLeft = ({ self }: ShardsRecord<'grant'>) =>
+  // A merge can bring an incarnation back, so a later `leave` does not explain its absence.
+  const hasLeft = ({ self, process }: ShardsRecord<'grant'>, byMs: number): boolean =>
+    history.all('leave', process).some(({ atMs }) => atMs <= byMs) &&
     departures.some(({ incarnation, reason }) => incarnation === self && reason === 'graceful')
   for (const [entry, { running }] of Ownership.along(history)) {
     if (entry.type !== 'grant' || entry.name === LOCK) continue
     for (const old of running.values()) {
-      if (old.name !== entry.name || old.token > entry.token || !(entry.members.includes(old.self) || hasLeft(old)))
-        continue
+      if (old.name !== entry.name || old.token > entry.token) continue
+      if (!entry.members.includes(old.self) && !hasLeft(old, entry.atMs)) continue
       if (!areExclusive(history, old, entry)) yield 'lease in another lineage'
       else
         yield { process: entry.process, what: `started ${entry.name} ${at(entry)}, before ${old.process} had stopped` }
