@@ -120,6 +120,14 @@ describe('the oracle', () => {
   const shrunk = (seats?: string): Step[] => [...kill('c1'), ...stored(2, 'a1 b1', seats), ...cut('a1'), start('c2')]
   const QUORUM_MIN: OutageScope = { ...LOGS, size: 'quorumMin' }
   const FIVE: OutageScope = { ...UNSIZED, servers: 5 }
+  const leftBehind = [
+    ...kill('c1'),
+    ...view(2, 'a1 b1'),
+    network(false),
+    ...view(3, 'a1'),
+    ...kill('a1'),
+    network(true),
+  ]
   const changing = [start('d1'), ...stored(2, 'a1 b1 d1', 'abd', { formerSeats: [...'abc'] })]
 
   test.for<[string, Ruling['demand'], OutageScope, Step[]]>([
@@ -144,6 +152,8 @@ describe('the oracle', () => {
     ['only new processes', 'continue', MEMORY, [...cut('a1', 'b1', 'c1'), start('d1'), start('e1')]],
     ['three of five killed at once', 'continue', FIVE, kill('a1', 'b1', 'c1')],
     ['the same behind a partition', 'open', FIVE, [network(false), ...kill('a1', 'b1', 'c1'), network(true)]],
+    ['a survivor that has missed the last, smaller view', 'open', UNSIZED, leftBehind],
+    ['the same with as many processes as its own view has', 'continue', UNSIZED, [...leftBehind, start('c2')]],
   ])('%s: %s', ([, demand, scope, steps]) => {
     expect(rule(historyOf(scope, [...founded(scope), ...steps])).demand).toBe(demand)
   })

@@ -70,7 +70,9 @@ function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
   if (views.length === 0) return ruling('continue', 'all servers begin anew')
   const lineages = new Set(views.map(({ lineage }) => lineage))
   const related = history.all('view').filter(({ lineage }) => lineages.has(lineage))
-  const newest = [...lineages].map(lineage => related.filter(view => view.lineage === lineage).reduce(later))
+  const newestOf = (all: readonly OutageRecord<'view'>[]): OutageRecord<'view'>[] =>
+    [...lineages].map(lineage => all.filter(view => view.lineage === lineage).reduce(later))
+  const newest = newestOf(related)
   const holds = (view: OutageRecord<'view'>) => holdsMap(history, view)
   if (newest.some(view => hasLivingQuorum(history, view) && holds(view))) {
     // Rule 10: a member without a quorum does not move to a lighter lineage.
@@ -88,8 +90,10 @@ function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
     return ruling('open', 'the host of a former holder of the map is silent')
   if (history.scope.isMixed && [...history.running(), ...missing].some(({ lacksRecovery }) => lacksRecovery))
     return ruling('open', 'older members need a living quorum')
+  // The newest survivor counts by its own view. It cannot know the views that the dead have installed without it.
+  const known = newestOf(views)
   const needed =
-    history.quorumMin > 1 ? history.quorumMin : Math.max(...newest.map(view => view.voters.length + view.others.length))
+    history.quorumMin > 1 ? history.quorumMin : Math.max(...known.map(view => view.voters.length + view.others.length))
   if (voters.length >= needed) return ruling('continue', 'the missing voters are dead, and enough processes are there')
   return newest.some(view => holds(view) && diedTogether(history, view))
     ? ruling('continue', 'the missing voters certainly died in the last view')
