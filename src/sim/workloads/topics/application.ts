@@ -158,6 +158,10 @@ export class TopicsApplication implements Application {
     })
     for (const topic of [...TOPICS, UNSAFE_TOPIC])
       bus.subscribe<number>(topic, data => this.#received(data, topic, token, view))
+    // After a pause, the event for one separation can come when the next has begun already.
+    group.channel('bus').prependListener('view', (_, { stayed }) => {
+      this.#isSeparated ||= this.#hasOptions && stayed.length === 0
+    })
     bus.on('missed', () => {
       this.#segment++
       this.#isSeparated = false
