@@ -74,9 +74,11 @@ export class Deployment {
 
   /** Whether one more empty log is safe. Enough of them found a second history, which the rules cannot prevent. */
   get takesBlankDisk(): boolean {
-    const { hasLogs, size, servers } = this.plan
-    const founders =
-      size === 'servers' && !lacks(this.cluster.options.release, 'recovery') ? servers : majorityOf(servers)
+    const { hasLogs, hasClient, size, servers } = this.plan
+    const lacksRecovery = lacks(this.cluster.options.release, 'recovery')
+    // A lone server of 0.2 admits a client, whose messages then begin that history.
+    if (hasLogs && hasClient && lacksRecovery) return false
+    const founders = size === 'servers' && !lacksRecovery ? servers : majorityOf(servers)
     return !hasLogs || this.voters.filter(({ isBlank }) => isBlank).length + 1 < founders
   }
 
