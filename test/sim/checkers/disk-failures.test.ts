@@ -40,5 +40,6 @@ test.for([
   ['an older', 'ERR_TUTTI_LEFT', 'ENOSPC', false],
 ] as const)('%s Byzantine member may report %s because of %s: %s', ([age, code, cause, expected]) => {
   const error = new TuttiError(code, 'A checkpoint failed.', { cause: Object.assign(new Error(), { code: cause }) })
-  expect(isExcused(error, { isOld: age === 'an older', isRemoved: false })).toBe(expected)
+  for (const each of [error, new TuttiError(code, error.message, { cause: error })])
+    expect(isExcused(each, { isOld: age === 'an older', isRemoved: false })).toBe(expected)
 })

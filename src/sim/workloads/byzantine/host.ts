@@ -216,10 +216,14 @@ export class ChainHost implements Application {
   }
 }
 
+/** An older build does not recognize the errors of the simulator's log as its own, and may wrap them once more. */
+const isCausedByFullDisk = ({ cause }: Error): boolean =>
+  isFullError(cause) || (cause instanceof Error && isCausedByFullDisk(cause))
+
 /** Whether a fault of the run explains an error of an honest member. */
 export function isExcused(error: TuttiError, { isOld, isRemoved }: { isOld: boolean; isRemoved: boolean }): boolean {
   const { code, cause } = error
   const hasEnded = code === 'ERR_TUTTI_REMOVED' || code === 'ERR_TUTTI_LEFT'
   // Releases before 0.4 emit `error` instead of a warning when a checkpoint does not fit on the disk.
-  return (hasEnded ? isRemoved : isOld && isFullError(cause)) || cause === OUTAGE || isDiskFailure(error)
+  return (hasEnded ? isRemoved : isOld && isCausedByFullDisk(error)) || cause === OUTAGE || isDiskFailure(error)
 }
