@@ -4,6 +4,7 @@ import type { TuttiError } from '../../../errors.js'
 import type { Group } from '../../../group/group.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { View, ViewChange } from '../../../types.js'
+import { lacks } from '../../abilities.js'
 import type { SimCluster } from '../../cluster/cluster.js'
 import { majorityOf } from '../../cluster/options.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
@@ -29,6 +30,7 @@ const isStateLost = ({ code, message }: { code?: string; message?: string }): bo
 
 /** How long a process stays away after it was killed a second time. */
 const AGAIN_MS = 300
+const LOOK_MS = 100
 
 interface Death {
   readonly backAtMs: number
@@ -178,6 +180,7 @@ export class Actor implements Application {
     if (this.#member.leavesAtMs < Infinity) {
       await sim.sleep(Math.max(0, this.#member.leavesAtMs - sim.nowMs))
       this.doing = 'leave'
+      while (this.group === group && this.#hasOnlyCurrentLog(group)) await sim.sleep(LOOK_MS)
       await this.#leave(group)
       await reading
       // A joiner that leaves while it restores the state receives the events after the state later.
@@ -193,6 +196,12 @@ export class Actor implements Application {
     // The schedule is done, but the member can still be killed.
     this.doing = null
     if (this.#member.leavesAtMs < Infinity) this.isRunning = false
+  }
+
+  /** Whether the others would have to wait for its log forever. Without seats, a lone member is the whole quorum. */
+  #hasOnlyCurrentLog({ view }: Group): boolean {
+    const { logs, servers, release } = this.#cluster.options
+    return logs === true && (servers === undefined || lacks(release, 'recovery')) && view.members.length === 1
   }
 
   #watch(group: Group): void {
