@@ -53,6 +53,20 @@ describe.runIf(FULL && hasRelease(V0_2))('a loop does not deadlock behind the ba
     expect(result).toEqual({ outcome: 'ERR_TUTTI_UNREAD', read: 500 })
   })
 
+  test.each([
+    [40, 'answered'],
+    [500, 'ERR_TUTTI_UNREAD'],
+  ])('a call whose handler awaits a send behind %i messages: %s', async (messages, outcome) => {
+    const { sim, old, reader, flood } = await mixedPair()
+    reader.channel('calls').on('message', () => {})
+    await sim.until(old.channel('calls').answer(() => old.send('noted').then(() => '30 cents')))
+    const call = () => reader.channel('calls').call('price', { answer: 'all' })
+    void flood(messages)
+    const result = read(reader, () => call().then(() => 'answered'))
+    await sim.run(20_000)
+    expect(result).toEqual({ outcome, read: messages + 1 })
+  })
+
   test.for(
     (['group', 'two-phase'] as const).flatMap(protocol => [
       { protocol, messages: 40, outcome: 'committed' },

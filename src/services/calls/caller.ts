@@ -69,14 +69,19 @@ export class Caller {
     }
     const { signal } = call.options
     const detach = onAbort(signal, () => this.#fail(entry, aborted(signal!)))
-    const end = this.#channel.readAhead.during({
+    const { readAhead } = this.#channel
+    const reject = (error: TuttiError): void => this.#fail(entry, error)
+    const end = readAhead.during({
       behind: 'told',
       awaits: member => call.vote?.awaited.some(({ incarnation }) => incarnation === member) ?? false,
-      reject: error => this.#fail(entry, error),
+      reject,
     })
+    // Before 0.3: the list of a member's handlers, and whatever they send, wait behind its messages to the group.
+    const endForOlder = readAhead.during({ behind: 'messages', awaitsProtocol: () => true, reject })
     return call.result.promise.finally(() => {
       detach()
       end()
+      endForOlder()
     })
   }
 
