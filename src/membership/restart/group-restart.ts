@@ -196,13 +196,20 @@ export class GroupRestart {
   /** Returns the view that this member founds now, or null. */
   due(nowMs: number): AgreedView | null {
     const isDue = nowMs >= this.deadlineMs
-    if (isDue) this.deadlineMs = nowMs + ANNOUNCE_MS * (0.5 + this.#options.random() / 2 ** 32)
+    if (isDue) this.deadlineMs = this.#nextAnnouncementMs(nowMs)
     else if (this.#ballot === 0) return null
     const before = this.#step
     const founded = this.#advance(nowMs)
     if (founded !== null) return founded
     if (isDue || this.#step !== before) this.#options.send(null, this.#message(this.#step, this.#ballot, this.#next))
     return null
+  }
+
+  /** Announcements carry whole views. On a slow link they would crowd out the group that admits this member. */
+  #nextAnnouncementMs(nowMs: number): number {
+    const atMs = nowMs + ANNOUNCE_MS * (0.5 + this.#options.random() / 2 ** 32)
+    // Without seats, this member also defers to a group that has lost its quorum, and needs to hear of the log.
+    return this.#ballot === 0 && this.#self.view.seats !== undefined ? Math.max(atMs, this.#deferUntilMs) : atMs
   }
 
   get #step(): tutti.Revive.Step {

@@ -112,6 +112,18 @@ describe('leavers', () => {
   )
 })
 
+test.runIf(SLOW)('servers that return together over a slow link do not crowd out the running group', async () => {
+  const [a] = await world.found()
+  const spares = [...'defghi']
+  await leaveTogether(await world.restart(...spares))
+  world.shape({ bytesPerMs: 50 })
+  const startMs = world.nowMs
+  await world.restart(...spares)
+  expect(world.nowMs - startMs).toBeLessThan(10_000)
+  expect(namesIn(a)).toEqual([...'abc', ...spares])
+  expect(a.group.stats().exclusions).toBe(0)
+})
+
 describe('failureTimeoutMs', () => {
   /** Whether the others exclude a member that is silent for two seconds. */
   async function isExcluded(name: string, witness: Application): Promise<boolean> {

@@ -140,6 +140,13 @@ export const seatMutants = [
     MOVES,
   ),
   mutant(
+    'returning servers flood a running group with announcements',
+    'membership/restart/group-restart.ts',
+    'Math.max(atMs, this.#deferUntilMs)',
+    'atMs',
+    MOVES,
+  ),
+  mutant(
     'a joiner is admitted over a broken link',
     'membership/discovery/admission.ts',
     'unreached.length > 0 && !lacksVoters(view)',
