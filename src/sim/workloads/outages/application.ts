@@ -41,6 +41,7 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
   #endpoint: Endpoint | undefined
   #map: ReplicatedMap<number> | undefined
   #messages: number[] = []
+  #lastConfirmed: number | undefined
   #locks = 0
 
   /** @param dir  the directory of its log, if it keeps one */
@@ -65,6 +66,11 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
 
   get hasProved(): boolean {
     return this.duties.every(op => this.proof?.has(op))
+  }
+
+  /** With `confirm: 'majority'`, the others confirm its messages while it is still receiving the log. */
+  get isCatchingUp(): boolean {
+    return this.#dir !== undefined && this.#lastConfirmed !== undefined && !this.#messages.includes(this.#lastConfirmed)
   }
 
   /** Makes one call, if it can now. */
@@ -188,7 +194,10 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
   }
 
   #send(): Promise<boolean> {
-    return this.#call('send', call => this.process.group!.send(String(call), { durable: true }))
+    return this.#call('send', async call => {
+      await this.process.group!.send(String(call), { durable: true })
+      this.#lastConfirmed = call
+    })
   }
 
   async #lock(holdMs: number): Promise<boolean> {

@@ -124,7 +124,7 @@ class OutagesRun {
     const healthy = site.hosts
       .filter(host => host.isEnabled && host.diskState === 'working')
       .map(host => site.application(host))
-    if (!healthy.every(application => application?.hasProved)) return false
+    if (!healthy.every(application => application?.hasProved && !application.isCatchingUp)) return false
     const views = healthy.map(application => application!.process.group!.view)
     return views.every(({ lineage, id }) => lineage === views[0].lineage && id === views[0].id)
   }
