@@ -91,6 +91,7 @@ export class FaultInjector<Own extends string = never> {
   #durationsMs: readonly number[]
   /** When the member with the last full disk has found that it has room again. */
   #diskRetriedAtMs = 0
+  #isDrilling = false
 
   constructor(cluster: SimCluster, random: SeededRandom, plan: FaultPlan<Own>) {
     this.#cluster = cluster
@@ -133,13 +134,23 @@ export class FaultInjector<Own extends string = never> {
   async drill(): Promise<void> {
     const { sim } = this.#cluster
     if (sim.nowMs < this.#diskRetriedAtMs) await sim.run(this.#diskRetriedAtMs - sim.nowMs)
+    this.#isDrilling = true
     await this.#drill.run()
+    this.#isDrilling = false
   }
 
   async #inflictFor(fault: ClusterFault, ms: number): Promise<void> {
     this.#durationsMs = [ms]
     await this.inflict(fault)
     this.#durationsMs = this.#plan.durationsMs
+  }
+
+  /** A drill demands leases throughout. Without seats, the manual therefore waits for the joiner's probation. */
+  #isBack(host: string): boolean {
+    if (!this.#cluster.isReady(host)) return false
+    const { options, group } = this.#cluster.process(host)!
+    const hasSeats = options.log !== undefined && options.servers !== undefined
+    return !this.#isDrilling || hasSeats || group!.hasQuorum
   }
 
   get #possible(): (ClusterFault | Own)[] {
@@ -193,7 +204,7 @@ export class FaultInjector<Own extends string = never> {
     'rolling restart': async () => {
       for (const host of this.#cluster.shuffled(this.#random)) {
         await this.#restartGracefully([host])
-        for (let ms = 0; ms < ROLL_MS && !this.#cluster.isReady(host); ms += 200) await this.#plan.work(200)
+        for (let ms = 0; ms < ROLL_MS && !this.#isBack(host); ms += 200) await this.#plan.work(200)
       }
     },
     'confirm off and on': async host => {
