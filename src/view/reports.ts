@@ -40,7 +40,7 @@ export class Reports implements Feedback {
   constructor(options: FeedbackOptions, nowMs: number) {
     this.#options = options
     this.#areToAll = reportsToAll(options.topology)
-    this.#safe = new SafeReports(options.out.window.last)
+    this.#safe = new SafeReports(options.out.window.last, options.roundTrip)
     this.#heartbeats = new Heartbeats(options, nowMs)
   }
 

@@ -1,9 +1,10 @@
+import type { RoundTrip } from '../multicast/round-trip.js'
 import { distance, earlier } from '../wire/seqno.js'
 import { STATUS_MS } from '../wire/timing.js'
 
 /**
- * How long a member waits for the reports of others on a safe message before it requests them. The time doubles with
- * each request.
+ * A member waits for the reports of others on a safe message as long as for a repair, and at least this long, before it
+ * requests them. The time doubles with each request.
  */
 const REQUEST_MS_MIN = 4
 
@@ -20,13 +21,15 @@ export class SafeReports {
   asks = false
   /** Whether another member has asked for the stable number of this member's stream. */
   isStableWanted = false
-  readonly #firstMs: number
+  readonly #roundTrip: RoundTrip
+  readonly #firstMsMin: number
   #intervalMs = 0
   #sentUpTo: number
 
   /** @param waitMs  the least time before a request */
-  constructor(before: number, waitMs = 0) {
-    this.#firstMs = Math.max(REQUEST_MS_MIN, waitMs)
+  constructor(before: number, roundTrip: RoundTrip, waitMs = 0) {
+    this.#roundTrip = roundTrip
+    this.#firstMsMin = Math.max(REQUEST_MS_MIN, waitMs)
     this.#sentUpTo = before
   }
 
@@ -40,7 +43,7 @@ export class SafeReports {
       return hasNews || isRequested
     }
     if (hasNews || this.deadlineMs === Number.POSITIVE_INFINITY) {
-      this.#intervalMs = this.#firstMs
+      this.#intervalMs = Math.max(this.#firstMsMin, Math.min(this.#roundTrip.timeoutMs(0), STATUS_MS))
       this.deadlineMs = nowMs + this.#intervalMs
       return hasNews || isRequested
     }

@@ -1,12 +1,19 @@
 import { describe, expect, test } from 'vitest'
+import { RoundTrip } from '../../src/multicast/round-trip.js'
 import { SafeReports } from '../../src/view/safe-reports.js'
 import { plus } from '../../src/wire/seqno.js'
 
 const BEFORE = -17
 
+function roundTripOf(ms: number): RoundTrip {
+  const roundTrip = new RoundTrip(3, () => 0)
+  roundTrip.addSample(ms)
+  return roundTrip
+}
+
 describe('a member says what it holds', () => {
   test('when a packet that is to be safe has come, and when it is asked, once each', () => {
-    const watch = new SafeReports(BEFORE)
+    const watch = new SafeReports(BEFORE, roundTripOf(0.2))
     expect(watch.due(false, false, 0)).toBe(false)
     expect(watch.due(true, false, 0)).toBe(true)
     expect(watch.due(false, false, 0)).toBe(false)
@@ -17,7 +24,7 @@ describe('a member says what it holds', () => {
   })
 
   test('and again while something here waits, at growing intervals, each time asking for the others’ word', () => {
-    const watch = new SafeReports(BEFORE)
+    const watch = new SafeReports(BEFORE, roundTripOf(0.2))
     expect(watch.due(true, true, 100)).toBe(true)
     expect(watch.asks).toBe(false)
     const asked: number[] = []
@@ -31,8 +38,17 @@ describe('a member says what it holds', () => {
     expect(Math.max(...gaps)).toBeLessThanOrEqual(250)
   })
 
+  test.each([
+    [20, 60],
+    [200, 250],
+  ])('with a round trip of %i ms, not before %i ms', (roundTripMs, waitMs) => {
+    const watch = new SafeReports(BEFORE, roundTripOf(roundTripMs))
+    watch.due(true, true, 0)
+    expect(watch.deadlineMs).toBe(waitMs)
+  })
+
   test('until nothing waits any more', () => {
-    const watch = new SafeReports(BEFORE)
+    const watch = new SafeReports(BEFORE, roundTripOf(0.2))
     watch.due(true, true, 0)
     expect(watch.deadlineMs).toBe(4)
     watch.due(false, false, 1)
@@ -45,7 +61,7 @@ describe('a member says what it holds', () => {
 
 describe('a sender tells all that they hold its stream', () => {
   test('once for each packet that is to be safe', () => {
-    const watch = new SafeReports(BEFORE)
+    const watch = new SafeReports(BEFORE, roundTripOf(0.2))
     expect(watch.isStableDue(plus(BEFORE, 5), BEFORE)).toBe(false)
     expect(watch.isStableDue(plus(BEFORE, 5), plus(BEFORE, 3))).toBe(true)
     expect(watch.isStableDue(plus(BEFORE, 9), plus(BEFORE, 3))).toBe(false)
@@ -55,7 +71,7 @@ describe('a sender tells all that they hold its stream', () => {
   })
 
   test('and whenever somebody asks, also of packets that need not be safe themselves', () => {
-    const watch = new SafeReports(BEFORE)
+    const watch = new SafeReports(BEFORE, roundTripOf(0.2))
     watch.isStableWanted = true
     expect(watch.isStableDue(plus(BEFORE, 5), BEFORE)).toBe(true)
     expect(watch.isStableDue(plus(BEFORE, 5), BEFORE)).toBe(false)

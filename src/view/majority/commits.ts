@@ -29,7 +29,7 @@ export class Commits {
     this.#majority = majority
     this.#hasSeat = majority.ranks.includes(rank)
     for (const seat of majority.ranks) this.#held[seat] = new Int32Array(topology.size).fill(out.window.last)
-    this.#timing = new SafeReports(out.window.last, ASK_MS_PER_MEMBER * topology.size)
+    this.#timing = new SafeReports(out.window.last, options.roundTrip, ASK_MS_PER_MEMBER * topology.size)
     // Each of three servers is a majority together with the sequencer, and so needs only the order runs.
     const needsAcks = (other: number): boolean => !majority.passes(seat => seat === 0 || seat === other)
     const isForAll = rank === 0 || contacts.endpoints.some((_, other) => other !== 0 && needsAcks(other))

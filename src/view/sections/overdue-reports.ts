@@ -1,5 +1,6 @@
 import type { tutti } from '../../wire/generated/control.js'
 import { distance } from '../../wire/seqno.js'
+import { STATUS_MS } from '../../wire/timing.js'
 import type { FeedbackOptions } from '../feedback.js'
 import { laggingReadersOf } from '../send-limit.js'
 
@@ -31,6 +32,7 @@ export class OverdueReports {
   #received: number
   #consumed: number
   #isUrgent = false
+  #requestedAtMs = Number.NEGATIVE_INFINITY
   /** A safe message at another member waits for this stream. */
   #isAwaited = false
   /** By rank: direct requests without an answer. */
@@ -86,6 +88,9 @@ export class OverdueReports {
     const readers = [...new Set([...laggingReadersOf(out), ...out.blockingReaders])].slice(0, DIRECT_MEMBERS_MAX)
     if (waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))
       return { waiting: readers }
+    // Each new packet and each member that waits causes probes. If all were answered, a queue would only grow.
+    if (nowMs - this.#requestedAtMs < Math.min(waitedMs, STATUS_MS) / 2) return { waiting: readers }
+    this.#requestedAtMs = nowMs
     const late = this.#late()
     const sections = [...new Set(late.map(rank => topology.sectionOf(rank)))]
     if (waitedMs < DIRECT_MS) return { sections, waiting: readers }

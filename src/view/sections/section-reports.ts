@@ -50,7 +50,7 @@ export class SectionReports implements Feedback {
     const { topology, rank, out } = options
     this.#options = options
     this.#heartbeats = new Heartbeats(options, nowMs)
-    this.#safe = new SafeReports(out.window.last)
+    this.#safe = new SafeReports(out.window.last, options.roundTrip)
     this.#unstable = new UnstableStreams(options)
     this.#overdue = new OverdueReports(options)
     this.#isFollower = topology.isFollower(rank)
