@@ -30,11 +30,11 @@ export async function* channelMessages(
 ): AsyncGenerator<ChannelMessage> {
   let position = 0
   for await (const records of port.read(from, CHUNK_BYTES)) {
-    for (const record of records) {
+    for (const record of persisted.uncut(records)) {
       if (record.number > upTo) return
       if (typeOf(record) !== 'messages') continue
       const { rank, channel, count, index } = messagesHead(record)
-      if (channel !== tag || persisted.isCut(record.number, index + count - 1)) continue
+      if (channel !== tag) continue
       const view = persisted.views.findLast(({ number }) => number < record.number)?.view
       // A checkpoint has replaced the record of the view, and has these messages.
       if (view === undefined) continue

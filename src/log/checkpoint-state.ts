@@ -84,10 +84,9 @@ export async function firstState(
 async function reachOf(port: LogReader, persisted: PersistentState, { states }: LoadedState): Promise<number> {
   let [from, upTo] = [0, 0]
   for await (const records of port.read(1)) {
-    for (const record of records) {
+    for (const record of persisted.uncut(records)) {
       if (typeOf(record) !== 'messages' || !(persisted.views[0]?.number < record.number)) continue
       const { index, count } = messagesHead(record)
-      if (persisted.isCut(record.number, index + count - 1)) continue
       if (index > upTo + 1) from = index - 1
       upTo = Math.max(upTo, index + count - 1)
       if (upTo >= states.index) return from

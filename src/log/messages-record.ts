@@ -30,6 +30,15 @@ export function messagesRecord({ rank, safe, channel, count, index }: MessagesHe
   return { type: RECORD_TYPES.messages, body: [head, messages] }
 }
 
+/** A copy of such a record with only its first `count` messages. */
+export function firstMessagesOf(record: LogRecord, count: number): LogRecord {
+  let end = MESSAGES_HEAD_BYTES
+  for (let i = 0; i < count; i++) end += 4 + readU32(record.body, end)
+  const body = Buffer.from(record.body.subarray(0, end))
+  writeU32(body, 8, count)
+  return { ...record, body }
+}
+
 /** The sender of such a record. In a salvaged log the record of its view may be lost, and `view` an earlier one. */
 export const senderIn = ({ members }: View, rank: number): Member => members[rank] ?? members[0]
 

@@ -3,7 +3,7 @@ import { toHex } from '../wire/bytes.js'
 import type { tutti } from '../wire/generated/control.js'
 import { decodeSeatId } from '../wire/seats.js'
 import { type AgreedView, compareVotes, decodeView } from '../wire/view-codec.js'
-import { messagesHead } from './messages-record.js'
+import { firstMessagesOf, messagesHead } from './messages-record.js'
 import { decodeRecord, encodeRecord, typeOf } from './record.js'
 import { RecordIndex } from './record-index.js'
 
@@ -94,14 +94,32 @@ export class PersistentState {
     return this.views.filter(({ number }) => number >= voidUpTo)
   }
 
+  /** Whether the group lacks the message `index` of the checkpoint with that number. */
+  isCut(number: number, index: number): boolean {
+    return this.isUndone(number) || this.#lastUncut(number) < index
+  }
+
   /**
-   * Whether the group lacks the message `index` of that record.
+   * The records without the messages that the group lacks. Each member divides the messages into records in its own
+   * way, so a cut can lie within a record (R20).
    * @param upTo  cuts after this record do not count
    */
-  isCut(number: number, index: number, upTo = Number.POSITIVE_INFINITY): boolean {
-    return (
-      this.isUndone(number) || this.cuts.some(cut => cut.number > number && cut.number <= upTo && cut.index < index)
-    )
+  *uncut(records: readonly LogRecord[], upTo?: number): Generator<LogRecord> {
+    for (const record of records) {
+      if (this.isUndone(record.number)) continue
+      if (typeOf(record) === 'messages') {
+        const { index, count } = messagesHead(record)
+        const kept = this.#lastUncut(record.number, upTo) - index + 1
+        if (kept > 0) yield kept < count ? firstMessagesOf(record, kept) : record
+      } else yield record
+    }
+  }
+
+  /** The highest index that counts in the record with that number. */
+  #lastUncut(number: number, upTo = Number.POSITIVE_INFINITY): number {
+    let last = Number.POSITIVE_INFINITY
+    for (const cut of this.cuts) if (cut.number > number && cut.number <= upTo) last = Math.min(last, cut.index)
+    return last
   }
 
   /** Whether the record, or the checkpoint with that number, belongs to a replacement that was interrupted. */

@@ -52,12 +52,12 @@ async function* entriesOf(source: CopySource): AsyncGenerator<LogEntry> {
   const from = views[0].number + 1
   let position = after
   for await (const records of position < index ? log.read(from) : []) {
-    for (const record of records) {
+    for (const record of persisted.uncut(records)) {
       if (position === index) break
       if (typeOf(record) !== 'messages') continue
       const head = messagesHead(record)
       const last = head.index + head.count - 1
-      if (last <= position || persisted.isCut(record.number, last)) continue
+      if (last <= position) continue
       while (views.length > 0 && views[0].number < record.number) yield viewEntry(views.shift()!)
       yield { type: record.type, body: [record.body] }
       position = last

@@ -114,7 +114,7 @@ export class LogSender {
     // A checkpoint may have replaced the records of these views.
     for (const view of views.slice(kept > 0 ? at + 1 : Math.max(first, 0), first + 1))
       await to.sendRecord(...viewRecord(view))
-    const isMissing = (record: LogRecord) => typeOf(record) === 'view' || this.#hasAfter(record, begin)
+    const isMissing = (record: LogRecord) => typeOf(record) === 'view' || hasAfter(record, begin)
     await this.#giveRecords(to, (views[first]?.number ?? boundary) + 1, boundary - 1, isMissing)
   }
 
@@ -124,16 +124,8 @@ export class LogSender {
     await new Promise<void>(resolve => journal.whenDelivered(upTo, resolve))
     const last = journal.last
     await journal.whenWritten(last)
-    const isMissing = (record: LogRecord) => this.#hasAfter(record, after) && messagesHead(record).index <= upTo
+    const isMissing = (record: LogRecord) => hasAfter(record, after) && messagesHead(record).index <= upTo
     await this.#giveRecords(to, journal.recordOf(after) + 1, last, isMissing)
-  }
-
-  /** Whether a record has messages of the group after index `after`. */
-  #hasAfter(record: LogRecord, after: number): boolean {
-    if (typeOf(record) !== 'messages') return false
-    const { index, count } = messagesHead(record)
-    const last = index + count - 1
-    return last > after && !this.#journal.persisted.isCut(record.number, last)
   }
 
   /** Sends the records from number `from` up to `upTo` that the joiner lacks. */
@@ -144,11 +136,10 @@ export class LogSender {
     isMissing: (record: LogRecord) => boolean,
   ): Promise<void> {
     for await (const group of from > upTo ? [] : this.#journal.port.read(from)) {
-      for (const record of group) {
+      for (const record of this.#journal.persisted.uncut(group)) {
         if (record.number > upTo) break
         if (!to.isOpen) return
-        if (isMissing(record) && !this.#journal.persisted.isUndone(record.number))
-          await to.sendRecord(record.type, record.body)
+        if (isMissing(record)) await to.sendRecord(record.type, record.body)
       }
       if (group.at(-1)!.number >= upTo) break
     }
@@ -172,6 +163,13 @@ export class LogSender {
       release()
     }
   }
+}
+
+/** Whether a record has messages after index `after`. */
+function hasAfter(record: LogRecord, after: number): boolean {
+  if (typeOf(record) !== 'messages') return false
+  const { index, count } = messagesHead(record)
+  return index + count - 1 > after
 }
 
 function viewRecord({ view, index }: LoggedView): [type: number, body: Uint8Array] {

@@ -166,10 +166,8 @@ export class Replay {
         if (reading.isStopped) return
         if (reading === this.#reading) this.#advance(records)
         const batch: DeliveredEvent[] = []
-        for (const record of records) {
+        for (const record of persisted.uncut(records, reading.last)) {
           if (record.number > upTo) break
-          next = record.number + 1
-          if (persisted.isUndone(record.number)) continue
           if (typeOf(record) === 'view') view = persisted.views.find(({ number }) => number === record.number)?.view
           else if (typeOf(record) === 'messages') {
             const delivery = this.#deliveryOf(record, view, reading)
@@ -178,6 +176,7 @@ export class Replay {
             batch.push(delivery)
           }
         }
+        next = Math.min(records.at(-1)!.number, upTo) + 1
         if (batch.length > 0) yield batch
         if (next > upTo) break
       }
@@ -257,7 +256,6 @@ export class Replay {
     const { rank, safe, channel, count, index } = messagesHead(record)
     const end = index + count - 1
     if (view === undefined || channel !== 0 || end <= reading.position) return null
-    if (this.#journal.persisted.isCut(record.number, end, reading.last)) return null
     const { body } = record
     if (!this.#published.has(view)) this.#published.set(view, publish(view))
     const from = senderIn(this.#published.get(view)!, rank)

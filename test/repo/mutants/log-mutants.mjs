@@ -310,6 +310,13 @@ export const logMutants = [
     'protocol/recovery/rules',
   ),
   mutant(
+    'drops the whole record in which the orphans begin (R20)',
+    'log/persistent-state.ts',
+    'if (kept > 0) yield',
+    'if (kept >= count) yield',
+    'protocol/recovery/divided-records',
+  ),
+  mutant(
     'keeps a log whose checkpoint has orphans (R18)',
     'services/transfer/log-sender.ts',
     'common < saved || ',

@@ -120,6 +120,8 @@ class RecoveryRun {
     stopIntruder?.()
     this.#sim.heal()
     this.#repairDisks()
+    // Before 0.4: a member drops the whole record in which its orphans begin.
+    if (!this.#cluster.runsOlderRelease && this.#random.chance(0.3)) await this.#orphanEndOfStream(this.#anyHost)
     // The probes of a drill leave gaps in the indices, which the checkers accept only beside a map.
     if (this.#program.hasMap) await this.#faults.drill()
     // The restart of all members would hide a wrong state in the memory of a survivor.
@@ -174,15 +176,38 @@ class RecoveryRun {
     else if (chance < 15) await this.#faults.inflict('partition', this.#anyHost)
     else if (chance < 19) await this.#faults.inflict(this.#faults.draw(), this.#anyHost)
     else if (chance < 22) this.#sim.heal()
-    else await this.#orphan(this.#anyHost)
+    else await this.#orphanOwnWrites(this.#anyHost)
+  }
+
+  #orphanOwnWrites(survivor: string): Promise<void> {
+    return this.#orphan(survivor, () => {
+      this.#send(survivor)
+      this.#write(survivor)
+    })
+  }
+
+  /** The survivor of a healthy group lags behind a stream, so it logs orphans in one record with earlier messages. */
+  async #orphanEndOfStream(survivor: string): Promise<void> {
+    const sender = this.#random.pick(this.#hosts.filter(host => host !== survivor))
+    const writes = this.#program.hasMap && this.#random.chance(0.5)
+    const stream = async (count: number): Promise<void> => {
+      for (let i = 0; i < count; i++) {
+        if (writes) this.#write(sender)
+        else this.#send(sender)
+        await this.#sim.run(2)
+      }
+    }
+    await this.#gather()
+    this.#sim.pause(survivor, this.#random.pick([0, 40, 40]))
+    await stream(15)
+    await this.#orphan(survivor, () => stream(3))
   }
 
   /** The survivor delivers messages that the others lose with their power. They restart without it. */
-  async #orphan(survivor: string): Promise<void> {
+  async #orphan(survivor: string, work: () => unknown): Promise<void> {
     const others = this.#hosts.filter(host => host !== survivor)
     for (const host of others) if (this.#cluster.process(host)) this.#diskOf(host).stalling = 'write'
-    this.#send(survivor)
-    this.#write(survivor)
+    await work()
     await this.#sim.run(30)
     if (this.#random.chance(0.5)) this.#checkpoint(survivor)
     const connect = this.#sim.partition([survivor])
