@@ -24,6 +24,7 @@ export class SafeReports {
   readonly #roundTrip: RoundTrip
   readonly #firstMsMin: number
   #intervalMs = 0
+  #reportedAtMs = Number.NEGATIVE_INFINITY
   #sentUpTo: number
 
   /** @param waitMs  the least time before a request */
@@ -35,23 +36,18 @@ export class SafeReports {
 
   /** Whether to report now. @param hasNews  a safe message has arrived  @param isWaiting  a safe message waits here */
   due(hasNews: boolean, isWaiting: boolean, nowMs: number): boolean {
-    const { isRequested } = this
+    // A request that follows a report closely has probably crossed it. Without this, n requests cause n² reports.
+    const answers = this.isRequested && nowMs - this.#reportedAtMs >= this.#intervalMs / 2
     this.isRequested = false
-    this.asks = false
-    if (!isWaiting) {
-      this.deadlineMs = Number.POSITIVE_INFINITY
-      return hasNews || isRequested
-    }
-    if (hasNews || this.deadlineMs === Number.POSITIVE_INFINITY) {
-      this.#intervalMs = Math.max(this.#firstMsMin, Math.min(this.#roundTrip.timeoutMs(0), STATUS_MS))
-      this.deadlineMs = nowMs + this.#intervalMs
-      return hasNews || isRequested
-    }
-    if (nowMs < this.deadlineMs) return isRequested
-    this.asks = true
-    this.#intervalMs = Math.min(2 * this.#intervalMs, STATUS_MS)
-    this.deadlineMs = nowMs + this.#intervalMs
-    return true
+    const begins = hasNews || (isWaiting && this.deadlineMs === Number.POSITIVE_INFINITY)
+    this.asks = isWaiting && !begins && nowMs >= this.deadlineMs
+    if (begins) this.#intervalMs = Math.max(this.#firstMsMin, Math.min(this.#roundTrip.timeoutMs(0), STATUS_MS))
+    else if (this.asks) this.#intervalMs = Math.min(2 * this.#intervalMs, STATUS_MS)
+    if (!isWaiting) this.deadlineMs = Number.POSITIVE_INFINITY
+    else if (begins || this.asks) this.deadlineMs = nowMs + this.#intervalMs
+    const isDue = hasNews || answers || this.asks
+    if (isDue) this.#reportedAtMs = nowMs
+    return isDue
   }
 
   /**

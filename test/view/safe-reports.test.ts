@@ -18,9 +18,19 @@ describe('a member says what it holds', () => {
     expect(watch.due(true, false, 0)).toBe(true)
     expect(watch.due(false, false, 0)).toBe(false)
     watch.isRequested = true
-    expect(watch.due(false, false, 0)).toBe(true)
-    expect(watch.due(false, false, 0)).toBe(false)
+    expect(watch.due(false, false, 4)).toBe(true)
+    expect(watch.due(false, false, 4)).toBe(false)
     expect(watch.deadlineMs).toBe(Number.POSITIVE_INFINITY)
+  })
+
+  test('but only once for requests that arrive together', () => {
+    const watch = new SafeReports(BEFORE, roundTripOf(20))
+    watch.due(true, false, 0)
+    const answered = [5, 60, 61, 80, 180].filter(ms => {
+      watch.isRequested = true
+      return watch.due(false, false, ms)
+    })
+    expect(answered).toEqual([60, 180])
   })
 
   test('and again while something here waits, at growing intervals, each time asking for the others’ word', () => {

@@ -6,6 +6,7 @@ const ROUNDS = 12
 const MAJORITY = { servers: 3, confirm: 'majority', log: { dir: 'log' } } as const
 
 test.runIf(FULL).each([
+  { kind: 'reports to all', members: 10, optionsOf: () => ({}) },
   { kind: 'followers', members: 16, optionsOf: () => ({ votersMax: 3 }) },
   { kind: 'a confirming majority', members: 12, optionsOf: (i: number) => (i < 3 ? MAJORITY : {}) },
 ])('requests for late reports do not congest links of 0.8 Mbit/s, with $kind', async ({ members, optionsOf }) => {
