@@ -118,6 +118,8 @@ export class GroupRestart {
   #granted: { readonly ballot: Ballot; readonly to: string } | null = null
   #lastAnswer: { readonly ballot: Ballot; readonly step: tutti.Revive.Step; isStored: boolean } | undefined
   #vote: Vote<AgreedView> | null
+  /** Number of promises and votes that are not on disk yet. */
+  #unstored = 0
 
   constructor(options: GroupRestartOptions, nowMs: number) {
     this.#options = options
@@ -257,6 +259,8 @@ export class GroupRestart {
   }
 
   #begin(present: readonly AnnouncedLog[], nowMs: number): void {
+    // The disk may hang, and each new ballot would keep the others from passing over this member.
+    if (this.#unstored > 0) return
     const { view, lives } = this.#self
     const ownRank = view.members.findIndex(({ incarnation }) => lives.includes(incarnation))
     const rank = view.seats === undefined ? ownRank : this.#options.random() % RESTART_RANKS
@@ -340,7 +344,11 @@ export class GroupRestart {
   #persistVote(ballot: Ballot, vote: Vote<AgreedView> | null, act: () => void): void {
     this.#promised = ballot
     this.#vote = vote
-    this.#options.persistVote(ballot, vote, act)
+    this.#unstored++
+    this.#options.persistVote(ballot, vote, () => {
+      this.#unstored--
+      act()
+    })
   }
 
   #message(step: tutti.Revive.Step, ballot: Ballot, next: AgreedView | null): { revive: tutti.Revive.$Properties } {

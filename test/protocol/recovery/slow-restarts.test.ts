@@ -34,6 +34,17 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     expect(a.texts).toEqual(b.texts)
   })
 
+  test('passes over the best log if its disk hangs, without waiting for log.timeoutMs', async () => {
+    const world = await afterPowerCut()
+    void world.spawn('a', { log: { dir: 'log', timeoutMs: 30_000 } }).catch(() => {})
+    await world.run(200)
+    world.stall('sync', 'a')
+    const fromMs = world.nowMs
+    const [b] = await world.restart('b', 'c')
+    expect(world.nowMs - fromMs).toBeLessThan(6_000)
+    expect(b.texts[0]).toBe('confirmed')
+  })
+
   test.runIf(SLOW)('succeeds if each call of the disks takes half a second', async () => {
     const world = await afterPowerCut()
     for (const name of NAMES) world.disk(name, 'log').delayMs = 500
