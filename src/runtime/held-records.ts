@@ -20,6 +20,9 @@ export class HeldRecords {
   readonly #bytesMax: number
   #records: HeldRecord[] = []
   #bytes = 0
+  /** Index of the last message that the joiner has delivered. */
+  #index = 0
+  #awaited: { readonly index: number; readonly act: () => void } | undefined
 
   /** @param bytesMax  size of the messages that are kept in memory */
   constructor(bytesMax: number) {
@@ -32,12 +35,22 @@ export class HeldRecords {
     for (const record of records) {
       this.#records.push(record)
       this.#bytes += record.bytes
+      this.#index = record.index
     }
+    if (this.#awaited !== undefined && this.#awaited.index <= this.#index) this.#awaited.act()
     if (this.#bytes <= this.#bytesMax) return false
     this.missing = this.#records.findLast(({ bytes }) => bytes > 0)!.index
     this.#records = this.#records.filter(({ bytes }) => bytes === 0)
     this.#bytes = 0
     return true
+  }
+
+  /** Resolves when the message `index` has been added, or precedes the first view. One call at a time. */
+  whenAdded(index: number): Promise<void> {
+    return new Promise(act => {
+      if (index <= this.#index) act()
+      else this.#awaited = { index, act }
+    })
   }
 
   /** Removes and returns the views that come before the message `index`. */

@@ -296,6 +296,11 @@ export class Journal {
     return missing
   }
 
+  /** While the log of another member arrives: resolves when this one has delivered the message `index` itself. */
+  async whenHeld(index: number): Promise<void> {
+    await this.#held?.whenAdded(index)
+  }
+
   /** The log of another member has arrived. Its records are followed by those since then. */
   release(): void {
     const held = this.#held?.end(this.persisted.index) ?? []

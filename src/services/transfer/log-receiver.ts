@@ -88,6 +88,9 @@ export class LogReceiver {
       else if (message[0] === 'end') {
         if (persisted.index < expected)
           throw this.#failure(`it ends at message ${persisted.index} instead of ${expected}`)
+        // The provider's checkpoint or last record may be ahead of this member's deliveries (R21).
+        await journal.whenHeld(Math.max(persisted.index, persisted.saved))
+        if (this.#isOver) return
         const missing = journal.takeMissing()
         if (missing === 0) return host.completed()
         expected = missing

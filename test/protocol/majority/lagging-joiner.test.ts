@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest'
+import { MajorityWorld } from './world.js'
+
+test('a joiner misses no message if it lags behind the checkpoint that it receives (R21)', async () => {
+  const world = new MajorityWorld()
+  const [a] = await world.found()
+  const d = await world.spawn('d')
+  const connect = world.partition(['d'])
+  await world.runUntil(() => a.group.view.members.length === 3)
+  for (const text of ['trimmed', 'trimmed too']) {
+    await world.confirm(a, text)
+    await world.until(a.group.checkpoint())
+  }
+  // d joins again, but its request for the log is lost, and so are the next messages.
+  world.drop(({ from, isData, control }) => from === 'd' && !isData && control === null)
+  connect()
+  await world.runUntil(() => a.group.view.members.length === 4)
+  await world.run(20)
+  world.drop(({ from, to, isData, control }) => (isData ? to === 'd' : from === 'd' && control === null))
+  const sendBoth = async () => {
+    await a.group.send('in the checkpoint')
+    await Promise.all([a.group.checkpoint(), a.group.send('after it')])
+  }
+  await world.until(sendBoth())
+  world.drop(({ to, isData }) => isData && to === 'd')
+  await world.run(300)
+  world.drop(() => false)
+  await world.run(2_000)
+  expect(d.texts).toEqual(['trimmed', 'trimmed too', 'in the checkpoint', 'after it'])
+})
