@@ -1,6 +1,6 @@
 import { optionError } from '../errors.js'
 import { fromHex, randomId } from '../wire/bytes.js'
-import { reformedAfter } from '../wire/reforms.js'
+import { reformedAfter, reformIndexOf } from '../wire/reforms.js'
 import { encodeView, type Peer } from '../wire/view-codec.js'
 import type { Disk, StartTimer } from './disk.js'
 import { openLog } from './disk-log.js'
@@ -41,7 +41,8 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
   const writer = toolWriter(log)
   try {
     const persisted = await readPersistentState(log)
-    const { last, index, isSalvaged } = persisted
+    const { last, isSalvaged } = persisted
+    const index = reformIndexOf(persisted)
     const self = memberOf(persisted)
     if (last === undefined || self === undefined) {
       throw optionError(`The member of the log in ${disk.path} has been in no view.`)

@@ -47,6 +47,8 @@ export interface LoggedKnowledge {
   readonly last: { readonly view: AgreedView } | undefined
   /** Index of the last message. */
   readonly index: number
+  /** Index of the last message in its checkpoint. */
+  readonly saved?: number
   /** Incarnations of the member since its last view. */
   readonly lives: ReadonlySet<string>
   /** The highest ballot of a restart that the member has promised. */

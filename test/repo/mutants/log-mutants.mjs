@@ -317,6 +317,20 @@ export const logMutants = [
     'protocol/recovery/divided-records',
   ),
   mutant(
+    'ends a transfer ahead of the deliveries (R21)',
+    'services/transfer/log-receiver.ts',
+    'await journal.whenHeld(',
+    'void journal.whenHeld(',
+    'protocol/majority/lagging-joiner',
+  ),
+  mutant(
+    're-forms a group behind its checkpoint',
+    'wire/reforms.ts',
+    'Math.max(index, saved)',
+    'Math.max(index, 0 * saved)',
+    'protocol/operator/salvage',
+  ),
+  mutant(
     'keeps a log whose checkpoint has orphans (R18)',
     'services/transfer/log-sender.ts',
     'common < saved || ',
