@@ -152,6 +152,7 @@ export class PersistentState {
     this.#lastNumber = record.number
     this.#apply(record)
     this.records.add(record.number, this.index, bodyBytes)
+    if (typeOf(record) === 'cut') this.records.mark()
   }
 
   /** A checkpoint has replaced the records up to number `upTo`, and the messages up to index `from`. */

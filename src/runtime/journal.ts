@@ -281,7 +281,6 @@ export class Journal {
 
   #appendCut(entry: LogEntry): void {
     this.append([entry], false)
-    this.persisted.records.mark()
     this.#dueTrim = undefined
   }
 

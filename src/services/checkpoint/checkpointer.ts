@@ -177,8 +177,7 @@ export class Checkpointer {
       if (before !== undefined && (before.states.index > index || isInUse)) return { index: before.states.index }
       const replicas = await this.#replicas.collect()
       for (const name of replicas.pinning) this.#warnings.pinned(name)
-      await this.#write(draft, replicas, before)
-      return { index }
+      return { index: (await this.#write(draft, replicas, before)) ? index : (before?.states.index ?? 0) }
     })
   }
 
@@ -236,8 +235,9 @@ export class Checkpointer {
       const before = await this.#last()
       if (this.isClosed || this.#journal.isIncomplete) return false
       const { states, chunks } = await fetch(before?.states.index ?? 0, persisted.index)
-      if (!this.#advances(states.index, before)) return false
-      await this.#store(states, this.#journal.recordOf(states.index), chunks)
+      const upTo = this.#journal.recordOf(states.index)
+      if (!this.#advances(states.index, before) || persisted.isCut(upTo, lastIndexIn(states))) return false
+      await this.#store(states, upTo, chunks)
       persisted.saved = Math.max(persisted.saved, lastIndexIn(states))
       this.#trimTo(before)
       return true
@@ -292,11 +292,18 @@ export class Checkpointer {
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
     const replicas = await this.#replicas.collect()
     if (replicas.pinning.length > 0) return replicas
-    await this.#write(draft, replicas, before)
-    return 'saved'
+    return (await this.#write(draft, replicas, before)) ? 'saved' : 'later'
   }
 
-  async #write(draft: Draft, { snapshots, pinning }: CollectedStates, before: LoadedState | undefined): Promise<void> {
+  /**
+   * Resolves to false, and writes nothing, if the checkpoint would precede a cut although a state has later messages.
+   * Those would look like orphans, and void it.
+   */
+  async #write(
+    draft: Draft,
+    { snapshots, pinning }: CollectedStates,
+    before: LoadedState | undefined,
+  ): Promise<boolean> {
     const { persisted } = this.#journal
     const { index } = draft
     const isCarriedOver = draft.data === undefined && before?.states.stateless === false
@@ -308,9 +315,11 @@ export class Checkpointer {
     const from = before === undefined ? 0 : before.states.index - before.states.lag
     const lag = pinning.length === 0 ? 0 : index - from
     const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag, features: FEATURES }
+    if (persisted.isCut(upTo, lastIndexIn(states))) return false
     persisted.saved = Math.max(persisted.saved, lastIndexIn(states))
     await this.#store(states, upTo, stateChunks(replicas, application))
     this.#trimTo(before)
+    return true
   }
 
   /** The log since the checkpoint before the newest one stays, because other members may lack these messages. */

@@ -117,3 +117,22 @@ test('a map loses its orphans, also if no other member has opened it', async () 
   await world.until(replaced)
   expect([...(await world.openMap(b)).keys()]).toEqual(['kept'])
 })
+
+test('a checkpoint at an index before removed orphans does not void the last one', async () => {
+  const map = await world.openMap(a)
+  let index = 0
+  a.group.on('message', message => {
+    index = message.index!
+  })
+  await world.fill(a)
+  const given = { index, data: JSON.stringify(a.texts) }
+  await world.until(a.group.checkpoint(given))
+  await world.until(map.set('kept', 1))
+  const b = await orphan(() => map.set('lost', 2))
+  await rejoin()
+  await world.until(map.set('later', 3))
+  expect(await world.until(a.group.checkpoint(given))).toEqual({ index: given.index })
+  await world.run(500)
+  world.crash('a')
+  expect((await world.restart('a'))[0].texts).toEqual(b.texts)
+})

@@ -331,6 +331,13 @@ export const logMutants = [
     'protocol/operator/salvage',
   ),
   mutant(
+    'writes a checkpoint that an earlier cut voids',
+    'services/checkpoint/checkpointer.ts',
+    'if (persisted.isCut(upTo, lastIndexIn(states))) return false',
+    '',
+    'protocol/recovery/orphans',
+  ),
+  mutant(
     'keeps a log whose checkpoint has orphans (R18)',
     'services/transfer/log-sender.ts',
     'common < saved || ',

@@ -46,8 +46,11 @@ export class Orders implements Application {
     if (this.process.group !== undefined) this.process.leave().catch(() => {})
   }
 
-  checkpoint(): void {
-    this.process.group?.checkpoint().catch(error => this.#note(error))
+  /** @param lag  if given, the checkpoint is an explicit one without that many of the last messages */
+  checkpoint(lag?: number): void {
+    const lines = lag === undefined ? [] : this.lines.slice(0, Math.max(0, this.lines.length - lag))
+    const given = lines.length === 0 ? undefined : { index: lines.at(-1)!.index, data: JSON.stringify(lines) }
+    this.process.group?.checkpoint(given).catch(error => this.#note(error))
   }
 
   async #run(): Promise<void> {

@@ -198,9 +198,15 @@ class RecoveryRun {
       }
     }
     await this.#gather()
+    this.#checkpoint(survivor)
     this.#sim.pause(survivor, this.#random.pick([0, 40, 40]))
     await stream(15)
     await this.#orphan(survivor, () => stream(3))
+    if (this.#random.chance(0.5)) return
+    await this.#gather()
+    await stream(15)
+    this.#checkpoint(survivor)
+    await this.#sim.run(100)
   }
 
   /** The survivor delivers messages that the others lose with their power. They restart without it. */
@@ -241,7 +247,9 @@ class RecoveryRun {
   }
 
   #checkpoint(host: string): void {
-    if (this.#program.hasState || !this.#hasMessages) this.#cluster.application(host)?.checkpoint()
+    // Before 0.4: a checkpoint that lags behind removed orphans voids the last one.
+    const lag = this.#cluster.runsOlderRelease ? undefined : this.#random.pick([undefined, undefined, undefined, 0, 20])
+    if (this.#program.hasState || !this.#hasMessages) this.#cluster.application(host)?.checkpoint(lag)
   }
 
   #kill(hosts: readonly string[]): void {
