@@ -10,6 +10,8 @@ export const STATUS_MS = 250
 export const LEASE_MS = 1_000
 /** The clocks of two hosts may differ in speed by this part. */
 export const CLOCK_MARGIN = 0.1
+/** How long the members of a new view wait for the lease of a former one that may still be alive. */
+export const HANDOVER_MS = LEASE_MS * (1 + CLOCK_MARGIN)
 
 /** Bounds on the random interval of beacons. */
 export const BEACON_MS_MIN = 375

@@ -3,7 +3,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 
-test('after a restart of the servers, a lock waits for a silent host that a client knows to have the current table', async () => {
+test('after a restart of the servers, a lock waits for a silent host with the only table until its lease has ended', async () => {
   const sim = new Simulation({ seed: 1 })
   const start = (name: string, voter = true) =>
     sim.join('shop', { name, voter, waiting() {}, logger: { info() {}, warn() {} } })
@@ -11,13 +11,12 @@ test('after a restart of the servers, a lock waits for a silent host that a clie
   await sim.until(ReplicatedMap.open(client, 'stock').then(map => map.set('tea', 3)))
   await sim.until(lock(a, 'job', () => {}))
   await sim.run(100)
-  const heal = sim.partition(['a'])
+  sim.partition(['a'])
   await sim.runUntil(() => client.view.members.length === 3)
   for (const name of 'bc') sim.crash(name)
   const restarted = await start('b')
   await sim.runUntil(() => restarted.view.members.length === 2)
   const granted = lock(restarted, 'job', () => 'granted')
-  expect(await sim.until(Promise.race([granted, sim.sleep(3_000).then(() => 'waits')]))).toBe('waits')
-  heal()
-  expect(await sim.until(granted)).toBe('granted')
+  expect(await sim.until(Promise.race([granted, sim.sleep(1_000).then(() => 'waits')]))).toBe('waits')
+  expect(await sim.until(granted, 500)).toBe('granted')
 })

@@ -1,11 +1,8 @@
 import type { Electorate } from '../../paxos/quorum.js'
 import { hasFeature, TENURE } from '../../wire/features.js'
-import { CLOCK_MARGIN, LEASE_MS } from '../../wire/timing.js'
+import { CLOCK_MARGIN, HANDOVER_MS, LEASE_MS } from '../../wire/timing.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import { NEVER } from '../failure/failure-detector.js'
-
-/** How long the members of a new view wait for the lease of a former one that may still be alive. */
-const HANDOVER_MS = LEASE_MS * (1 + CLOCK_MARGIN)
 
 /**
  * For how long after a voter's last echo a view change counts as a further echo. Members send no echoes while the view

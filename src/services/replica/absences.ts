@@ -31,10 +31,10 @@ export class Absences {
     this.#sinceMs.clear()
   }
 
-  /** Whether all these holders have been absent for ABSENCE_MS. If not, `due` is called later. */
-  areLong(holders: readonly Holder[]): boolean {
+  /** Whether all these holders have been absent for `ms`. If not, `due` is called later. */
+  areLong(holders: readonly Holder[], ms = ABSENCE_MS): boolean {
     const { clock, driver } = this.#context
-    const atMs = Math.max(...holders.map(({ process }) => this.#sinceMs.get(process)!)) + ABSENCE_MS
+    const atMs = Math.max(...holders.map(({ process }) => this.#sinceMs.get(process)!)) + ms
     const waitMs = atMs - clock.now()
     if (waitMs > 0 && atMs < this.#alarmMs) {
       this.#alarmMs = atMs

@@ -1,5 +1,6 @@
 import type { Member, View } from '../../types.js'
 import { FEATURES, hasFeature, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
+import { HANDOVER_MS } from '../../wire/timing.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { ABSENCE_MS, Absences } from './absences.js'
@@ -68,7 +69,7 @@ export class DirectoryLocator implements Locator {
     this.#notices = notices
     this.#process = states.context.self.incarnation
     this.#absences = new Absences(states.context, () => {
-      for (const name of this.round?.directory?.entries.keys() ?? []) this.#giveUp(name)
+      if (this.round?.directory !== undefined) this.#review(this.round.directory.entries.keys())
     })
     this.#formerMembers = new FormerMembers(states.context, () => {
       if (this.round?.isReportHeld) this.report()
@@ -429,9 +430,10 @@ export class DirectoryLocator implements Locator {
     // This copy is elected next if the holder fails before it has sent its own.
     if (loss !== undefined) copy.noteLoss()
     const holders = this.#providersOf(copy, directory, self)
-    const isWaitUseless = copy.machine.expendable
-      ? directory.awaited(name).length > 0
-      : directory.awaitsStaleLeases(name)
+    const awaited = directory.awaited(name)
+    const isWaitUseless =
+      awaited.length > 0 &&
+      (copy.machine.expendable || (copy.traits.isLeased && this.#absences.areLong(awaited, HANDOVER_MS)))
     if (holders.length > 0) {
       // Joiners that come together choose different providers.
       const provider = holders[view.members.findIndex(({ incarnation }) => incarnation === self) % holders.length]

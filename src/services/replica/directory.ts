@@ -117,12 +117,6 @@ export class Directory {
     return entry.absent.filter(({ count }) => count > best)
   }
 
-  /** Whether a leased state waits only for outdated copies, whose leases have all ended. */
-  awaitsStaleLeases(name: string): boolean {
-    const awaited = traitsOf(name).isLeased ? this.awaited(name) : []
-    return awaited.length > 0 && awaited.every(({ count }) => count < this.#entries.get(name)!.version.count)
-  }
-
   /** The absent holders of a state that the group has closed, if all their copies are outdated. */
   outdated(name: string): readonly Holder[] {
     const entry = this.#entries.get(name)

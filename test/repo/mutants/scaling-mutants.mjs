@@ -126,10 +126,10 @@ export const scalingMutants = [
     'wire/fuzz',
   ),
   mutant(
-    'locks do not wait for a host with a current table',
-    'services/replica/directory',
-    'count < this.#entries.get(name)!.version.count',
-    'true',
+    'locks do not wait for the lease of a host with the only table',
+    'services/replica/directory-locator',
+    'areLong(awaited, HANDOVER_MS)',
+    'areLong(awaited, 0 * HANDOVER_MS)',
     'recipes/absent-lock-table',
   ),
   mutant(
