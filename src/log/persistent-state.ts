@@ -83,6 +83,16 @@ export class PersistentState {
     return Math.max(this.#index, this.from)
   }
 
+  /**
+   * The view and the message after which a group continues that is re-formed from this log. That undoes an unfinished
+   * replacement. The checkpoint of a damaged log can be ahead of its records, and its states would skip new changes.
+   */
+  get reformBase(): { readonly view: AgreedView | undefined; readonly index: number } {
+    const { index, saved } = this.#staged ?? this
+    const end = this.#staged?.number ?? Number.POSITIVE_INFINITY
+    return { view: this.views.findLast(({ number }) => number < end)?.view, index: Math.max(index, saved) }
+  }
+
   /** Index of the last message that is not of the channel with that tag, or 0 if the log shows none. */
   indexOutside(tag: number): number {
     return [...this.#channelIndexes].reduce((max, [channel, last]) => (channel === tag ? max : Math.max(max, last)), 0)

@@ -1,6 +1,6 @@
 import { optionError } from '../errors.js'
 import { fromHex, randomId } from '../wire/bytes.js'
-import { reformedAfter, reformIndexOf } from '../wire/reforms.js'
+import { reformedAfter } from '../wire/reforms.js'
 import { encodeView, type Peer } from '../wire/view-codec.js'
 import type { Disk, StartTimer } from './disk.js'
 import { openLog } from './disk-log.js'
@@ -42,7 +42,7 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
   try {
     const persisted = await readPersistentState(log)
     const { last, isSalvaged } = persisted
-    const index = reformIndexOf(persisted)
+    const { index } = persisted.reformBase
     const self = memberOf(persisted)
     if (last === undefined || self === undefined) {
       throw optionError(`The member of the log in ${disk.path} has been in no view.`)

@@ -25,9 +25,9 @@ function historyOf(
   lineage: string | null,
 ): Standing['history'] {
   if (memory !== undefined) {
-    const view = memory.last?.view
-    if (view === undefined || isUnused(view, memory.index)) return null
-    return { lineage: view.lineage, era: view.era, view: view.id, index: memory.index, isLogged: true }
+    const { view, index } = memory.reformBase
+    if (view === undefined || isUnused(view, index)) return null
+    return { lineage: view.lineage, era: view.era, view: view.id, index, isLogged: true }
   }
   if (lineage === null || !decisions.wasEnrolled) return null
   // The state of a member that rejoins is older than that of any view.

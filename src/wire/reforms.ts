@@ -14,13 +14,6 @@ export function reformsOf(view: AgreedView, writeIndex: number): Reforms {
   return hasWritten ? { reforms: (reforms ?? 0) + 1, reformedAt: undefined } : { reforms, reformedAt }
 }
 
-/**
- * The index after which a group continues that is re-formed from a log. The checkpoint of a damaged or incomplete log
- * can be ahead of its records, and its states would skip new changes up to there.
- */
-export const reformIndexOf = ({ index, saved = 0 }: { readonly index: number; readonly saved?: number }): number =>
-  Math.max(index, saved)
-
 /** The re-forms of the view that re-forms a group whose log ends with `last`, and with the message `index`. */
 export const reformedAfter = (last: AgreedView | undefined, index: number, writeIndex: number): Reforms => ({
   reforms: last && reformsOf(last, writeIndex).reforms,

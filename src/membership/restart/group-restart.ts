@@ -47,8 +47,8 @@ export interface LoggedKnowledge {
   readonly last: { readonly view: AgreedView } | undefined
   /** Index of the last message. */
   readonly index: number
-  /** Index of the last message in its checkpoint. */
-  readonly saved?: number
+  /** The view and the message after which a group continues that is re-formed from this log. */
+  readonly reformBase: { readonly view: AgreedView | undefined; readonly index: number }
   /** Incarnations of the member since its last view. */
   readonly lives: ReadonlySet<string>
   /** The highest ballot of a restart that the member has promised. */

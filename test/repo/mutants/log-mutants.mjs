@@ -324,8 +324,15 @@ export const logMutants = [
     'protocol/majority/lagging-joiner',
   ),
   mutant(
+    're-forms a group at the end of an unfinished replacement',
+    'log/persistent-state.ts',
+    'this.#staged ?? this',
+    'this',
+    'protocol/operator/reform-during-transfer',
+  ),
+  mutant(
     're-forms a group behind its checkpoint',
-    'wire/reforms.ts',
+    'log/persistent-state.ts',
     'Math.max(index, saved)',
     'Math.max(index, 0 * saved)',
     'protocol/operator/salvage',
