@@ -286,7 +286,9 @@ export class FailureDetector {
   #updateGapEstimate(rank: number): void {
     const receivedAtMs = this.#signs.receivedAtMs[rank]
     if (receivedAtMs === this.#seenAtMs[rank]) return
-    const gapMs = receivedAtMs - Math.max(this.#seenAtMs[rank], this.#sinceMs)
+    const silenceMs = receivedAtMs - Math.max(this.#seenAtMs[rank], this.#sinceMs)
+    // A longer silence was an outage. Counted in full, it would hide the next failure for as long.
+    const gapMs = Math.min(silenceMs, this.#limitMs(rank))
     this.#seenAtMs[rank] = receivedAtMs
     this.#refusals[rank] = 0
     this.#isVerifying[rank] = false

@@ -304,6 +304,13 @@ export const viewMutants = [
     ],
   },
   {
+    name: 'takes an outage for a usual silence',
+    file: 'src/membership/failure/failure-detector.ts',
+    find: 'Math.min(silenceMs, this.#limitMs(rank))',
+    replace: 'silenceMs',
+    tests: ['test/protocol/scenarios/adaptive-timeout.test.ts'],
+  },
+  {
     name: 'clears crashed members of suspicion after its own pause',
     file: 'src/membership/failure/failure-detector.ts',
     find: 'return this.#suspects.has(rank) ? NEVER : Math.max(',
