@@ -37,7 +37,13 @@ export interface Feedback {
   /** Whether a member's position in this member's stream is its own, rather than the minimum of its section. */
   isExact(rank: number): boolean
   /** Ranks of the members that keep this one waiting, and do not answer. */
-  unreachable(nowMs: number): readonly number[]
+  unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[]
+}
+
+/** What feedback needs of the failure detector. */
+export interface FailureTimeouts {
+  /** How long a stall of that member, from `fromMs` on, must not cost it its place in the view. */
+  toleratedMs(rank: number, fromMs: number): number
 }
 
 /** The parts of a view's streams that feedback uses. */

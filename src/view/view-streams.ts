@@ -18,7 +18,7 @@ import type { AgreedView } from '../wire/view-codec.js'
 import { CausalStamp } from './causal-stamp.js'
 import { Contacts } from './contacts.js'
 import { congestionControlOf, type Environment, throttleOf } from './environment.js'
-import type { Feedback, FeedbackOptions } from './feedback.js'
+import type { FailureTimeouts, Feedback, FeedbackOptions } from './feedback.js'
 import { LossRecovery } from './loss-recovery.js'
 import { Commits } from './majority/commits.js'
 import { LagMeter } from './majority/lag-meter.js'
@@ -387,8 +387,8 @@ export class ViewStreams {
     return this.#stability.of(rank)
   }
 
-  unreachable(nowMs: number): readonly number[] {
-    return this.#feedback.unreachable(nowMs)
+  unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[] {
+    return this.#feedback.unreachable(nowMs, timeouts)
   }
 
   wedge(): number[] {

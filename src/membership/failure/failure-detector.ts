@@ -162,6 +162,11 @@ export class FailureDetector {
     return rank === this.#self || signAtMs > this.#freshFromMs
   }
 
+  /** How long a stall of that member, from `fromMs` on, must not cost it its place in the view. */
+  toleratedMs(rank: number, fromMs: number): number {
+    return this.#silenceMsMin + this.#patienceMs(rank, fromMs)
+  }
+
   /** The member's host reports that its process is gone. */
   isDead(rank: number): boolean {
     return this.#refusals[rank] >= REFUSALS

@@ -109,7 +109,7 @@ export class SuspicionReports {
 
   /** @param probe  probes a member */
   due(nowMs: number, probe: (rank: number) => void): void {
-    const unreachable = this.#streams.unreachable(nowMs)
+    const unreachable = this.#streams.unreachable(nowMs, this.#detector)
     const isSame =
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable

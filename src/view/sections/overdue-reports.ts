@@ -1,7 +1,7 @@
 import type { tutti } from '../../wire/generated/control.js'
 import { distance } from '../../wire/seqno.js'
 import { STATUS_MS } from '../../wire/timing.js'
-import type { FeedbackOptions } from '../feedback.js'
+import type { FailureTimeouts, FeedbackOptions } from '../feedback.js'
 import { laggingReadersOf } from '../send-limit.js'
 
 /** Round trips after which the reports of a section are overdue: data, tally and report make one and a half. */
@@ -12,9 +12,10 @@ const DIRECT_MS = 100
 const DIRECT_IDLE_MS = 1_000
 /** The most members that one tail probe asks directly. Under overload, all of them would be late for all senders. */
 const DIRECT_MEMBERS_MAX = 64
-/** A member is unreachable if it has answered none of this many direct requests in this time. */
-const UNREACHABLE_REQUESTS = 8
-const UNREACHABLE_MS = 1_500
+/** A member is unreachable if it has answered none of the direct requests in this time. */
+const UNREACHABLE_MS = 1_200
+/** As many as the slowest tail probes carry in that time. A sender that has stalled has sent fewer. */
+const UNREACHABLE_REQUESTS = Math.ceil(UNREACHABLE_MS / STATUS_MS)
 
 interface Requests {
   readonly sinceMs: number
@@ -102,10 +103,11 @@ export class OverdueReports {
     return { sections, waiting }
   }
 
-  unreachable(nowMs: number): number[] {
+  unreachable(nowMs: number, timeouts: FailureTimeouts): number[] {
     const ranks: number[] = []
     for (const [rank, { sinceMs, count }] of this.#requests) {
-      if (count >= UNREACHABLE_REQUESTS && nowMs - sinceMs >= UNREACHABLE_MS) ranks.push(rank)
+      if (count < UNREACHABLE_REQUESTS) continue
+      if (nowMs - sinceMs >= Math.max(UNREACHABLE_MS, timeouts.toleratedMs(rank, sinceMs))) ranks.push(rank)
     }
     return ranks.length === 0 ? ranks : this.#late().filter(rank => ranks.includes(rank))
   }

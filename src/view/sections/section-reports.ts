@@ -4,7 +4,7 @@ import type { Control } from '../../wire/control-codec.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { distance, earlier, serial } from '../../wire/seqno.js'
 import { STATUS_MS } from '../../wire/timing.js'
-import type { Feedback, FeedbackOptions } from '../feedback.js'
+import type { FailureTimeouts, Feedback, FeedbackOptions } from '../feedback.js'
 import { Heartbeats } from '../heartbeats.js'
 import { SafeReports } from '../safe-reports.js'
 import type { ArrivalReport } from '../send-stream.js'
@@ -91,8 +91,8 @@ export class SectionReports implements Feedback {
     return this.#overdue.isExact(rank)
   }
 
-  unreachable(nowMs: number): readonly number[] {
-    return this.#overdue.unreachable(nowMs)
+  unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[] {
+    return this.#overdue.unreachable(nowMs, timeouts)
   }
 
   receive(rank: number, { tally, report, announce, beat }: Control, nowMs: number): boolean {

@@ -258,6 +258,24 @@ describe('reports', () => {
     },
   )
 
+  test.runIf(SLOW)('a safe message waits for about 3 s if its sender cannot hear a head', async () => {
+    const world = await largeGroup()
+    listen(world)
+    world.cut('h', 'a')
+    await world.until(world.groups.a.channel('c').send('waits', { safe: true }), 3_200)
+    expect(namesAt(world, 'a')).toBe('abcdefgijkl')
+  })
+
+  test.runIf(SLOW).each(['c', 'f', 'h'])('senders wait for %s during a stall within failureTimeoutMs', async name => {
+    const world = await largeGroup({ failureTimeoutMs: 5_000 })
+    listen(world)
+    world.pause(name, 4_500)
+    await world.until(
+      Promise.all([...'abj'].map(from => world.groups[from].channel('c').send('waits', { safe: true }))),
+    )
+    expect(namesAt(world, 'a')).toBe(NAMES.join(''))
+  })
+
   test.runIf(SLOW)(
     'a voter that was deaf withdraws its accusations during a view change that needs its vote',
     async () => {

@@ -55,6 +55,13 @@ export const followerMutants = [
     tests,
   },
   {
+    name: 'followers: accuses a stalled member before the failure timeout',
+    file: 'src/view/sections/overdue-reports.ts',
+    find: 'timeouts.toleratedMs(rank, sinceMs)',
+    replace: '0',
+    tests,
+  },
+  {
     name: 'followers: never bypasses a head',
     file: 'src/view/sections/overdue-reports.ts',
     find: 'if (waitedMs < DIRECT_MS) return',
