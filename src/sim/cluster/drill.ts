@@ -1,6 +1,6 @@
 import { type ClusterFault, DISK_FAULTS } from './fault-kinds.js'
 import { TROUBLES, timeWritesBeside } from './laggard.js'
-import { MOVES, type Move, type MoveSite, Moves } from './moves.js'
+import { CALM_MS, MOVES, type Move, type MoveSite, Moves } from './moves.js'
 import { majorityOf } from './options.js'
 
 /** These leave a majority of the hosts healthy, so the group must keep working however long they last. */
@@ -23,8 +23,6 @@ const LASTING_FAULTS = [
 
 /** The share of the runs that end with a drill. */
 const DRILLS = 0.5
-/** The last changes of seats, and the backlogs of the applications, end in this time. */
-const CALM_MS = 1_000
 const LASTING_MS = 8_000
 /** A restarted member rejoins in this time, and a full disk is tried again. */
 const AFTERMATH_MS = 1_500

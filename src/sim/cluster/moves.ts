@@ -32,6 +32,8 @@ export interface MoveSite {
   allowed<Fault extends ClusterFault | Move>(faults: readonly Fault[]): Fault[]
 }
 
+/** The last changes of seats, and the backlogs of logs and applications, end in this time. */
+export const CALM_MS = 1_000
 /** How long the operator waits for a `join`. */
 const JOIN_MS = 10_000
 const LOOK_MS = 200
@@ -107,6 +109,8 @@ export class Moves implements Record<Move, () => Promise<void>> {
     const [survivor, ...lost] = this.#servers
     // The old servers may return before all of them have been replaced.
     const successors = lost.map(successorOf).slice(this.#site.random.pick([0, 1, 1]))
+    // A re-form loses what the survivor lacks, and one that has just rejoined is still catching up.
+    await cluster.mustSettle({ calmMs: CALM_MS })
     cluster.crash(lost, { losesPower: true })
     for (const host of lost) cluster.remove(host)
     await this.#site.work(3_000)
