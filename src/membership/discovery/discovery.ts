@@ -8,6 +8,7 @@ import { VERSION } from '../../wire/header.js'
 import { JOIN_MS_MAX, JOIN_MS_MIN, OWN_LINEAGE_MS, SEARCH_MS } from '../../wire/timing.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
+import { PROVISIONAL_FORKS } from '../quorum/precedence.js'
 import { AnnouncedLogs, announcedLogOf } from '../restart/announced-logs.js'
 import { GroupRestart, originIn } from '../restart/group-restart.js'
 import { isBlank, missing } from '../restart/restart-rules.js'
@@ -93,6 +94,8 @@ export class Discovery {
   readonly #heardAtMs = new LRUCache<string, number>({ max: CROWD })
   /** The last member that has invited this one or sent a beacon. */
   #coordinator: Endpoint | undefined
+  /** Other frames may come from a lineage that must not delay this member's restart. */
+  #heedsOnlyBeacons = false
   readonly #signs: Signs = {
     group: false,
     answerAtMs: Number.NEGATIVE_INFINITY,
@@ -128,7 +131,7 @@ export class Discovery {
     const { self, memory, random, decisions, profile } = options
     // A joiner whose `join` has not resolved holds no state of its group, which may have ended since.
     const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
-    const hasHistory = memory?.last !== undefined && !this.hasBlankLog
+    const hasHistory = this.#hasHistory
     // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
     const foundAfterMs = {
       new: hasHistory ? Number.POSITIVE_INFINITY : SEARCH_MS,
@@ -153,6 +156,11 @@ export class Discovery {
   get hasBlankLog(): boolean {
     const { memory } = this.#options
     return memory?.last !== undefined && isBlank({ view: memory.last.view, index: memory.index, vote: memory.vote })
+  }
+
+  /** Whether this member's log is that of an established group, even one without messages. */
+  get #hasHistory(): boolean {
+    return this.#options.memory?.last !== undefined && !this.hasBlankLog
   }
 
   get deadlineMs(): number {
@@ -218,9 +226,10 @@ export class Discovery {
    */
   onRefuse(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
     if (!this.#isFor(refuse)) return false
-    // The refusal comes from a group of an older release that keeps no logs, so not from the group of this member's
-    // log.
-    if (refuse.code === 'ERR_TUTTI_OPTION' && this.#origin !== undefined) return false
+    // Members without logs may have started first. Only a beacon shows whether this member has to fit their group.
+    const isHeeded = this.#coordinator !== undefined && isSame(this.#coordinator, from)
+    if (refuse.code === 'ERR_TUTTI_OPTION' && !isHeeded && (this.#hasHistory || this.#origin !== undefined))
+      return false
     this.#signs.refusedAtMs = nowMs
     return this.#lineage === null || this.#options.decisions.lastMembers.some(({ endpoint }) => isSame(endpoint, from))
   }
@@ -235,7 +244,7 @@ export class Discovery {
    * member's log.
    */
   onGroupFrame(nowMs: number): void {
-    if (this.#origin === undefined) this.#onGroupFound(true, nowMs)
+    if (this.#origin === undefined && !this.#heedsOnlyBeacons) this.#onGroupFound(true, nowMs)
   }
 
   #onGroupFound(canDecide: boolean, nowMs: number): void {
@@ -253,7 +262,13 @@ export class Discovery {
    * The coordinator of a group has sent a beacon. Its members may be missing from this member's peers, so the request
    * goes to its endpoint.
    */
-  onBeacon({ lineage, origin, canDecide }: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
+  onBeacon(beacon: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
+    const { lineage, origin, canDecide, forks, substance } = beacon
+    // Members without logs that still wait for their group join this one's as soon as it has restarted.
+    if (this.#hasHistory && forks === PROVISIONAL_FORKS && !substance?.logged) {
+      this.#heedsOnlyBeacons = true
+      return
+    }
     const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
     if (this.#origin !== undefined && this.#origin !== theirs) return
     const own = this.#excludedBy

@@ -144,6 +144,32 @@ describe('a member without a log in a group with logs', () => {
     expect(again.texts).toEqual(['one', 'two'])
   })
 
+  test('lets servers restart whose logs have no messages yet, while it waits for them', async () => {
+    const world = new LoggedWorld()
+    await world.startThree()
+    world.cutPower('a', 'b', 'c')
+    const joining = world.spawn('guest', { ...GUEST, expect: 2 })
+    await world.run(1_000)
+    const first = world.spawn('a')
+    await world.run(2_000)
+    const [a, , guest] = await Promise.all([first, world.spawn('b'), joining])
+    await world.confirm(guest, 'one')
+    await world.run(100)
+    expect(a.texts).toEqual(['one'])
+  })
+
+  test.each([
+    ['a log without messages, once it has a group of its own', {}, 'a'],
+    ['a new log, even while it waits', { expect: 2 }, 'd'],
+  ])('refuses %s', async (_, options, name) => {
+    const world = new LoggedWorld()
+    await world.startThree()
+    world.cutPower('a', 'b', 'c')
+    void world.spawn('guest', { ...GUEST, ...options }).catch(() => {})
+    await world.run(1_000)
+    await expect(world.spawn(name)).rejects.toThrow('the members of the group keep no logs')
+  })
+
   test('sends messages for the log also while it is excluded', async () => {
     const world = new LoggedWorld()
     const [a] = await world.startThree()

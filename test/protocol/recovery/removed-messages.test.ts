@@ -153,3 +153,11 @@ test('a log that is only old is replaced without a report', async () => {
   expect(c.texts).toEqual(a.texts)
   expect([world.removals, world.warnings, world.kept('c')]).toEqual([[], [], []])
 })
+
+test('a server that starts from a copy of the disk of a running one is refused', async () => {
+  const world = new Copied({ servers: 3 })
+  const [a] = await world.restart('a', 'b', 'c')
+  await world.confirm(a, 'one')
+  world.putBack('d', world.copy('b'))
+  await expect(world.spawn('d')).rejects.toThrow('the log is a copy of that of the live member b')
+})

@@ -57,6 +57,20 @@ export const restartMutants = [
     '',
     'protocol/recovery/first-starts',
   ),
+  mutant(
+    'a log without messages defers to waiting members without logs',
+    'membership/discovery/discovery.ts',
+    'this.#heedsOnlyBeacons = true',
+    '',
+    'protocol/recovery/durable-sends',
+  ),
+  mutant(
+    'a log ignores the refusals of its own group',
+    'membership/discovery/discovery.ts',
+    ' && !isHeeded',
+    '',
+    'protocol/recovery/removed-messages',
+  ),
   {
     name: 'restarts: goes on although a re-formed group has sent an invitation',
     file: 'src/membership/restart/group-restart.ts',
