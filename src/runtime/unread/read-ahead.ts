@@ -129,9 +129,9 @@ export class ReadAhead {
     return Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windowsBytes)
   }
 
-  /** The most that this member reads ahead, in all allowances together. */
+  /** The most that this member reads ahead, in all allowances together. Without a view, no window waits for it. */
   get bytesMax(): number {
-    return ALLOWANCES * this.#allowedBytesMax
+    return this.#context.engine.status.hasView ? ALLOWANCES * this.#allowedBytesMax : 0
   }
 
   readonly #pollCalls = (): void => {

@@ -75,6 +75,27 @@ test.each(SEEDS)('a joiner founds a group if its own has excluded it and has end
   expect(j.group!.view.lineage).not.toBe(lineage)
 })
 
+test.each(SEEDS)('a joiner without the state outlasts the last messages of a lineage that ends (%i)', async seed => {
+  const sim = new Simulation({ seed })
+  sim.partition(['a', 'j'])
+  const b = await join(sim, 'b', { state: stateOf('b') })
+  await join(sim, 'c', { state: stateOf('c') })
+  await sim.until(ReplicatedMap.open(b, 'prices').then(prices => prices.set('tea', 3)))
+  const a = await join(sim, 'a', { state: { ...stateOf('a'), snapshot: () => new Promise(() => {}) } })
+  const state = stateOf('j')
+  const j = start(sim, 'j', { state })
+  await sim.runUntil(() => viewOf(a) === 'a (j)')
+
+  // Some of these become safe only with the decision to merge.
+  sim.heal()
+  while (viewOf(a) === 'a (j)') {
+    a.send('last', { safe: true }).catch(() => {})
+    await sim.run(0.5)
+  }
+  await sim.runUntil(() => j.group !== undefined)
+  expect([j.group!.view.lineage, state.value]).toEqual([b.view.lineage, 'b'])
+})
+
 test.each(SEEDS)('a joiner that enters its group twice receives nothing from before the gap (%i)', async seed => {
   const sim = new Simulation({ seed })
   const a = await join(sim, 'a')
