@@ -95,6 +95,8 @@ export class ViewAgreement {
   #own: OwnBallot | null = null
   /** The highest round that this member knows. */
   round = 0
+  /** The last ballot for which this member has given up its own. */
+  #outbidBy: Ballot = 0
   /** Number of ballots that failed, as far as this member knows. */
   #failures = 0
   /** The last fill request that this member has not answered. */
@@ -140,6 +142,16 @@ export class ViewAgreement {
   /** Rank of the proposer of the last promised ballot. */
   get proposer(): number {
     return proposerOf(this.#acceptor.promised)
+  }
+
+  /**
+   * Whether this member waits for the ballot of an excluded one. It may know that ballot only from others, if its link
+   * to the proposer is broken. Then only the senior of the two goes on, or they could outbid each other without end.
+   */
+  awaitsExcluded(excluded: ReadonlySet<number>): boolean {
+    if (this.#outbidBy <= this.#acceptor.promised) return excluded.has(this.proposer)
+    const rival = proposerOf(this.#outbidBy)
+    return rival > this.#self && excluded.has(rival)
   }
 
   get deadlineMs(): number {
@@ -262,6 +274,7 @@ export class ViewAgreement {
     // A member without a ballot of its own needs no higher round. A forged frame could use up all rounds.
     if (this.#own === null || this.#own.proposer.ballot >= ballot) return
     this.round = Math.max(this.round, roundOf(ballot))
+    this.#outbidBy = ballot
     this.#own = null
     this.#failures++
     this.#onProgress(true, nowMs)

@@ -46,3 +46,14 @@ test('it returns at once to a group that lacks voters without it', async () => {
   await world.runUntil(() => a.group.view.members.length === 3, 1_000)
   expect(namesIn(a)).toEqual(['a', 'b', 'c'])
 })
+
+test.each(['ba', 'ca', 'ab', 'ac'])(
+  'a link of the coordinator that breaks during a view change stalls it for about two seconds: %j',
+  async ([from, to]) => {
+    const [a] = await world.found()
+    world.onStep('prepare', () => world.cut(from, to))
+    void world.spawn('d')
+    await world.run(2_600)
+    expect(namesIn(a)).toEqual(['a', [from, to].includes('c') ? 'b' : 'c', 'd'])
+  },
+)

@@ -71,6 +71,13 @@ export const restartMutants = [
     '',
     'protocol/recovery/removed-messages',
   ),
+  mutant(
+    'an outbid coordinator waits for a proposer that it cannot hear',
+    'membership/agreement/view-agreement.ts',
+    'this.#outbidBy = ballot',
+    '',
+    'protocol/recovery/broken-links',
+  ),
   {
     name: 'restarts: goes on although a re-formed group has sent an invitation',
     file: 'src/membership/restart/group-restart.ts',
