@@ -197,10 +197,10 @@ export class Admission {
     return nowMs - (this.#invitedAtMs.get(lineage) ?? Number.NEGATIVE_INFINITY) < INVITED_LINEAGE_MS
   }
 
-  /** A joiner answered an invitation. Returns whether it may enter the next view. */
-  onWilling({ nonce, address, port }: tutti.Willing.$Properties, nowMs: number): boolean {
+  /** A joiner answered an invitation. */
+  onWilling({ nonce, address, port }: tutti.Willing.$Properties, watch: ViewWatch, nowMs: number): void {
     const invitedFrom = this.#options.hasPeers && address && port && port <= 0xffff ? { address, port } : undefined
-    return this.invitations.accept(nonce ?? 0, nowMs, invitedFrom)
+    if (this.invitations.accept(nonce ?? 0, watch.view.members, nowMs, invitedFrom)) watch.onJoinerReady(nowMs)
   }
 
   /** A process answered a probe of a member's endpoint. */

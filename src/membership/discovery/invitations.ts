@@ -1,6 +1,7 @@
 import type { Endpoint } from '../../types.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
 import { Shares } from '../../wire/shares.js'
+import type { Peer } from '../../wire/view-codec.js'
 import type { Joiner } from '../agreement/negotiation.js'
 
 /** How long an answer counts. The joiner may have given up since then; otherwise it repeats its request. */
@@ -30,10 +31,14 @@ export class Invitations {
     this.#open.set(nonce, { ...joiner, sinceMs: nowMs })
   }
 
-  /** A joiner returned `nonce`. Returns whether this is the number of a fresh invitation. */
-  accept(nonce: number, nowMs: number, invitedFrom?: Endpoint): boolean {
+  /**
+   * A joiner returned `nonce`. Returns whether this is the number of a fresh invitation. One that was sent while the
+   * group agreed on admitting the joiner is void once the joiner is among the `members`.
+   */
+  accept(nonce: number, members: readonly Peer[], nowMs: number, invitedFrom?: Endpoint): boolean {
     const invited = this.#open.get(nonce)
     if (invited === undefined || nowMs - invited.sinceMs > FRESH_MS) return false
+    if (members.some(({ incarnation }) => incarnation === invited.peer.incarnation)) return false
     this.#accepted.set(invited.peer.incarnation, { ...invited, invitedFrom })
     return true
   }

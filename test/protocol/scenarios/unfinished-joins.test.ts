@@ -244,3 +244,20 @@ test.runIf(FULL).each(SEEDS)(
     expect(sim.check()).toEqual([])
   },
 )
+
+test('a late answer to a repeated invitation causes no further view', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const sim = new Simulation({ seed })
+    const a = await join(sim, 'a')
+    for (const name of ['b', 'c']) await join(sim, name)
+    const views: string[] = []
+    a.on('view', () => views.push(viewOf(a)))
+    start(sim, 'j')
+
+    // The decision takes so long that j asks again. It answers that invitation when it is a member already.
+    await sim.until(step(sim, 'accept', 'a').then(() => ['b', 'c'].map(name => sim.pause(name, 150))))
+    void step(sim, 'invite', 'a').then(() => sim.pause('j', 200))
+    await sim.run(1_500)
+    expect(views.filter(view => view === 'a b c j')).toHaveLength(1)
+  }
+})
