@@ -9,7 +9,7 @@ import type { DecisionLog } from './agreement/decision-log.js'
 import type { Departures } from './agreement/departures.js'
 import type { Exclusions } from './discovery/exclusions.js'
 import type { DiskHealth } from './failure/disk-reports.js'
-import type { FailureDetector, SignsOfLife } from './failure/failure-detector.js'
+import type { FailureTimeouts, SignsOfLife } from './failure/failure-detector.js'
 import type { RestartDelay } from './leases/restart-delay.js'
 import type { Tokens } from './leases/tokens.js'
 import type { LoggedKnowledge } from './restart/group-restart.js'
@@ -27,7 +27,7 @@ export interface ClosableStreams {
   /** Ranks of the members that keep this one's window closed for longer than the group allows. */
   readonly tooSlow: readonly number[]
   /** Ranks of the members that block this member's stream and answer none of its requests. */
-  unreachable(nowMs: number, timeouts: Pick<FailureDetector, 'toleratedMs'>): readonly number[]
+  unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[]
   /** The last packet from member `rank` that all members are known to hold. */
   stableOf(rank: number): number
   /**

@@ -1,6 +1,7 @@
 import type { BulkStreams } from '../congestion/bulk-streams.js'
 import type { HostDelay } from '../congestion/host-delay.js'
 import type { Counters } from '../contract/counters.js'
+import type { FailureTimeouts } from '../membership/failure/failure-detector.js'
 import type { RoundTrip } from '../multicast/round-trip.js'
 import type { Stability } from '../multicast/stability.js'
 import type { TailProbe } from '../multicast/tail-probe.js'
@@ -38,12 +39,6 @@ export interface Feedback {
   isExact(rank: number): boolean
   /** Ranks of the members that keep this one waiting, and do not answer. */
   unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[]
-}
-
-/** What feedback needs of the failure detector. */
-export interface FailureTimeouts {
-  /** How long a stall of that member, from `fromMs` on, must not cost it its place in the view. */
-  toleratedMs(rank: number, fromMs: number): number
 }
 
 /** The parts of a view's streams that feedback uses. */

@@ -40,6 +40,9 @@ const PROBE_CORE_MS = 400
 const PROBE_CORE_INTERVAL_MS = 100
 const PROBE_SUSPECTED_CORE_MS = 250
 
+/** What a sender needs of the failure detector in order to accuse a member. */
+export type FailureTimeouts = Pick<FailureDetector, 'toleratedMs'>
+
 /**
  * When this member last received something from each other one, by rank, or NEVER. `Contacts` in src/view keeps these
  * up to date.

@@ -1,7 +1,8 @@
+import type { FailureTimeouts } from '../../membership/failure/failure-detector.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { distance } from '../../wire/seqno.js'
 import { STATUS_MS } from '../../wire/timing.js'
-import type { FailureTimeouts, FeedbackOptions } from '../feedback.js'
+import type { FeedbackOptions } from '../feedback.js'
 import { laggingReadersOf } from '../send-limit.js'
 
 /** Round trips after which the reports of a section are overdue: data, tally and report make one and a half. */
