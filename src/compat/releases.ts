@@ -19,8 +19,18 @@ const ADDED: readonly (readonly [release: string, features: number])[] = [
       features.PRESENCE |
       features.MAP_ENTRIES,
   ],
+  [
+    '0.4',
+    features.TIMEOUT_CHANGES |
+      features.LINK_CHECKS |
+      features.REFORMS |
+      features.MACHINES |
+      features.MAJORITY |
+      features.TENURE |
+      features.PLEDGES,
+  ],
 ]
-const CURRENT = '0.4'
+const CURRENT = '0.5'
 
 /** Whether a member with that version, such as '0.2.0', has all these features. */
 export function supports(version: string, needed: number): boolean {
