@@ -79,6 +79,7 @@ export async function openObserver(group: string, options: ObserverOptions = {})
     isObserver: true,
     delayed: remedy => warn(checked, 'TUTTI_PEERS', remedy),
     unresolved: problem => warn(checked, 'TUTTI_PEERS', problem),
+    linkChanged: problem => problem && warn(checked, 'TUTTI_LINK', problem),
   })
   return new Observer(group, { network, cipher, clock: new NodeClock(), random: new NodeRandom() }, checked.keyring)
 }
@@ -104,6 +105,8 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
     warn: message => logger?.warn(message),
     delayed: remedy => waitingToJoin(options, 'peers', remedy),
     unresolved: problem => warn(options, 'TUTTI_PEERS', problem),
+    awaitsLink: problem => waitingToJoin(options, 'network', problem),
+    linkChanged: problem => (problem ? warn(options, 'TUTTI_LINK', problem) : logger?.info('the link is up again')),
   })
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())
 }

@@ -32,6 +32,10 @@ export abstract class NetworkDecorator<Inner extends NetworkPort = NetworkPort> 
     return this.inner.readPath
   }
 
+  get linkProblem(): string | undefined {
+    return this.inner.linkProblem
+  }
+
   multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number, isData?: boolean): void {
     this.inner.multicast(bytes, offset, length, packetBytes, isData)
   }

@@ -104,6 +104,8 @@ export interface NetworkPort {
   readonly path: 'trains' | 'datagrams'
   /** How the port reads its sockets. Default: 'datagrams'. */
   readonly readPath?: ReadPath | undefined
+  /** While the link of this host is down: a sentence that says so, with the remedy. */
+  readonly linkProblem?: string | undefined
   /** Starts receiving. Called once. */
   start(handler: NetworkHandler): void
   /**

@@ -38,10 +38,10 @@ const DISK_PROBLEMS: Record<DiskFault, string> = {
 }
 
 /**
- * Reports that `join` is waiting for its log or for the addresses of its peers, before there is a group object.
+ * Reports that `join` is waiting for its log, the addresses of its peers or a link, before there is a group object.
  * @throws TuttiError if the listener throws
  */
-export function waitingToJoin(options: CheckedOptions, reason: 'log' | 'peers', remedy: string): void {
+export function waitingToJoin(options: CheckedOptions, reason: 'log' | 'peers' | 'network', remedy: string): void {
   const { logger, waiting: listener } = options
   const waiting = { call: 'join', reason, members: [] } as const
   const text = `join waits: ${remedy}`

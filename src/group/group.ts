@@ -54,7 +54,7 @@ import { Drains } from './drains.js'
 import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { type Mode, type ModeServices, trusted } from './mode.js'
-import { blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
+import { blamingLink, blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
 import { WindDown } from './wind-down.js'
 
@@ -152,6 +152,7 @@ export class Group extends Messenger<GroupEvents> {
     )
     const pending = () => {
       const call = pendingCall(this.#context, this.#sends, this.#registry, this.#transfer)
+      if (network.linkProblem !== undefined) return blamingLink(call, network.linkProblem)
       return this.#mismatches.secretsDiffer ? blamingSecrets(call) : call
     }
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)

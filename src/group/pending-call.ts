@@ -60,6 +60,10 @@ export function blamingSecrets(pending: Pending | null): Pending | null {
   return { ...pending, remedy: `${problem}: compare the secrets first. Otherwise, ${pending.remedy}` }
 }
 
+/** Without a link all others seem absent, and the usual remedies, such as `reform`, would do harm. */
+export const blamingLink = (pending: Pending | null, problem: string): Pending | null =>
+  pending === null || pending.reason === 'log' ? pending : { ...pending, remedy: problem }
+
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. */
 function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending | null {
   if (call !== 'send') return null
@@ -184,7 +188,7 @@ function remedyFor(reason: Blocker['reason'], members: readonly string[], port: 
     case 'window':
       return `${names} ${members.length === 1 ? 'has' : 'have'} not read the messages of the group: add a listener there, read faster, or join there with receive: false`
     case 'network':
-      return `packets reach ${members.join(', ') || 'the others'} too slowly or not at all: check the network and the process there`
+      return `packets reach ${members.join(', ') || 'the others'} too slowly or not at all: check the network and the process there, and try \`trains: false\` if only large messages suffer`
     case 'cap':
       return 'this member sends as much as its `bytesPerSecondMax` allows: send less, or raise it'
     case 'log':

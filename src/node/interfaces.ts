@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { BlockList, isIP, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { TuttiError } from '../errors.js'
+import { attempt, TuttiError } from '../errors.js'
 
 export type Family = 4 | 6
 
@@ -22,8 +22,9 @@ export interface InterfaceAddress {
 }
 
 const NO_HARDWARE = '00:00:00:00:00:00'
+const GUEST_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lx[cd]br|incusbr|vmnet|vboxnet|bridge1\d\d$)/
 
-/** All addresses of this host, in the system's order. */
+/** The addresses of this host, in the system's order. libuv omits the interfaces that have no carrier. */
 export function interfaceAddresses(): InterfaceAddress[] {
   return Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
     addresses.map(each => ({
@@ -39,15 +40,28 @@ export function interfaceAddresses(): InterfaceAddress[] {
 }
 
 /** The interface whose network contains `address`; undefined if there is none. */
-export function interfaceTo(address: string): InterfaceAddress | undefined {
-  return interfaceAddresses().find(({ family, network }) => {
-    const [base, length] = network.split('/')
-    if (family !== familyOf(address) || length === undefined) return false
-    const subnet = new BlockList()
-    const type = family === 6 ? 'ipv6' : 'ipv4'
-    subnet.addSubnet(base, Number(length), type)
-    return subnet.check(hostOf(address), type)
-  })
+export const interfaceTo = (address: string): InterfaceAddress | undefined =>
+  interfaceAddresses().find(at => isOnNetwork(address, at))
+
+export function isOnNetwork(address: string, { family, network }: InterfaceAddress): boolean {
+  const [base, length] = network.split('/')
+  if (family !== familyOf(address) || length === undefined) return false
+  const subnet = new BlockList()
+  const type = family === 6 ? 'ipv6' : 'ipv4'
+  subnet.addSubnet(base, Number(length), type)
+  return subnet.check(hostOf(address), type)
+}
+
+/** Whether the interface leads to no other machine: loopback, or a bridge for containers or virtual machines. */
+export const isHostOnly = ({ loopback, name }: InterfaceAddress): boolean => loopback || GUEST_BRIDGE.test(name)
+
+/** Whether this host has an interface with that name or address, but its link is down or it awaits an address. */
+export async function isDown(wanted: string, family: Family): Promise<boolean> {
+  const listed = interfaceAddresses().filter(({ name, address }) => name === wanted || address === hostOf(wanted))
+  if (isIP(wanted)) return listed.length === 0 && !isLoopback(wanted) && (await sourceFor(wanted)) === hostOf(wanted)
+  if (listed.some(at => at.family === family || !isLinkLocal(at))) return false
+  const devices = attempt(() => readFileSync('/proc/net/dev', 'utf8').split('\n')) ?? []
+  return devices.some(line => line.trimStart().startsWith(`${wanted}:`))
 }
 
 /** The name of the device. Linux lists an address with a label, such as eth0:1, as an interface of its own. */
@@ -83,7 +97,8 @@ export async function chooseInterface(
     const name = await defaultRouteInterface(family)
     const suitable = usable.filter(each => each.isMulticast || !needsMulticast)
     // An IPv6 interface has a link-local address too, which is valid on one link only.
-    const byReach = suitable.sort((a, b) => Number(isLinkLocal(a)) - Number(isLinkLocal(b)))
+    const rankOf = (at: InterfaceAddress): number => 2 * Number(isHostOnly(at)) + Number(isLinkLocal(at))
+    const byReach = suitable.sort((a, b) => rankOf(a) - rankOf(b))
     const loopback = usable.find(each => each.loopback)
     const routed = byReach.find(each => each.name === name) ?? byReach.find(each => deviceOf(each) === name)
     const chosen = routed ?? (needsMulticast ? byReach[0] : undefined) ?? loopback
@@ -103,7 +118,9 @@ export async function chooseInterface(
   throw new TuttiError('ERR_TUTTI_INTERFACE', whyNot(wanted, plain, family, all))
 }
 
-const isLinkLocal = ({ address }: InterfaceAddress): boolean => /^(fe[89ab]|169\.254\.)/i.test(address)
+export const isLoopback = (address: string): boolean => address.startsWith('127.') || canonical(address) === '::1'
+
+export const isLinkLocal = ({ address }: InterfaceAddress): boolean => /^(fe[89ab]|169\.254\.)/i.test(address)
 
 function whyNot(wanted: string, plain: string, family: Family, all: InterfaceAddress[]): string {
   const other = family === 4 ? 6 : 4
@@ -154,18 +171,23 @@ export async function defaultRouteInterface(family: Family): Promise<string | un
   }
 }
 
-/** Asks for the route to an address that is reserved for documentation. Connecting a UDP socket sends nothing. */
+/** Asks for the route to an address that is reserved for documentation. */
 async function routedInterface(family: Family): Promise<string | undefined> {
   const networks = interfaceAddresses().filter(each => each.family === family && !each.loopback)
-  if (networks.length <= 1) return networks[0]?.name
-  const socket = createSocket(family === 6 ? 'udp6' : 'udp4')
+  const local = networks.length > 1 ? await sourceFor(family === 6 ? '2001:db8::1' : '203.0.113.1') : undefined
+  // An isolated LAN has no default route.
+  return networks.find(at => (local === undefined ? !isHostOnly(at) : at.address === local))?.name
+}
+
+/** The address from which the system sends to `host`; undefined without a route. Connecting a socket sends nothing. */
+export async function sourceFor(host: string): Promise<string | undefined> {
+  const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4')
   try {
-    socket.connect(9, family === 6 ? '2001:db8::1' : '203.0.113.1')
+    socket.connect(9, host)
     await once(socket, 'connect')
-    const local = hostOf(socket.address().address)
-    return networks.find(({ address }) => address === local)?.name
+    return hostOf(socket.address().address)
   } catch {
-    return networks[0].name // there is no default route, as on an isolated LAN
+    return undefined
   } finally {
     socket.close()
   }

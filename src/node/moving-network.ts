@@ -1,21 +1,43 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { throwIfAborted } from '../async.js'
+import { attempt } from '../errors.js'
 import { forwardingTo, NetworkDecorator } from '../network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../ports.js'
 import type { Endpoint } from '../types.js'
+import { isSame } from '../wire/endpoints.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
-import { chooseInterface, type InterfaceAddress, interfaceAddresses, interfaceTo, isSameAddress } from './interfaces.js'
-import { PeerResolver, type PeerResolverOptions } from './peer-resolver.js'
+import { everySecond } from './every-second.js'
+import { addressFor, linkProblemOf, NoLink } from './interface-choice.js'
+import {
+  hostOf,
+  type InterfaceAddress,
+  interfaceAddresses,
+  interfaceTo,
+  isHostOnly,
+  isOnNetwork,
+  isSameAddress,
+} from './interfaces.js'
+import { PeerResolver, type PeerResolverOptions, REPORT_MS } from './peer-resolver.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from './udp-network.js'
 
-const LOOK_MS = 1_000
+/** Interval at which a port that cannot open yet looks for a link. */
+const LINK_POLL_MS = 200
 /**
  * Longest random wait before a port moves. Two members that hear each other on different interfaces must not change
  * places.
  */
 const HESITATION_MS_MAX = 2_000
-/** The port reports a failure once this many checks in a row have found no usable address. */
-const LOST_LOOKS = 5
+/** The port reports a failure once this many looks in a row have failed. */
+const FAILED_LOOKS = 5
+/** A port without multicast resubscribes in each of this many seconds, and from then on at this interval. */
+const RESUBSCRIBE_SECONDS = 4
 
-export type MovingNetworkOptions = Omit<UdpNetworkOptions, 'peers'> & Partial<PeerResolverOptions>
+export interface MovingNetworkOptions extends Omit<UdpNetworkOptions, 'peers'>, Partial<PeerResolverOptions> {
+  /** Called once if the port has to wait long for a link before it opens. If it throws, opening fails. */
+  readonly awaitsLink?: (problem: string) => void
+  /** Called when the open port loses its link, and with undefined when it has one again. */
+  readonly linkChanged?: (problem: string | undefined) => void
+}
 
 /**
  * Opens the port of a member or an observer, which follows its host and its group: docs/internals/network.md, "Moving".
@@ -25,35 +47,53 @@ export async function openMovingNetwork(options: MovingNetworkOptions): Promise<
   const resolver = peers && new PeerResolver({ ...options, peers })
   try {
     await resolver?.first()
-    return new MovingNetwork(options, resolver, await openUdpNetwork({ ...options, peers: resolver?.endpoints }))
+    return new MovingNetwork(options, resolver, await openOnceLinked(options, resolver?.endpoints))
   } catch (error) {
     resolver?.close()
     throw error
   }
 }
 
+async function openOnceLinked(options: MovingNetworkOptions, peers?: readonly Endpoint[]): Promise<UdpNetwork> {
+  for (let waitedMs = 0; ; waitedMs += LINK_POLL_MS) {
+    try {
+      return await openUdpNetwork({ ...options, peers })
+    } catch (error) {
+      if (!(error instanceof NoLink) || options.isObserver) throw error
+      if (waitedMs === REPORT_MS) options.awaitsLink?.(error.message)
+    }
+    await sleep(LINK_POLL_MS)
+    throwIfAborted(options.signal)
+  }
+}
+
+/** Where the other members of the view run. */
+type Company = 'nowhere' | 'on this host' | 'on other hosts'
+
 /**
- * A port that can move to another network interface.
- * - If the host loses the address of the port, the port opens again with another one.
- * - While the member is alone, the port listens on every interface that carries multicast, and moves to the one from
- *   which the group is received. It leaves loopback as soon as there is another interface.
+ * A port that replaces its sockets when they break, or when another address is more likely to reach the group. It stays
+ * where it is while other hosts are heard, and treats a link that is down as packet loss.
  */
 class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   readonly #options: MovingNetworkOptions
   readonly #resolver: PeerResolver | undefined
-  #handler!: NetworkHandler
-  #timer: NodeJS.Timeout | undefined
-  #endpoints: readonly Endpoint[] = []
-  /** The member has no view, or is the only one in it. */
-  #isAlone = true
+  #handler: NetworkHandler | undefined
+  #stopLooking: (() => void) | undefined
+  /** The arguments of `reach` for the last view, and whether the member still has it. */
+  #view: { endpoints: readonly Endpoint[]; packetBytes?: number; isLost: boolean } = { endpoints: [], isLost: true }
+  #company: Company = 'nowhere'
+  /** Where the member has last met other hosts. */
+  #home: InterfaceAddress | undefined
+  /** The address before the last move, which a view may still have for the members of this host. */
+  #formerAddress: string | undefined
   /** The interface from which the group is received, and when to move there. */
   #next: { readonly at: InterfaceAddress; readonly atMs: number } | null = null
-  #isMoving = false
-  #isClosed = false
-  #lostLooks = 0
-  /** Number of multicast datagrams since the last look. */
-  #multicasts = 0
-  /** The interfaces of their senders. Finding one takes too long to repeat it for each datagram of a busy group. */
+  #linkProblem: string | undefined
+  #looking: Promise<void> | undefined
+  #failedLooks = 0
+  /** Number of looks since a multicast of another host has arrived; with `peers`, any of its datagrams. */
+  #quietLooks = 0
+  /** The interfaces of senders. Finding one takes too long to repeat it for each datagram of a busy group. */
   readonly #interfaces = new Map<string, InterfaceAddress | undefined>()
 
   constructor(options: MovingNetworkOptions, resolver: PeerResolver | undefined, current: UdpNetwork) {
@@ -62,10 +102,18 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     this.#resolver = resolver
   }
 
+  override get linkProblem(): string | undefined {
+    return this.#linkProblem
+  }
+
   start(handler: NetworkHandler): void {
     this.#handler = handler
-    this.#startCurrent()
-    this.#timer = setInterval(() => this.#look().catch(error => this.#lookFailed(error)), LOOK_MS).unref()
+    this.#startCurrent(handler)
+    this.#stopLooking = everySecond(second => {
+      this.#looking ??= this.#tryLook(second).finally(() => {
+        this.#looking = undefined
+      })
+    })
     this.#resolver?.follow(this)
   }
 
@@ -74,122 +122,145 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   }
 
   override reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
-    this.#isAlone = endpoints.length <= 1
-    this.#resolver?.viewChanged(this.#isAlone)
-    if (endpoints.length > 0) this.#endpoints = endpoints
+    this.#view = endpoints.length > 0 ? { endpoints, packetBytes, isLost: false } : { ...this.#view, isLost: true }
+    this.#company = this.#companyIn(endpoints)
+    this.#resolver?.viewChanged(this.#company === 'nowhere')
     this.inner.reach(endpoints, packetBytes)
-    if (!this.#isAlone) {
-      this.#next = null
-      this.inner.listenOn([])
-    }
+    // Before the start, the view is that of the log.
+    if (this.#company !== 'on other hosts' || this.#handler === undefined) return
+    if (!this.inner.at.loopback) this.#home = this.inner.at
+    this.#stay()
   }
 
-  close(): Promise<void> {
-    this.#isClosed = true
-    clearInterval(this.#timer)
+  async close(): Promise<void> {
+    this.#handler = undefined
+    this.#stopLooking?.()
     this.#resolver?.close()
-    return this.inner.close()
+    await Promise.all([this.inner.close(), this.#looking])
   }
 
-  /** The application has named no interface, so the port may choose another one. */
-  get #mayChoose(): boolean {
-    return this.#options.interface === undefined && this.#options.peers === undefined
+  #companyIn(endpoints: readonly Endpoint[]): Company {
+    if (endpoints.length <= 1) return 'nowhere'
+    const own = [this.inner.at, ...(attempt(interfaceAddresses) ?? [])].map(({ address }) => address)
+    const isHere = (address: string): boolean => own.includes(address) || address === this.#formerAddress
+    return endpoints.every(({ address }) => isHere(hostOf(address))) ? 'on this host' : 'on other hosts'
   }
 
-  #startCurrent(): void {
-    const current = this.inner
-    current.start({
-      ...forwardingTo(this.#handler),
+  get #udpOptions(): UdpNetworkOptions {
+    return { ...this.#options, peers: this.#resolver?.endpoints }
+  }
+
+  #startCurrent(handler: NetworkHandler): void {
+    this.inner.start({
+      ...forwardingTo(handler),
       datagram: this.#receive,
+      failed: error => {
+        if (attempt(() => this.#checkLink()) !== null) handler.failed(error)
+      },
     })
-    try {
-      if (this.#mayChoose && this.#isAlone) current.listenOn(otherInterfaces(current.at))
-    } catch (error) {
-      this.#lookFailed(error)
-    }
+    // If this fails, so does the next look, which reports it.
+    if (this.#company === 'nowhere') attempt(() => this.#listenElsewhere())
   }
 
   readonly #receive: NetworkHandler['datagram'] = (bytes, from, isMulticast, slab, isLast) => {
-    if (isMulticast) {
-      this.#multicasts++
-      if (this.#isAlone && this.#mayChoose && this.#isElsewhere(bytes, from)) return
+    if ((isMulticast || this.#resolver !== undefined) && from.address !== this.inner.endpoint.address) {
+      if (this.inner.listensElsewhere && this.#isElsewhere(bytes, from)) return
+      this.#quietLooks = 0
     }
-    this.#handler.datagram(bytes, from, isMulticast, slab, isLast)
+    this.#handler?.datagram(bytes, from, isMulticast, slab, isLast)
   }
 
   /** Whether the datagram came from another interface. If so, the port moves there soon. */
   #isElsewhere(bytes: Uint8Array, { address }: Endpoint): boolean {
     if (this.#interfaces.size > MEMBERS_MAX) this.#interfaces.clear()
-    try {
-      if (!this.#interfaces.has(address)) this.#interfaces.set(address, interfaceTo(address))
-    } catch (error) {
-      this.#lookFailed(error)
-    }
+    if (!this.#interfaces.has(address))
+      this.#interfaces.set(
+        address,
+        isOnNetwork(address, this.inner.at) ? undefined : attempt(() => interfaceTo(address)),
+      )
     const at = this.#interfaces.get(address)
-    if (at === undefined || at.loopback || at.name === this.inner.at.name) return false
+    if (at === undefined || !this.#mayMoveTo(at)) return false
     // The handler drops such a datagram, and may warn about it.
-    if (this.#handler.isAuthentic?.(bytes) === false) return false
+    if (this.#handler?.isAuthentic?.(bytes) === false) return false
     this.#next ??= { at, atMs: performance.now() + Math.random() * HESITATION_MS_MAX }
     return true
   }
 
-  async #look(): Promise<void> {
-    this.#interfaces.clear()
-    if (this.#isMoving) return
+  #mayMoveTo(at: InterfaceAddress): boolean {
+    const { name, family } = this.inner.at
+    const wouldStrand = isHostOnly(at) && this.#home !== undefined && !isHostOnly(this.#home)
+    return at.isMulticast && at.family === family && at.name !== name && !wouldStrand
+  }
+
+  #listenElsewhere(): void {
+    if (this.#options.interface === undefined && this.#resolver === undefined)
+      this.inner.listenOn(interfaceAddresses().filter(at => this.#mayMoveTo(at)))
+  }
+
+  #stay(): void {
+    this.#next = null
+    this.inner.listenOn([])
+  }
+
+  /** Returns the port's interface as it is now, or null if its link or address is gone, and reports a change. */
+  #checkLink(): InterfaceAddress | null {
     const { at } = this.inner
-    if (!hasAddress(at)) return this.#moveTo(() => this.#chosen)
-    this.#lostLooks = 0
-    if (this.#isAlone) await this.#search(at)
-    // A switch that forgets its listeners sends no multicast. A new request to join the multicast group reminds it.
-    else if (this.#multicasts === 0) this.inner.joinAgain()
-    this.#multicasts = 0
+    const current = at.loopback ? at : interfaceAddresses().find(each => isSameAddress(each, at))
+    const problem = current === undefined ? linkProblemOf(at.name) : undefined
+    if (problem !== this.#linkProblem) this.#options.linkChanged?.(problem)
+    this.#linkProblem = problem
+    return current ?? null
   }
 
   /** The next look tries again. Even the list of interfaces can fail, while the process has no free file descriptor. */
-  #lookFailed(error: unknown): void {
-    if (++this.#lostLooks === LOST_LOOKS) this.#handler.failed(error as Error)
-  }
-
-  async #search(at: InterfaceAddress): Promise<void> {
-    if (!this.#mayChoose) return
-    const others = otherInterfaces(at)
-    if (at.loopback && others.length > 0) return this.#moveTo(() => this.#chosen)
-    const next = this.#next
-    if (next !== null && performance.now() >= next.atMs) return this.#moveTo(() => next.at)
-    this.inner.listenOn(others)
-  }
-
-  /** The interface that a new port would use. */
-  get #chosen(): Promise<InterfaceAddress> {
-    return chooseInterface(this.#options.interface, this.inner.at.family)
-  }
-
-  async #moveTo(choose: () => InterfaceAddress | Promise<InterfaceAddress>): Promise<void> {
-    this.#isMoving = true
-    this.#next = null
+  async #tryLook(second: number): Promise<void> {
     try {
-      const { address } = await choose()
-      const next = await openUdpNetwork({ ...this.#options, interface: address, peers: this.#resolver?.endpoints })
-      const last = this.inner
-      this.inner = next
-      if (this.#isClosed) return void next.close()
-      last.close().catch(() => {})
-      this.#startCurrent()
-      next.reach(this.#endpoints)
-      if (this.#isAlone) next.reach([])
-      this.#handler.resized?.()
-      this.#handler.moved?.(next.endpoint)
+      await this.#look(second)
+      this.#failedLooks = 0
     } catch (error) {
-      this.#lookFailed(error)
-    } finally {
-      this.#isMoving = false
+      if (!(error instanceof NoLink) && ++this.#failedLooks === FAILED_LOOKS) this.#handler?.failed(error as Error)
     }
   }
+
+  async #look(second: number): Promise<void> {
+    this.#interfaces.clear()
+    const quietLooks = this.#quietLooks++
+    const { at, isBroken } = this.inner
+    const current = this.#checkLink()
+    const isUp = current !== null
+    // A device that was made again has another index.
+    if (isUp && (isBroken || current.scopeId !== at.scopeId)) return this.#moveTo(current)
+    if (isUp && quietLooks === 0 && this.#company !== 'nowhere') return this.#stay()
+    const isRenewalDue = quietLooks > 0 && (quietLooks <= RESUBSCRIBE_SECONDS || second % RESUBSCRIBE_SECONDS === 0)
+    if (isRenewalDue && this.#company !== 'on this host' && !at.loopback) this.inner.resubscribe()
+    this.#listenElsewhere()
+    if (this.#next !== null && performance.now() >= this.#next.atMs) {
+      this.#home = this.#next.at
+      return this.#moveTo(this.#home)
+    }
+    const mayBeMisplaced = this.#resolver !== undefined || this.#home !== undefined || isHostOnly(at)
+    if (isUp && !(mayBeMisplaced && quietLooks > 0)) return
+    const best = await addressFor(this.#udpOptions, this.#home)
+    if (!isSameAddress(best, at)) await this.#moveTo(best)
+  }
+
+  async #moveTo(at: InterfaceAddress): Promise<void> {
+    this.#next = null
+    const last = this.inner
+    if (at.address === last.at.address) await last.close()
+    const next = await openUdpNetwork(this.#udpOptions, { at, port: last.endpoint.port })
+    const handler = this.#handler
+    if (handler === undefined) return next.close()
+    const closing = last.close()
+    this.inner = next
+    this.#formerAddress = last.at.address
+    this.#quietLooks = 0
+    this.#startCurrent(handler)
+    next.reach(this.#view.endpoints, this.#view.packetBytes)
+    if (this.#view.isLost) next.reach([])
+    handler.resized?.()
+    if (!isSame(next.endpoint, last.endpoint)) handler.moved?.(next.endpoint)
+    await closing
+    this.#checkLink()
+  }
 }
-
-const hasAddress = (at: InterfaceAddress): boolean =>
-  at.loopback || interfaceAddresses().some(each => isSameAddress(each, at))
-
-/** The other interfaces that carry multicast. */
-const otherInterfaces = (at: InterfaceAddress): InterfaceAddress[] =>
-  interfaceAddresses().filter(each => each.isMulticast && each.family === at.family && each.name !== at.name)

@@ -117,13 +117,16 @@ export class NativeReceiver {
   }
 
   /** Returns whether more datagrams may be waiting. */
-  #readBatch(): boolean {
+  #readBatch(isRetry = false): boolean {
     if (SLAB_BYTES - this.#slabAt < DATAGRAM_BYTES_MAX) this.#renewSlab()
     const slots = this.#longReads > 0 ? 1 : SLOTS
     const count = this.#reader.read(this.#socket.fd, this.#slabAddress + this.#slabAt, slots)
     if (count < 0) {
       const errno = this.#socket.libc.errno()
-      if (errno !== EAGAIN && errno !== EINTR) this.#giveUp()
+      if (errno === EAGAIN || errno === EINTR) return false
+      // An error that was pending at the socket is reported only once.
+      if (!isRetry) return this.#readBatch(true)
+      this.#giveUp()
       return false
     }
     if (this.#longReads > 0) this.#longReads--

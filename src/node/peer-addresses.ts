@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { optionError, TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
-import { canonical, type Family, familyOf } from './interfaces.js'
+import { type Family, familyOf, isLoopback } from './interfaces.js'
 import { NoEntry } from './lookup.js'
 
 /**
@@ -63,18 +63,16 @@ const lacks = (family: Family, { addresses }: ResolvedPeer): boolean =>
  * The peers that stand for this host, and need another address: on many systems a host's own name has a loopback
  * address (127.0.1.1), which other hosts cannot reach.
  */
-export function ownNames(hosts: readonly ResolvedPeer[]): ResolvedPeer[] {
+function ownNames(hosts: readonly ResolvedPeer[]): ResolvedPeer[] {
   const isElsewhere = hosts.some(({ addresses }) => addresses.length > 0 && !addresses.some(isLoopback))
   return isElsewhere ? hosts.filter(({ address, addresses }) => !isIP(address) && addresses.some(isLoopback)) : []
 }
 
-/** The endpoints of the hosts in one IP version. @param own  the address for `ownNames` */
-export function endpointsOf(hosts: readonly ResolvedPeer[], family: Family, own: string | undefined): Endpoint[] {
+/** The endpoints of the hosts in one IP version. @param own  the address for `ownNames`, once the port has one */
+export function endpointsOf(hosts: readonly ResolvedPeer[], family: Family, own?: string): Endpoint[] {
   const replaced = ownNames(hosts)
   return hosts.flatMap(host => {
-    const addresses = own !== undefined && replaced.includes(host) ? [own] : host.addresses
+    const addresses = replaced.includes(host) ? (own === undefined ? [] : [own]) : host.addresses
     return addresses.filter(each => familyOf(each) === family).map(address => ({ address, port: host.port }))
   })
 }
-
-const isLoopback = (address: string): boolean => address.startsWith('127.') || canonical(address) === '::1'

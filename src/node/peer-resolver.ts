@@ -2,15 +2,15 @@ import { isIP } from 'node:net'
 import { abortable, deferred, throwIfAborted } from '../async.js'
 import { TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
-import { chooseInterface, familyOf } from './interfaces.js'
+import { familyOf } from './interfaces.js'
 import { Lookup, NoEntry } from './lookup.js'
-import { addressesOf, endpointsOf, familyError, familyOfAll, ownNames, type ResolvedPeer } from './peer-addresses.js'
+import { addressesOf, endpointsOf, familyError, familyOfAll, type ResolvedPeer } from './peer-addresses.js'
 
 const TICK_MS = 1_000
 /** Longest interval between two rounds of look-ups. */
 const INTERVAL_TICKS_MAX = 10
 /** How long the first addresses may take, or a name may stay unknown, before that is reported. */
-const REPORT_MS = 2_000
+export const REPORT_MS = 2_000
 /** The same for a name that has had addresses. Its container may be restarting. */
 const REPORT_KNOWN_MS = 30_000
 /** How long a call of a `peers` function may take. Without a limit, one lost request would end the search for good. */
@@ -42,7 +42,7 @@ interface Follower {
 
 /** Turns the option `peers` into endpoints, and keeps them current: docs/internals/network.md, "Resolving peers". */
 export class PeerResolver {
-  /** The endpoints that the last look-ups have found, by address. */
+  /** The endpoints that the last look-ups have found, by address. They omit a name of this host's loopback. */
   endpoints: readonly Endpoint[] = []
   readonly #options: PeerResolverOptions
   /** The calls of a `peers` function. */
@@ -87,8 +87,7 @@ export class PeerResolver {
       const error = familyError(family, host)
       if (error !== undefined) throw error
     }
-    const own = ownNames(hosts).length > 0 ? await chooseInterface(wanted, family, false) : undefined
-    this.endpoints = endpointsOf(hosts, family, own?.address)
+    this.endpoints = endpointsOf(hosts, family)
   }
 
   /** From now on, passes the endpoints to the port after each look-up. */
@@ -96,9 +95,10 @@ export class PeerResolver {
     if (this.#list === undefined && this.#names.size === 0) return
     this.#changed = () => {
       const { address } = port.endpoint
-      this.endpoints = endpointsOf(this.#hosts, familyOf(address), address)
-      port.setPeers(this.endpoints)
+      this.endpoints = endpointsOf(this.#hosts, familyOf(address))
+      port.setPeers(endpointsOf(this.#hosts, familyOf(address), address))
     }
+    this.#changed()
     this.#timer = setInterval(() => this.#tick(port), TICK_MS).unref()
   }
 

@@ -2,8 +2,9 @@ import type { NetworkHandler } from '../ports.js'
 import type { Endpoint } from '../types.js'
 import { isSame } from '../wire/endpoints.js'
 import { groupTagOf, HEADER_BYTES, readU16, writeU16 } from '../wire/header.js'
-import { hostOf } from './interfaces.js'
+import { hostOf, isLoopback } from './interfaces.js'
 import { portRange } from './port-range.js'
+import { Ration } from './silent-hosts.js'
 
 /** An envelope is this number, the listed port, and a packet. */
 const ENVELOPE_MAGIC = 0x7470
@@ -46,6 +47,9 @@ export class PeerSearch {
   #startMs: number | undefined
   #periodEndMs = 0
   #searches = 0
+  /** For the copies to other hosts, which may be switched off. They take turns, beginning with `#turn`. */
+  readonly #ration = new Ration()
+  #turn = 0
 
   /** @param listedPort  the port that this member has asked for */
   constructor(own: Endpoint, listedPort: number, goal: SearchGoal) {
@@ -82,8 +86,15 @@ export class PeerSearch {
     const envelope = new Uint8Array(ENVELOPE_BYTES + packet.length)
     writeU16(envelope, 0, ENVELOPE_MAGIC)
     envelope.set(packet, ENVELOPE_BYTES)
-    for (const [peer, ...rest] of this.#ranges) {
+    const first = this.#turn
+    for (let i = 0; i < this.#ranges.length; i++) {
+      const turn = (first + i) % this.#ranges.length
+      const [peer, ...rest] = this.#ranges[turn]
       if (!isSurvey && !this.#isSought(peer, nowMs)) continue
+      if (!isSurvey && hostOf(peer.address) !== hostOf(this.#own.address) && !isLoopback(peer.address)) {
+        if (!this.#ration.admit(rest.length, envelope.length, nowMs)) continue
+        this.#turn = turn + 1
+      }
       writeU16(envelope, 2, peer.port)
       for (const to of rest) {
         if (isSurvey && this.#searches > 1 && nowMs - to.heardAtMs > OBSERVER_SEARCH_MS) continue

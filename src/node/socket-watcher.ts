@@ -34,7 +34,6 @@ export class SocketWatcher {
   #handle: PollHandle | undefined
   #timer: NodeJS.Timeout | undefined
   #read!: () => void
-  #failed!: () => void
 
   constructor(libc: Libc, duplicate: number) {
     this.#libc = libc
@@ -44,7 +43,6 @@ export class SocketWatcher {
   /** @param failed  the descriptor cannot be watched */
   start(read: () => void, failed: () => void): void {
     this.#read = read
-    this.#failed = failed
     try {
       this.#handle = this.#libc.watch(this.#fd, READABLE, this.#ready)
     } catch {
@@ -69,8 +67,9 @@ export class SocketWatcher {
   /** koffi calls this outside Node's scope for callbacks. Microtasks run before this turn of the event loop ends. */
   readonly #ready = (status: number): void => {
     try {
-      if (status < 0) this.#failed()
-      else this.#read()
+      // libuv stops watching a socket that has an error pending. The next read clears that error.
+      if (status < 0) this.#handle?.start(READABLE, this.#ready)
+      this.#read()
     } catch (error) {
       // koffi would leave the exception pending, and not report it.
       process.nextTick(() => {

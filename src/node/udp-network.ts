@@ -6,18 +6,10 @@ import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../wire/limits.js'
 import { PREFIX_BYTES } from '../wire/packer.js'
 import { isSearch } from '../wire/sealed.js'
 import { DatagramSender } from './datagram-sender.js'
+import { everySecond } from './every-second.js'
 import { FailureReports } from './failure-reports.js'
-import {
-  canonical,
-  chooseInterface,
-  familyOf,
-  hostOf,
-  type InterfaceAddress,
-  interfaceAddresses,
-  interfaceTo,
-  isSameAddress,
-  scoped,
-} from './interfaces.js'
+import { addressFor } from './interface-choice.js'
+import { canonical, familyOf, hostOf, type InterfaceAddress, isSameAddress, scoped } from './interfaces.js'
 import { readMtu } from './mtu.js'
 import { NativeReceiver } from './native-receiver.js'
 import { loadNative } from './native-socket.js'
@@ -26,6 +18,7 @@ import { PeerSearch } from './peer-search.js'
 import { isTaken, portRange } from './port-range.js'
 import { ProbeSockets } from './probe-sockets.js'
 import { remedies } from './remedies.js'
+import { SilentHosts } from './silent-hosts.js'
 import { explain } from './socket-errors.js'
 import { checkUdpOptions, type UdpNetworkOptions } from './udp-options.js'
 import { checkRoute, multicastInterface, openSocket, type SocketPlan, type UdpSocket } from './udp-socket.js'
@@ -34,26 +27,34 @@ export type { UdpNetworkOptions }
 
 const RECEIVE_BUFFER_BYTES = 8 << 20
 const RECEIVE_BUFFER_BYTES_LOW = 1 << 20
-/** The interval at which `MovingNetwork` checks its interface too, so that an idle process wakes once for both. */
-const CHECK_MS = 1_000
+/** How long the members of a host stay out of the multicast group, so that all of them are out at one moment. */
+const UNSUBSCRIBED_MS = 50
+/** Errors of a socket that will not work again: macOS has made it defunct, or its device was deleted. */
+const BROKEN = new Set(['EPIPE', 'EBADF', 'ENOTSOCK', 'ENOTCONN', 'ENODEV', 'ENXIO'])
 /** dgram reads a datagram that was waiting within this time after the one before it. */
 const TOGETHER_MS = 0.05
 /** How long `close` waits for datagrams that are not sent yet. */
 const CLOSE_MS_MAX = 1000
 
-/** Opens the sockets of one member. docs/internals/network.md describes them. */
-export async function openUdpNetwork(options: UdpNetworkOptions): Promise<UdpNetwork> {
+/**
+ * Opens the sockets of one member. docs/internals/network.md describes them.
+ * @param place  for sockets that replace others: their address, and the port that they try first
+ */
+export async function openUdpNetwork(
+  options: UdpNetworkOptions,
+  place?: { at: InterfaceAddress; port: number },
+): Promise<UdpNetwork> {
   checkUdpOptions(options)
   const { peers } = options
   const group = peers ? undefined : options.address
-  const at = await (peers ? interfaceAmong(peers, options) : chooseInterface(options.interface, familyOf(group ?? '')))
+  const at = place?.at ?? (await addressFor(options))
   const opened: UdpSocket[] = []
   try {
     const libc = await loadNative()
     const receiveBufferBytes = options.receiveBufferBytes ?? RECEIVE_BUFFER_BYTES
     const local = scoped(at.address, at)
     const plan: SocketPlan = { at, libc, receiveBufferBytes, address: local, port: 0, shared: false }
-    const sending = await (options.port === 0 ? openSocket(plan) : openInRange(plan, options))
+    const sending = await (options.port === 0 ? openSocket(plan) : openInRange(plan, options, place?.port))
     opened.push(sending)
     const trains = options.trains !== false
     if (trains) sending.native?.joinReceived()
@@ -79,10 +80,14 @@ export async function openUdpNetwork(options: UdpNetworkOptions): Promise<UdpNet
 }
 
 /** Opens a socket on the first free port of the range that begins with the port of the group. */
-async function openInRange(plan: SocketPlan, { port, peers, warn }: UdpNetworkOptions): Promise<UdpSocket> {
+async function openInRange(
+  plan: SocketPlan,
+  { port, peers, warn }: UdpNetworkOptions,
+  preferred?: number,
+): Promise<UdpSocket> {
   // Windows gives the port of the group to the receiving socket alone.
   const ports = portRange(port).slice(process.platform === 'win32' && !peers ? 1 : 0)
-  for (const candidate of ports) {
+  for (const candidate of preferred === undefined ? ports : [preferred, ...ports]) {
     try {
       return await openSocket({ ...plan, port: candidate })
     } catch (error) {
@@ -107,6 +112,8 @@ export class UdpNetwork implements NetworkPort {
   readonly endpoint: Endpoint
   readonly receiveBufferBytes: number
   readonly at: InterfaceAddress
+  /** The sockets are closed, or have failed for good. */
+  isBroken = false
   readonly #sending: UdpSocket
   readonly #receiving: UdpSocket | undefined
   readonly #size: PacketSize
@@ -114,6 +121,9 @@ export class UdpNetwork implements NetworkPort {
   readonly #receivers: NativeReceiver[] = []
   readonly #failures: FailureReports
   readonly #probes: ProbeSockets
+  readonly #silent: SilentHosts
+  /** A Byzantine group has no failure detector, and keeps its absent members. */
+  readonly #areMembersProbed: boolean
   readonly #search: PeerSearch | undefined
   #peers: readonly Endpoint[] = []
   /** The group's multicast address; undefined: there is none, and multicasts go to the peers. */
@@ -129,7 +139,8 @@ export class UdpNetwork implements NetworkPort {
   /** The receiver of the last datagram; undefined: dgram has read it. */
   #delivering: NativeReceiver | undefined
   #isReadByDgram: boolean
-  #checkTimer: NodeJS.Timeout | undefined
+  #stopChecking: (() => void) | undefined
+  #resubscribing: NodeJS.Timeout | undefined
   /** Datagrams reported as dropped so far. */
   #overflowed = 0
   /** Whether a filter at the receiving socket drops this member's own multicasts. */
@@ -158,10 +169,15 @@ export class UdpNetwork implements NetworkPort {
       error => this.#handler?.failed(error),
       () => this.#size.remedy,
     )
+    this.#silent = new SilentHosts(local)
+    this.#areMembersProbed = !options.findsEveryMember
     this.#probes = new ProbeSockets(
       at,
       endpoint => this.#handler?.refused(endpoint),
-      (bytes, from) => this.#handler?.datagram(bytes, from, false),
+      (bytes, from) => {
+        this.#silent.onHeard(from, now())
+        this.#handler?.datagram(bytes, from, false)
+      },
     )
     this.#sender = new DatagramSender(
       sending.promised.socket,
@@ -169,7 +185,7 @@ export class UdpNetwork implements NetworkPort {
       at,
       this.packetBytes,
       options.trains !== false,
-      error => this.#failures.add(error),
+      error => this.#onError(error),
     )
     this.#ownFiltered =
       receiving?.native?.dropFrom({ family: at.family, address: local, port, scopeId: at.scopeId }) ?? false
@@ -203,26 +219,41 @@ export class UdpNetwork implements NetworkPort {
     this.#handler = handler
     this.#listen(this.#sending, false)
     if (this.#receiving) this.#listen(this.#receiving, true)
-    this.#checkTimer = setInterval(() => this.#check(), CHECK_MS).unref()
+    this.#stopChecking = everySecond(() => this.#check())
   }
 
   multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
-    const sent = this.#sender.sent
     checkTrain(length, packetBytes)
-    this.#sender.sendToAll(bytes, offset, length, packetBytes, isData ? this.#memberTargets : this.#targets)
-    if (this.#ownFiltered) this.#multicasts += this.#sender.sent - sent
-    if (this.#search === undefined || length > packetBytes || !isSearch(bytes, offset, length)) return
-    this.#search.search(bytes.subarray(offset, offset + length), now(), (to, envelope) =>
+    const targets = isData ? this.#memberTargets : this.#targets
+    if (this.#search === undefined) {
+      const sent = this.#sender.sent
+      this.#sender.sendToAll(bytes, offset, length, packetBytes, targets)
+      if (this.#ownFiltered && this.#resubscribing === undefined) this.#multicasts += this.#sender.sent - sent
+      return
+    }
+    const nowMs = now()
+    const answering = this.#silent.answering(targets, nowMs)
+    this.#sender.sendToAll(bytes, offset, length, packetBytes, answering)
+    if (answering !== targets)
+      for (const to of targets) if (!answering.includes(to)) this.unicast(to, bytes, offset, length, packetBytes)
+    if (length > packetBytes || !isSearch(bytes, offset, length)) return
+    this.#search.search(bytes.subarray(offset, offset + length), nowMs, (to, envelope) =>
       this.#sender.send(envelope, 0, envelope.length, Math.max(packetBytes, envelope.length), to),
     )
   }
 
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
     checkTrain(length, packetBytes)
+    const nowMs = now()
+    if (this.#silent.isSilent(to, nowMs)) {
+      const traffic = isSearch(bytes, offset, length) ? 'search' : 'view'
+      if (length > packetBytes || !this.#silent.admit(to, traffic, length, nowMs)) return
+    }
     this.#sender.send(bytes, offset, length, packetBytes, to)
   }
 
   probe(to: Endpoint, bytes: Uint8Array): void {
+    this.#silent.onProbed(to, now())
     if (this.#handler === undefined || this.#probes.probe(to, bytes)) return
     // A live member still answers, but a closed port goes unnoticed.
     this.unicast(to, bytes, 0, bytes.length)
@@ -242,10 +273,21 @@ export class UdpNetwork implements NetworkPort {
     for (const at of interfaces) if (!before.some(each => isSameAddress(each, at))) this.#member('addMembership', at)
   }
 
-  /** Leaves the multicast group and joins it again, so that the system sends a new report (RFC 3376). */
-  joinAgain(): void {
+  get listensElsewhere(): boolean {
+    return this.#listening.length > 0
+  }
+
+  /**
+   * Leaves the multicast group for a moment. Unless another socket of this host stays in it, the system then sends a new
+   * report (RFC 3376), from which a switch that has forgotten the host learns it again.
+   */
+  resubscribe(): void {
+    if (this.#receiving === undefined || this.#resubscribing !== undefined) return
     this.#member('dropMembership', this.at)
-    this.#member('addMembership', this.at)
+    this.#resubscribing = setTimeout(() => {
+      this.#resubscribing = undefined
+      this.#member('addMembership', this.at)
+    }, UNSUBSCRIBED_MS).unref()
   }
 
   #member(call: 'addMembership' | 'dropMembership', at: InterfaceAddress): void {
@@ -264,6 +306,7 @@ export class UdpNetwork implements NetworkPort {
 
   reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes): void {
     for (const each of this.#receivers) each.packetBytes = packetBytes
+    if (this.#areMembersProbed) this.#silent.setMembers(endpoints)
     if (this.#search === undefined) return
     this.#search.isAlone = endpoints.length <= 1
     // A member that has lost its view still asks the members of that view.
@@ -299,7 +342,9 @@ export class UdpNetwork implements NetworkPort {
   }
 
   async #close(): Promise<void> {
-    clearInterval(this.#checkTimer)
+    this.isBroken = true
+    this.#stopChecking?.()
+    clearTimeout(this.#resubscribing)
     this.#handler = undefined
     this.#probes.close()
     this.#sender.closed = true
@@ -326,6 +371,7 @@ export class UdpNetwork implements NetworkPort {
     const deliver = (bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLast: boolean): void => {
       this.#delivering = slab && receiver
       if (unfiltered && this.#isOwn(from)) return
+      this.#silent.onHeard(from, now())
       const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now, this.#handler)
       if (packets !== undefined) this.#handler?.datagram(packets, from, multicast, slab, isLast)
     }
@@ -343,7 +389,7 @@ export class UdpNetwork implements NetworkPort {
       deliver(plain, from, undefined, bytes.length < this.packetBytes - PREFIX_BYTES && now() - readAtMs > TOGETHER_MS)
       readAtMs = now()
     })
-    promised.socket.on('error', error => this.#failures.add(error))
+    promised.socket.on('error', error => this.#onError(error))
     if (receiver === undefined) return
     this.#receivers.push(receiver)
     receiver.start()
@@ -353,7 +399,13 @@ export class UdpNetwork implements NetworkPort {
     return from.port === this.endpoint.port && hostOf(from.address) === hostOf(this.endpoint.address)
   }
 
+  #onError(error: NodeJS.ErrnoException): void {
+    if (BROKEN.has(error.code ?? '')) this.isBroken = true
+    this.#failures.add(error)
+  }
+
   #check(): void {
+    this.#silent.prune(now())
     // The count of drops can be read only by FFI.
     if (this.#sending.native) this.#checkOverflow()
     if (this.#size.follow(this.#search && this.#targets)) this.#handler?.resized?.()
@@ -367,29 +419,6 @@ export class UdpNetwork implements NetworkPort {
     this.#handler?.overflowed(more)
     this.#overflowed = drops
   }
-}
-
-/** Chooses the interface of a port with `peers`. They may be on a private network, away from any default route. */
-async function interfaceAmong(peers: readonly Endpoint[], options: UdpNetworkOptions): Promise<InterfaceAddress> {
-  const own = ownPeer(peers, options)
-  const wanted = options.interface ?? (own && canonical(own.address))
-  const at = await chooseInterface(wanted, familyOf((own ?? peers[0])?.address ?? wanted ?? ''), false)
-  if (wanted !== undefined || !at.loopback) return at
-  return peers.map(({ address }) => interfaceTo(address)).find(each => each?.loopback === false) ?? at
-}
-
-/**
- * Finds this process among the peers: the one with an address of this host and this member's port. An observer has no
- * listed port, and takes any such address that other hosts can reach.
- */
-function ownPeer(peers: readonly Endpoint[], { port, isObserver }: UdpNetworkOptions): Endpoint | undefined {
-  const addresses = interfaceAddresses()
-  return peers.find(peer => {
-    const address = hostOf(canonical(peer.address))
-    const here = addresses.find(each => each.address === address)
-    if (isObserver) return here?.loopback === false
-    return peer.port === port && (here !== undefined || address.startsWith('127.'))
-  })
 }
 
 function smallBuffer(bytes: number): string {
