@@ -58,6 +58,7 @@ const LAYERS = {
       'engine',
     ],
     node: ['crypto'],
+    packages: ['lru-cache'],
   },
 
   runtime: {

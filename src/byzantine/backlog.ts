@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache'
 import type { Endpoint } from '../types.js'
 import { type Certified, FETCH_RANGES_MAX } from './messages.js'
 import type { Part } from './packets.js'
@@ -6,6 +7,7 @@ import type { PacketStream } from './stream.js'
 /** With more parts than this, a backlog accepts no further request. */
 const PARTS_MAX = 4 * FETCH_RANGES_MAX
 const BULK_BYTES = 32_768
+const DIGESTS_MAX = 64
 
 /** What one member has requested and not been sent yet. Decisions leave first. */
 export class RepairBacklog {
@@ -14,6 +16,10 @@ export class RepairBacklog {
   parts: Part[] = []
   to: Endpoint
   requestedAtMs = 0
+  /** By digest: where its last request began, and whether the one before began there too. */
+  readonly #requests = new LRUCache<string, { readonly first: number; readonly isRepeated: boolean }>({
+    max: DIGESTS_MAX,
+  })
 
   constructor(stream: PacketStream, to: Endpoint) {
     this.stream = stream
@@ -36,6 +42,15 @@ export class RepairBacklog {
 
   accepts(digest: string): boolean {
     return this.parts.length <= PARTS_MAX && !this.parts.some(part => part.digest === digest)
+  }
+
+  onRequest(digest: string, first: number): void {
+    this.#requests.set(digest, { first, isRepeated: this.#requests.get(digest)?.first === first })
+  }
+
+  /** Whether the last answer for that digest seems to be lost. */
+  isRepeated(digest: string): boolean {
+    return this.#requests.peek(digest)?.isRepeated ?? false
   }
 
   cancel(digest: string): void {

@@ -63,6 +63,7 @@ export class Supplier {
       this.#snapshots.content(digest)
     // A member that repeats its request cannot know which part is on its way.
     if (bytes === undefined || !backlog.accepts(digest) || this.#transmitter.isPushing(digest)) return
+    backlog.onRequest(digest, ranges[0])
     for (let i = 0; i + 1 < ranges.length; i += 2) {
       const begin = ranges[i] * UNIT_BYTES
       const end = Math.min(ranges[i + 1] * UNIT_BYTES, begin + BLOCK_BYTES, bytes.length)

@@ -45,7 +45,7 @@ export class LossRecovery {
   readonly #nacks: NackScheduler
   readonly #repair: Repair
   readonly #trains: RepairTrains
-  readonly #options: LossRecoveryOptions
+  #options: LossRecoveryOptions
 
   constructor(options: LossRecoveryOptions) {
     const { endpoints, packetBytes, rank, random, outbox, pool } = options
@@ -63,6 +63,11 @@ export class LossRecovery {
   /** Packets are missing that were requested often, and did not arrive. */
   get isStuck(): boolean {
     return this.#nacks.isStuck
+  }
+
+  /** Sends to other endpoints from now on. */
+  redirect(destinations: Pick<LossRecoveryOptions, 'endpoints' | 'everyone'>): void {
+    this.#options = { ...this.#options, ...destinations }
   }
 
   /** Packets of `rank` are missing in `window`. */
@@ -122,8 +127,8 @@ export class LossRecovery {
     const { throttle } = this.#options
     const admitsAtMs = (): number => throttle.repairAtMs(nowMs)
     const emit: RepairEmit = (origin, seq, to, round) => {
-      this.#resend(origin, seq, to)
-      if (round > 0 && !throttle.isBandwidthLimited) again.push(() => this.#resend(origin, seq, to))
+      this.#resend(origin, seq, to, round)
+      if (round > 0 && !throttle.isBandwidthLimited) again.push(() => this.#resend(origin, seq, to, round))
     }
     this.#repair.due(nowMs, emit, admitsAtMs)
     // A packet that was lost twice delays everything behind it, in total order the messages of all senders. A second
@@ -161,7 +166,7 @@ export class LossRecovery {
   }
 
   /** @param to  rank of the only member that requested the packet; null: several did */
-  #resend(origin: number, seq: number, to: number | null): void {
+  #resend(origin: number, seq: number, to: number | null, round: number): void {
     const { counters, rank, endpoints, everyone, windowOf, throttle } = this.#options
     const window = windowOf(origin)
     const bytes = window.bytesOf(seq)
@@ -169,7 +174,9 @@ export class LossRecovery {
     counters.repairsSent++
     if (origin !== rank) counters.repairsForOthers++
     throttle.onRepairSent(lengthOf(bytes, window.offsetOf(seq)), to === null)
-    this.#trains.add(to === null ? everyone : endpoints[to], bytes, window.offsetOf(seq))
+    // Some drivers drop trains without an error.
+    const isSingle = round >= SENDER_ROUNDS
+    this.#trains.add(to === null ? everyone : endpoints[to], bytes, window.offsetOf(seq), isSingle)
   }
 }
 
@@ -202,9 +209,10 @@ class RepairTrains {
     this.#pool = pool
   }
 
-  /** Adds the packet at `at` in `bytes` to the train for `to`. */
-  add(to: Endpoint | null, bytes: Uint8Array, at: number): void {
+  /** Adds the packet at `at` in `bytes` to the train for `to`, or sends it by itself. */
+  add(to: Endpoint | null, bytes: Uint8Array, at: number, isSingle: boolean): void {
     const length = lengthOf(bytes, at)
+    if (isSingle) return this.#outbox.send(to, new Uint8Array(bytes.subarray(at, at + length)), 0, length)
     let train = this.#trains.get(to)
     if (train === undefined) {
       train = { to, slab: this.#pool.take(), length: 0, isEnded: false }
