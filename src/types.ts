@@ -47,7 +47,7 @@ export interface ViewEvent {
   readonly change: ViewChange
   /** @internal The view as its members have agreed on it. Not enumerable. */
   readonly agreed: AgreedView
-  /** @internal Incarnations of the previous view that left gracefully or are known to be dead. Not enumerable. */
+  /** @internal Incarnations of the previous view that left as requested. Not enumerable. */
   readonly gone: readonly string[]
 }
 

@@ -14,6 +14,8 @@ const PROBE_BYTES_MAX = 64
 const BEACON_RETURN_MAX = 10
 const BEACON_SOURCES_MAX = 64
 
+type LimitedAnswer = 'join' | 'decide'
+
 /** The packet of a probe or an answer, with the fields in which it can differ from the next one. */
 interface Encoded {
   readonly tag: number
@@ -30,10 +32,10 @@ export class ControlSender {
   readonly #overheadBytes: number | undefined
   #packetBytes!: number
   readonly #outbox: Outbox
-  /** By source of beacons: how many bytes of requests to join it may still receive. */
+  /** By source: how many bytes of limited answers it may still receive. */
   readonly #allowances = new Map<string, number>()
-  /** The `bytes` of `answerBeacon` while it runs. They count only for a request: a beacon may be the answer instead. */
-  #beaconBytes: number | undefined
+  /** The arguments of `limitAnswers` while it runs. */
+  #limited: { readonly kind: LimitedAnswer; readonly bytes: number } | undefined
   /** An idle member repeats one probe and one answer, so it keeps their packets. */
   #lastProbe: Encoded | undefined
   #lastAnswer: Encoded | undefined
@@ -56,26 +58,26 @@ export class ControlSender {
    */
   send(to: Endpoint | null, viewTag: number, rank: number, body: ControlBody): void {
     const packets = this.#packets(viewTag, rank, body)
-    if (body.join && to !== null && !this.#spend(to, packets)) return
+    const limited = this.#limited
+    if (limited && body[limited.kind] && to !== null && !this.#spend(to, limited.bytes, packets)) return
     for (const packet of packets) this.#outbox.sendFrame(to, packet)
   }
 
   /**
-   * Calls `handle` for a beacon or status, and limits the requests to join with which it answers. A long request needs
-   * several beacons.
-   * @param bytes  the beacon's length, divided by the number of processes that answer it
+   * Calls `handle` for a frame whose source may be forged, and limits the answers of one kind. A long answer needs
+   * several such frames.
+   * @param bytes  the frame's length, divided by the number of processes that answer it
    */
-  answerBeacon<T>(bytes: number, handle: () => T): T {
-    this.#beaconBytes = bytes
+  limitAnswers<T>(kind: LimitedAnswer, bytes: number, handle: () => T): T {
+    this.#limited = { kind, bytes }
     const result = handle()
-    this.#beaconBytes = undefined
+    this.#limited = undefined
     return result
   }
 
-  /** Adds the beacon to the allowance of `to`, and subtracts the packets. Returns false if it is too small. */
-  #spend(to: Endpoint, packets: readonly Uint8Array[]): boolean {
-    if (this.#beaconBytes === undefined) return true
-    const allowance = (this.#allowances.get(keyOf(to)) ?? 0) + BEACON_RETURN_MAX * this.#beaconBytes
+  /** Adds a frame of `bytes` to the allowance of `to`, and subtracts the packets. Returns false if it is too small. */
+  #spend(to: Endpoint, bytes: number, packets: readonly Uint8Array[]): boolean {
+    const allowance = (this.#allowances.get(keyOf(to)) ?? 0) + BEACON_RETURN_MAX * bytes
     const rest = packets.reduce((bytes, { length }) => bytes - length, allowance)
     this.#allowances.set(keyOf(to), rest >= 0 ? rest : allowance)
     if (this.#allowances.size > BEACON_SOURCES_MAX) this.#allowances.delete(this.#allowances.keys().next().value!)

@@ -108,6 +108,10 @@ export class DirectStreams {
     const staying = new Set(view.members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#streams.keys()) if (!staying.has(incarnation)) this.#closeStream(incarnation)
     for (const stream of this.#streams.values()) stream.adopt(view)
+    for (const { incarnation, endpoint } of view.members) {
+      const stream = this.#streams.get(incarnation)
+      if (stream !== undefined && !isSame(stream.peer.endpoint, endpoint)) stream.redirect(endpoint)
+    }
   }
 
   #carryOver(next: AgreedView): void {

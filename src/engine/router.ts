@@ -3,7 +3,8 @@ import { type Counters, countDrop } from '../contract/counters.js'
 import type { Membership } from '../membership/membership.js'
 import type { Slab } from '../slab.js'
 import type { Endpoint } from '../types.js'
-import { ControlReader } from '../wire/control-codec.js'
+import { toHex } from '../wire/bytes.js'
+import { ControlReader, isStatus } from '../wire/control-codec.js'
 import type { tutti } from '../wire/generated/control.js'
 import { DATA, kindOf, lengthOf, NO_RANK, rankOf, viewTagOf } from '../wire/header.js'
 import { CONTROL_BYTES_MAX } from '../wire/limits.js'
@@ -125,6 +126,12 @@ export class Router {
     if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)
     this.wasProbe = (body.body === 'probe' || body.body === 'alive') && lengthOf(bytes, at) === this.#datagramBytes
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
+    if (body.moved) {
+      const incarnation = toHex(body.moved.incarnation ?? new Uint8Array())
+      const handle = (): boolean => membership.onPeerMoved(tag, rank, incarnation, from, nowMs)
+      if (!sender.limitAnswers('decide', lengthOf(bytes, at), handle)) countDrop(counters, 'source')
+      return
+    }
     if (isOurs) {
       const isRank = rank < current.view.members.length && rank !== current.rank
       if (!isRank && !body.alive) return countDrop(counters, 'rank')
@@ -148,7 +155,7 @@ export class Router {
   #onOtherFrame(tag: number, rank: number, body: tutti.Control, length: number, from: Endpoint): boolean {
     const { membership, sender } = this.#to
     const handle = (): boolean => membership.onOtherFrame(tag, rank, body, from, this.#nowMs)
-    if (!body.hail && !body.beat) return handle()
-    return sender.answerBeacon(length / (1 + membership.otherJoiners(this.#nowMs)), handle)
+    if (!body.hail && !isStatus(body)) return handle()
+    return sender.limitAnswers('join', length / (1 + membership.otherJoiners(this.#nowMs)), handle)
   }
 }

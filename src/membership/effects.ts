@@ -28,6 +28,8 @@ export interface ClosableStreams {
   readonly tooSlow: readonly number[]
   /** Ranks of the members that block this member's stream and answer none of its requests. */
   unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[]
+  /** Member `rank` has another endpoint for the rest of the view. */
+  relocate(rank: number, endpoint: Endpoint): void
   /** The last packet from member `rank` that all members are known to hold. */
   stableOf(rank: number): number
   /**

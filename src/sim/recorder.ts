@@ -57,6 +57,11 @@ export class Recorder {
     return group
   }
 
+  /** Undefined until `join` has resolved. */
+  get incarnation(): string | undefined {
+    return this.#group?.self.incarnation
+  }
+
   /** Ends the record. The Group object of a crashed process may still emit events, which are ignored. */
   crashed(): void {
     if (this.#hasLeft) return

@@ -96,6 +96,8 @@ export class SimNetwork {
   /** Called for everything that leaves a port. */
   onTransmit: (from: SimNetworkPort, bytes: Uint8Array, plain: Uint8Array) => void = () => {}
   wiretap: Wiretap | undefined
+  /** By the number of a port from which a member has moved: whether probes of it stay unanswered. */
+  readonly #vacated = new Map<number, () => boolean>()
   #opened = 0
 
   constructor(
@@ -183,8 +185,9 @@ export class SimNetwork {
     if (this.#ports.get(port.endpoint.port) === port) this.#ports.delete(port.endpoint.port)
   }
 
-  /** Gives the port another endpoint. */
-  move(port: SimNetworkPort): void {
+  /** Gives the port another endpoint. Nothing answers at the old one while its incarnation `isAlive`. */
+  move(port: SimNetworkPort, isAlive: () => boolean): void {
+    this.#vacated.set(port.endpoint.port, () => port.group.has(port) && isAlive())
     this.#ports.delete(port.endpoint.port)
     port.endpoint = { ...port.endpoint, port: 40_000 + this.#opened++ }
     this.#ports.set(port.endpoint.port, port)
@@ -204,7 +207,7 @@ export class SimNetwork {
     if (port !== undefined) return this.transmit(from, [port], false, bytes, 0, bytes.length, bytes.length)
     const host = this.#hostAt(to.address)
     const { conditions, options } = this
-    if (host === undefined || this.#dead.has(host)) return
+    if (host === undefined || this.#dead.has(host) || this.#vacated.get(to.port)?.()) return
     const { name } = from.process
     const way = conditions.way(name, host)
     if (way.isCut || conditions.way(host, name).isCut || this.#random.chance(way.loss)) return

@@ -376,7 +376,10 @@ export class Simulation {
 
   /** Simulates a change of address: each member on the host gets a new endpoint. */
   move(name: string): void {
-    for (const life of this.#livesOf(name)) this.#network.move(life.port)
+    for (const { port, recorder } of this.#livesOf(name)) {
+      const { incarnation } = recorder
+      this.#network.move(port, () => incarnation === undefined || recorder.incarnation === incarnation)
+    }
   }
 
   /**

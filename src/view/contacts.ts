@@ -6,7 +6,8 @@ import { StuckWatch } from './stuck-watch.js'
 
 /** By rank: where each member of a view receives packets, and when this member last received something from it. */
 export class Contacts implements SignsOfLife {
-  readonly endpoints: readonly Endpoint[]
+  /** Those of the view, unless a member has moved since. */
+  readonly endpoints: Endpoint[]
   readonly receivedAtMs: Float64Array
   readonly multicastAtMs: Float64Array
   readonly echoedAtMs: Float64Array

@@ -75,7 +75,7 @@ const windowBytesTo = ({ receiveBufferBytes }: Peer) =>
 export class DirectStream {
   /** The last packet that the peer must have before this member leaves. */
   lastBeforeLeave: number | undefined
-  readonly peer: Peer
+  peer: Peer
   readonly outTag: number
   readonly inTag: number
   readonly out: SendStream
@@ -133,6 +133,13 @@ export class DirectStream {
     this.incoming = new ReceiveStream(options, reader)
     this.#probed = this.out.window.last
     this.adopt(environment.view())
+  }
+
+  /** Follows the peer to its endpoint in a new view. */
+  redirect(endpoint: Endpoint): void {
+    this.peer = { ...this.peer, endpoint }
+    this.out.to = endpoint
+    this.#recovery.redirect({ endpoints: [this.#environment.self.endpoint, endpoint], everyone: endpoint })
   }
 
   /** Switches on the features that the view shows the peer to support. */

@@ -80,7 +80,7 @@ export class SendStream {
   readonly flow: FlowControl
   readonly read: ReadMarks
   readonly throttle: Throttle
-  readonly to: Endpoint | null
+  to: Endpoint | null
   /** Null: the window is constant. */
   share: SharedWindow | null = null
   /** Number of the last packet whose messages wait until it is stable. */

@@ -384,6 +384,16 @@ export class ViewStreams {
     return this.incoming.all.some(({ window }) => window.received !== BEFORE)
   }
 
+  relocate(rank: number, endpoint: Endpoint): void {
+    const { endpoints } = this.contacts
+    endpoints[rank] = endpoint
+    this.#environment.outbox.events.push({
+      type: 'reach',
+      endpoints: [...endpoints],
+      packetBytes: this.view.packetBytes,
+    })
+  }
+
   stableOf(rank: number): number {
     return this.#stability.of(rank)
   }

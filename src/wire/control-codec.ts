@@ -201,3 +201,6 @@ export function gapsOf({ gaps }: tutti.Nack.$Properties): readonly tutti.Gap.$Pr
   for (const gap of gaps ?? []) ranges += Math.max(1, (gap.ranges?.length ?? 0) / 2)
   return ranges > NACK_RANGES_MAX ? null : (gaps ?? [])
 }
+
+/** Whether members multicast this kind of frame all the time. A listed peer outside the view gets only a sample. */
+export const isStatus = ({ beat, announce, ack, lag }: ControlBody): boolean => Boolean(beat ?? announce ?? ack ?? lag)

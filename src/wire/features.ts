@@ -79,6 +79,9 @@ export const TENURE = 1 << 22
 /** In a bare majority of the seats, locks outlast the stall of another server (membership/leases/pledges.ts). */
 export const PLEDGES = 1 << 24
 
+/** A member keeps its place in the view when its address changes (membership/move-announcer.ts). */
+export const MOVES = 1 << 25
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -101,6 +104,7 @@ export const FEATURES =
   MAJORITY |
   TENURE |
   PLEDGES |
+  MOVES |
   MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>

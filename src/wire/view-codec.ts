@@ -106,7 +106,7 @@ export interface ViewDecision {
   readonly into: string | null
   /** Lineages that members of `next` gave up for this one. */
   readonly merged: readonly string[]
-  /** Ranks in the closing view of the members that leave as requested, or whose processes are known to be dead. */
+  /** Ranks in the closing view of the members that leave as requested. Before 0.5, also those with refused ports. */
   readonly gone: readonly number[]
   /**
    * Those of `gone` that leave as requested, and take part in the decision. Known if `next` has the feature PRESENCE.

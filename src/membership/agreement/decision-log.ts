@@ -116,6 +116,16 @@ export class DecisionLog {
     return this.#entries.get(tag)?.index ?? null
   }
 
+  /** Whether that incarnation had `rank` in a closed view. */
+  had(tag: number, rank: number, incarnation: string): boolean {
+    return this.#entries.get(tag)?.closed?.members[rank]?.incarnation === incarnation
+  }
+
+  /** The decision about a view that this member `knows`, and the rank under which it answers there. */
+  about(tag: number): KnownDecision & Pick<PastRank, 'rank'> {
+    return this.#entries.get(tag)!
+  }
+
   knows(tag: number): boolean {
     return this.#entries.has(tag)
   }

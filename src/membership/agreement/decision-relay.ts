@@ -1,3 +1,4 @@
+import type { Endpoint } from '../../types.js'
 import type { Topology } from '../../wire/topology.js'
 import type { ViewDecision } from '../../wire/view-codec.js'
 import type { MembershipEffects } from '../effects.js'
@@ -104,6 +105,12 @@ export class DecisionRelay {
     const answer = this.#decisions.answer(viewTag, rank, nowMs)
     if (answer === undefined) return
     this.#send(answer.to, viewTag, answer.rank, decideFrame(answer, isSettled(answer.decision, watch)))
+  }
+
+  /** Sends the decision about the view with that tag to a member that has moved since. */
+  forward(viewTag: number, to: Endpoint, watch: ViewWatch | null): void {
+    const known = this.#decisions.about(viewTag)
+    this.#send(to, viewTag, known.rank, decideFrame(known, isSettled(known.decision, watch)))
   }
 
   #onMissed(nowMs: number): void {

@@ -4,7 +4,7 @@ import type { AgreedView, ViewDecision } from '../../wire/view-codec.js'
 
 /** What a decision says about the members of the closing view that the next one lacks. */
 export interface Departures {
-  /** Incarnations of those that have left gracefully or are known to be dead. */
+  /** Incarnations of those that have left as requested. */
   readonly gone: readonly string[]
   /** By incarnation. */
   readonly reasons: ReadonlyMap<string, DepartureReason>

@@ -286,18 +286,6 @@ interface Closed {
   readonly streams: Pick<ClosableStreams, 'hasMessages'>
 }
 
-/** The view after `view`, in which this member is alone, if its endpoint has changed. */
-export function moved({ view, streams }: Closed, options: MembershipOptions): AgreedView {
-  return {
-    ...view,
-    hasMessages: streams.hasMessages || undefined,
-    id: view.id + 1,
-    tag: options.random() || 1,
-    packetBytes: options.self.packetBytes,
-    members: [withMeta(alone(options), hasFeature(view, PRESENCE) ? options.profile.meta : undefined)],
-  }
-}
-
 /**
  * The view after `view` if this member continues alone, in a new lineage.
  * @param forks  1 if others may continue too

@@ -115,6 +115,11 @@ export class RequestedChanges {
     if (this.#isPromotable(this.#view.members[rank])) this.#request(isUrgent ? nowMs : nowMs + PROMOTE_MS)
   }
 
+  /** A member has another endpoint than the view says. */
+  onRelocated(nowMs: number): void {
+    this.#request(nowMs + COLLECT_MS)
+  }
+
   giveUpSeat(id: string): void {
     this.#givenUp.add(id)
   }

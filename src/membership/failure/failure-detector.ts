@@ -170,6 +170,11 @@ export class FailureDetector {
     return this.#silenceMsMin + this.#patienceMs(rank, fromMs)
   }
 
+  /** The member has missed a heartbeat, or its host has refused a probe. */
+  isUnresponsive(rank: number, nowMs: number): boolean {
+    return this.#refusals[rank] > 0 || nowMs - this.#silentFromMs(rank) >= PROBE_BY_ALL_MS
+  }
+
   /** The member's host reports that its process is gone. */
   isDead(rank: number): boolean {
     return this.#refusals[rank] >= REFUSALS

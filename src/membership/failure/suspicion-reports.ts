@@ -22,6 +22,7 @@ export class SuspicionReports {
   /** Until when the others may act on this member's last request to exclude it. */
   exclusionRequestedUntilMs = 0
   readonly #self: number
+  readonly #electorate: Electorate
   readonly #detector: FailureDetector
   readonly #streams: ClosableStreams
   readonly #suspicions: Suspicions
@@ -32,10 +33,12 @@ export class SuspicionReports {
   #clearedReports = 0
   #hasReported = false
   /**
-   * The members that `ClosableStreams.unreachable` has returned. They count as suspected, although some of their
-   * packets may arrive.
+   * The members that `ClosableStreams.unreachable` has returned, and those that are deaf. They count as suspected,
+   * although some of their packets may arrive.
    */
   #unreachable: readonly number[] = []
+  /** There is no quorum without the deaf members. */
+  #needsDeaf = false
   /**
    * The members that this one has found slow, and until when it reports that. The others must know it before they vote.
    */
@@ -57,6 +60,7 @@ export class SuspicionReports {
     send: (body: ControlBody) => void,
   ) {
     this.#self = self
+    this.#electorate = electorate
     this.#detector = detector
     this.#streams = streams
     this.#suspicions = new Suspicions(streams.contacts.endpoints.length, self, electorate)
@@ -70,8 +74,19 @@ export class SuspicionReports {
   }
 
   /** The members that this one does not suspect are a quorum of the voters. */
-  get hasQuorum(): boolean {
+  get hearsQuorum(): boolean {
     return this.#suspicions.hasQuorum
+  }
+
+  /** Like `hearsQuorum`, but a member that hears no quorum itself does not count. */
+  get hasQuorum(): boolean {
+    return this.#suspicions.hasQuorum && !this.#needsDeaf
+  }
+
+  /** Whether that member is one of those for which a lost quorum waits. */
+  isMissing(rank: number, nowMs: number): boolean {
+    if (this.#detector.suspects.has(rank)) return true
+    return this.hearsQuorum && this.#suspicions.lastinglyDeaf(nowMs).includes(rank)
   }
 
   /** No member suspects another one. */
@@ -109,7 +124,7 @@ export class SuspicionReports {
 
   /** @param probe  probes a member */
   due(nowMs: number, probe: (rank: number) => void): void {
-    const unreachable = this.#streams.unreachable(nowMs, this.#detector)
+    const unreachable = this.#withDeaf(this.#streams.unreachable(nowMs, this.#detector), nowMs)
     const isSame =
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable
@@ -126,6 +141,20 @@ export class SuspicionReports {
     if (!this.#timer.due(nowMs)) return
     const others = nowMs < this.#slowUntilMs ? this.#slow : []
     this.#report(requestsExclusion ? [...others, this.#self] : others)
+  }
+
+  /**
+   * Adds the deaf members, which confirms the suspicion of a member that does not even hear them. If they are needed for
+   * a quorum, they are not accused: this member would seem deaf in turn, and neither would ever clear the other.
+   */
+  #withDeaf(unreachable: readonly number[], nowMs: number): readonly number[] {
+    this.#needsDeaf = false
+    if (this.#suspicions.isSteady) return unreachable
+    const deaf = this.#suspicions.lastinglyDeaf(nowMs)
+    if (deaf.length === 0) return unreachable
+    const all = [...unreachable, ...deaf]
+    this.#needsDeaf = !this.#electorate.isQuorum(rank => !all.includes(rank) && !this.#detector.suspects.has(rank))
+    return this.#needsDeaf ? unreachable : all
   }
 
   /** Returns whether this member asks to be excluded for its disk. It reports itself as slow, which 0.2 acts on too. */

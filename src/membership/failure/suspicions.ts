@@ -83,6 +83,12 @@ export class Suspicions {
     return this.isSteady ? this.#isComplete : this.#electorate.isQuorum(rank => !this.#suspects(this.#self, rank))
   }
 
+  /** Ranks of the members that have reported for so long that they hear no quorum that a view should have ended it. */
+  lastinglyDeaf(nowMs: number): readonly number[] {
+    this.#expire(nowMs)
+    return [...this.#since.keys()].filter(rank => this.#isDeaf(rank, nowMs, PAIR_MS))
+  }
+
   /** Ranks of the members that should be excluded, as far as this member knows. */
   excludable(nowMs: number): ReadonlySet<number> {
     if (this.isSteady) return NOBODY
@@ -125,12 +131,12 @@ export class Suspicions {
     for (const [rank, untilMs] of this.#slowUntilMs) if (nowMs >= untilMs) this.#slowUntilMs.delete(rank)
   }
 
-  /** The member has reported for DEAF_MS that it hears from no quorum. */
-  #isDeaf(rank: number, nowMs: number): boolean {
+  /** The member has reported for `ms` that it hears from no quorum. */
+  #isDeaf(rank: number, nowMs: number, ms = DEAF_MS): boolean {
     if (rank === this.#self) return false
     return !this.#electorate.isQuorum(other => {
       const sinceMs = this.#since.get(rank)?.get(other)
-      return sinceMs === undefined || nowMs - sinceMs < DEAF_MS
+      return sinceMs === undefined || nowMs - sinceMs < ms
     })
   }
 

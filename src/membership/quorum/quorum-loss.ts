@@ -32,6 +32,7 @@ export interface QuorumContext extends VoterContacts {
   readonly streams: Pick<ClosableStreams, 'topology' | 'contacts' | 'index'>
   readonly role: Role | undefined
   readonly detector: FailureDetector
+  /** Whether it hears a quorum. A member that is deaf counts, because it is neither missing nor dead. */
   hasQuorum(): boolean
   isLeaving(): boolean
   /** Ranks of the members in whose ballots this one has promised or voted. */
@@ -134,7 +135,7 @@ export class QuorumLoss {
   }
 
   get areMissingDead(): boolean {
-    return this.#missing.every(rank => this.#context.detector.isDead(rank))
+    return !this.#context.hasQuorum() && this.#missing.every(rank => this.#context.detector.isDead(rank))
   }
 
   /** What the group waits for; undefined: it has a quorum, or keeps logs. */

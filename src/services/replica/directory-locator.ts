@@ -107,7 +107,7 @@ export class DirectoryLocator implements Locator {
     this.#last = { lineage: view.lineage, hasStayed: true, known }
   }
 
-  /** There is a new view. @param gone  incarnations of the members that have left gracefully or are dead */
+  /** There is a new view. @param gone  incarnations of the members that have left as requested */
   begin(view: View, gone: readonly string[]): void {
     this.#formerMembers.onView(this.#states.position.view, !this.#hasView)
     this.#hasView = true
