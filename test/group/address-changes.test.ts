@@ -1,20 +1,108 @@
-import { expect, test } from 'vitest'
+import { ReplicatedMap } from 'tutti/map'
+import { describe, expect, test } from 'vitest'
+import { loadRelease } from '../../src/sim/release.js'
+import { fromHex } from '../../src/wire/bytes.js'
+import { encodeControl } from '../../src/wire/control-codec.js'
+import { sealedTagOf } from '../../src/wire/sealed.js'
+import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { World } from '../setup/world.js'
+import { FULL } from '../tier.js'
 
-test.each([
-  ['without logs', {}],
-  ['with logs', { log: { dir: 'log' }, servers: 3 }],
-])('a member whose address changes is back without a failure timeout: %s', async (_, options) => {
-  for (const name of 'abc') {
-    const world = new World(1, options)
-    for (const each of 'abc') await world.add(each)
-    const { incarnation } = world.groups[name].self
-    const movedAtMs = world.nowMs
-    world.move(name)
-    await world.runUntil(() => world.groups[name].self.incarnation !== incarnation)
+async function started(names: string, options = {}) {
+  const world = new World({ seed: 1 }, options)
+  for (const name of names) await world.add(name)
+  await world.untilOne(...names)
+  return world
+}
+
+const untilViewsHaveEndpoints = (world: World) =>
+  world.runUntil(
+    () =>
+      Object.values(world.groups).every(({ view }) =>
+        view.members.every(({ name, endpoint }) => endpoint.port === world.groups[name].self.endpoint.port),
+      ),
+    1_000,
+  )
+
+describe.each([
+  ['without logs', { servers: 3 }],
+  ['with logs', { log: { dir: 'log' }, servers: 3, confirm: 'majority', secret: 'a secret of enough bytes' }],
+])('%s', (_, options) => {
+  test.each(['a', 'bc', 'abc'])(
+    'the members %s keep their places, state and streams at new addresses',
+    async moving => {
+      const world = await started('abc', options)
+      const { a, c } = world.groups
+      const maps = await world.until(Promise.all([a, c].map(group => ReplicatedMap.open(group, 'stock'))))
+      await world.until(Promise.all([maps[0].set('before', 1), a.tell('c', 'before')]))
+      for (const name of moving) world.move(name)
+      const during = Promise.all([maps[1].set('during', 2), a.tell('c', 'during'), c.tell('a', 'during')])
+      await untilViewsHaveEndpoints(world)
+      await world.until(during)
+      await world.run(1_000)
+      expect(maps.map(({ size }) => size)).toEqual([2, 2])
+      expect(world.logs).toEqual({ a: ['c to me: during'], b: [], c: ['a to me: before', 'a to me: during'] })
+      expect([world.warnings, world.check()]).toEqual([[], []])
+    },
+  )
+
+  test('a member that was excluded before it moved learns that, and rejoins', async () => {
+    const world = await started('abc', options)
+    const heal = world.partition(['c'])
+    await world.run(3_000)
+    world.move('c')
+    heal()
+    await world.runUntil(() => world.logs.c.includes('excluded'), 500)
     await world.untilOne(...'abc')
-    expect(world.nowMs - movedAtMs).toBeLessThan(500)
-    await world.run(1_000)
     expect(world.check()).toEqual([])
+  })
+})
+
+test('members that moved while they were apart continue when they meet', async () => {
+  const world = await started('abc')
+  const heal = world.partition(['a'], ['b'], ['c'])
+  for (const name of 'abc') world.move(name)
+  await world.run(5_000)
+  heal()
+  await untilViewsHaveEndpoints(world)
+  expect([world.logs, world.check()]).toEqual([{ a: [], b: [], c: [] }, []])
+})
+
+test('followers move too', async () => {
+  const world = await started('abc', { votersMax: 3 })
+  for (const name of 'de') await world.add(name)
+  for (const name of 'abcde') world.move(name)
+  await untilViewsHaveEndpoints(world)
+  expect([world.groups.a.view.members.length, Object.values(world.logs).flat()]).toEqual([5, []])
+})
+
+test('a member that is alone admits others at its new address', async () => {
+  const world = await started('a')
+  world.move('a')
+  await untilViewsHaveEndpoints(world)
+  await world.add('b')
+  await world.untilOne('a', 'b')
+  expect(world.logs.a).toEqual([])
+})
+
+test('an outsider cannot divert a member that answers at its endpoint', async () => {
+  const world = await started('abc')
+  const { agreed } = world.lastView('a')
+  const frame = { groupTag: sealedTagOf('orders'), viewTag: agreed.tag, rank: 2, packetBytes: 1_400 }
+  const [forged] = encodeControl({ moved: { incarnation: fromHex(agreed.members[2].incarnation) } }, frame)
+  const { network } = await world.start('orders', { name: 'outsider' }, async (_group, _options, ports) => ports)
+  for (let i = 0; i < 50; i++) {
+    network.multicast(forged, 0, forged.length)
+    await world.run(37)
   }
+  expect(world.lastView('a').agreed).toBe(agreed)
+})
+
+test.runIf(FULL && hasRelease(V0_4))('beside a member of 0.4, one that moves rejoins', async () => {
+  const world = await started('ab')
+  await world.add('c', {}, (await loadRelease(buildRelease(V0_4))).openGroup)
+  world.move('b')
+  await world.runUntil(() => world.logs.b.includes('excluded'), 100)
+  await world.untilOne(...'abc')
+  expect(world.check()).toEqual([])
 })

@@ -22,7 +22,7 @@ describe('the leader', () => {
     sim.crash('a')
     await sim.runUntil(() => leaderOf(c) === 'b')
     await sim.run(100)
-    expect(changes).toEqual(['b'])
+    expect(changes).toEqual([undefined, 'b'])
     expect(b.leader).toEqual(b.self)
   })
 

@@ -153,7 +153,9 @@ test.each([undefined, 'b'])('a send that waits for the network does not blame a 
   new Feed(a, 1_000, to)
   await sim.run(4_000)
   expect(waits).toMatchObject([{ call: 'send', reason: 'network', members: ['b'] }])
-  expect(waits[0].remedy).toBe('packets reach b too slowly or not at all: check the network and the process there')
+  expect(waits[0].remedy).toBe(
+    'packets reach b too slowly or not at all: check the network and the process there, and try `trains: false` if only large messages suffer',
+  )
   expect(a.survey().waiting).toEqual(to ? null : { reason: 'network', members: ['b'] })
 })
 

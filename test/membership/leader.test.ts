@@ -64,7 +64,7 @@ test('a leader that receives the others, but that none of them follows, loses it
   expect(leadership.at(1_000, false)).toBeUndefined()
 })
 
-test('the next member leads at once if the leader has left, or its process has died', () => {
+test('the next member leads at once if the leader has left, but after the lease if its port is refused', () => {
   const story = new Story()
   const [a, b, c] = story.group('a', 'b', 'c')
   a.leave(story.nowMs)
@@ -73,7 +73,9 @@ test('the next member leads at once if the leader has left, or its process has d
   expect(leaderOf(story, b)).toBe('b')
   story.crash('b')
   story.until(() => c.view === 'c')
-  story.run(2)
+  story.run(1_090)
+  expect(leaderOf(story, c)).toBeUndefined()
+  story.run(20)
   expect(leaderOf(story, c)).toBe('c')
 })
 

@@ -41,7 +41,7 @@ describe('a member has lost its quorum before the others learn that it is gone',
   })
 })
 
-test('a member that leaves, or whose process dies, is gone with the next view', async () => {
+test('a member that leaves is gone with the next view, and one whose port is refused after its lease', async () => {
   const sim = newWorld()
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   await sim.run(500)
@@ -51,9 +51,12 @@ test('a member that leaves, or whose process dies, is gone with the next view', 
   expect([signal.aborted, c.signal]).toEqual([true, signal])
   await sim.until(a.gone(c.self))
   await sim.until(left)
-  sim.crash('b')
-  await sim.until(a.gone(b.self))
   expect(sim.nowMs - startMs).toBeLessThan(1_000)
+  sim.crash('b')
+  await sim.runUntil(() => a.view.members.length === 1)
+  const excludedAtMs = sim.nowMs
+  await sim.until(a.gone(b.self))
+  expect(sim.nowMs - excludedAtMs).toBeCloseTo(1_100, -1)
   const never = expect(a.gone(a.self)).rejects.toMatchObject({ code: 'ERR_TUTTI_LEFT' })
   await sim.until(a.leave())
   await never

@@ -1,5 +1,6 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
+import { constants } from 'node:os'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import fc from 'fast-check'
@@ -151,6 +152,21 @@ describe.runIf(libc)('batched reading', () => {
     })
     ;(await open({})).unicast(endpoint, new Uint8Array(40), 0, 40)
     await expect.poll(() => order).toEqual(['promise', 'immediate'])
+  })
+
+  test('an error that is pending at the socket does not end batched reading', async () => {
+    const watch = vi.spyOn(libc!, 'watch')
+    let packets = 0
+    const receiver = await open({}, () => packets++)
+    const sender = await open({})
+    // As libuv and the kernel do after POLLERR.
+    vi.spyOn(libc!, 'recvmmsg' as 'sendto').mockReturnValueOnce(-1)
+    vi.spyOn(libc!, 'errno').mockReturnValueOnce(constants.errno.ECONNABORTED)
+    watch.mock.results[0].value.stop()
+    watch.mock.calls[0][2](-constants.errno.EBADF)
+    sender.unicast(receiver.endpoint, bytesOf(60, true, 0), 0, 60)
+    await expect.poll(() => packets).toBe(1)
+    expect(receiver.readPath).toBe('batches')
   })
 
   test('a port that polls loses nothing, watches again when it is hurried, and leaves no timer', async () => {

@@ -60,7 +60,7 @@ describe.runIf(libc)('on Linux', () => {
   })
 
   it('a port follows the MTU, and names it if the system refuses a packet as too large', async () => {
-    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] })
     const port = await openUdpNetwork({ interface: '127.0.0.1', port: freePort(), peers: [] })
     onTestFinished(async () => {
       await port.close()

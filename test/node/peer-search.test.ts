@@ -94,6 +94,18 @@ describe('the search of another host', () => {
     expect(open('any', [own, { ...own, port: 7477 }]).portsAt(0)).toHaveLength(15)
   })
 
+  test('is rare, and many hosts take turns', () => {
+    const { search } = open('any')
+    search.update(
+      Array.from({ length: 8 }, (_, i) => ({ ...peer, address: `10.0.1.${i}` })),
+      [],
+    )
+    const hosts: string[] = []
+    for (let nowMs = 0; nowMs < 9_000; nowMs += 100) search.search(packet, nowMs, ({ address }) => hosts.push(address))
+    expect(new Set(hosts).size).toBe(8)
+    expect(hosts.length).toBeLessThan(200)
+  })
+
   test('by an observer is repeated every ten seconds', () => {
     const { search, portsAt } = open('survey')
     expect(portsAt(0)).toHaveLength(15)

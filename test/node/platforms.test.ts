@@ -72,7 +72,7 @@ test('a port outlives failures to list the interfaces, and reports a lasting one
   const list = listInterfaces({ en0: [{ address: '127.0.0.1' }] })
   const port = await openMovingNetwork({ interface: '127.0.0.1', port: freePort(), peers: [] })
   onTestFinished(() => port.close())
-  vi.useFakeTimers({ toFake: ['setInterval'] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] })
   const failed = vi.fn()
   port.start({ datagram: () => {}, failed, refused: () => {}, overflowed: () => {} })
   list.mockImplementation(() => {
@@ -82,6 +82,47 @@ test('a port outlives failures to list the interfaces, and reports a lasting one
   expect(failed).not.toHaveBeenCalled()
   await vi.advanceTimersByTimeAsync(8_000)
   expect(failed).toHaveBeenCalledExactlyOnceWith(failure('EMFILE'))
+})
+
+async function openPort(options = {}) {
+  const port = await openMovingNetwork({ interface: '127.0.0.1', port: freePort(), peers: [], ...options })
+  onTestFinished(() => port.close())
+  const listen = vi.spyOn(Socket.prototype, 'on')
+  const handler = {
+    datagram: vi.fn(),
+    failed: vi.fn(),
+    moved: vi.fn(),
+    resized: vi.fn(),
+    refused() {},
+    overflowed() {},
+  }
+  port.start(handler)
+  return { port, handler, socket: listen.mock.contexts[0] as Socket }
+}
+
+test('a socket that macOS has made defunct is replaced at the same endpoint', async () => {
+  const { port, handler, socket } = await openPort()
+  const { endpoint } = port
+  socket.emit('error', failure('EPIPE'))
+  await expect.poll(() => handler.resized).toHaveBeenCalled()
+  expect(() => socket.address()).toThrow('Not running')
+  port.unicast(endpoint, new Uint8Array(40), 0, 40)
+  await expect.poll(() => handler.datagram).toHaveBeenCalled()
+  expect(handler.moved).not.toHaveBeenCalled()
+})
+
+test('a link that is down is reported once, in place of its failed sends', async () => {
+  const up = { en0: [{ address: '127.0.0.1' }] }
+  const list = listInterfaces(up)
+  const linkChanged = vi.fn()
+  const { port, handler, socket } = await openPort({ interface: 'en0', linkChanged })
+  list.mockReturnValue({})
+  socket.emit('error', failure('ENETDOWN'))
+  const problem = port.linkProblem
+  expect(problem).toMatch('the link of en0 is down')
+  list.mockReturnValue(up as never)
+  await expect.poll(() => linkChanged.mock.calls).toEqual([[problem], [undefined]])
+  expect(handler.failed).not.toHaveBeenCalled()
 })
 
 test('on Windows, an IPv6 zone is the number of the interface', async () => {

@@ -131,7 +131,11 @@ describe('opening a port', () => {
     const peers = ['localhost', '10.9.9.9', '127.0.0.3'].map(address => ({ address, port: 7475 }))
     const resolver = new PeerResolver({ peers, interface: '127.0.0.9' })
     await resolver.first()
-    const addresses = resolver.endpoints.map(({ address }) => address)
+    expect(resolver.endpoints).toEqual(peers.slice(1))
+    const addresses: string[] = []
+    const setPeers = (found: typeof peers) => addresses.push(...found.map(({ address }) => address))
+    resolver.follow({ endpoint: { address: '127.0.0.9', port: 7475 }, setPeers })
+    resolver.close()
     expect(addresses).toEqual(['127.0.0.9', '10.9.9.9', '127.0.0.3'])
   })
 

@@ -71,7 +71,7 @@ describe('a lock', () => {
     expect(await sim.until(lock(groups[1], 'printer', () => 'printed'))).toBe('printed')
   })
 
-  test('passes on at once if the process of its holder dies, or its member leaves', async () => {
+  test('passes on after the lease if the process of its holder dies, and at once if its member leaves', async () => {
     const { sim, groups, holders } = await open('a', 'b', 'c', 'd')
     const waiting: Promise<string>[] = []
     for (const group of groups) {
@@ -82,11 +82,12 @@ describe('a lock', () => {
     sim.crash('a')
     holders.now.clear()
     await sim.runUntil(() => holders.names.length === 2)
+    expect(sim.nowMs - startMs).toBeGreaterThan(1_100)
     const left = groups[1].leave()
     expect([...holders.now]).toEqual([])
     await sim.until(Promise.all([left, waiting[1]]))
     await sim.runUntil(() => holders.names.length === 3)
-    expect(sim.nowMs - startMs).toBeLessThan(1_000)
+    expect(sim.nowMs - startMs).toBeLessThan(1_400)
     expect(holders.names).toEqual(['a', 'b', 'c'])
     expect(holders.overlaps).toEqual([])
     expect(holders.areTokensRising).toBe(true)

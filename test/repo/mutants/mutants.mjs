@@ -8,6 +8,7 @@ import { diagramMutants } from './diagram-mutants.mjs'
 import { epochMutants } from './epoch-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
+import { hostMutants } from './host-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
 import { machineMutants } from './machine-mutants.mjs'
 import { majorityMutants } from './majority-mutants.mjs'
@@ -46,6 +47,7 @@ export const mutants = [
   ...diagramMutants,
   ...orderMutants,
   ...outageMutants,
+  ...hostMutants,
   ...logMutants,
   ...streamMutants,
   ...seatMutants,

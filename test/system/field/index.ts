@@ -1,4 +1,5 @@
 import { addresses } from './addresses.js'
+import { cables } from './cables.js'
 import { containers } from './containers.js'
 import { firewalls } from './firewalls.js'
 import { links } from './links.js'
@@ -15,6 +16,7 @@ import { slowHosts } from './slow-hosts.js'
 
 export const scenarios: readonly Scenario[] = [
   ...addresses,
+  ...cables,
   ...links,
   ...mtus,
   ...firewalls,
