@@ -278,7 +278,7 @@ export class UdpNetwork implements NetworkPort {
   }
 
   /**
-   * Leaves the multicast group for a moment. Unless another socket of this host stays in it, the system then sends a new
+   * Leaves the multicast group for a moment. Unless another socket of this host stays in it, the system sends a new
    * report (RFC 3376), from which a switch that has forgotten the host learns it again.
    */
   resubscribe(): void {

@@ -144,8 +144,8 @@ export class SuspicionReports {
   }
 
   /**
-   * Adds the deaf members, which confirms the suspicion of a member that does not even hear them. If they are needed for
-   * a quorum, they are not accused: this member would seem deaf in turn, and neither would ever clear the other.
+   * Adds the deaf members, which confirms the suspicion of one that does not even hear them. If they are needed for a
+   * quorum, they are not accused: this member would seem deaf in turn, and neither would ever clear the other.
    */
   #withDeaf(unreachable: readonly number[], nowMs: number): readonly number[] {
     this.#needsDeaf = false
