@@ -48,6 +48,10 @@ export abstract class NetworkDecorator<Inner extends NetworkPort = NetworkPort> 
     this.inner.probe(to, bytes)
   }
 
+  repaired(packets: number, repeated: number): void {
+    this.inner.repaired?.(packets, repeated)
+  }
+
   hurry(): void {
     this.inner.hurry?.()
   }

@@ -131,6 +131,8 @@ export interface NetworkPort {
   waitedMs?(packet?: number): number
   /** The member awaits an answer to what it has just sent. A port that polls should watch its sockets for a while. */
   hurry?(): void
+  /** The member resends this many of its packets; `repeated` of them because earlier repairs were lost too. */
+  repaired?(packets: number, repeated: number): void
   /**
    * Sets the endpoints of the view's members. The list is empty once the member has lost its view; `multicast` then
    * still sends to the endpoints of the last view.

@@ -136,11 +136,14 @@ export class PacketWriter {
   }
 
   /** Sends one train from the beginning of a part, and removes its bytes from the part. */
-  train(to: Endpoint | null, part: Part, gate: Gate): void {
+  train(to: Endpoint | null, part: Part, gate: Gate, isRepeatedRepair = false): void {
     const { digest, bytes, end } = part
     const [high, low] = [tagOf(digest, 0), tagOf(digest, 1)]
     const packetBytes = this.fullBytes
-    const packets = Math.min(trainBytes(packetBytes) / packetBytes, Math.ceil((end - part.begin) / this.#dataBytes))
+    if (isRepeatedRepair) this.#outbox.repeatedRepairs++
+    // Some drivers drop trains without an error.
+    const packetsMax = isRepeatedRepair ? 1 : trainBytes(packetBytes) / packetBytes
+    const packets = Math.min(packetsMax, Math.ceil((end - part.begin) / this.#dataBytes))
     const train = this.#reserve(packets * packetBytes)
     const at = this.#at
     for (let i = 0, isOpen = true; i < packets && isOpen; i++) {
@@ -150,6 +153,7 @@ export class PacketWriter {
       isOpen = gate(train, this.#at, HEADER_BYTES + body.length)
       this.#finish(train, body)
       part.begin += body.length
+      if (to !== null) this.#outbox.repairs++
     }
     this.#outbox.send(to, train, at, this.#at - at)
   }

@@ -254,7 +254,7 @@ export class Transmitter {
       if (stream.carry(bytes)) this.#writer.request(to, DIRECT_STREAM, stream.last)
       this.#spendDirect(bytes)
     } else {
-      this.#writer.train(to, parts[0], this.#gateOf(stream, backlog.isRepeated(parts[0].digest)))
+      this.#writer.train(to, parts[0], this.#gateOf(stream), backlog.isRepeated(parts[0].digest))
       if (parts[0].begin >= parts[0].end) parts.shift()
     }
     if (this.#isRequestDue) this.#writer.request(null, GROUP_STREAM, this.#quorum.last)
@@ -263,12 +263,11 @@ export class Transmitter {
     this.#backlogs.set(rank, backlog)
   }
 
-  /** @param isSingle  each packet leaves by itself, because some drivers drop trains without an error */
-  #gateOf(stream: PacketStream, isSingle: boolean): Gate {
+  #gateOf(stream: PacketStream): Gate {
     return (train, at, bytes) => {
       if (stream.isControlled) stamp(train, at, DIRECT_STREAM, stream.add(bytes), stream.last)
       this.#spendDirect(bytes)
-      return !isSingle && !this.#isRequestDue && stream.admits() && this.#admits()
+      return !this.#isRequestDue && stream.admits() && this.#admits()
     }
   }
 

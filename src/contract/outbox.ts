@@ -23,6 +23,9 @@ export class Outbox {
   readonly lengths: number[] = []
   /** By datagram; null is the whole group. */
   readonly to: (Endpoint | null)[] = []
+  /** How many of this member's own packets the datagrams resend, and how many of those after lost repairs. */
+  repairs = 0
+  repeatedRepairs = 0
   /** Probes of endpoints that may be closed. */
   readonly probes: { readonly to: Endpoint; readonly bytes: Uint8Array }[] = []
   deliveries: (DeliveredEvent | StateEvent)[] = []
@@ -62,6 +65,7 @@ export class Outbox {
 
   clearDatagrams(): void {
     this.#hasFrames = false
+    this.repairs = this.repeatedRepairs = 0
     // Setting the length to 0 would free the arrays' memory, in a call to V8's runtime.
     while (this.bytes.pop() !== undefined) {
       this.offsets.pop()

@@ -20,6 +20,7 @@ import { ProbeSockets } from './probe-sockets.js'
 import { remedies } from './remedies.js'
 import { SilentHosts } from './silent-hosts.js'
 import { explain } from './socket-errors.js'
+import { TrainWatch } from './train-watch.js'
 import { checkUdpOptions, type UdpNetworkOptions } from './udp-options.js'
 import { checkRoute, multicastInterface, openSocket, type SocketPlan, type UdpSocket } from './udp-socket.js'
 
@@ -121,6 +122,8 @@ export class UdpNetwork implements NetworkPort {
   readonly #receivers: NativeReceiver[] = []
   readonly #failures: FailureReports
   readonly #probes: ProbeSockets
+  readonly #warn: UdpNetworkOptions['warn']
+  readonly #trains = new TrainWatch()
   readonly #silent: SilentHosts
   /** A Byzantine group has no failure detector, and keeps its absent members. */
   readonly #areMembersProbed: boolean
@@ -169,6 +172,7 @@ export class UdpNetwork implements NetworkPort {
       error => this.#handler?.failed(error),
       () => this.#size.remedy,
     )
+    this.#warn = options.warn
     this.#silent = new SilentHosts(local)
     this.#areMembersProbed = !options.findsEveryMember
     this.#probes = new ProbeSockets(
@@ -202,7 +206,7 @@ export class UdpNetwork implements NetworkPort {
   }
 
   get path(): 'trains' | 'datagrams' {
-    return this.#isReadByDgram ? 'datagrams' : this.#sender.path
+    return this.#isReadByDgram || this.#trains.isSuspended ? 'datagrams' : this.#sender.path
   }
 
   /** Whether one system call has sent the last train. */
@@ -224,6 +228,11 @@ export class UdpNetwork implements NetworkPort {
 
   multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
     checkTrain(length, packetBytes)
+    if (this.#mustSplit(length, packetBytes)) {
+      for (let at = 0; at < length; at += packetBytes)
+        this.multicast(bytes, offset + at, Math.min(packetBytes, length - at), packetBytes, isData)
+      return
+    }
     const targets = isData ? this.#memberTargets : this.#targets
     if (this.#search === undefined) {
       const sent = this.#sender.sent
@@ -249,7 +258,14 @@ export class UdpNetwork implements NetworkPort {
       const traffic = isSearch(bytes, offset, length) ? 'search' : 'view'
       if (length > packetBytes || !this.#silent.admit(to, traffic, length, nowMs)) return
     }
-    this.#sender.send(bytes, offset, length, packetBytes, to)
+    if (to.address === this.endpoint.address || !this.#mustSplit(length, packetBytes))
+      return this.#sender.send(bytes, offset, length, packetBytes, to)
+    for (let at = 0; at < length; at += packetBytes)
+      this.#sender.send(bytes, offset + at, Math.min(packetBytes, length - at), packetBytes, to)
+  }
+
+  #mustSplit(length: number, packetBytes: number): boolean {
+    return length > packetBytes && !this.#trains.admit(Math.ceil(length / packetBytes))
   }
 
   probe(to: Endpoint, bytes: Uint8Array): void {
@@ -297,6 +313,10 @@ export class UdpNetwork implements NetworkPort {
     } catch {
       // The interface has just gone, or the system allows no more multicast groups.
     }
+  }
+
+  repaired(packets: number, repeated: number): void {
+    if (!this.at.loopback && (this.cutsTrains || this.#trains.isSuspended)) this.#trains.onRepairs(packets, repeated)
   }
 
   hurry(): void {
@@ -406,6 +426,7 @@ export class UdpNetwork implements NetworkPort {
 
   #check(): void {
     this.#silent.prune(now())
+    if (this.#trains.tick()) this.#warn?.(droppedTrains(this.at))
     // The count of drops can be read only by FFI.
     if (this.#sending.native) this.#checkOverflow()
     if (this.#size.follow(this.#search && this.#targets)) this.#handler?.resized?.()
@@ -420,6 +441,9 @@ export class UdpNetwork implements NetworkPort {
     this.#overflowed = drops
   }
 }
+
+const droppedTrains = ({ name }: InterfaceAddress): string =>
+  `Trains from ${name} keep getting lost, so this member sends single packets. If the link is sound, its driver drops them: set \`trains: false\`.`
 
 function smallBuffer(bytes: number): string {
   return (

@@ -407,11 +407,12 @@ export class Driver {
   }
 
   #sendDatagrams(): void {
-    const { bytes, offsets, lengths, to, probes } = this.#engine.outbox
+    const { bytes, offsets, lengths, to, probes, repairs, repeatedRepairs } = this.#engine.outbox
     if (bytes.length + probes.length === 0) return
     const { network } = this.#ports
     if (this.#isUrgent) network.hurry?.()
     this.#isUrgent = false
+    if (repairs > 0) network.repaired?.(repairs, repeatedRepairs)
     let packets = 0
     for (let i = 0; i < bytes.length; i++) {
       const endpoint = to[i]

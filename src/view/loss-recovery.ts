@@ -167,15 +167,17 @@ export class LossRecovery {
 
   /** @param to  rank of the only member that requested the packet; null: several did */
   #resend(origin: number, seq: number, to: number | null, round: number): void {
-    const { counters, rank, endpoints, everyone, windowOf, throttle } = this.#options
+    const { counters, rank, endpoints, everyone, windowOf, throttle, outbox } = this.#options
     const window = windowOf(origin)
     const bytes = window.bytesOf(seq)
     if (bytes === undefined) return
     counters.repairsSent++
     if (origin !== rank) counters.repairsForOthers++
+    else outbox.repairs++
     throttle.onRepairSent(lengthOf(bytes, window.offsetOf(seq)), to === null)
     // Some drivers drop trains without an error.
     const isSingle = round >= SENDER_ROUNDS
+    if (isSingle && origin === rank) outbox.repeatedRepairs++
     this.#trains.add(to === null ? everyone : endpoints[to], bytes, window.offsetOf(seq), isSingle)
   }
 }
