@@ -1,0 +1,35 @@
+import { type Layout, membersOn } from './layout.js'
+
+export interface Firewall {
+  readonly kind: 'firewall'
+  readonly host: number
+  /** The only host that the rules apply to. Default: all others. */
+  readonly peer?: number
+  readonly verdict: 'drop' | 'reject'
+  readonly direction: 'in' | 'out' | 'both'
+}
+
+export type Fault =
+  | Firewall
+  | { readonly kind: 'carrier' | 'forgetful-switch'; readonly hosts: readonly number[] }
+  | { readonly kind: 'address-renewed' | 'address-changed' | 'interface-deleted' | 'no-arp'; readonly host: number }
+  /** The host is off for the first half of the time. Then its members start before its link is up. */
+  | { readonly kind: 'reboot'; readonly host: number }
+  | { readonly kind: 'kill' | 'pause' | 'rolling-restart'; readonly members: readonly string[] }
+
+/** The members whose processes a fault ends or pauses. */
+export function victimsOf(fault: Fault, layout: Layout): readonly string[] {
+  if (fault.kind === 'reboot') return membersOn(layout, [fault.host])
+  return 'members' in fault ? fault.members : []
+}
+
+/**
+ * The members without which all others are healthy and connected. A firewall between two hosts has two such sets, and
+ * the group may go on without either.
+ */
+export function troubledBy(fault: Fault, layout: Layout): (readonly string[])[] {
+  if ('members' in fault) return [fault.members]
+  if ('hosts' in fault) return [membersOn(layout, fault.hosts)]
+  const ends = fault.kind === 'firewall' && fault.peer !== undefined ? [fault.host, fault.peer] : [fault.host]
+  return ends.map(host => membersOn(layout, [host]))
+}

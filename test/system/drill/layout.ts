@@ -1,0 +1,44 @@
+import type { SeededRandom } from '../../../src/sim/random.js'
+
+export const PROGRAMS = ['production', 'lan'] as const
+export type Program = (typeof PROGRAMS)[number]
+
+export const HOSTS = [0, 1, 2]
+
+export interface Placement {
+  readonly name: string
+  readonly host: number
+  readonly hasKoffi: boolean
+}
+
+/** What runs where. */
+export interface Layout {
+  readonly program: Program
+  /** One for each host, and then the second members of some hosts. */
+  readonly members: readonly Placement[]
+  /** How many hosts in `peers` are always off. */
+  readonly absentHosts: number
+  /** The hosts whose address may change. Nobody updates `peers`, so it must go on naming the other servers. */
+  readonly roamingHosts: readonly number[]
+  /** Whether the switch forwards multicast only to subscribers. It never asks who they are. */
+  readonly isSnooping: boolean
+  /** Whether docker0 has a carrier, as it does beside a running container. */
+  readonly hasContainers: boolean
+}
+
+export function drawLayout(random: SeededRandom, program: Program): Layout {
+  const isLan = program === 'lan'
+  const hosts = [...HOSTS, ...HOSTS.slice(0, random.pick(isLan ? [0, 1, 2, 3] : [0, 0, 1]))]
+  return {
+    program,
+    members: hosts.map((host, i) => ({ name: 'abcdef'[i], host, hasKoffi: random.chance(0.7) })),
+    absentHosts: isLan ? 0 : random.pick([0, 0, 1, 3]),
+    roamingHosts: isLan ? HOSTS : [random.pick(HOSTS)],
+    isSnooping: isLan && random.chance(0.5),
+    hasContainers: random.chance(0.5),
+  }
+}
+
+/** The names of the members on these hosts. */
+export const membersOn = ({ members }: Layout, hosts: readonly number[] = HOSTS): string[] =>
+  members.filter(({ host }) => hosts.includes(host)).map(({ name }) => name)

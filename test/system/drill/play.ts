@@ -1,0 +1,76 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { RECOVERY_MS, unrecovered } from './checkers/progress.js'
+import { settledTrace } from './checkers/trace.js'
+import { troubledBy } from './fault.js'
+import { inflict, recorded } from './inflict.js'
+import { HOSTS, membersOn } from './layout.js'
+import type { Episode, Schedule } from './schedule.js'
+import type { Site } from './site.js'
+import { within } from './within.js'
+
+const CALM_MS = 4_000
+const TURN_MS_MAX = 1_500
+
+/** Plays a schedule. It stops where the group does not recover, because a later restart might rescue it. */
+export async function play(site: Site, schedule: Schedule): Promise<void> {
+  await start(site, schedule)
+  if (!(await recovers(site))) return
+  if (schedule.lateLinks === undefined) await stayCalm(site)
+  for (const episode of schedule.episodes) {
+    await awaitLock(site, episode)
+    await Promise.all(
+      episode.map(({ fault, afterMs, forMs }) => delay(afterMs).then(() => inflict(site, fault, forMs))),
+    )
+    if (!(await recovers(site))) return
+  }
+  await delay(Math.max(0, site.history().all('healed').at(-1)!.atMs + RECOVERY_MS - site.journal.nowMs))
+  await stayCalm(site)
+  await settle(site)
+}
+
+async function start(site: Site, { layout, lateLinks }: Schedule): Promise<void> {
+  const names = membersOn(layout)
+  // The guide to seats says to start extra processes only once the group runs.
+  const extras = layout.program === 'production' ? names.splice(HOSTS.length) : []
+  if (lateLinks === undefined) await site.each(names, member => member.start())
+  else {
+    await recorded(site, { kind: 'carrier', hosts: lateLinks.hosts }, async () => {
+      const repair = site.network.take('carrier', lateLinks.hosts)
+      await site.each(names, member => member.start())
+      await delay(lateLinks.forMs).then(repair)
+    })
+  }
+  if (extras.length > 0 && (await within(RECOVERY_MS, () => names.every(name => site.members[name].has('done')))))
+    await site.each(extras, member => member.start())
+}
+
+/** Lets the first fault hit the holder of the lock, which chance would do in only a third of a seed's runs. */
+async function awaitLock({ layout, journal, members }: Site, [{ fault }]: Episode): Promise<void> {
+  if (layout.program !== 'production') return
+  const [troubled] = troubledBy(fault, layout)
+  const sinceMs = journal.nowMs
+  await within(TURN_MS_MAX, () => troubled.some(name => members[name].has('grant', sinceMs)), 20)
+}
+
+/** The bound counts from the end of the last fault, or from the last start. */
+function recovers(site: Site): Promise<boolean> {
+  const history = site.history()
+  const ends = history.all('fault').map(({ atMs, ms }) => atMs + ms)
+  const starts = history.all('healed').length === 0 ? history.all('start').map(({ atMs }) => atMs) : []
+  const healedMs = Math.max(...ends, ...starts)
+  site.journal.record({ type: 'healed' }, 'drill', healedMs)
+  return within(RECOVERY_MS, () => unrecovered(site.history(), healedMs, site.journal.nowMs).length === 0, 250)
+}
+
+async function stayCalm({ journal }: Site): Promise<void> {
+  journal.record({ type: 'calm', ms: CALM_MS })
+  await delay(CALM_MS)
+}
+
+/** Waits for the messages that are on their way. */
+async function settle(site: Site): Promise<void> {
+  site.journal.record({ type: 'end' })
+  if (site.layout.program === 'lan') await site.each(membersOn(site.layout), member => member.signal('SIGUSR2'))
+  await delay(500)
+  await within(RECOVERY_MS, () => settledTrace(site.history()).length === 0, 2_000)
+}

@@ -1,0 +1,47 @@
+import type { Violation } from '../../../src/sim/checkers/index.js'
+import type { Judgement } from '../../../src/sim/cluster/checker.js'
+import { describe } from '../../../src/sim/cluster/history.js'
+import type { DrillHistory, Entry } from './history.js'
+import type { Schedule } from './schedule.js'
+
+export interface Outcome extends Judgement {
+  readonly schedule: Schedule
+  readonly history: DrillHistory
+  /** Where the files of the run are kept, if they are. */
+  readonly folder?: string
+}
+
+/** The entries that are rare enough for a person to read. */
+const TIMELINE: readonly Entry['type'][] = ['start', 'stop', 'note', 'fault', 'healed', 'calm', 'end']
+
+/** A line for the run. A failed one adds the first violation of each checker, and the command that repeats it. */
+export function reportOf({ schedule, history, violations, exceptions, folder }: Outcome, source?: string): string {
+  const { seed, seconds, layout } = schedule
+  const hasFailed = violations.length > 0
+  const kinds = new Set(
+    history.all('fault').map(({ fault }) => (fault.kind === 'firewall' ? fault.verdict : fault.kind)),
+  )
+  const size = `${layout.members.length} members, ${Math.round(history.endMs / 1000)} s`
+  const lines = [
+    `${hasFailed ? 'FAILED' : 'passed'}  ${layout.program} ${seed} (${size}): ${[...kinds].join(', ')}`,
+    ...violations.filter(({ checker }, i) => checker !== violations[i - 1]?.checker).map(sentenceOf),
+    ...Object.entries(exceptions).flatMap(([name, count]) => (count > 0 ? `${name} (${count})` : [])),
+  ]
+  if (folder !== undefined) lines.push(`files: ${folder}`)
+  const flags = `--program ${layout.program} --seed ${seed} --seconds ${seconds}${source ? ` --package '${source}'` : ''}`
+  if (hasFailed) lines.push(`repeat: npm run drill -- ${flags}`)
+  return lines.join('\n        ')
+}
+
+/** The lines of each file that a failed run keeps. */
+export const filesOf = ({ schedule, history, violations }: Outcome): Record<string, string[]> => ({
+  'schedule.json': [JSON.stringify(schedule, undefined, 2)],
+  'violations.txt': violations.map(sentenceOf),
+  'timeline.txt': history.entries.filter(({ type }) => TIMELINE.includes(type)).map(lineOf),
+  'history.jsonl': history.entries.map(entry => JSON.stringify(entry)),
+})
+
+const sentenceOf = ({ checker, process, what }: Violation): string => `${checker}: ${process} ${what}`
+
+const lineOf = ({ atMs, process, ...observation }: Entry): string =>
+  `${atMs.toFixed(0).padStart(6)} ${process.padEnd(5)} ${describe(observation)}`

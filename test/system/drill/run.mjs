@@ -1,0 +1,6 @@
+// `npm run drill -- --help` lists the flags. Vite loads the TypeScript, which Node.js 20 cannot.
+import { join } from 'node:path'
+import { runnerImport } from 'vite'
+
+const { module } = await runnerImport(join(import.meta.dirname, 'campaign.ts'), { logLevel: 'error' })
+await module.command.parseAsync()

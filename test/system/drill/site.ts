@@ -1,0 +1,56 @@
+import { randomBytes } from 'node:crypto'
+import { chownSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { whyNoNamespaces, whyNoWire } from '../../../bench/harness/namespaces/availability.js'
+import type { Lab } from '../field/lab.js'
+import { WITHOUT_KOFFI } from '../field/member.js'
+import { DrillHistory } from './history.js'
+import { Journal } from './journal.js'
+import { HOSTS, type Layout } from './layout.js'
+import { Network } from './network.js'
+import { Supervisor } from './supervisor.js'
+
+const NOBODY = 65_534
+const UNPRIVILEGED = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups']
+
+/** The reason why this system cannot run the drill, or undefined. */
+export const whyNoSite = (): string | undefined => whyNoNamespaces() ?? whyNoWire()
+
+/** A layout, built in a lab. It ends with the lab. */
+export class Site {
+  readonly layout: Layout
+  readonly network: Network
+  readonly journal: Journal
+  readonly members: Record<string, Supervisor> = {}
+
+  /** @param project  the folder of an installation */
+  constructor(lab: Lab, layout: Layout, project: string) {
+    const lan = lab.lan(HOSTS.length)
+    this.layout = layout
+    this.network = new Network(lan, layout)
+    this.journal = new Journal(lab.folder)
+    lab.atEnd(() => this.journal.close())
+    const secret = join(lab.folder, 'secret')
+    writeFileSync(secret, randomBytes(32).toString('base64url'))
+    for (const path of [lab.folder, secret]) chownSync(path, NOBODY, NOBODY)
+
+    const peers = Array.from({ length: HOSTS.length + layout.absentHosts }, (_, i) => lan.address(i)).join()
+    const program = ['--import', join(project, 'small-buffers.mjs'), join(project, `${layout.program}.mjs`)]
+    for (const { name, host, hasKoffi } of layout.members) {
+      const node = [...lan.launcher(host), ...UNPRIVILEGED, ...(hasKoffi ? [] : WITHOUT_KOFFI), process.execPath]
+      this.members[name] = new Supervisor(name, [...node, ...program, name, peers], lab.folder, this.journal)
+      lab.atEnd(() => this.members[name].close())
+    }
+  }
+
+  history(): DrillHistory {
+    // The files are read in turn, and a later one must not show the effect of a call that an earlier one lacks.
+    const { nowMs } = this.journal
+    const entries = this.journal.read().filter(({ atMs }) => atMs <= nowMs)
+    return new DrillHistory(this.layout, entries)
+  }
+
+  async each(names: readonly string[], act: (member: Supervisor) => unknown): Promise<void> {
+    await Promise.all(names.map(name => act(this.members[name])))
+  }
+}
