@@ -1,3 +1,5 @@
+import { constants, setPriority } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { type DrillOptions, drill } from './drill.js'
 import { Installation } from './installation.js'
@@ -15,6 +17,9 @@ interface Flags extends DrillOptions {
   readonly package?: string
   readonly list?: boolean
 }
+
+/** Members need most of their CPU time as they start. */
+const STAGGER_MS = 5_000
 
 const integerFrom = (min: number) => (text: string) => {
   if (!/^\d{1,15}$/.test(text) || Number(text) < min) throw new InvalidArgumentError(`Expected an integer from ${min}.`)
@@ -43,16 +48,27 @@ async function campaign(flags: Flags): Promise<void> {
   if (obstacle !== undefined) command.error(`The drill cannot run here: ${obstacle}`)
 
   const { folder } = new Installation(flags.package)
+  takePrecedence()
   const waiting = schedules.values()
   let failures = 0
-  const work = async (): Promise<void> => {
+  const work = async (job: number): Promise<void> => {
+    await delay(job * STAGGER_MS)
     for (const schedule of waiting) {
       const outcome = await drill(schedule, folder, flags)
       if (outcome.violations.length > 0) failures++
       console.log(reportOf(outcome, flags.package))
     }
   }
-  await Promise.all(Array.from({ length: flags.jobs }, work))
+  await Promise.all(Array.from({ length: Math.min(flags.jobs, schedules.length) }, (_, job) => work(job)))
   console.log(`${schedules.length - failures} passed, ${failures} failed`)
   if (failures > 0) process.exitCode = 1
+}
+
+/** Real hosts do not share their processors with compilers and simulations. The members inherit the priority. */
+function takePrecedence(): void {
+  try {
+    setPriority(constants.priority.PRIORITY_ABOVE_NORMAL)
+  } catch {
+    console.warn('The drill may not raise its priority, so other work on this machine can make it miss its bounds.')
+  }
 }

@@ -29,6 +29,7 @@ export async function drill(schedule: Schedule, project: string, options: DrillO
       () => [],
       (error: Error) => [{ checker: 'harness', process: 'drill', what: `could not go on: ${error.message}` }],
     )
+    site.journal.record({ type: 'note', text: 'the run is over' })
     const history = site.history()
     await site.each(membersOn(site.layout), member => member.stop('SIGKILL'))
     const { violations, exceptions } = judgeDrill(history)

@@ -1,12 +1,14 @@
 import { type Layout, membersOn } from './layout.js'
 
+export type Verdict = 'accept' | 'drop' | 'reject'
+
 export interface Firewall {
   readonly kind: 'firewall'
   readonly host: number
   /** The only host that the rules apply to. Default: all others. */
   readonly peer?: number
-  readonly verdict: 'drop' | 'reject'
-  readonly direction: 'in' | 'out' | 'both'
+  readonly incoming: Verdict
+  readonly outgoing: Verdict
 }
 
 export type Fault =
@@ -16,6 +18,9 @@ export type Fault =
   /** The host is off for the first half of the time. Then its members start before its link is up. */
   | { readonly kind: 'reboot'; readonly host: number }
   | { readonly kind: 'kill' | 'pause' | 'rolling-restart'; readonly members: readonly string[] }
+
+export const rejects = (fault: Fault): boolean =>
+  fault.kind === 'firewall' && [fault.incoming, fault.outgoing].includes('reject')
 
 /** The members whose processes a fault ends or pauses. */
 export function victimsOf(fault: Fault, layout: Layout): readonly string[] {

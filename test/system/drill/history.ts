@@ -3,7 +3,7 @@ import type { TraceLine } from '../../../src/sim/trace.js'
 import type { Fault } from './fault.js'
 import type { Layout } from './layout.js'
 
-/** `sinceMs` is when the call began, or the message was sent. */
+/** `sinceMs` is when the call began, the message was sent, or the work under the lock began. */
 export type Observation =
   // From the members.
   | { type: 'start' }

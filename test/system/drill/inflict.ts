@@ -20,7 +20,7 @@ export async function inflict(site: Site, fault: Fault, ms: number): Promise<voi
 export async function recorded({ journal }: Site, fault: Fault, act: () => Promise<void>): Promise<void> {
   const atMs = journal.nowMs
   await act()
-  journal.record({ type: 'fault', fault, ms: journal.nowMs - atMs }, 'drill', atMs)
+  journal.record({ type: 'fault', fault, ms: Math.floor(journal.nowMs - atMs) }, 'drill', atMs)
   journal.record({ type: 'note', text: `end of ${fault.kind}` })
 }
 

@@ -24,6 +24,8 @@ export interface Layout {
   readonly isSnooping: boolean
   /** Whether docker0 has a carrier, as it does beside a running container. */
   readonly hasContainers: boolean
+  /** Whether a host sends another only one ICMP error a second, as Linux does by default. That hides most refusals. */
+  readonly limitsIcmp: boolean
 }
 
 export function drawLayout(random: SeededRandom, program: Program): Layout {
@@ -36,6 +38,7 @@ export function drawLayout(random: SeededRandom, program: Program): Layout {
     roamingHosts: isLan ? HOSTS : [random.pick(HOSTS)],
     isSnooping: isLan && random.chance(0.5),
     hasContainers: random.chance(0.5),
+    limitsIcmp: random.chance(0.5),
   }
 }
 

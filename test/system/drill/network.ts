@@ -1,6 +1,6 @@
 import { connect, type Lan } from '../../../bench/harness/namespaces/lan.js'
 import type { Namespace } from '../../../bench/harness/namespaces/namespace.js'
-import type { Firewall } from './fault.js'
+import type { Firewall, Verdict } from './fault.js'
 import { HOSTS, type Layout } from './layout.js'
 
 export type Repair = () => void
@@ -20,7 +20,7 @@ export class Network {
   readonly #macs: readonly string[]
   #tables = 0
 
-  constructor(lan: Lan, { isSnooping, hasContainers }: Layout) {
+  constructor(lan: Lan, { isSnooping, hasContainers, limitsIcmp }: Layout) {
     this.#lan = lan
     this.#macs = lan.hosts.map(host => host.sh('cat /sys/class/net/eth0/address').trim())
     for (const host of lan.hosts) {
@@ -30,6 +30,8 @@ export class Network {
         'ip address add 172.17.0.1/16 dev docker0',
         'ip link add veth0 up master docker0 type veth peer veth1',
         hasContainers ? 'ip link set veth1 up' : '',
+        // This setting belongs to the namespace.
+        limitsIcmp ? '' : 'sysctl -qw net.ipv4.icmp_ratemask=0',
       )
     }
     if (!isSnooping) return
@@ -66,16 +68,16 @@ export class Network {
   }
 
   /** The rules match only UDP, so that the ICMP errors of `reject` get through. */
-  raise({ host, peer, verdict, direction }: Firewall): Repair {
-    const rule = (match: string) => [`${match} meta l4proto udp ${verdict}`]
+  raise({ host, peer, incoming, outgoing }: Firewall): Repair {
+    const wall = (at: number, hook: string, match: string, verdict: Verdict) =>
+      this.#filter(this.#lan.hosts[at], 'ip', { [hook]: [`${match} meta l4proto udp ${verdict}`] })
     const from = (hosts: number[]) =>
-      rule(`ip saddr { ${hosts.flatMap(i => [i, i + ROAMING_OFFSET]).map(i => this.#lan.address(i))} }`)
-    const input = direction === 'out' ? [] : from(peer === undefined ? HOSTS.filter(i => i !== host) : [peer])
-    const output = direction === 'in' || peer !== undefined ? [] : rule('oifname eth0')
-    const repairs = [this.#filter(this.#lan.hosts[host], 'ip', { input, output })]
-    // Only the receiver can keep a multicast from one host.
-    if (direction !== 'in' && peer !== undefined)
-      repairs.push(this.#filter(this.#lan.hosts[peer], 'ip', { input: from([host]) }))
+      `ip saddr { ${hosts.flatMap(i => [i, i + ROAMING_OFFSET]).map(i => this.#lan.address(i))} }`
+    const repairs = [
+      wall(host, 'input', from(peer === undefined ? HOSTS.filter(i => i !== host) : [peer]), incoming),
+      // Only the receiver can keep a multicast from one host.
+      peer === undefined ? wall(host, 'output', 'oifname eth0', outgoing) : wall(peer, 'input', from([host]), outgoing),
+    ]
     return () => {
       for (const repair of repairs) repair()
     }

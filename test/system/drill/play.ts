@@ -9,7 +9,7 @@ import type { Site } from './site.js'
 import { within } from './within.js'
 
 const CALM_MS = 4_000
-const TURN_MS_MAX = 1_500
+const TURN_MS_MAX = 2_500
 
 /** Plays a schedule. It stops where the group does not recover, because a later restart might rescue it. */
 export async function play(site: Site, schedule: Schedule): Promise<void> {
@@ -59,7 +59,7 @@ function recovers(site: Site): Promise<boolean> {
   const starts = history.all('healed').length === 0 ? history.all('start').map(({ atMs }) => atMs) : []
   const healedMs = Math.max(...ends, ...starts)
   site.journal.record({ type: 'healed' }, 'drill', healedMs)
-  return within(RECOVERY_MS, () => unrecovered(site.history(), healedMs, site.journal.nowMs).length === 0, 250)
+  return within(RECOVERY_MS, () => unrecovered(site.history(), healedMs, healedMs + RECOVERY_MS).length === 0, 250)
 }
 
 async function stayCalm({ journal }: Site): Promise<void> {

@@ -19,11 +19,13 @@ export function reportOf({ schedule, history, violations, exceptions, folder }: 
   const { seed, seconds, layout } = schedule
   const hasFailed = violations.length > 0
   const kinds = new Set(
-    history.all('fault').map(({ fault }) => (fault.kind === 'firewall' ? fault.verdict : fault.kind)),
+    history
+      .all('fault')
+      .map(({ fault }) => (fault.kind === 'firewall' ? `${fault.incoming}/${fault.outgoing}` : fault.kind)),
   )
   const size = `${layout.members.length} members, ${Math.round(history.endMs / 1000)} s`
   const lines = [
-    `${hasFailed ? 'FAILED' : 'passed'}  ${layout.program} ${seed} (${size}): ${[...kinds].join(', ')}`,
+    `${hasFailed ? 'FAILED' : 'passed'}  ${layout.program} ${seed} (${size}): ${[...kinds].join(', ') || 'no fault yet'}`,
     ...violations.filter(({ checker }, i) => checker !== violations[i - 1]?.checker).map(sentenceOf),
     ...Object.entries(exceptions).flatMap(([name, count]) => (count > 0 ? `${name} (${count})` : [])),
   ]

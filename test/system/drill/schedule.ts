@@ -1,5 +1,5 @@
 import { SeededRandom, shuffled } from '../../../src/sim/random.js'
-import { type Fault, victimsOf } from './fault.js'
+import { type Fault, type Verdict, victimsOf } from './fault.js'
 import { drawLayout, HOSTS, type Layout, membersOn, type Program } from './layout.js'
 
 export interface TimedFault {
@@ -27,6 +27,14 @@ const SECOND_FAULT_MS_MAX = 6_000
 /** Longer than a majority may take to go on by itself. */
 const LONG_FAULT_MS = 15_000
 const LONG_KINDS: readonly Fault['kind'][] = ['firewall', 'no-arp', 'reboot', 'kill', 'pause']
+// biome-ignore format: each line is as likely as another kind of fault
+const FIREWALLS: readonly (readonly [incoming: Verdict, outgoing: Verdict][])[] = [
+  [['drop', 'accept'], ['accept', 'drop']],
+  [['reject', 'accept'], ['accept', 'reject']],
+  [['drop', 'drop'], ['reject', 'reject'], ['drop', 'reject']],
+  // The others take the host's members for dead, while these notice nothing.
+  [['reject', 'drop']],
+]
 /** The usual time between two episodes. */
 const BREAK_MS = 3_000
 
@@ -59,9 +67,9 @@ function drawFault(random: SeededRandom, layout: Layout): Fault {
   const names = shuffled(random, membersOn(layout))
   const killsMax = layout.program === 'production' ? names.length : Math.floor((names.length - 1) / 2)
   const some = (max: number) => names.slice(0, random.chance(0.6) ? 1 : 1 + random.below(max))
-  const firewall = (verdict: 'drop' | 'reject'): Fault => {
-    const direction = random.pick(['in', 'out', 'both'] as const)
-    return { kind: 'firewall', host, verdict, direction, ...(random.chance(0.25) && { peer }) }
+  const firewall = (choices: (typeof FIREWALLS)[number]): Fault => {
+    const [incoming, outgoing] = random.pick(choices)
+    return { kind: 'firewall', host, incoming, outgoing, ...(random.chance(0.25) && { peer }) }
   }
   const faults: Fault[] = [
     { kind: 'carrier', hosts: [host] },
@@ -70,7 +78,7 @@ function drawFault(random: SeededRandom, layout: Layout): Fault {
     { kind: 'address-changed', host: random.pick(layout.roamingHosts) },
     { kind: 'interface-deleted', host },
     { kind: 'no-arp', host },
-    ...(['drop', 'drop', 'reject', 'reject'] as const).map(firewall),
+    ...FIREWALLS.map(firewall),
     { kind: 'kill', members: some(killsMax) },
     { kind: 'pause', members: some(names.length) },
     { kind: 'rolling-restart', members: names },

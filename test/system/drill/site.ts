@@ -37,7 +37,13 @@ export class Site {
     const peers = Array.from({ length: HOSTS.length + layout.absentHosts }, (_, i) => lan.address(i)).join()
     const program = ['--import', join(project, 'small-buffers.mjs'), join(project, `${layout.program}.mjs`)]
     for (const { name, host, hasKoffi } of layout.members) {
-      const node = [...lan.launcher(host), ...UNPRIVILEGED, ...(hasKoffi ? [] : WITHOUT_KOFFI), process.execPath]
+      const node = [
+        ...lan.launcher(host),
+
+        ...UNPRIVILEGED,
+        ...(hasKoffi ? [] : WITHOUT_KOFFI),
+        process.execPath,
+      ]
       this.members[name] = new Supervisor(name, [...node, ...program, name, peers], lab.folder, this.journal)
       lab.atEnd(() => this.members[name].close())
     }

@@ -1,4 +1,5 @@
 import { at, type Finding } from '../../../../src/sim/cluster/checker.js'
+import { rejects } from '../fault.js'
 import type { DrillHistory, TracedEvent } from '../history.js'
 
 export const LINEAGE_EXCEPTIONS = ['lineage under reject', 'lineage after starting apart'] as const
@@ -26,7 +27,7 @@ function excuseOf(history: DrillHistory, { atMs }: TracedEvent<'view'>, isFirstV
   const latest = history.all('fault').findLast(fault => fault.atMs <= atMs)
   const episodeMs = history.all('healed').findLast(healed => healed.atMs <= (latest?.atMs ?? 0))?.atMs
   const faults = history.faultsDuring(episodeMs ?? 0, atMs)
-  if (faults.some(fault => fault.kind === 'firewall' && fault.verdict === 'reject')) return 'lineage under reject'
+  if (faults.some(rejects)) return 'lineage under reject'
   const isApart = episodeMs === undefined || faults.some(({ kind }) => kind !== 'kill' && kind !== 'rolling-restart')
   return isFirstView && isApart ? 'lineage after starting apart' : undefined
 }

@@ -1,6 +1,5 @@
 // A member's part of the history (see ../history.ts). Standard output is a file, so `kill -9` loses no entry.
 import { createHash } from 'node:crypto'
-import { subscribe } from 'node:diagnostics_channel'
 import { writeSync } from 'node:fs'
 // The installation gets this file from the simulator.
 import { Recorder } from './recorder.mjs'
@@ -39,7 +38,6 @@ const shortened = data =>
   data?.length > DATA_CHARS_MAX ? `${data.slice(0, 20)} ${createHash('sha1').update(data).digest('base64')}` : data
 
 process.on('warning', ({ code, message }) => note(`warning ${code}: ${message}`))
-subscribe('tutti:waiting', ({ waiting: { call, reason, remedy } }) => note(`waiting ${call} ${reason}: ${remedy}`))
 
 // Tells a busy machine from a fault of the group.
 let tickMs = nowMs()

@@ -1,9 +1,10 @@
 // A member without options, which sends messages of every order and two sizes until it gets SIGUSR2.
+import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
-import { nowMs, record, watch } from './journal.mjs'
+import { note, nowMs, record, watch } from './journal.mjs'
 
-const PAUSE_MS = 100
+const PAUSE_MS = 200
 const ORDERS = ['fifo', 'causal', 'total']
 // These numbers have no common divisor with each other or with that of the orders, so all combinations occur.
 const SAFE_EVERY = 2
@@ -15,6 +16,7 @@ let isSending = true
 process.on('SIGUSR2', () => {
   isSending = false
 })
+subscribe('tutti:waiting', ({ waiting: { call, reason, remedy } }) => note(`waiting ${call} ${reason}: ${remedy}`))
 
 const group = await join('hall')
 watch(group)

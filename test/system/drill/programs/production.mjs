@@ -7,8 +7,8 @@ import { ReplicatedMap } from 'tutti/map'
 import { note, nowMs, record, watch } from './journal.mjs'
 
 const CALL_MS_MAX = 10_000
-const HOLD_MS = 200
-const DOCUMENT = '0123456789'.repeat(800)
+const HOLD_MS = 300
+const DOCUMENT = '0123456789'.repeat(1_600)
 
 const [name, peers] = process.argv.slice(2)
 const console = { log: note }
@@ -44,12 +44,14 @@ function read(sinceMs) {
 async function hold({ token, signal }, sinceMs) {
   signal.throwIfAborted()
   const release = () => record('release', { token: String(token) })
+  const grantMs = nowMs()
   record('grant', { token: String(token) })
   signal.addEventListener('abort', release)
   try {
     read(sinceMs)
     await delay(HOLD_MS, undefined, { signal })
     await increment('lock', signal)
+    record('done', { task: 'lock', sinceMs: grantMs })
   } finally {
     signal.removeEventListener('abort', release)
     if (!signal.aborted) release()
@@ -58,16 +60,21 @@ async function hold({ token, signal }, sinceMs) {
 
 async function repeat(task, pauseMs, call) {
   for (; ; await delay(pauseMs)) {
-    const sinceMs = nowMs()
     try {
-      await call(AbortSignal.timeout(CALL_MS_MAX), sinceMs)
-      record('done', { task, sinceMs })
+      await call(AbortSignal.timeout(CALL_MS_MAX), nowMs())
     } catch (error) {
       note(`${task} failed with ${error.code}: ${error.message}`)
     }
   }
 }
 
-repeat('write', 50, signal => Promise.all([increment(name, signal), documents.set(name, name + DOCUMENT, { signal })]))
-repeat('read', 200, (signal, sinceMs) => counts.sync({ signal }).then(() => read(sinceMs)))
+repeat('write', 200, async (signal, sinceMs) => {
+  await Promise.all([increment(name, signal), documents.set(name, name + DOCUMENT, { signal })])
+  record('done', { task: 'write', sinceMs })
+})
+repeat('read', 400, async (signal, sinceMs) => {
+  await counts.sync({ signal })
+  read(sinceMs)
+  record('done', { task: 'read', sinceMs })
+})
 repeat('lock', 50, (signal, sinceMs) => lock(group, 'printer', lease => hold(lease, sinceMs), { signal }))

@@ -1,0 +1,13 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+
+const textOf = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8')
+const joinIn = (path: string): string => /await join\([\s\S]*?^\}\)/m.exec(textOf(path))![0].replace(/\s*\/\/.*/g, '')
+
+test('the production program has exactly the options of the example', () => {
+  expect(joinIn('programs/production.mjs')).toBe(joinIn('../../../examples/production/server.mjs'))
+})
+
+test('the LAN program has no options', () => {
+  expect(textOf('programs/lan.mjs')).toContain("await join('hall')\n")
+})
