@@ -41,6 +41,7 @@ const REAL_TIME = [
 const EXCLUSIVE = [
   'test/compat/rolling-upgrade.test.ts',
   'test/protocol/hostile/attacks.test.ts',
+  'test/system/drill/campaign.test.ts',
   'test/system/real/{group,hostile,large-group,load,scaling}.test.ts',
 ]
 

@@ -60,6 +60,7 @@ const PARTS = {
   real: () => ['test/system/real/run.mjs'],
   field: () => ['test/system/field/run.mjs'],
   'field:sealed': () => ['test/system/field/run.mjs', '--sealed'],
+  drill: ({ seed, seeds = '20' }) => ['test/system/drill/run.mjs', '--seed', seed, '--seeds', seeds],
   load: () => ['test/system/real/run.mjs', '--load'],
   wine: () => ['test/system/platforms/wine.mjs'],
   mutants: () => ['test/repo/mutants/run.mjs'],
@@ -70,7 +71,7 @@ program
   .addArgument(new Argument('[parts...]', 'default: all').choices(['seeds', ...Object.keys(PARTS)]))
   .option(
     '--seeds <count>',
-    'number of seeds for each workload (default: 2000, and 500 of a variant; backpressure: a quarter)',
+    'number of seeds for each workload (default: 2000, and 500 of a variant; backpressure: a quarter; drill: 20)',
   )
   .option('--seed <first>', 'the first seed', '1')
   .addOption(

@@ -52,3 +52,31 @@ jobs:
           seed=${SEED:-$(node -p 'crypto.randomInt(2 ** 32)')}
           echo "$WORKLOAD at $GITHUB_SHA, from seed $seed" >> "$GITHUB_STEP_SUMMARY"
           npm run soak -- --workload "$WORKLOAD" --seed "$seed" --seeds 50
+
+  drill:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '24'
+          cache: npm
+      - run: npm ci
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq nftables iproute2 ethtool
+      - name: Run new schedules of real faults
+        env:
+          SEED: ${{ inputs.seed }}
+        run: |
+          seed=${SEED:-$(node -p 'crypto.randomInt(2 ** 32)')}
+          echo "drill at $GITHUB_SHA, from seed $seed" >> "$GITHUB_STEP_SUMMARY"
+          mkdir "$RUNNER_TEMP/drill"
+          sudo env "PATH=$PATH" npm run drill -- --seed "$seed" --seeds 30 --out "$RUNNER_TEMP/drill"
+      # A seed does not fix the timing, so the files may be the only record of a failure.
+      - if: failure()
+        run: sudo tar -czf drill.tar.gz -C "$RUNNER_TEMP" drill
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: drill
+          path: drill.tar.gz

@@ -1,11 +1,10 @@
-import { constants, setPriority } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { type DrillOptions, drill } from './drill.js'
 import { Installation } from './installation.js'
 import { PROGRAMS, type Program } from './layout.js'
 import { reportOf } from './report.js'
-import { scheduleOf } from './schedule.js'
+import { type Schedule, scheduleOf } from './schedule.js'
 import { whyNoSite } from './site.js'
 
 interface Flags extends DrillOptions {
@@ -48,7 +47,6 @@ async function campaign(flags: Flags): Promise<void> {
   if (obstacle !== undefined) command.error(`The drill cannot run here: ${obstacle}`)
 
   const { folder } = new Installation(flags.package)
-  takePrecedence()
   const waiting = schedules.values()
   let failures = 0
   const work = async (job: number): Promise<void> => {
@@ -56,7 +54,7 @@ async function campaign(flags: Flags): Promise<void> {
     for (const schedule of waiting) {
       const outcome = await drill(schedule, folder, flags)
       if (outcome.violations.length > 0) failures++
-      console.log(reportOf(outcome, flags.package))
+      console.log(reportOf(outcome, commandOf(schedule, flags.package)))
     }
   }
   await Promise.all(Array.from({ length: Math.min(flags.jobs, schedules.length) }, (_, job) => work(job)))
@@ -64,11 +62,7 @@ async function campaign(flags: Flags): Promise<void> {
   if (failures > 0) process.exitCode = 1
 }
 
-/** Real hosts do not share their processors with compilers and simulations. The members inherit the priority. */
-function takePrecedence(): void {
-  try {
-    setPriority(constants.priority.PRIORITY_ABOVE_NORMAL)
-  } catch {
-    console.warn('The drill may not raise its priority, so other work on this machine can make it miss its bounds.')
-  }
+function commandOf({ layout, seed, seconds }: Schedule, source: string | undefined): string {
+  const flags = `--program ${layout.program} --seed ${seed} --seconds ${seconds}`
+  return `${command.name()} ${flags}${source === undefined ? '' : ` --package '${source}'`}`
 }

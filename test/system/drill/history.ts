@@ -14,6 +14,7 @@ export type Observation =
   | { type: 'read'; counts: Record<string, number>; damaged: string[]; sinceMs: number }
   | { type: 'grant'; token: string }
   | { type: 'release'; token: string }
+  | { type: 'stall'; ms: number }
   | { type: 'note'; text: string }
   // From their supervisors.
   | { type: 'stop'; how: string; isPlanned: boolean }

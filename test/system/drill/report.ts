@@ -12,11 +12,11 @@ export interface Outcome extends Judgement {
 }
 
 /** The entries that are rare enough for a person to read. */
-const TIMELINE: readonly Entry['type'][] = ['start', 'stop', 'note', 'fault', 'healed', 'calm', 'end']
+const TIMELINE: readonly Entry['type'][] = ['start', 'stop', 'note', 'stall', 'fault', 'healed', 'calm', 'end']
 
 /** A line for the run. A failed one adds the first violation of each checker, and the command that repeats it. */
-export function reportOf({ schedule, history, violations, exceptions, folder }: Outcome, source?: string): string {
-  const { seed, seconds, layout } = schedule
+export function reportOf({ schedule, history, violations, exceptions, folder }: Outcome, command?: string): string {
+  const { seed, layout } = schedule
   const hasFailed = violations.length > 0
   const kinds = new Set(
     history
@@ -29,9 +29,9 @@ export function reportOf({ schedule, history, violations, exceptions, folder }: 
     ...violations.filter(({ checker }, i) => checker !== violations[i - 1]?.checker).map(sentenceOf),
     ...Object.entries(exceptions).flatMap(([name, count]) => (count > 0 ? `${name} (${count})` : [])),
   ]
+  if (hasFailed) lines.push(...strainOf(history))
   if (folder !== undefined) lines.push(`files: ${folder}`)
-  const flags = `--program ${layout.program} --seed ${seed} --seconds ${seconds}${source ? ` --package '${source}'` : ''}`
-  if (hasFailed) lines.push(`repeat: npm run drill -- ${flags}`)
+  if (hasFailed && command !== undefined) lines.push(`repeat: ${command}`)
   return lines.join('\n        ')
 }
 
@@ -42,6 +42,13 @@ export const filesOf = ({ schedule, history, violations }: Outcome): Record<stri
   'timeline.txt': history.entries.filter(({ type }) => TIMELINE.includes(type)).map(lineOf),
   'history.jsonl': history.entries.map(entry => JSON.stringify(entry)),
 })
+
+function strainOf(history: DrillHistory): string[] {
+  const isPause = (stall: Entry<'stall'>) =>
+    history.all('pause', stall.process).some(({ atMs, ms }) => atMs < stall.atMs && atMs + ms > stall.atMs - stall.ms)
+  const stalls = history.all('stall').flatMap(stall => (isPause(stall) ? [] : stall.ms))
+  return stalls.length > 0 ? [`stalls of event loops: ${stalls.length}, of up to ${Math.max(...stalls)} ms`] : []
+}
 
 const sentenceOf = ({ checker, process, what }: Violation): string => `${checker}: ${process} ${what}`
 

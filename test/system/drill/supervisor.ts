@@ -79,7 +79,8 @@ export class Supervisor {
     const [program, ...args] = this.#command
     const output = this.#journal.openFor(this.#process)
     const env = { PATH: process.env.PATH, DRILL_PROCESS: this.#process, DRILL_ORIGIN_MS: `${this.#journal.originMs}` }
-    this.#child = spawn(program, args, { cwd: this.#folder, env, stdio: ['ignore', ...output] })
+    // Linux may share the processors out by session, and all members together would then get as much as one compiler.
+    this.#child = spawn(program, args, { cwd: this.#folder, env, detached: true, stdio: ['ignore', ...output] })
     for (const fd of output) closeSync(fd)
     this.#child.once('exit', (code, signal) => {
       this.#child = undefined

@@ -43,7 +43,7 @@ process.on('warning', ({ code, message }) => note(`warning ${code}: ${message}`)
 let tickMs = nowMs()
 setInterval(() => {
   const lateMs = nowMs() - tickMs - TICK_MS
-  if (lateMs >= STALL_MS_MIN) note(`the event loop stalled for ${Math.round(lateMs)} ms`)
+  if (lateMs >= STALL_MS_MIN) record('stall', { ms: Math.round(lateMs) })
   tickMs = nowMs()
 }, TICK_MS).unref()
 

@@ -8,7 +8,7 @@ import { note, nowMs, record, watch } from './journal.mjs'
 
 const CALL_MS_MAX = 10_000
 const HOLD_MS = 300
-const DOCUMENT = '0123456789'.repeat(1_600)
+const DOCUMENT = '0123456789'.repeat(400)
 
 const [name, peers] = process.argv.slice(2)
 const console = { log: note }
@@ -68,11 +68,11 @@ async function repeat(task, pauseMs, call) {
   }
 }
 
-repeat('write', 200, async (signal, sinceMs) => {
+repeat('write', 250, async (signal, sinceMs) => {
   await Promise.all([increment(name, signal), documents.set(name, name + DOCUMENT, { signal })])
   record('done', { task: 'write', sinceMs })
 })
-repeat('read', 400, async (signal, sinceMs) => {
+repeat('read', 500, async (signal, sinceMs) => {
   await counts.sync({ signal })
   read(sinceMs)
   record('done', { task: 'read', sinceMs })

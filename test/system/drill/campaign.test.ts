@@ -1,0 +1,45 @@
+import { afterAll, beforeAll, describe, test } from 'vitest'
+import { FULL } from '../../tier.js'
+import { drill } from './drill.js'
+import type { Fault } from './fault.js'
+import { Installation } from './installation.js'
+import { HOSTS, type Layout, type Program } from './layout.js'
+import { reportOf } from './report.js'
+import type { Schedule } from './schedule.js'
+import { whyNoSite } from './site.js'
+
+/** These schedules are written out, because any change of the generator changes what a seed does. */
+function scheduleWith(program: Program, traits: Partial<Layout>, faults: Fault[]): Schedule {
+  const members = HOSTS.map(host => ({ name: 'abc'[host], host, hasKoffi: host !== 2 }))
+  const plain = { absentHosts: 0, roamingHosts: HOSTS, isSnooping: false, hasContainers: false, limitsIcmp: false }
+  const episodes = faults.map(fault => [{ fault, afterMs: 0, forMs: 2_000 }])
+  return { seed: 0, seconds: 0, layout: { program, members, ...plain, ...traits }, episodes }
+}
+
+const SCHEDULES = [
+  scheduleWith('production', { absentHosts: 3 }, [
+    { kind: 'firewall', host: 1, incoming: 'reject', outgoing: 'drop' },
+    { kind: 'carrier', hosts: HOSTS },
+    { kind: 'reboot', host: 0 },
+  ]),
+  scheduleWith('lan', { isSnooping: true }, [
+    { kind: 'forgetful-switch', hosts: [2] },
+    { kind: 'carrier', hosts: HOSTS },
+    { kind: 'address-changed', host: 1 },
+    { kind: 'pause', members: ['a'] },
+    { kind: 'firewall', host: 2, incoming: 'accept', outgoing: 'drop' },
+  ]),
+]
+
+describe.runIf(FULL && whyNoSite() === undefined)('the drill (FULL=1, root)', () => {
+  let installation: Installation
+  beforeAll(() => {
+    installation = new Installation()
+  })
+  afterAll(() => installation?.remove())
+
+  test.concurrent.for(SCHEDULES)('$layout.program survives a short schedule', async (schedule, { expect }) => {
+    const outcome = await drill(schedule, installation.folder)
+    expect(outcome.violations, reportOf(outcome)).toEqual([])
+  })
+})
