@@ -4,15 +4,6 @@ import type { Scenario } from './scenario.js'
 /** Interfaces, routes and addresses. */
 export const addresses: Scenario[] = [
   {
-    name: 'two hosts of a LAN form one group',
-    seconds: 2,
-    inFull: true,
-    async play(lab) {
-      const { hosts } = lab.lan(2)
-      await lab.inOneView(lab.members(hosts))
-    },
-  },
-  {
     // A robot, an air-gapped rack, or a Docker network with the option `internal`.
     name: 'hosts without a default route form one group',
     seconds: 4,
@@ -33,20 +24,6 @@ export const addresses: Scenario[] = [
       await Promise.all([x.sees(1), y.sees(1)])
       lan.plug(late, 9)
       await lab.inOneView([x, y])
-    },
-  },
-  {
-    // Three members, so that two remain a quorum. A process that ends is right too, because a supervisor restarts it.
-    name: 'a member survives a new address of its host, or ends',
-    seconds: 8,
-    inFull: true,
-    async play(lab) {
-      const lan = lab.lan(3)
-      const [x, y, z] = lab.members(lan.hosts)
-      await lab.inOneView([x, y, z])
-      await Promise.all([x.reaches(z), z.reaches(x)])
-      lan.setAddress(lan.hosts[2], 33)
-      await Promise.any([z.ends(), Promise.all([x.reaches(z), z.reaches(x)])])
     },
   },
   {

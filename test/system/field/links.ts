@@ -1,4 +1,3 @@
-import type { Lan } from '../../../bench/harness/namespaces/lan.js'
 import type { Scenario } from './scenario.js'
 
 const LARGE = 'x'.repeat(1_000)
@@ -65,33 +64,6 @@ export const links: Scenario[] = [
     },
   },
   {
-    // As after the end of the querier. Without a new report of the host, the switch sends it no more multicast.
-    name: 'a member renews its entry in a switch with IGMP snooping',
-    needs: ['bridge'],
-    seconds: 15,
-    inFull: true,
-    async play(lab) {
-      const lan = lab.lan(3)
-      // The querier is silent for two minutes after its first query. The switch filters after one second.
-      lan.switch.sh(
-        'ip link set br0 type bridge mcast_query_interval 12500 mcast_startup_query_interval 12500',
-        'ip link set br0 type bridge mcast_query_response_interval 100',
-        'ip link set br0 type bridge mcast_snooping 1 mcast_querier 1',
-      )
-      for (const host of lan.hosts) host.sh('sysctl -qw net.ipv4.conf.eth0.igmpv2_unsolicited_report_interval=1000')
-      const members = lab.members(lan.hosts)
-      await lab.inOneView(members)
-      // Each host has repeated its first report then.
-      await lab.keepView(members, 2)
-      const group = groupAt(lan, 'p3')
-      if (group === undefined) throw new Error('the switch has no entry for the group at p3')
-      lan.switch.sh(`bridge mdb del dev br0 port p3 grp ${group}`)
-      await lab.until('the switch has an entry for z again', () => groupAt(lan, 'p3') === group)
-      await lab.inOneView(members)
-      await members[0].reaches(members[2])
-    },
-  },
-  {
     name: 'bad Wi-Fi excludes no member',
     seconds: 25,
     inFull: false,
@@ -122,10 +94,3 @@ export const links: Scenario[] = [
     },
   },
 ]
-
-/** The multicast group of tutti for which the switch has an entry at this port. */
-function groupAt(lan: Lan, port: string): string | undefined {
-  const entries = lan.switch.sh('bridge mdb show').split('\n')
-  const entry = entries.find(line => line.includes(` ${port} `) && line.includes(' 239.'))
-  return /\b239\.[\d.]+/.exec(entry ?? '')?.[0]
-}

@@ -6,7 +6,7 @@ import { type Outcome, play, type Scenario, scenarios } from './scenarios.js'
 import { type Place, Troupe } from './troupe.js'
 
 /**
- * Real processes that are killed, stopped and isolated. FULL=1 plays some scenarios once. `npm run real` plays all
+ * Real processes that are killed and separated. FULL=1 plays some scenarios once. `npm run real` plays all
  * of them, REAL_ROUNDS times each, and prints a line for each.
  */
 const rounds = Number(process.env.REAL_ROUNDS ?? 0)

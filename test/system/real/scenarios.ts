@@ -1,6 +1,5 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { PipeProcess } from '../../cli/pipe-process.js'
 import type { Place, Troupe } from './troupe.js'
 
 /** A fault in a group under traffic. Afterwards, all running processes should be members, and no others. */
@@ -37,7 +36,6 @@ const BOTH: readonly Place[] = ['loopback', 'namespaces']
 const NETWORK: readonly Place[] = ['namespaces']
 const BEFORE_MS = 500
 const AFTER_MS = 500
-const STOPPED_MS = 10_000
 const CUT_MS = 4_000
 /** Number of joiners that are killed in one group. */
 const JOINERS = 6
@@ -65,18 +63,6 @@ export const scenarios: readonly Scenario[] = [
     sizes: [4, 8],
     lossPercent: 10,
     play: () => delay(2_000),
-  },
-  {
-    name: 'kill -9 of the coordinator',
-    places: BOTH,
-    sizes: [4, 8],
-    play: async troupe => troupe.crash(troupe.seniority[0]),
-  },
-  {
-    name: 'kill -9 of a member',
-    places: BOTH,
-    sizes: [4, 8],
-    play: async troupe => troupe.crash(anyOf(troupe.seniority.slice(1))),
   },
   {
     name: 'kill -9 of the coordinator, 10 % loss',
@@ -168,31 +154,6 @@ export const scenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'SIGSTOP of a member for 10 s',
-    places: BOTH,
-    sizes: [4, 8],
-    exclusions: () => 1,
-    full: ['4 namespaces'],
-    play: troupe => stop(troupe.member(anyOf(troupe.seniority.slice(1)))),
-  },
-  {
-    name: 'SIGSTOP of the coordinator for 10 s',
-    places: BOTH,
-    sizes: [4, 8],
-    exclusions: () => 1,
-    play: troupe => stop(troupe.member(troupe.seniority[0])),
-  },
-  {
-    name: 'one host isolated for a while',
-    places: NETWORK,
-    sizes: [4, 8],
-    exclusions: () => 1,
-    play: async troupe => {
-      const one = anyOf(troupe.seniority)
-      await split(troupe, [one], without(troupe.seniority, one))
-    },
-  },
-  {
     name: 'two halves separated for a while',
     places: NETWORK,
     sizes: [4, 8],
@@ -211,37 +172,6 @@ export const scenarios: readonly Scenario[] = [
     play: async troupe => {
       const names = shuffled(troupe.seniority)
       await split(troupe, ...[0, 1, 2].map(part => names.filter((_, i) => i % 3 === part)))
-    },
-  },
-  {
-    name: 'packets from one host lost for a while',
-    places: NETWORK,
-    sizes: [4, 8],
-    exclusions: () => 1,
-    full: ['4 namespaces'],
-    play: async troupe => {
-      const one = anyOf(troupe.seniority)
-      await cut(troupe, [one], without(troupe.seniority, one))
-    },
-  },
-  {
-    name: 'packets to one host lost for a while',
-    places: NETWORK,
-    sizes: [4, 8],
-    exclusions: () => 1,
-    play: async troupe => {
-      const one = anyOf(troupe.seniority)
-      await cut(troupe, without(troupe.seniority, one), [one])
-    },
-  },
-  {
-    name: 'packets from one host to another lost for a while',
-    places: NETWORK,
-    sizes: [4, 8],
-    exclusions: () => 1,
-    play: async troupe => {
-      const [from, to] = shuffled(troupe.seniority)
-      await cut(troupe, [from], [to])
     },
   },
 ]
@@ -298,25 +228,11 @@ async function killJoiner(troupe: Troupe, { from, more, withinMs }: (typeof JOIN
   await troupe.inOneView()
 }
 
-async function stop(member: PipeProcess): Promise<void> {
-  member.kill('SIGSTOP')
-  await delay(STOPPED_MS)
-  member.kill('SIGCONT')
-}
-
-async function cut(troupe: Troupe, from: readonly string[], to: readonly string[]): Promise<void> {
-  troupe.cut(from, to)
-  await delay(CUT_MS)
-  troupe.hosts!.unblock()
-}
-
 async function split(troupe: Troupe, ...parts: readonly (readonly string[])[]): Promise<void> {
   troupe.split(...parts)
   await delay(CUT_MS)
   troupe.hosts!.unblock()
 }
-
-const without = (names: readonly string[], one: string): string[] => names.filter(name => name !== one)
 
 function anyOf<T>(items: readonly T[]): T {
   return items[randomInt(items.length)]

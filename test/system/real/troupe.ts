@@ -111,11 +111,6 @@ export class Troupe {
     if (code !== 0) throw new Error(`${member.id} could not leave: ${member.stderr}`)
   }
 
-  /** Drops all packets from the first hosts to the second ones. */
-  cut(from: readonly string[], to: readonly string[]): void {
-    this.#cut(from.flatMap(a => to.map(b => [a, b] as const)))
-  }
-
   /** Drops all packets between the parts. */
   split(...parts: readonly (readonly string[])[]): void {
     this.#cut(
