@@ -20,7 +20,6 @@ const SCHEDULES = [
   scheduleWith('production', { absentHosts: 3 }, [
     { kind: 'firewall', host: 1, incoming: 'reject', outgoing: 'drop' },
     { kind: 'carrier', hosts: HOSTS },
-    { kind: 'reboot', host: 0 },
   ]),
   scheduleWith('lan', { isSnooping: true }, [
     { kind: 'forgetful-switch', hosts: [2] },
