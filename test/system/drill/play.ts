@@ -10,6 +10,7 @@ import { within } from './within.js'
 
 const CALM_MS = 4_000
 const TURN_MS_MAX = 2_500
+const FRESH_GRANT_MS = 100
 
 /** Plays a schedule. It stops where the group does not recover, because a later restart might rescue it. */
 export async function play(site: Site, schedule: Schedule): Promise<void> {
@@ -48,8 +49,7 @@ async function start(site: Site, { layout, lateLinks }: Schedule): Promise<void>
 async function awaitLock({ layout, journal, members }: Site, [{ fault }]: Episode): Promise<void> {
   if (layout.program !== 'production') return
   const [troubled] = troubledBy(fault, layout)
-  const sinceMs = journal.nowMs
-  await within(TURN_MS_MAX, () => troubled.some(name => members[name].has('grant', sinceMs)), 20)
+  await within(TURN_MS_MAX, () => troubled.some(name => members[name].has('grant', journal.nowMs - FRESH_GRANT_MS)), 20)
 }
 
 /** The bound counts from the end of the last fault, or from the last start. */
