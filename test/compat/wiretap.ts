@@ -53,7 +53,8 @@ export class Wiretap {
     // Every delivery of a channel is offered to the transfer first.
     for (const transfer of [snapshots, logs]) {
       const { prototype } = await this.#load(transfer)
-      intercept(prototype, 'received', (proceed, delivery: Delivery & { channel: number }) => {
+      const method = 'received' in prototype ? 'received' : 'onDelivery' // renamed in 0.4
+      intercept(prototype, method, (proceed, delivery: Delivery & { channel: number }) => {
         const channel = CHANNELS.find(each => channelTag(each) === delivery.channel)
         if (channel && delivery.from.name === name)
           for (const { data } of delivery.messages()) this.#heard(channel, data)
@@ -95,6 +96,7 @@ function intercept<Args extends unknown[]>(
   around: (proceed: () => unknown, ...args: Args) => unknown,
 ): void {
   const original = prototype[method]
+  if (original === undefined) throw new Error(`the release has no method ${method}`)
   prototype[method] = function (...args) {
     return around(() => original.apply(this, args), ...args)
   }
