@@ -12,7 +12,6 @@ const tutti = (confirm, failureTimeoutMs) => ({
   optionsOf: ({ name, dir }) => ({
     group: 'bench',
     name,
-    interface: 'eth0',
     servers: 3,
     log: { dir },
     confirm,

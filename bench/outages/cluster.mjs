@@ -1,4 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { randomBytes } from 'node:crypto'
+import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -11,6 +12,9 @@ const NAMES = ['a', 'b', 'c']
 const CLIENT = fileURLToPath(new URL('client.mjs', import.meta.url))
 /** As under a service manager, a server is killed if it is still running this long after SIGTERM. */
 const STOP_MS_MAX = 10_000
+/** The servers run as this user, because root may exceed the system's limits for socket buffers. */
+const NOBODY = 65_534
+const AS_NOBODY = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups']
 
 /** Three hosts on a switch, each with a server of one system and a client that writes all the time. */
 export class OutageCluster {
@@ -22,10 +26,12 @@ export class OutageCluster {
   constructor(system) {
     removeAtEnd(this.#files)
     this.#system = system
+    writeFileSync(`${this.#dir}/secret`, randomBytes(32).toString('hex'))
+    for (const path of [this.#dir, `${this.#dir}/secret`]) chownSync(path, NOBODY, NOBODY)
     this.servers = NAMES.map((name, i) => {
       const host = this.#lan.hosts[i]
       const client = new LineProcess([...host.launcher, process.execPath, CLIENT, name, CLIENT_PORT])
-      return { name, host, client, address: this.#lan.address(i), dir: `${this.#dir}/${name}`, process: undefined }
+      return { name, host, client, address: this.#lan.address(i), process: undefined }
     })
   }
 
@@ -49,7 +55,8 @@ export class OutageCluster {
   boot(...servers) {
     this.#setPorts(servers, 'master br0')
     for (const server of servers) {
-      const command = [...server.host.launcher, ...this.#system.command(server, this.servers)]
+      const launcher = [...server.host.launcher, ...AS_NOBODY, 'env', '-C', this.#dir]
+      const command = [...launcher, ...this.#system.command(server, this.servers)]
       server.process = new LineProcess(command, { NO_PROXY: '*' })
     }
   }
@@ -71,6 +78,8 @@ export class OutageCluster {
   /** While the switch is 'down', the hosts have no carrier. */
   setSwitch(state) {
     this.#setPorts(this.servers, state)
+    if (state === 'down' && this.servers.some(({ host }) => host.sh('ip link show eth0').includes('LOWER_UP')))
+      throw new Error('a host still has its carrier')
   }
 
   async remove() {

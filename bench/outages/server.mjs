@@ -1,11 +1,24 @@
 // A server with a replicated map, behind as much of etcd's JSON API as the benchmark uses.
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
-const [name, dir, port] = process.argv.slice(2)
-const group = await join('bench', { name, servers: 3, log: { dir }, interface: 'eth0', leaveOn: ['SIGTERM'] })
+const [name, peers, port] = process.argv.slice(2)
+// The options of examples/production, and no others.
+const group = await join('orders', {
+  name,
+  servers: 3,
+  peers,
+  secret: readFileSync('secret'),
+  log: { dir: `data/${name}` },
+  confirm: 'majority',
+  failureTimeoutMs: 3_000,
+  leaveOn: ['SIGINT', 'SIGTERM'],
+  waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
+})
+group.on('error', error => console.error(error))
 const map = await ReplicatedMap.open(group, 'bench')
 
 const ROUTES = {

@@ -1,6 +1,6 @@
 export const SETTINGS = {
-  /** How long a host or the switch is down. It exceeds etcd's longest election timeout, which is 2 s. */
-  downSeconds: 2.5,
+  /** How long a host or the switch is down. It exceeds tutti's failure timeout (3 s) and etcd's election timeout (2 s). */
+  downSeconds: 5,
   /** A store that has not recovered after this time needs an operator. */
   patienceSeconds: 30,
 }

@@ -1,4 +1,4 @@
-// `command(server, all)` starts one server with default timeouts. Each has a `name`, an `address` and a `dir`.
+// `command(server, all)` starts one server in a directory with the file `secret`. Each has a `name` and an `address`.
 import { fileURLToPath } from 'node:url'
 import { STORES } from '../stores/stores.mjs'
 
@@ -10,11 +10,11 @@ const peerUrlOf = ({ address }) => `http://${address}:2380`
 export const SYSTEMS = {
   tutti: {
     title: 'tutti',
-    command: ({ name, dir }) => [
+    command: ({ name }, all) => [
       process.execPath,
       fileURLToPath(new URL('server.mjs', import.meta.url)),
       name,
-      dir,
+      all.map(({ address }) => address).join(),
       CLIENT_PORT,
     ],
   },
@@ -23,7 +23,7 @@ export const SYSTEMS = {
     command(server, all) {
       const [clientUrl, peerUrl] = [`http://127.0.0.1:${CLIENT_PORT}`, peerUrlOf(server)]
       return [
-        ...['etcd', '--name', server.name, '--data-dir', server.dir],
+        ...['etcd', '--name', server.name, '--data-dir', `data/${server.name}`],
         ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
         ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
         ...['--initial-cluster', all.map(each => `${each.name}=${peerUrlOf(each)}`).join()],

@@ -5,7 +5,7 @@ import { SYSTEMS } from '../../outages/systems.mjs'
 import { labelOf } from '../../stores/stores.mjs'
 
 export default {
-  roundSeconds: 84,
+  roundSeconds: 120,
   settings: SETTINGS,
   smoke: { downSeconds: 0.1 },
   columns: { firstWriteMs: 'first write, ms', lost: 'confirmed writes lost', operators: 'needs an operator (1: yes)' },
