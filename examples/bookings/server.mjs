@@ -21,6 +21,7 @@ if (!(version >= 1 && version <= VERSION)) throw new Error(`RULES must be from 1
 
 const log = { dir: `${process.env.DATA ?? 'data'}/${name}` }
 const group = await join('bookings', { name, servers: 3, log, leaveOn: ['SIGINT', 'SIGTERM'] })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 const show = await group.replicate('show', bookings)
 
 /** Input is checked here: whatever makes `apply` throw does so at every server. */

@@ -14,6 +14,8 @@ const group = await join('ledger', {
   log: { dir: `data/${name}` },
   receive: false, // This program reads no plain messages.
 })
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 group.on('faulty', ({ member, proof }) => console.log(`${member.name} cheats: ${JSON.stringify(proof)}`))
 
 const accounts = await group.replicate('accounts', {
@@ -34,4 +36,4 @@ for await (const line of createInterface(process.stdin)) {
   const [to, amount] = line.split(' ')
   await accounts.send({ to, amount: Number(amount) })
 }
-await group.leave()
+await group.off('left', fail).leave()

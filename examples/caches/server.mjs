@@ -6,6 +6,7 @@ import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
 const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 const bus = new TopicBus(group)
 const cache = new Cacheable({ ttl: '1h', sync: { qified: bus.cacheable() } })
 

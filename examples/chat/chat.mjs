@@ -3,6 +3,8 @@ import { createInterface } from 'node:readline'
 import { join } from 'tutti'
 
 const group = await join('chat', { name: process.argv[2] })
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 const names = members => members.map(member => member.name).join(', ')
 
 group.on('view', (view, { joined, left }) => {
@@ -17,5 +19,5 @@ process.once('SIGINT', () => lines.close())
 try {
   for await (const line of lines) await group.send(line)
 } finally {
-  await group.leave()
+  await group.off('left', fail).leave()
 }

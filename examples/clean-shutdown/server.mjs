@@ -10,6 +10,8 @@ import { text } from 'node:stream/consumers'
 import { join } from 'tutti'
 
 const group = await join('orders')
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))
 
 const server = createServer(async (request, response) => {
@@ -30,7 +32,7 @@ async function stop() {
   server.close() // stops accepting connections and closes idle ones
   setTimeout(() => server.closeAllConnections(), 5_000).unref()
   await once(server, 'close')
-  await group.leave()
+  await group.off('left', fail).leave()
 }
 
 // Repeating the signal ends the process immediately.

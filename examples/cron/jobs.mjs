@@ -9,6 +9,8 @@ const group = await join('jobs', {
   servers: 3, // all servers and witnesses; a majority of them must run
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 group.on('view', ({ members }) => console.log(`servers: ${members.map(({ name }) => name).join(', ')}`))
 group.on('error', error => console.error(error.message))
 
@@ -23,6 +25,6 @@ cron.schedule('* * * * * *', ({ date }) => console.log(`report of ${date.toISOSt
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.once(signal, async () => {
     await cron.shutdown() // waits for running jobs, up to five seconds
-    await group.leave()
+    await group.off('left', fail).leave()
   })
 }

@@ -13,6 +13,8 @@ import { join } from 'tutti'
 
 const name = process.argv[2] ?? 'a'
 const group = await join('counter', { name, servers: 3, log: { dir: `./counter-${name}` }, leaveOn: ['SIGINT'] })
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 
 const counter = await group.replicate('count', {
   initial: () => 0,
@@ -25,4 +27,4 @@ counter.on('change', () => console.log('count:', counter.state))
 for await (const line of createInterface({ input: process.stdin })) {
   await counter.send(Number(line) || 1) // resolves when a quorum has the change on disk
 }
-await group.leave()
+await group.off('left', fail).leave()

@@ -9,6 +9,8 @@ const { streams } = await nats.jetstreamManager()
 await streams.info('ORDERS').catch(() => streams.add({ name: 'ORDERS', subjects: ['orders'] }))
 
 const group = await join('orders', { name: process.argv[2], servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 const orders = exportTo(group, jetStream(nats.jetstream(), 'orders'))
 
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))
@@ -21,4 +23,4 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 // The members that stay may lack a quorum, and then nobody can write the rest.
 await orders.flush({ signal: AbortSignal.timeout(5_000) }).catch(() => console.error('NATS lacks some orders'))
-await group.leave()
+await group.off('left', fail).leave()

@@ -8,6 +8,8 @@ const redis = new Redis(process.env.REDIS_URL ?? 'redis://127.0.0.1:6379')
 redis.on('error', error => console.error(`Redis: ${error.message}`))
 
 const group = await join('orders', { name: process.argv[2], servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 const orders = exportTo(group, redisStream(redis, 'orders'))
 
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))
@@ -20,4 +22,4 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 // The members that stay may lack a quorum, and then nobody can write the rest.
 await orders.flush({ signal: AbortSignal.timeout(5_000) }).catch(() => console.error('Redis lacks some orders'))
-await group.leave()
+await group.off('left', fail).leave()

@@ -13,7 +13,9 @@ const counts = await keep('counts', () => ReplicatedMap.open(group, 'counts'))
 const signal = untilReload('app')
 const print = message => console.log(`${VERSION} version received ${message.text()}`)
 group.on('message', print)
-signal.addEventListener('abort', () => group.off('message', print))
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
+signal.addEventListener('abort', () => group.off('message', print).off('left', fail))
 leader(group, 'reports', () => console.log(`${VERSION} version leads`), { signal }).catch(console.error)
 
 export async function handle(request, response) {

@@ -28,5 +28,6 @@ const server = createServer((request, response) => {
 server.listen(Number(STATUS_PORT))
 
 const group = await joining
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 console.log(`${group.self.name} is in the group`)
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))

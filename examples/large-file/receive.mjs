@@ -7,6 +7,7 @@ import { join } from 'tutti'
 
 const [file] = process.argv.slice(2)
 const group = await join('images', { partition: 'continue', leaveOn: ['SIGINT', 'SIGTERM'] })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 group.on('stream', stream => stream.waitUntil(store(stream)).catch(error => console.error(error.message)))
 console.log(`${group.self.name} waits for an image`)
 

@@ -9,6 +9,7 @@ const group = await join('mail', {
   leaveOn: ['SIGINT', 'SIGTERM'],
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 console.log(`${group.self.name} has joined`)
 
 await leader(group, 'mailbox', ({ signal, token }) => {

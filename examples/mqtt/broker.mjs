@@ -5,6 +5,7 @@ import { join } from 'tutti'
 import { MQEmitterTutti } from 'tutti/mqemitter'
 
 const group = await join('factory', { leaveOn: ['SIGINT', 'SIGTERM'], partition: 'continue' })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 
 const mq = new MQEmitterTutti(group)
 const broker = await Aedes.createBroker({ mq, persistence: mq.persistence })

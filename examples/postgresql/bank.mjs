@@ -11,6 +11,8 @@ const database = postgres(process.env.DATABASE_URL, async (client, { account, ce
 })
 
 const group = await join('bank', { name, servers: 2, log: { dir: `log-${name}` } })
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 const transfers = await transactions(group, 'transfers', database)
 await transfers.waitFor(['east', 'west'])
 console.log('type an account in east, one in west, and an amount')
@@ -23,5 +25,5 @@ for await (const line of createInterface(process.stdin)) {
     .catch(error => console.log(error.message))
 }
 
-await group.leave()
+await group.off('left', fail).leave()
 await database.close()

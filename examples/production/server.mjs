@@ -15,6 +15,7 @@ const group = await join('orders', {
   leaveOn: ['SIGINT', 'SIGTERM'], // the others go on at once when this server stops
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 group.on('error', error => console.error(error)) // otherwise a listener that throws ends the process
 
 const starts = await ReplicatedMap.open(group, 'starts')

@@ -5,6 +5,7 @@ import { TopicBus } from 'tutti/bus'
 
 // `quorumMin: 1` accepts that a merge may lose retained values, since new ones follow soon.
 const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'] })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 const bus = new TopicBus(group)
 const prices = new Map(process.argv.slice(2).map(symbol => [symbol, 100]))
 

@@ -5,6 +5,7 @@ import { join } from 'tutti'
 import { TuttiStore } from 'tutti/rate-limit'
 
 const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 
 const app = express()
 app.use(rateLimit({ windowMs: 60_000, limit: 100, store: new TuttiStore(group) }))

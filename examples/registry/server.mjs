@@ -18,6 +18,7 @@ const ttl = Number(process.env.SESSION_MS ?? 30_000)
 const meta = { zone: process.env.ZONE ?? 'local' }
 
 const group = await join('registry', { servers: 3, meta, leaveOn: ['SIGINT', 'SIGTERM'] })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 const services = await ReplicatedMap.open(group, 'services')
 const sessions = await ReplicatedMap.open(group, 'sessions')
 

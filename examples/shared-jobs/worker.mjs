@@ -11,6 +11,7 @@ const group = await join('jobs', {
   leaveOn: ['SIGINT', 'SIGTERM'],
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 
 group.on('view', (_, { joined, departures }) => {
   for (const { name, meta } of joined) if (meta) console.log(`${name} is here, as process ${meta.pid}`)

@@ -12,6 +12,7 @@ import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
 const group = await join('settings', { servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
+group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
 const settings = await ReplicatedMap.open(group, 'settings')
 
 settings.on('change', (name, value, from) => console.log(`${from.name} has set ${name} to ${value}`))

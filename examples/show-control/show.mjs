@@ -15,6 +15,8 @@ const group = await join('show', {
   leaveOn: ['SIGINT'],
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 const report = error => console.error(error.message)
 group.on('view', ({ members }) => console.log(`machines: ${members.map(({ name }) => name).join(', ')}`))
 group.on('error', report)
@@ -77,4 +79,4 @@ show()
 play()
 setInterval(tick, 1_000).unref()
 for await (const line of createInterface({ input: process.stdin })) await obey(line.trim()).catch(report)
-await group.leave()
+await group.off('left', fail).leave()

@@ -12,6 +12,8 @@ const http = createServer((_request, response) => response.setHeader('content-ty
 
 // The servers find each other by the name of the group. If the network between them is cut, each side continues.
 const group = join('chat', { partition: 'continue' })
+const fail = () => setImmediate(process.exit, 1)
+group.then(member => member.on('left', fail)) // after a fatal error
 const io = new Server(http, {
   adapter: createAdapter(group),
   connectionStateRecovery: {}, // a client that was disconnected for up to two minutes receives what it has missed
@@ -27,6 +29,6 @@ http.listen(port, () => console.log(`open http://${hostname()}:${port}`))
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.once(signal, async () => {
     await io.close() // its clients connect to another server, or to this one after its restart
-    await (await group).leave()
+    await (await group).off('left', fail).leave()
   })
 }

@@ -16,6 +16,8 @@ const { PORT = 3000, MONITOR_PORT = 7476, NODE_APP_INSTANCE = 0, PEERS } = proce
 const joining = join('web-app', { partition: 'continue', peers: PEERS })
 const monitor = createServer(observe(joining)).listen(Number(MONITOR_PORT) + Number(NODE_APP_INSTANCE), '127.0.0.1')
 const group = await joining
+const fail = () => setImmediate(process.exit, 1)
+group.on('left', fail) // after a fatal error
 const reports = await ReplicatedMap.open(group, 'reports')
 
 const http = createServer((_request, response) => response.end(JSON.stringify(Object.fromEntries(reports))))
@@ -44,7 +46,7 @@ async function stop() {
   await cron.shutdown()
   await coordinator.idle() // a running job still needs the map and Socket.IO
   await io.close() // its clients recover at another server
-  await group.leave()
+  await group.off('left', fail).leave()
   monitor.close().closeAllConnections()
   process.disconnect?.() // the channel to pm2 would keep the process alive
 }

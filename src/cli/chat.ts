@@ -148,6 +148,8 @@ class Chat {
     group.on('lost', () => this.#print(style('yellow', 'one of your lines may not have reached the others')))
     group.on('blocked', (_reason, waiting) => this.#note(`waiting for ${printable(waiting.join(', ')) || 'the group'}`))
     group.on('error', error => this.#print(style('red', printable(error.message))))
+    const fail = () => this.#stop.abort(new TuttiError('ERR_TUTTI_LEFT', 'this member has left the group'))
+    group.on('left', fail)
     const { signal } = this.#stop
     signal.addEventListener('abort', () => this.#lines.close())
     this.#lines.once('SIGINT', () => this.#stop.abort(WANTED))
@@ -165,7 +167,7 @@ class Chat {
     } finally {
       clearTimeout(this.#sendTimer)
       this.#lines.close()
-      await group.leave()
+      await group.off('left', fail).leave()
     }
     if (this.#isTerminal) process.stdout.write('\n')
     const { reason } = signal

@@ -1,4 +1,5 @@
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
@@ -44,6 +45,17 @@ test.runIf(FULL).each([
     code: 2,
     stderr: expect.stringContaining(problem),
   })
+})
+
+test.runIf(FULL)('chat fails once its member is closed, without waiting for input (FULL=1)', async () => {
+  const where = ownGroup()
+  const bob = await member('bob', where)
+  const chat = spawn(process.execPath, [MAIN, 'chat', ...where, '--name', 'alice'])
+  onTestFinished(() => void chat.kill('SIGKILL'))
+  const ended = once(chat, 'exit')
+  await expect.poll(() => bob.view.members).toHaveLength(2)
+  await runTutti(['remove', where[0], 'alice', ...where.slice(1)])
+  expect(await ended).toEqual([1, null])
 })
 
 const hasTmux = FULL && spawnSync('tmux', ['-V']).status === 0

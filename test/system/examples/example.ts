@@ -54,6 +54,10 @@ export class Example {
     })
   }
 
+  get pid(): number {
+    return this.#child.pid!
+  }
+
   type(line: string): void {
     this.#child.stdin.write(`${line}\n`)
   }
