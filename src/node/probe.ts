@@ -25,8 +25,10 @@ export interface ProbeOptions {
   /** The multicast address to test, the same on every host. Default 239.255.84.84, or ff15::5454 for IPv6. */
   readonly address?: string
   readonly port?: number
-  /** How long to listen on each interface. Default 1,000. */
+  /** How long to listen on each interface. Default: 5,000 on the one that leads to other hosts, 1,000 on the rest. */
   readonly listenMs?: number
+  /** @internal For `tutti probe`. Gets the findings so far, several times a second. */
+  readonly progress?: (report: InterfaceReport) => void
 }
 
 export interface InterfaceReport {
@@ -69,6 +71,8 @@ const GROUP = '239.255.84.84'
 const GROUP6 = 'ff15::5454'
 const PORT = 7475
 const LISTEN_MS = 1000
+/** Long enough to meet a probe that starts a few seconds later on another host. */
+const MEET_MS = 5000
 const SEND_EVERY_MS = 100
 const MARK = Buffer.alloc(14, 'tutti probe 2 ')
 const ANSWER = Buffer.alloc(14, 'tutti answer 2')
@@ -89,9 +93,16 @@ const BUFFER_BYTES_LOW = 1 << 20
 export async function probe(options: ProbeOptions = {}): Promise<ProbeReport> {
   checkProbeOptions(options)
   const native = (await loadNative()) !== undefined
+  const all = addressesOf(options)
+  const outward = all.filter(({ loopback }) => !loopback)
+  const main = outward[(await Promise.all(outward.map(isChosen))).indexOf(true)] ?? outward[0]
   const reports: InterfaceReport[] = []
   // One after the other, because two interfaces on the same network would receive each other's packets.
-  for (const at of addressesOf(options)) reports.push(await probeInterface(at, options, native))
+  // The main one comes first, so that hosts with different numbers of interfaces listen there at the same time.
+  for (const at of all.toSorted((a, b) => Number(b === main) - Number(a === main))) {
+    const { listenMs = at === main ? MEET_MS : LISTEN_MS } = options
+    reports[all.indexOf(at)] = await probeInterface(at, listenMs, options, native)
+  }
   return { platform: `${process.platform} ${process.arch}, Node ${process.version}`, native, interfaces: reports }
 }
 
@@ -99,7 +110,7 @@ const KNOWN = new Set(['interfaces', 'address', 'port', 'listenMs'])
 
 function checkProbeOptions(options: ProbeOptions): void {
   const { interfaces = [], address = GROUP, port = PORT, listenMs = LISTEN_MS } = options
-  const unknown = Object.keys(options).find(key => !KNOWN.has(key))
+  const unknown = Object.keys(options).find(key => !KNOWN.has(key) && key !== 'progress')
   if (unknown !== undefined) throw optionError(`${unknownOption(unknown, KNOWN)}.`)
   if (!Array.isArray(interfaces) || interfaces.some(each => typeof each !== 'string'))
     throw optionError('`interfaces` must be an array of names or addresses.')
@@ -129,7 +140,12 @@ function addressesOf({ interfaces, address }: ProbeOptions): InterfaceAddress[] 
   })
 }
 
-async function probeInterface(at: InterfaceAddress, options: ProbeOptions, native: boolean): Promise<InterfaceReport> {
+async function probeInterface(
+  at: InterfaceAddress,
+  listenMs: number,
+  options: ProbeOptions,
+  native: boolean,
+): Promise<InterfaceReport> {
   const address = options.address ?? (at.family === 6 ? GROUP6 : GROUP)
   const settings = { interface: at.address, address, port: options.port ?? PORT }
   const found = {
@@ -143,10 +159,12 @@ async function probeInterface(at: InterfaceAddress, options: ProbeOptions, nativ
   try {
     // Two ports, because a port does not receive its own multicasts.
     for (let i = 0; i < 2; i++) ports.push(await openUdpNetwork(settings))
-    const seen = await exchange(ports[0], ports[1], options.listenMs ?? LISTEN_MS)
-    const { packetBytes, receiveBufferBytes } = ports[0]
-    const report = { ...found, ...seen, packetBytes, receiveBufferBytes }
-    return { ...report, advice: adviceFor(report, at, native, options) }
+    const reportOf = (seen: Seen): InterfaceReport => {
+      const { packetBytes, receiveBufferBytes } = ports[0]
+      const report = { ...found, ...seen, packetBytes, receiveBufferBytes }
+      return { ...report, advice: adviceFor(report, at, native, options) }
+    }
+    return reportOf(await exchange(ports[0], ports[1], listenMs, seen => options.progress?.(reportOf(seen))))
   } catch (error) {
     const advice = [error instanceof TuttiError ? error.message : String(error)]
     const nothing = {
@@ -175,7 +193,12 @@ async function isChosen(at: InterfaceAddress): Promise<boolean> {
 type Seen = Pick<InterfaceReport, 'multicast' | 'heard' | 'answered' | 'trainsCut' | 'trainsJoined' | 'batchedReads'>
 
 /** Sends trains from one port at intervals and records the arrivals at the other. */
-async function exchange(sender: UdpNetwork, listener: UdpNetwork, listenMs: number): Promise<Seen> {
+async function exchange(
+  sender: UdpNetwork,
+  listener: UdpNetwork,
+  listenMs: number,
+  progress: (seen: Seen) => void,
+): Promise<Seen> {
   const id = randomBytes(ID_BYTES)
   const packet = Buffer.alloc(sender.packetBytes)
   MARK.copy(packet)
@@ -206,20 +229,22 @@ async function exchange(sender: UdpNetwork, listener: UdpNetwork, listenMs: numb
     const isOurs = received.subarray(ANSWER.length, ANSWER.length + ID_BYTES).equals(id)
     if (isAnswer && isOurs) answered.set(`${from.address} ${from.port}`, from)
   })
-  for (let waited = 0; waited < listenMs; waited += SEND_EVERY_MS) {
-    sender.multicast(train, 0, train.length, packet.length)
-    // Like a request to join, this packet passes a path that loses full-size ones.
-    sender.multicast(packet, 0, Math.ceil(packet.length / ANSWER_FACTOR_MAX))
-    await sleep(Math.min(SEND_EVERY_MS, listenMs - waited))
-  }
-  return {
+  const seen = (): Seen => ({
     multicast,
     heard: [...heard.values()],
     answered: [...answered.values()],
     trainsCut: sender.cutsTrains,
     trainsJoined,
     batchedReads: listener.readPath !== 'datagrams',
+  })
+  for (let waited = 0; waited < listenMs; waited += SEND_EVERY_MS) {
+    sender.multicast(train, 0, train.length, packet.length)
+    // Like a request to join, this packet passes a path that loses full-size ones.
+    sender.multicast(packet, 0, Math.ceil(packet.length / ANSWER_FACTOR_MAX))
+    await sleep(Math.min(SEND_EVERY_MS, listenMs - waited))
+    progress(seen())
   }
+  return seen()
 }
 
 function listen(port: UdpNetwork, receive: (bytes: Buffer, from: Endpoint) => void): void {

@@ -284,7 +284,7 @@ describe('bench', () => {
 describe('probe', () => {
   it.runIf(FULL)('reports that multicast works on loopback', async () => {
     const { code, stdout } = await runHere('probe', '--interface', '127.0.0.1', '--seconds', '0.3')
-    expect(stdout).toMatch(/\(127\.0\.0\.1\b.*: multicast works/)
+    expect(stdout).toMatch(/\(127\.0\.0\.1\b.*: multicast works within this host; no other host was heard/)
     expect(code).toBe(0)
   })
 
