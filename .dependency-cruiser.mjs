@@ -21,6 +21,7 @@ const LAYERS = {
   slab: { layers: ['errors'] },
   types: { layers: ['wire'] },
   health: { layers: ['types'] },
+  reports: { layers: ['types'] },
   'view-cause': { layers: ['types'] },
   message: { layers: ['types', 'inspect', 'copies'] },
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'wire'] },
@@ -157,6 +158,7 @@ const LAYERS = {
   integrations: {
     layers: [
       'health',
+      'reports',
       'view-cause',
       'async',
       'unknown-options',
@@ -177,6 +179,7 @@ const LAYERS = {
       'package-files',
       'async',
       'health',
+      'reports',
       'view-cause',
       'commit',
       'services/transactions/operator',

@@ -209,6 +209,8 @@ export interface MemberReport {
   readonly seats?: readonly ReportedSeat[]
   /** The id that a seat of the member's log would have. Absent if `seats` is absent, or the member has no log. */
   readonly seat?: string
+  /** The option `servers` of its view, and how many are in that view. Absent without either, and before release 0.5. */
+  readonly servers?: { readonly expected: number; readonly present: number }
   /** Present with `confirm: 'majority'`: up to 16 members that lag the most, as in `Stats.lagMs`. */
   readonly laggards?: readonly { readonly rank: number; readonly ms: number }[]
   /** Present in a Byzantine group. */

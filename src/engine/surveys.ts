@@ -1,8 +1,8 @@
 import type { Counters } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
-import type { DiskFault, MemberReport, Sealing, Sending, Standing, View } from '../types.js'
+import type { DiskFault, MemberReport, Sealing, Sending, Standing } from '../types.js'
 import { PACKAGE_VERSION, reportedCounters } from '../wire/survey.js'
-import type { Peer } from '../wire/view-codec.js'
+import { type AgreedView, headcount, type Peer } from '../wire/view-codec.js'
 import type { BlockWatch } from './block-watch.js'
 import type { ControlSender } from './control-sender.js'
 import type { Blocker, MemberStatus } from './member-status.js'
@@ -14,7 +14,7 @@ const LAGGARDS_MAX = 16
 /** The parts of the engine that surveys use. */
 interface SurveyedEngine {
   readonly self: Peer
-  readonly view: View
+  readonly view: AgreedView
   readonly status: MemberStatus
   readonly counters: Counters
   readonly outbox: Outbox
@@ -52,6 +52,7 @@ export class Surveys extends SurveyProtocol {
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
     const { voter = false, meta } = (place && this.#engine.view.members[place.rank]) ?? {}
     const changes = place === null ? [] : this.#changes.report(nowMs)
+    const expected = place === null ? undefined : this.#engine.view.servers
     const laggards = this.#engine.lagsMs(nowMs)?.flatMap((ms, rank) => (ms > 0 ? { rank, ms } : []))
     return {
       name,
@@ -68,6 +69,7 @@ export class Surveys extends SurveyProtocol {
       sending: this.#engine.sending(nowMs),
       standing: this.#engine.standing,
       ...this.#engine.seats,
+      ...(expected !== undefined && { servers: { expected, present: headcount(this.#engine.view) } }),
       ...(laggards && { laggards: laggards.sort((a, b) => b.ms - a.ms).slice(0, LAGGARDS_MAX) }),
       ...(changes.length > 0 && { changes }),
       counters: reportedCounters(counters),

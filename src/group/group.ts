@@ -320,6 +320,11 @@ export class Group extends Messenger<GroupEvents> {
     return trusted(this.#services, 'transactions()').commits
   }
 
+  /** @internal For metrics: what `survey` returns, without a packet. */
+  get ownReport(): MemberReport {
+    return this.#context.engine.surveys.report(this.#ports.clock.now())
+  }
+
   /** @internal For `tutti backup`: yields a backup of the named member's log. */
   backupFrom(name: string): AsyncIterable<Uint8Array> {
     return trusted(this.#services, 'backups').backups.fetch(name)

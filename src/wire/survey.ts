@@ -123,6 +123,8 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     Object.assign(surveyed, { lineage: fromHex(lineage), view, size, rank, leader })
   }
   surveyed.seat = encodeSeatId(report.seat)
+  if (report.servers)
+    Object.assign(surveyed, { servers: report.servers.expected, serversPresent: report.servers.present })
   if (laggards) surveyed.lag = { ranks: laggards.map(({ rank }) => rank), ms: laggards.map(({ ms }) => ms) }
   if (report.health) surveyed.health = encodeHealth(report.health)
   let room = bytesMax - HEADER_BYTES - WRAPPER_BYTES - tutti.Surveyed.encode(surveyed).finish().length
@@ -181,6 +183,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     sending: sendingOf(surveyed),
     standing: surveyed.standing ? decodeStanding(surveyed.standing) : null,
     ...seatsOf(surveyed),
+    ...(surveyed.servers ? { servers: { expected: surveyed.servers, present: surveyed.serversPresent ?? 0 } } : {}),
     ...(lag && { laggards: (lag.ranks ?? []).map((rank, i) => ({ rank, ms: lag.ms?.[i] ?? 0 })) }),
     ...(surveyed.health && decodeHealth(surveyed.health)),
     ...(changes.length > 0 && { changes }),

@@ -32,7 +32,13 @@ const members = [
   member('older', 2, null),
   member('silent', 3),
 ]
-const overview: Overview = { group: 'orders', views: [{ lineage: '', id: 4, members }], outside: [], waits: [] }
+const overview: Overview = {
+  group: 'orders',
+  views: [{ lineage: '', id: 4, members }],
+  outside: [],
+  waits: [],
+  alerts: [],
+}
 
 test.each([80, 100, 116, 120])('top shows how each member sends, within %i columns', width => {
   const lines = linesOf(overview, width).map(line => stripVTControlCharacters(line))
@@ -46,4 +52,11 @@ test.each([80, 100, 116, 120])('top shows how each member sends, within %i colum
     ['-', '-', '-'],
   ])
   expect(lines[at].includes('delivered')).toBe(width >= 116)
+})
+
+test('top shows no old figures of a silent member, and an alert stays text', () => {
+  const alert = { reason: 'no-answer', members: ['idle'], text: 'No answer from \x1b[2Jidle.', remedy: '' } as const
+  const text = linesOf({ ...overview, alerts: [alert] }).join('\n')
+  expect(text).toContain('No answer from [2Jidle.')
+  expect(text).toMatch(/idle \(no answer\) +- +- /)
 })

@@ -1,6 +1,7 @@
 import { type MemberReport, TuttiError } from 'tutti'
+import { hasQuorum } from '../../reports.js'
 import type { Operator } from './operator.js'
-import { hasQuorum, silentIn } from './reports.js'
+import { silentIn } from './reports.js'
 
 export const BYZANTINE_REMEDY =
   'to back up a Byzantine group, stop one member, and run `tutti backup --log DIR FILE --members KEYS` there'

@@ -1,6 +1,7 @@
 import { type MemberReport, type Standing, TuttiError } from 'tutti'
+import { hasQuorum } from '../../reports.js'
 import type { Operator } from './operator.js'
-import { checkOneGroup, hasQuorum, silentIn } from './reports.js'
+import { checkOneGroup, silentIn } from './reports.js'
 
 type Survivor = MemberReport & { readonly standing: { readonly history: NonNullable<Standing['history']> } }
 

@@ -1,7 +1,8 @@
 import { type MemberReport, TuttiError } from 'tutti'
+import { hasQuorum } from '../../reports.js'
 import type { InstructionOutcome } from '../../wire/instruction.js'
 import type { Operator } from './operator.js'
-import { hasQuorum, silentIn, viewOf } from './reports.js'
+import { silentIn, viewOf } from './reports.js'
 
 export interface Removed {
   readonly removed: string

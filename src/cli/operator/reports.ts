@@ -1,9 +1,6 @@
 import { type MemberReport, TuttiError } from 'tutti'
+import { hasQuorum } from '../../reports.js'
 import { table } from '../columns.js'
-
-/** Whether the member is part of a group that continues by itself. An older release says only why it cannot send. */
-export const hasQuorum = ({ standing, place, waiting }: MemberReport): boolean =>
-  standing?.hasQuorum ?? (place !== null && waiting?.reason !== 'no-quorum')
 
 /**
  * @throws TuttiError if the members run several groups with logs. Whichever has a quorum, it is not the group that the

@@ -62,7 +62,8 @@ function look(observer: Observer): Promise<Overview> {
     let surveys = 0
     const stop = watch(observer, overview => {
       surveys++
-      if (surveys < SURVEYS_MAX && (isEmpty(overview) || !hasRates(overview))) return
+      const lacksAnswers = isEmpty(overview) || overview.alerts.some(({ reason }) => reason === 'no-answer')
+      if (surveys < SURVEYS_MAX && (lacksAnswers || !hasRates(overview))) return
       stop()
       resolve(overview)
     })

@@ -1,5 +1,5 @@
 import type { MemberReport, ReportedCounter, Sending } from 'tutti'
-import type { MemberOverview, Overview, Wait } from 'tutti/observe'
+import type { Alert, MemberOverview, Overview, Wait } from 'tutti/observe'
 import { columns, LINE_CHARS_MAX, shortened, thousands, wrapped } from '../columns.js'
 import { healthTable } from '../health-table.js'
 import { rateText } from '../rates.js'
@@ -44,16 +44,25 @@ const VERSION_CHARS_MAX = 16
 const list = (names: readonly string[]): string => names.map(printable).join(', ')
 
 /** An overview as lines for a terminal of that width. */
-export function linesOf({ group, views, outside, waits, health }: Overview, lineChars = LINE_CHARS_MAX): string[] {
+export function linesOf(
+  { group, views, outside, waits, alerts, health }: Overview,
+  lineChars = LINE_CHARS_MAX,
+): string[] {
   if (views.length + outside.length === 0) {
+    if (alerts.length > 0) return [`${printable(group)}: no answer`, ...alerts.flatMap(alertOf)]
     const remedy = 'Pass --peers and --secret-file if the group uses them. `tutti probe` tests the network.'
     return wrapped(`No member of ${printable(group)} answers. ${remedy}`)
   }
   const sizes = views.map(({ id, members }) => `${members.length} member${members.length > 1 ? 's' : ''} in view ${id}`)
-  const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
+  if (views.length === 0) sizes.push('no view')
+  const silent = new Set(alerts.find(({ reason }) => reason === 'no-answer')?.members)
+  const current = (member: MemberOverview): MemberOverview =>
+    silent.has(member.name) ? { ...member, report: undefined, rates: undefined } : member
+  const tables = [...views.map(({ members }) => members.map(current)), outside].filter(({ length }) => length > 0)
   const heading = `${printable(group)}: ${[...sizes, ...encryptionOf(tables.flat()), 'rates per second'].join(', ')}`
   return [
     heading,
+    ...alerts.flatMap(alertOf),
     ...waits.flatMap(noticeOf),
     ...(health === undefined ? [] : ['', ...healthTable(health)]),
     ...tables.flatMap(members => [
@@ -78,12 +87,15 @@ function encryptionOf(members: readonly MemberOverview[]): string[] {
 const stepOf = ({ sealed, plaintext }: MemberReport): string =>
   plaintext ? `plaintext ${plaintext}` : sealed ? 'encrypted' : 'unencrypted'
 
-function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {
+function alertOf({ text, remedy }: Pick<Alert, 'text' | 'remedy'>): string[] {
   const style = styler(process.stdout)
+  return ['', ...wrapped(printable(text)).map(line => style('red', line)), ...wrapped(remedy)]
+}
+
+function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {
   const others = waiting.filter(name => !members.includes(name))
   const consequence = others.length > 0 ? `Waiting: ${list(others)}. ` : ''
-  const [first, ...more] = wrapped(`${list(members)} ${problem}.`)
-  return ['', ...[first, ...more].map(line => style('red', line)), ...wrapped(consequence + remedy)]
+  return alertOf({ text: `${list(members)} ${problem}.`, remedy: consequence + remedy })
 }
 
 function ratesOf(members: readonly MemberOverview[], lineChars: number): string[] {
@@ -136,7 +148,8 @@ function metadataOf(members: readonly MemberOverview[], lineChars: number): stri
 /** The name of a member, marked if others wait for it, and its part in the group. */
 function titleOf({ name, rank, isLeader, waitedForBy, report }: MemberOverview, charsMax: number): string {
   const disk = report?.diskFault && `disk ${report.diskFault}`
-  const notes = [isLeader && 'leader', rank === 0 && 'sequencer', !report && 'no answer', disk].filter(Boolean)
+  const absence = report === undefined ? 'no answer' : report.place === null && 'no view'
+  const notes = [isLeader && 'leader', rank === 0 && 'sequencer', absence, disk].filter(Boolean)
   const text = notes.length > 0 ? ` (${notes.join(', ')})` : ''
   const mark = waitedForBy.length > 0 ? '! ' : '  '
   return mark + shortened(printable(name), Math.max(1, charsMax - text.length)) + text

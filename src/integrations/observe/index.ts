@@ -7,6 +7,7 @@ import { metricsText, watchBlocks } from './metrics.js'
 import { type Listener, listener, type Responses, respond, respondJson, respondText } from './responses.js'
 import type { Surveyed } from './watch.js'
 
+export type { Alert } from './alerts.js'
 export { registerOpenTelemetry, registerPrometheus } from './metrics.js'
 export type { MemberOverview, Overview, ViewOverview, Wait } from './overview.js'
 export type { Listener } from './responses.js'

@@ -124,10 +124,27 @@ function readLags(group: Group): Value[] {
   return seriesOf(group, namedLaggards, names, member => (lagsMs.get(member) ?? 0) / 1_000)
 }
 
+/** The members that `tutti_absent_seat` has named. */
+const namedSeats = new WeakMap<Group, readonly string[]>()
+
+function readAbsentSeats(group: Group): Value[] {
+  const { seats = [], seat } = group.ownReport
+  // A member without a view reports every seat as absent, even its own.
+  const absent = seats.filter(({ id, member, isFormer }) => member === 'absent' && !isFormer && id !== seat)
+  const names = [...new Set(seats.map(({ name }) => name))]
+  return seriesOf(group, namedSeats, names, member => Number(absent.some(({ name }) => name === member)))
+}
+
 export const METRICS: readonly Metric[] = [
   gauge('members', 'max', 'Members of the view', ({ view }) => view.members.length),
   gauge('view_id', 'max', 'Number of the view', ({ view }) => view.id),
   gauge('has_quorum', 'min', '1 if this member hears from a quorum of its view', ({ hasQuorum }) => hasQuorum),
+  gauge('has_view', 'min', '1 if this member is in a view', ({ ownReport }) => ownReport.place !== null),
+  gauge('absent_seat', 'max', '1 for each seat whose server is not with this member', readAbsentSeats),
+  gauge('missing_servers', 'max', 'Servers that the view lacks, by the option `servers`', group => {
+    const { servers } = group.ownReport
+    return servers && Math.max(0, servers.expected - servers.present)
+  }),
   gauge('is_leader', 'sum', '1 at the leader', ({ leader, self }) => leader?.incarnation === self.incarnation),
   gauge('blocked', 'max', '1 if messages have waited for more than half a second', group => !!blocks.get(group)?.size),
   gauge(

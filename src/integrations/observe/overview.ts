@@ -1,5 +1,6 @@
 import type { Health, MemberReport, ReportedCounter } from 'tutti'
 import { commonHealth } from '../../health.js'
+import { type Alert, alertsOf } from './alerts.js'
 import { type PastView, ViewHistory } from './view-history.js'
 
 /** A group as its members report it. */
@@ -11,6 +12,8 @@ export interface Overview {
   readonly outside: readonly MemberOverview[]
   /** The members that others are waiting for, and why. */
   readonly waits: readonly Wait[]
+  /** Who is silent or absent, and whether the group lacks a view or a quorum. */
+  readonly alerts: readonly Alert[]
   /**
    * Up to 100 views, the newest first: all since the surveys began, and the last few before that. Empty for a Byzantine
    * group.
@@ -61,6 +64,8 @@ interface Answer {
   readonly rates: MemberOverview['rates']
   /** The number of the survey that this report answers. */
   readonly survey: number
+  /** Whether it arrived after the end of that survey. It then counts for the next one. */
+  readonly isLate: boolean
 }
 
 /** Collects the reports of members, and combines them into an overview of their group. */
@@ -70,6 +75,9 @@ export class ReportCollector {
   readonly #answers = new Map<string, Answer>()
   readonly #history: ViewHistory
   #survey = 0
+  #hasEnded = false
+  /** Names of the members in the last overview that had any. */
+  #lastSeen: readonly string[] = []
 
   constructor(group: string, history = new ViewHistory()) {
     this.#history = history
@@ -79,6 +87,7 @@ export class ReportCollector {
   /** Starts a survey, and forgets the members that have been silent for too long. */
   begin(): void {
     this.#survey++
+    this.#hasEnded = false
     for (const [incarnation, { survey }] of this.#answers) {
       if (this.#survey - survey > SILENT_SURVEYS) this.#answers.delete(incarnation)
     }
@@ -89,7 +98,16 @@ export class ReportCollector {
     this.#history.add(report, nowMs)
     const before = this.#answers.get(report.incarnation)
     const rates = before && report.atMs > before.report.atMs ? ratesOf(before.report, report) : before?.rates
-    this.#answers.set(report.incarnation, { report, rates, survey: this.#survey })
+    this.#answers.set(report.incarnation, { report, rates, survey: this.#survey, isLate: this.#hasEnded })
+  }
+
+  /** Ends a survey, and returns its overview. */
+  end(): Overview {
+    this.#hasEnded = true
+    const { overview } = this
+    const members = [...overview.views.flatMap(({ members }) => members), ...overview.outside]
+    if (members.length > 0) this.#lastSeen = members.map(({ name }) => name)
+    return overview
   }
 
   get overview(): Overview {
@@ -125,7 +143,20 @@ export class ReportCollector {
       .map(answer => rowOf(answer.report.name, null, null, answer))
     views.sort((a, b) => b.members.length - a.members.length)
     const health = commonHealth(recent.flatMap(({ health }) => health ?? []))
-    return { group: this.#group, views, outside, waits, history: this.#history.views, ...(health && { health }) }
+    const fresh = answers.flatMap(({ report, survey, isLate }) =>
+      survey + Number(isLate) >= this.#survey ? report : [],
+    )
+    const inViews = views.flatMap(({ members }) => members.map(({ name }) => name))
+    const alerts = alertsOf(fresh, fresh.length > 0 ? inViews : this.#lastSeen)
+    return {
+      group: this.#group,
+      views,
+      outside,
+      waits,
+      alerts,
+      history: this.#history.views,
+      ...(health && { health }),
+    }
   }
 }
 

@@ -147,6 +147,7 @@ export const HTML: string = `<!doctype html>
 
   function row({ name, lagMs, rank, isLeader, waitedForBy, report, rates }, max) {
     const isAwaited = waitedForBy.length > 0
+    const answers = report && !silent.has(name)
     const seen = health?.members.find(each => each.name === name)
     const notes = [
       isLeader && 'leader',
@@ -156,13 +157,13 @@ export const HTML: string = `<!doctype html>
       rank === null && 'not in a view',
       lagMs > 0 && digits(lagMs) + ' ms behind',
       report?.diskFault && 'disk ' + report.diskFault,
-      report ? isAwaited && 'holds up the group' : 'does not answer',
+      answers ? isAwaited && 'holds up the group' : 'does not answer',
     ]
     const title = element('td', {}, element('b', {}, name), element('small', {}, notes.filter(Boolean).join(', ')))
     if (report) title.append(element('small', { className: 'identity' }, identity(report)))
     if (seen && seen.height !== null) title.append(element('small', { className: 'identity' }, \`\${seen.height.toLocaleString('en')} batches decided\`))
     const isMarked = isAwaited || (seen && faultsOf(seen).length > 0)
-    const className = \`\${isMarked ? 'awaited' : ''} \${report ? '' : 'silent'}\`
+    const className = \`\${isMarked ? 'awaited' : ''} \${answers ? '' : 'silent'}\`
     const cells = COLUMNS.map(([counter, , label]) => cell(label, rates ? figure(rates[counter]) : '–', !(rates?.[counter] > 0)))
     for (const [label, textOf] of SENDING) {
       const text = report?.sending ? textOf(report.sending) : null
@@ -187,6 +188,8 @@ export const HTML: string = `<!doctype html>
     const cause = element('p', {}, element('b', {}, list.format(members)), \` \${problem}.\`)
     return element('div', { className: 'wait' }, cause, element('small', {}, consequence + remedy))
   }
+
+  const alertNotice = ({ text, remedy }) => element('div', { className: 'wait' }, element('p', {}, text), element('small', {}, remedy))
 
   /** Appends the rates of the members to their charts, and forgets members that have gone. */
   function remember(members) {
@@ -224,6 +227,8 @@ export const HTML: string = `<!doctype html>
 
   /** The health of the group, if it is Byzantine. */
   let health
+  /** Names of the members that have not answered the last survey. */
+  let silent
 
   const faultsOf = ({ condition, isConvicted }) => [isConvicted && 'convicted', condition !== 'up' && condition].filter(Boolean)
 
@@ -240,7 +245,8 @@ export const HTML: string = `<!doctype html>
   }
 
   function show(overview) {
-    const { group, views, outside, waits } = overview
+    const { group, views, outside, waits, alerts } = overview
+    silent = new Set(alerts.find(({ reason }) => reason === 'no-answer')?.members)
     health = overview.health
     const all = [...views.flatMap(({ members }) => members), ...outside]
     remember(all)
@@ -249,13 +255,13 @@ export const HTML: string = `<!doctype html>
     const reports = all.flatMap(({ report }) => report ?? [])
     if (reports.length > 0 && reports.every(({ sealed }) => sealed)) sizes.push('encrypted')
     if (health) sizes.push('Byzantine')
-    const notices = waits.map(notice)
+    const notices = [...alerts.map(alertNotice), ...waits.map(notice)]
     if (views.length > 1) notices.push(element('p', {}, 'The group is partitioned. Its sides merge when they can reach each other.'))
     if (health) notices.push(healthNotice(health))
     if (notices.length === 0 && all.length > 0) notices.push(element('small', {}, 'No member holds up the group.'))
     const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
     document.title = waits.length > 0 ? \`\${group} waits for \${list.format(waits[0].members)}\` : group
-    if (waits.length === 0 && health?.faultsLeft < health?.faultsMax) document.title = \`\${group} is degraded\`
+    if (waits.length === 0 && (alerts.length > 0 || health?.faultsLeft < health?.faultsMax)) document.title = \`\${group} is degraded\`
     at('group').textContent = group
     at('summary').textContent = all.length > 0 ? [...sizes, 'rates per second'].join(', ') : 'no member answers'
     at('notice').replaceChildren(...notices)

@@ -37,7 +37,7 @@ export function watchInto(
     reports.begin()
     const own = group.survey()
     if (own) reports.add(own)
-    answers = setTimeout(() => listener(reports.overview), ANSWER_MS)
+    answers = setTimeout(() => listener(reports.end()), ANSWER_MS)
   }
   group.on('report', add)
   const surveys = setInterval(survey, SURVEY_MS)

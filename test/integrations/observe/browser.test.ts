@@ -43,6 +43,16 @@ describe.skipIf(!FULL || !existsSync(CHROMIUM))('in a browser (FULL=1, Chromium)
     return { page, shown }
   }
 
+  test('the page names an absent seat, as text', async () => {
+    const sim = new Simulation()
+    const names = ['anna', 'bruno', '<img src=x>']
+    const [anna] = await Promise.all(names.map(name => sim.join('orders', { name, servers: 3, log: { dir: 'log' } })))
+    const { page, shown } = await open(sim, anna)
+    sim.crash(names[2])
+    await shown('.wait p').toContain('1 of 3 seats is absent: <img src=x>.')
+    expect(await page.title()).toBe('orders is degraded')
+  })
+
   test('the history names the cause of each view, and a name stays text', async () => {
     const sim = new Simulation()
     const hostile = `<img src=x onerror=alert(1)>${'w'.repeat(60)}`

@@ -1,0 +1,76 @@
+import type { MemberReport } from 'tutti'
+import { hasQuorum, seatsIn } from '../../reports.js'
+
+/** Something that a group lacks, whether or not anybody waits for it. */
+export interface Alert {
+  readonly reason: 'no-answer' | 'no-view' | 'no-quorum' | 'absent-seat' | 'missing-servers' | 'excluded'
+  /** Names of the members that it is about. Empty if it is about the whole group. */
+  readonly members: readonly string[]
+  /** The reason as a sentence. */
+  readonly text: string
+  readonly remedy: string
+}
+
+/** How long an excluded member is missed. Without a seat, nothing tells whether it should return. */
+const MISSED_MS = 60_000
+const NAMES_MAX = 8
+const CHECK = 'Check the process, the host and its link.'
+
+/**
+ * @param reports  the answers to the last survey
+ * @param expected  names of the members that should have answered it
+ */
+export function alertsOf(reports: readonly MemberReport[], expected: readonly string[]): Alert[] {
+  const answering = new Set(reports.map(({ name }) => name))
+  const silent = expected.filter(name => !answering.has(name))
+  if (reports.length === 0) {
+    const remedy = 'Check the link of this host and the switch, and then the members.'
+    return about('no-answer', silent, names => `No member answers any more. Last seen: ${names}.`, remedy)
+  }
+  // The health of a Byzantine group already tells who is down.
+  if (reports.some(({ health }) => health)) return []
+  const seats = seatsIn(reports)
+  const absent = seats.filter(({ state, isFormer }) => state === 'absent' && !isFormer).map(({ name }) => name)
+  const excluded = recentlyExcluded(reports, new Set([...answering, ...expected, ...absent]))
+  const seatsText = (names: string) =>
+    `${absent.length} of ${seats.length} seats ${absent.length > 1 ? 'are' : 'is'} absent: ${names}.`
+  return [
+    ...standstill(reports),
+    ...about('no-answer', silent, names => `No answer from ${names}.`, CHECK),
+    ...about('absent-seat', absent, seatsText, `${CHECK} Restart no other server.`),
+    ...missingServers(reports, absent.length),
+    ...about('excluded', excluded, names => `Excluded in the last minute, and not back: ${names}.`, CHECK),
+  ]
+}
+
+/** An alert about these members, if there are any. */
+function about(reason: Alert['reason'], names: string[], textOf: (names: string) => string, remedy: string): Alert[] {
+  if (names.length === 0) return []
+  const members = [...new Set(names)].sort()
+  const rest = members.length > NAMES_MAX ? ` and ${members.length - NAMES_MAX} more` : ''
+  return [{ reason, members, text: textOf(members.slice(0, NAMES_MAX).join(', ') + rest), remedy }]
+}
+
+function standstill(reports: readonly MemberReport[]): Alert[] {
+  if (reports.some(hasQuorum)) return []
+  const lack = reports.some(({ place }) => place !== null) ? 'quorum' : 'view'
+  const remedy = 'Start the other members, or check the links to them.'
+  return [{ reason: `no-${lack}`, members: [], text: `No member that answers has a ${lack}.`, remedy }]
+}
+
+/** @param named  how many of them another alert names */
+function missingServers(reports: readonly MemberReport[], named: number): Alert[] {
+  const counts = reports.flatMap(({ servers }) => servers ?? [])
+  const [most] = counts.toSorted((a, b) => b.present - a.present)
+  if (most === undefined || most.present + named >= most.expected) return []
+  const text = `The view has only ${most.present} of ${most.expected} servers.`
+  return [{ reason: 'missing-servers', members: [], text, remedy: 'Start the others, or check the links to them.' }]
+}
+
+/** Names of the members whose latest change is a recent exclusion, except for the `known` ones. */
+function recentlyExcluded(reports: readonly MemberReport[], known: ReadonlySet<string>): string[] {
+  const views = reports.flatMap(({ changes = [] }) => changes).filter(({ ageMs }) => ageMs < MISSED_MS)
+  const oldestFirst = views.sort((a, b) => a.view - b.view).flatMap(({ members }) => members)
+  const latest = new Map(oldestFirst.map(({ name, change }) => [name, change]))
+  return [...latest].flatMap(([name, change]) => (change === 'excluded' && !known.has(name) ? name : []))
+}
