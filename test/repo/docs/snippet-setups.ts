@@ -16,5 +16,6 @@ export const SETUPS: Record<string, Setup> = {
   'docs/integrations/caches.md': group => ({ bus: new TopicBus(group) }),
   'docs/integrations/cron.md': () => ({ backup: async () => {} }),
   'docs/integrations/socket-io.md': () => ({ http: createServer() }),
+  'docs/operations/clean-shutdown.md': () => ({ process: { exit: () => {} } }),
   'docs/reference/api/lock.md': () => ({ work: async () => {}, takeOver: () => {} }),
 }
