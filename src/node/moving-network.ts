@@ -146,6 +146,11 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     return endpoints.every(({ address }) => isHere(hostOf(address))) ? 'on this host' : 'on other hosts'
   }
 
+  /** Whether the port may follow its group's multicast to any interface. */
+  get #mayChoose(): boolean {
+    return this.#options.interface === undefined && this.#resolver === undefined
+  }
+
   get #udpOptions(): UdpNetworkOptions {
     return { ...this.#options, peers: this.#resolver?.endpoints }
   }
@@ -164,7 +169,9 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
 
   readonly #receive: NetworkHandler['datagram'] = (bytes, from, isMulticast, slab, isLast) => {
     if ((isMulticast || this.#resolver !== undefined) && from.address !== this.inner.endpoint.address) {
-      if (this.inner.listensElsewhere && this.#isElsewhere(bytes, from)) return
+      // Without FFI, a socket also receives from the interfaces on which other sockets of its host listen.
+      const isSearching = this.#mayChoose && (this.#company !== 'on other hosts' || this.inner.listensElsewhere)
+      if (isSearching && this.#isElsewhere(bytes, from)) return
       this.#quietLooks = 0
     }
     this.#handler?.datagram(bytes, from, isMulticast, slab, isLast)
@@ -193,8 +200,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   }
 
   #listenElsewhere(): void {
-    if (this.#options.interface === undefined && this.#resolver === undefined)
-      this.inner.listenOn(interfaceAddresses().filter(at => this.#mayMoveTo(at)))
+    if (this.#mayChoose) this.inner.listenOn(interfaceAddresses().filter(at => this.#mayMoveTo(at)))
   }
 
   #stay(): void {
@@ -230,7 +236,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     const isUp = current !== null
     // A device that was made again has another index.
     if (isUp && (isBroken || current.scopeId !== at.scopeId)) return this.#moveTo(current)
-    if (isUp && quietLooks === 0 && this.#company !== 'nowhere') return this.#stay()
+    if (isUp && quietLooks === 0 && this.#company === 'on other hosts') return this.#stay()
     const isRenewalDue = quietLooks > 0 && (quietLooks <= RESUBSCRIBE_SECONDS || second % RESUBSCRIBE_SECONDS === 0)
     if (isRenewalDue && this.#company !== 'on this host' && !at.loopback) this.inner.resubscribe()
     this.#listenElsewhere()
@@ -238,8 +244,9 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
       this.#home = this.#next.at
       return this.#moveTo(this.#home)
     }
-    const mayBeMisplaced = this.#resolver !== undefined || this.#home !== undefined || isHostOnly(at)
-    if (isUp && !(mayBeMisplaced && quietLooks > 0)) return
+    const knowsHosts = this.#resolver !== undefined || this.#home !== undefined
+    const mayBeMisplaced = knowsHosts ? quietLooks > 0 : isHostOnly(at)
+    if (isUp && (!mayBeMisplaced || this.#options.interface !== undefined)) return
     const best = await addressFor(this.#udpOptions, this.#home)
     if (!isSameAddress(best, at)) await this.#moveTo(best)
   }
