@@ -20,8 +20,8 @@ import {
 import { PeerResolver, type PeerResolverOptions, REPORT_MS } from './peer-resolver.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from './udp-network.js'
 
-/** Interval at which a port that cannot open yet looks for a link. */
-const LINK_POLL_MS = 200
+/** Interval at which a port without a link looks for it. */
+const LINK_POLL_MS = 50
 /**
  * Longest random wait before a port moves. Two members that hear each other on different interfaces must not change
  * places.
@@ -89,6 +89,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   /** The interface from which the group is received, and when to move there. */
   #next: { readonly at: InterfaceAddress; readonly atMs: number } | null = null
   #linkProblem: string | undefined
+  #linkPoll: NodeJS.Timeout | undefined
   #looking: Promise<void> | undefined
   #failedLooks = 0
   /** Number of looks since a multicast of another host has arrived; with `peers`, any of its datagrams. */
@@ -135,6 +136,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   async close(): Promise<void> {
     this.#handler = undefined
     this.#stopLooking?.()
+    clearTimeout(this.#linkPoll)
     this.#resolver?.close()
     await Promise.all([this.inner.close(), this.#looking])
   }
@@ -215,6 +217,10 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     const problem = current === undefined ? linkProblemOf(at.name) : undefined
     if (problem !== this.#linkProblem) this.#options.linkChanged?.(problem)
     this.#linkProblem = problem
+    this.inner.setLinkDown(current === undefined)
+    clearTimeout(this.#linkPoll)
+    if (current === undefined && this.#handler !== undefined)
+      this.#linkPoll = setTimeout(() => attempt(() => this.#checkLink()), LINK_POLL_MS).unref()
     return current ?? null
   }
 

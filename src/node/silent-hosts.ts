@@ -45,6 +45,11 @@ class Host {
  * and charges them to the sending socket. Two hosts that are switched off would block the packets for all others.
  */
 export class SilentHosts {
+  /**
+   * While this host's link is down, no other host gets any packet. An ARP request that is pending when the link returns
+   * would hold all packets back until its next attempt, for up to a second.
+   */
+  isLinkDown = false
   readonly #own: string
   readonly #hosts = new Map<string, Host>()
   /** The last result of `answering` for each list, because the sender prepares its system call once for a list. */
@@ -62,9 +67,11 @@ export class SilentHosts {
     host.probedAtMs = Number.POSITIVE_INFINITY
   }
 
-  onProbed(to: Endpoint, nowMs: number): void {
+  /** Whether a probe may leave. It needs no ration, because it has a socket of its own. */
+  admitProbe(to: Endpoint, nowMs: number): boolean {
     const host = this.#hostAt(to)
     if (host !== undefined) host.probedAtMs = Math.min(host.probedAtMs, nowMs)
+    return host === undefined || !this.isLinkDown
   }
 
   /** Sets the endpoints that the failure detector watches. */
@@ -77,7 +84,8 @@ export class SilentHosts {
   }
 
   isSilent(to: Endpoint, nowMs: number): boolean {
-    return this.#hostAt(to)?.isSilent(nowMs) ?? false
+    const host = this.#hostAt(to)
+    return host !== undefined && (this.isLinkDown || host.isSilent(nowMs))
   }
 
   /** The targets whose hosts are not silent. */
@@ -92,6 +100,7 @@ export class SilentHosts {
 
   /** Whether a packet may go to a silent host. All of them share the rations equally. */
   admit(to: Endpoint, traffic: 'search' | 'view', bytes: number, nowMs: number): boolean {
+    if (this.isLinkDown) return false
     const ration = this.#hostAt(to)!.rations[traffic]
     let sharers = 0
     for (const host of this.#hosts.values()) if (host.isSilent(nowMs)) sharers++

@@ -245,7 +245,7 @@ export class UdpNetwork implements NetworkPort {
     this.#sender.sendToAll(bytes, offset, length, packetBytes, answering)
     if (answering !== targets)
       for (const to of targets) if (!answering.includes(to)) this.unicast(to, bytes, offset, length, packetBytes)
-    if (length > packetBytes || !isSearch(bytes, offset, length)) return
+    if (length > packetBytes || this.#silent.isLinkDown || !isSearch(bytes, offset, length)) return
     this.#search.search(bytes.subarray(offset, offset + length), nowMs, (to, envelope) =>
       this.#sender.send(envelope, 0, envelope.length, Math.max(packetBytes, envelope.length), to),
     )
@@ -269,8 +269,7 @@ export class UdpNetwork implements NetworkPort {
   }
 
   probe(to: Endpoint, bytes: Uint8Array): void {
-    this.#silent.onProbed(to, now())
-    if (this.#handler === undefined || this.#probes.probe(to, bytes)) return
+    if (this.#handler === undefined || !this.#silent.admitProbe(to, now()) || this.#probes.probe(to, bytes)) return
     // A live member still answers, but a closed port goes unnoticed.
     this.unicast(to, bytes, 0, bytes.length)
   }
@@ -279,6 +278,10 @@ export class UdpNetwork implements NetworkPort {
   setPeers(peers: readonly Endpoint[]): void {
     this.#peers = peers.map(({ address, port }) => ({ address: canonical(address), port }))
     this.#updateTargets()
+  }
+
+  setLinkDown(isDown: boolean): void {
+    this.#silent.isLinkDown = isDown
   }
 
   /** Receives the group on these interfaces too, and on no others. */

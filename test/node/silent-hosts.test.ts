@@ -16,8 +16,8 @@ test('the host of a member is silent only while it leaves a probe unanswered', (
   const hosts = open()
   hosts.setMembers([at(2)])
   hosts.prune(60_000)
-  hosts.onProbed(at(2), 60_000)
-  hosts.onProbed(at(2), 60_300)
+  hosts.admitProbe(at(2), 60_000)
+  hosts.admitProbe(at(2), 60_300)
   expect([60_300, 60_400].map(nowMs => hosts.isSilent(at(2), nowMs))).toEqual([false, true])
   hosts.onHeard(at(2), 60_500)
   expect(hosts.isSilent(at(2), 90_000)).toBe(false)
@@ -38,4 +38,16 @@ test.each([1, 3, 20])('%i silent hosts hold less than half a send buffer, and ea
     expect(queued.length * 1_280).toBeLessThan(212_992)
     expect(new Set(queued.filter(({ traffic }) => traffic === 'search').map(({ to }) => to)).size).toBe(count)
   }
+})
+
+test('while the link is down, only this host gets packets and probes', () => {
+  const hosts = open()
+  hosts.onHeard(at(2), 0)
+  hosts.isLinkDown = true
+  expect(hosts.answering([at(1), at(2)], 0)).toEqual([at(1)])
+  expect([hosts.admit(at(2), 'search', 100, 0), hosts.admitProbe(at(2), 0), hosts.admitProbe(at(1), 0)]).toEqual([
+    false,
+    false,
+    true,
+  ])
 })
