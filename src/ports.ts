@@ -104,7 +104,7 @@ export interface NetworkPort {
   readonly path: 'trains' | 'datagrams'
   /** How the port reads its sockets. Default: 'datagrams'. */
   readonly readPath?: ReadPath | undefined
-  /** While the link of this host is down: a sentence that says so, with the remedy. */
+  /** While the link of this host is down, and a moment longer: a sentence that says so, with the remedy. */
   readonly linkProblem?: string | undefined
   /** Starts receiving. Called once. */
   start(handler: NetworkHandler): void

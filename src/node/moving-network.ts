@@ -27,6 +27,8 @@ const LINK_POLL_MS = 50
  * places.
  */
 const HESITATION_MS_MAX = 2_000
+/** How long a link that is back remains the reason why calls wait: the members have yet to hear each other. */
+const AFTERMATH_MS = 2_000
 /** The port reports a failure once this many looks in a row have failed. */
 const FAILED_LOOKS = 5
 /** A port without multicast resubscribes in each of this many seconds, and from then on at this interval. */
@@ -88,7 +90,8 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   #formerAddress: string | undefined
   /** The interface from which the group is received, and when to move there. */
   #next: { readonly at: InterfaceAddress; readonly atMs: number } | null = null
-  #linkProblem: string | undefined
+  /** The last loss of the link. It has no end while it lasts. */
+  #outage: { readonly problem: string; endedAtMs?: number } | undefined
   #linkPoll: NodeJS.Timeout | undefined
   #looking: Promise<void> | undefined
   #failedLooks = 0
@@ -104,7 +107,8 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   }
 
   override get linkProblem(): string | undefined {
-    return this.#linkProblem
+    const { problem, endedAtMs = Number.POSITIVE_INFINITY } = this.#outage ?? {}
+    return performance.now() < endedAtMs + AFTERMATH_MS ? problem : undefined
   }
 
   start(handler: NetworkHandler): void {
@@ -214,9 +218,14 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   #checkLink(): InterfaceAddress | null {
     const { at } = this.inner
     const current = at.loopback ? at : interfaceAddresses().find(each => isSameAddress(each, at))
-    const problem = current === undefined ? linkProblemOf(at.name) : undefined
-    if (problem !== this.#linkProblem) this.#options.linkChanged?.(problem)
-    this.#linkProblem = problem
+    const wasDown = this.#outage !== undefined && this.#outage.endedAtMs === undefined
+    if (current === undefined && !wasDown) {
+      this.#outage = { problem: linkProblemOf(at.name) }
+      this.#options.linkChanged?.(this.#outage.problem)
+    } else if (current !== undefined && wasDown) {
+      this.#outage!.endedAtMs = performance.now()
+      this.#options.linkChanged?.(undefined)
+    }
     this.inner.setLinkDown(current === undefined)
     clearTimeout(this.#linkPoll)
     if (current === undefined && this.#handler !== undefined)
