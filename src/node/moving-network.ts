@@ -14,6 +14,7 @@ import {
   interfaceAddresses,
   interfaceTo,
   isHostOnly,
+  isLoopback,
   isOnNetwork,
   isSameAddress,
 } from './interfaces.js'
@@ -259,11 +260,18 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
       this.#home = this.#next.at
       return this.#moveTo(this.#home)
     }
-    const knowsHosts = this.#resolver !== undefined || this.#home !== undefined
-    const mayBeMisplaced = knowsHosts ? quietLooks > 0 : isHostOnly(at)
-    if (isUp && (!mayBeMisplaced || this.#options.interface !== undefined)) return
+    if (!this.#mayBeMisplaced(isUp, quietLooks > 0)) return
     const best = await addressFor(this.#udpOptions, this.#home)
-    if (!isSameAddress(best, at)) await this.#moveTo(best)
+    if (best.family === at.family && !isSameAddress(best, at)) await this.#moveTo(best)
+  }
+
+  /** Whether to choose the address again. @param isQuiet  no other host has been heard for a second */
+  #mayBeMisplaced(isUp: boolean, isQuiet: boolean): boolean {
+    if (this.#options.interface !== undefined) return !isUp
+    // While the names of other hosts are unknown, the remaining peers would lead to loopback.
+    if (this.#resolver?.endpoints.every(({ address }) => isLoopback(address))) return !isUp && this.#home === undefined
+    const knowsHosts = this.#resolver !== undefined || this.#home !== undefined
+    return !isUp || (knowsHosts ? isQuiet : isHostOnly(this.inner.at))
   }
 
   async #moveTo(at: InterfaceAddress): Promise<void> {
