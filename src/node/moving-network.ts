@@ -194,6 +194,8 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
       )
     const at = this.#interfaces.get(address)
     if (at === undefined || !this.#mayMoveTo(at)) return false
+    // A member of this host that has yet to leave the bridge must not call the others back.
+    if (address === at.address && isHostOnly(at) && this.#company === 'on this host') return false
     // The handler drops such a datagram, and may warn about it.
     if (this.#handler?.isAuthentic?.(bytes) === false) return false
     this.#next ??= { at, atMs: performance.now() + Math.random() * HESITATION_MS_MAX }
