@@ -7,7 +7,7 @@ import type { Ports } from '../../../ports.js'
 import type { Lease } from '../../../recipes/lock.js'
 import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
-import type { Endpoint, GroupState, View } from '../../../types.js'
+import type { GroupState, View } from '../../../types.js'
 import { majorityOf } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
 import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
@@ -38,7 +38,7 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
   /** What it has achieved since the faults ended. Undefined while they last. */
   proof: Achievements | undefined
   readonly #dir: string | undefined
-  #endpoint: Endpoint | undefined
+  #network: Ports['network'] | undefined
   #map: ReplicatedMap<number> | undefined
   #messages: number[] = []
   #lastConfirmed: number | undefined
@@ -157,14 +157,14 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
   }
 
   readonly #tap = (ports: Ports): Ports => {
-    this.#endpoint = ports.network.endpoint
+    this.#network = ports.network
     return { ...ports, log: ports.log && tapLog(ports.log, observation => this.note(observation)) }
   }
 
   /** The diagnostics channel also has the views before `join` resolves. */
   readonly #installed = (message: unknown): void => {
     const { group, view } = message as { group: Group; view: View }
-    if (group.self.endpoint !== this.#endpoint) return
+    if (group.self.endpoint !== this.#network?.endpoint) return
     const names = (isVoter: boolean) => view.members.filter(({ voter }) => voter === isVoter).map(({ name }) => name)
     this.note({ type: 'view', lineage: view.lineage, id: view.id, voters: names(true), others: names(false) })
   }
