@@ -133,7 +133,8 @@ test.runIf(FULL).each(casesByTier([0.01, 0.1, 0.3], [1]))(
     })
     sim.impair({ loss }, { from: 'a' })
     const feed = new Feed(a, 50_000)
-    expectAtCap(await ratesOf(sim, a, 4), CAP, 0.85)
+    // Above 20 %, a sender may slow down for a few seconds to find out whether the loss is that of a policer.
+    expectAtCap(await ratesOf(sim, a, 4), CAP, loss > 0.2 ? 0.5 : 0.85)
     expect(a.stats().repairsSent).toBeGreaterThan(0)
     expect(feed.bytes - deliveredBytes).toBeLessThanOrEqual(100_000)
   },
