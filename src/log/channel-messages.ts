@@ -1,9 +1,9 @@
 import type { LogPort } from '../ports.js'
 import type { Member } from '../types.js'
 import { readU32 } from '../wire/header.js'
-import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from './messages-record.js'
+import { history } from './history.js'
+import { MESSAGES_HEAD_BYTES, senderIn } from './messages-record.js'
 import type { PersistentState } from './persistent-state.js'
-import { typeOf } from './record.js'
 
 /** Callers decode every message, so larger reads would stall the event loop. */
 const CHUNK_BYTES = 131_072
@@ -29,15 +29,11 @@ export async function* channelMessages(
   { from, upTo }: { readonly from: number; readonly upTo: number },
 ): AsyncGenerator<ChannelMessage> {
   let position = 0
-  for await (const records of port.read(from, CHUNK_BYTES)) {
-    for (const record of persisted.uncut(records)) {
+  for await (const entries of history(port, persisted, from - 1, undefined, { chunkBytes: CHUNK_BYTES })) {
+    for (const { record, view, messages } of entries) {
       if (record.number > upTo) return
-      if (typeOf(record) !== 'messages') continue
-      const { rank, channel, count, index } = messagesHead(record)
-      if (channel !== tag) continue
-      const view = persisted.views.findLast(({ number }) => number < record.number)?.view
-      // A checkpoint has replaced the record of the view, and has these messages.
-      if (view === undefined) continue
+      if (messages?.channel !== tag || view === undefined) continue
+      const { rank, count, index } = messages
       let at = MESSAGES_HEAD_BYTES
       for (let i = index; i < index + count; i++) {
         const length = readU32(record.body, at)

@@ -1,8 +1,7 @@
 import { tutti } from '../wire/generated/control.js'
+import { history } from './history.js'
 import type { LogReader } from './log-reader.js'
-import { messagesHead } from './messages-record.js'
 import { lastIndexIn, type PersistentState } from './persistent-state.js'
-import { typeOf } from './record.js'
 
 /** Ends a replicated state in a checkpoint. */
 const END = new Uint8Array(0)
@@ -83,12 +82,11 @@ export async function firstState(
 /** The index after which the log has every message that a checkpoint covers, each with its view. */
 async function reachOf(port: LogReader, persisted: PersistentState, { states }: LoadedState): Promise<number> {
   let [from, upTo] = [0, 0]
-  for await (const records of port.read(1)) {
-    for (const record of persisted.uncut(records)) {
-      if (typeOf(record) !== 'messages' || !(persisted.views[0]?.number < record.number)) continue
-      const { index, count } = messagesHead(record)
-      if (index > upTo + 1) from = index - 1
-      upTo = Math.max(upTo, index + count - 1)
+  for await (const entries of history(port, persisted, 0)) {
+    for (const { view, messages } of entries) {
+      if (messages === undefined || view === undefined) continue
+      if (messages.index > upTo + 1) from = messages.index - 1
+      upTo = Math.max(upTo, messages.last)
       if (upTo >= states.index) return from
     }
   }

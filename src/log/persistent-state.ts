@@ -1,7 +1,9 @@
+import { invariant } from '../errors.js'
 import type { LogEntry, LogRecord } from '../ports.js'
 import { toHex } from '../wire/bytes.js'
 import type { tutti } from '../wire/generated/control.js'
 import { decodeSeatId } from '../wire/seats.js'
+import type { Peer } from '../wire/view-codec.js'
 import { type AgreedView, compareVotes, decodeView } from '../wire/view-codec.js'
 import { firstMessagesOf, messagesHead } from './messages-record.js'
 import { decodeRecord, encodeRecord, typeOf } from './record.js'
@@ -23,36 +25,36 @@ export interface LoggedView {
 }
 
 /** Messages before record `number` with an index above `index` do not count. */
-export interface Cut {
+interface Cut {
   readonly number: number
   readonly index: number
 }
 
-/** A replacement of the whole log that has begun, and what the log knew before it. */
-interface Staged extends Pick<PersistentState, 'index' | 'from' | 'saved' | 'applicationIndex'> {
-  /** Number of its cut. */
-  readonly number: number
+/** The indexes that bound a log. The getters of `PersistentState` explain them. */
+interface Positions {
+  index: number
+  trimmedIndex: number
+  checkpointIndex: number
+  applicationIndex: number
 }
+
+/** Whether the whole log is being replaced by that of another member. */
+type Replacement =
+  | { readonly is: 'none' }
+  /** It began with the cut in record `number`. */
+  | { readonly is: 'staged'; readonly number: number; readonly before: Positions }
+  /** It was interrupted, and `entry` must be the next record. */
+  | { readonly is: 'undo due'; readonly entry: LogEntry }
+
+const NO_REPLACEMENT: Replacement = { is: 'none' }
 
 /** What a member knows from its log: the last view, the last message, and its vote on the next view. */
 export class PersistentState {
-  /** From the oldest to the newest. */
-  readonly views: LoggedView[] = []
-  readonly cuts: Cut[] = []
   /**
    * The incarnations of this member in its last view, and later ones that have voted. The member answers for all of
    * them.
    */
   readonly lives = new Set<string>()
-  /** The log has every message with a higher index. Older ones may be gone, and then a checkpoint replaces them. */
-  from = 0
-  /**
-   * Index of the last message that is part of the newest checkpoint. If the group does not have that message, the whole
-   * log is void.
-   */
-  saved = 0
-  /** No message to the group itself, as opposed to a channel, has a higher index in this log. */
-  applicationIndex = 0
   readonly records = new RecordIndex()
   /** The log may lack messages and votes, so it does not count in its group. It can only begin a new history. */
   isSalvaged = false
@@ -65,14 +67,15 @@ export class PersistentState {
 
   /** The random number of this log, to which a seat can belong: the first incarnation that has written it. */
   seat: string | undefined
-  /** The record of `undo`, until the log has it. No other record may come first. */
-  dueUndo: LogEntry | undefined
 
-  #index = 0
+  #at: Positions = { index: 0, trimmedIndex: 0, checkpointIndex: 0, applicationIndex: 0 }
+  #replacement = NO_REPLACEMENT
+  /** From the oldest to the newest. */
+  readonly #views: LoggedView[] = []
+  readonly #cuts: Cut[] = []
   /** By tag of a channel: the index of its last message. */
   readonly #channelIndexes = new Map<number, number>()
   #lastNumber = 0
-  #staged: Staged | undefined
   /** The records of replacements that were interrupted, by their first and last number. */
   readonly #undone: (readonly [first: number, last: number])[] = []
   /** Number of the record of the last view that this member has installed itself. */
@@ -80,7 +83,30 @@ export class PersistentState {
 
   /** Index of the last message. */
   get index(): number {
-    return Math.max(this.#index, this.from)
+    return Math.max(this.#at.index, this.#at.trimmedIndex)
+  }
+
+  /** The log has every message with a higher index. Older ones may be gone, and then a checkpoint replaces them. */
+  get trimmedIndex(): number {
+    return this.#at.trimmedIndex
+  }
+
+  /**
+   * Index of the last message that is part of the newest checkpoint. If the group does not have that message, the whole
+   * log is void.
+   */
+  get checkpointIndex(): number {
+    return this.#at.checkpointIndex
+  }
+
+  /** No message to the group itself, as opposed to a channel, has a higher index in this log. */
+  get applicationIndex(): number {
+    return this.#at.applicationIndex
+  }
+
+  /** Number of the last record that has removed messages, or 0. */
+  get lastCut(): number {
+    return this.#cuts.at(-1)?.number ?? 0
   }
 
   /**
@@ -88,9 +114,9 @@ export class PersistentState {
    * replacement. The checkpoint of a damaged log can be ahead of its records, and its states would skip new changes.
    */
   get reformBase(): { readonly view: AgreedView | undefined; readonly index: number } {
-    const { index, saved } = this.#staged ?? this
-    const end = this.#staged?.number ?? Number.POSITIVE_INFINITY
-    return { view: this.views.findLast(({ number }) => number < end)?.view, index: Math.max(index, saved) }
+    const staged = this.#replacement.is === 'staged' ? this.#replacement : undefined
+    const { index, checkpointIndex } = staged?.before ?? this
+    return { view: (staged ? this.viewAt(staged.number) : this.last)?.view, index: Math.max(index, checkpointIndex) }
   }
 
   /** Index of the last message that is not of the channel with that tag, or 0 if the log shows none. */
@@ -100,8 +126,8 @@ export class PersistentState {
 
   /** The views since the log was last void. The log has no gap between them. */
   get validViews(): LoggedView[] {
-    const voidUpTo = this.cuts.findLast(({ index }) => index === 0)?.number ?? 0
-    return this.views.filter(({ number }) => number >= voidUpTo)
+    const voidUpTo = this.#cuts.findLast(({ index }) => index === 0)?.number ?? 0
+    return this.#views.filter(({ number }) => number >= voidUpTo)
   }
 
   /** Whether the group lacks the message `index` of the checkpoint with that number. */
@@ -128,7 +154,7 @@ export class PersistentState {
   /** The highest index that counts in the record with that number. */
   #lastUncut(number: number, upTo = Number.POSITIVE_INFINITY): number {
     let last = Number.POSITIVE_INFINITY
-    for (const cut of this.cuts) if (cut.number > number && cut.number <= upTo) last = Math.min(last, cut.index)
+    for (const cut of this.#cuts) if (cut.number > number && cut.number <= upTo) last = Math.min(last, cut.index)
     return last
   }
 
@@ -137,17 +163,32 @@ export class PersistentState {
     return this.#undone.some(([first, last]) => number >= first && number <= last)
   }
 
-  /** Abandons an unfinished replacement, so that the log is as it was before. */
-  undo(): void {
-    if (this.#staged === undefined) return
-    const { number, index } = this.#staged
-    this.dueUndo = encodeRecord('cut', { index, undoes: number })
-    this.#index = index
-    this.#undo(number, this.#lastNumber + 1)
+  /** Abandons an unfinished replacement, so that the log is as it was. Returns the record that must say so, if any. */
+  undo(): LogEntry | undefined {
+    if (this.#replacement.is === 'staged') {
+      const { number, before } = this.#replacement
+      this.#undo(number, this.#lastNumber + 1)
+      this.#replacement = { is: 'undo due', entry: encodeRecord('cut', { index: before.index, undoes: number }) }
+    }
+    return this.#replacement.is === 'undo due' ? this.#replacement.entry : undefined
+  }
+
+  /** The last view up to that record, among those that begin before the message `index + 1`. */
+  viewAt(number: number, index = Number.POSITIVE_INFINITY): LoggedView | undefined {
+    return this.#views.findLast(view => view.number <= number && view.index <= index)
+  }
+
+  viewWithTag(tag: number): LoggedView | undefined {
+    return this.#views.findLast(({ view }) => view.tag === tag)
+  }
+
+  /** The member that owns the log, as it was in the last view that includes it. */
+  get owner(): Peer | undefined {
+    return this.#views.flatMap(({ view }) => view.members).findLast(({ incarnation }) => this.lives.has(incarnation))
   }
 
   get last(): LoggedView | undefined {
-    return this.views.at(-1)
+    return this.#views.at(-1)
   }
 
   takeAll(records: readonly LogRecord[]): void {
@@ -159,17 +200,30 @@ export class PersistentState {
    * @param bodyBytes  the size of the body, if `record` has only its beginning
    */
   take(record: LogRecord, bodyBytes = record.body.length): void {
+    invariant(this.#replacement.is !== 'undo due' || typeOf(record) === 'cut', 'no record precedes a due undo')
     this.#lastNumber = record.number
     this.#apply(record)
     this.records.add(record.number, this.index, bodyBytes)
     if (typeOf(record) === 'cut') this.records.mark()
   }
 
+  /** A checkpoint has these states. They contain no message that the log lacks. */
+  onCheckpoint(states: tutti.CheckpointHeader.$Properties): void {
+    this.#at.checkpointIndex = Math.max(this.checkpointIndex, lastIndexIn(states))
+  }
+
+  /** The log's messages continue from these states. */
+  rebase(states: tutti.CheckpointHeader.$Properties): void {
+    this.#at.trimmedIndex = (states.index ?? 0) - (states.lag ?? 0)
+    this.#at.checkpointIndex = lastIndexIn(states)
+  }
+
   /** A checkpoint has replaced the records up to number `upTo`, and the messages up to index `from`. */
   trim(upTo: number, from: number): void {
-    this.from = from
-    const first = this.views.findLastIndex(({ number, index }) => number <= upTo && index <= from)
-    this.views.splice(0, Math.max(0, first - TRIMMED_VIEWS_MAX))
+    invariant(from <= this.checkpointIndex, 'a checkpoint has every trimmed message')
+    this.#at.trimmedIndex = from
+    const first = this.#views.findLastIndex(({ number, index }) => number <= upTo && index <= from)
+    this.#views.splice(0, Math.max(0, first - TRIMMED_VIEWS_MAX))
   }
 
   #apply(record: LogRecord): void {
@@ -177,9 +231,9 @@ export class PersistentState {
     this.isSalvaged = typeOf(record) === 'lost'
     if (typeOf(record) === 'messages') {
       const { index, count, channel } = messagesHead(record)
-      this.#index = index + count - 1
-      this.#channelIndexes.set(channel, this.#index)
-      if (channel === 0) this.applicationIndex = this.#index
+      this.#at.index = index + count - 1
+      this.#channelIndexes.set(channel, this.#at.index)
+      if (channel === 0) this.#at.applicationIndex = this.#at.index
       return
     }
     const decoded = decodeRecord(record)
@@ -188,27 +242,25 @@ export class PersistentState {
     else if (decoded?.type === 'cut') this.#cut(decoded.body, decoded.number)
   }
 
-  #cut({ index, staged, undoes }: tutti.CutRecord.$Properties, number: number): void {
-    const { from, saved, applicationIndex } = this
-    if (staged) this.#staged = { number, index: this.index, from, saved, applicationIndex }
-    this.#index = index ?? 0
-    this.dueUndo = undefined
+  #cut({ index: kept, staged, undoes }: tutti.CutRecord.$Properties, number: number): void {
+    const index = kept ?? 0
+    const at = this.#at
+    if (staged) this.#replacement = { is: 'staged', number, before: { ...at, index: this.index } }
+    at.index = index
     if (undoes) return this.#undo(undoes, number)
-    if (this.#index === 0) this.from = this.saved = 0
-    this.applicationIndex = Math.min(this.applicationIndex, this.#index)
-    for (const [channel, last] of this.#channelIndexes) if (last > this.#index) this.#channelIndexes.delete(channel)
-    this.cuts.push({ number, index: this.#index })
+    if (index === 0) at.trimmedIndex = at.checkpointIndex = 0
+    at.applicationIndex = Math.min(at.applicationIndex, index)
+    for (const [channel, last] of this.#channelIndexes) if (last > index) this.#channelIndexes.delete(channel)
+    this.#cuts.push({ number, index })
   }
 
   /** If the staged cut is trimmed already, a later checkpoint knows the rest. */
   #undo(first: number, last: number): void {
     this.#undone.push([first, last - 1])
-    for (const list of [this.views, this.cuts]) while ((list.at(-1)?.number ?? 0) >= first) list.pop()
+    for (const list of [this.#views, this.#cuts]) while ((list.at(-1)?.number ?? 0) >= first) list.pop()
     this.records.forgetFrom(first)
-    if (this.#staged === undefined) return
-    const { from, saved, applicationIndex } = this.#staged
-    Object.assign(this, { from, saved, applicationIndex })
-    this.#staged = undefined
+    if (this.#replacement.is === 'staged') this.#at = this.#replacement.before
+    this.#replacement = NO_REPLACEMENT
   }
 
   voted({ promised, ballot, next, incarnation, seat }: tutti.VoteRecord.$Properties): void {
@@ -226,16 +278,15 @@ export class PersistentState {
 
   /** The part of the log before a checkpoint may be gone. @param upTo  the last record that the checkpoint covers */
   begin(header: tutti.CheckpointHeader.$Properties, upTo: number): void {
-    const { index, lag, view, vote, lives } = header
-    this.from = (index ?? 0) - (lag ?? 0)
-    this.saved = lastIndexIn(header)
+    const { view, vote, lives } = header
+    this.rebase(header)
     const isNewer = this.#installedAt <= upTo
     if (isNewer) for (const own of lives ?? []) this.lives.add(toHex(own))
     this.voted({ ...vote, next: isNewer || this.#isOfLastLineage(vote?.next) ? vote?.next : null })
     // The first messages of the log belong to this view.
-    const isKnown = this.views.some(({ number, index }) => number <= upTo && index <= this.from)
+    const isKnown = this.viewAt(upTo, this.trimmedIndex) !== undefined
     const first = view == null || isKnown ? undefined : loggedView(view, 0)
-    if (first !== undefined) this.views.unshift(first)
+    if (first !== undefined) this.#views.unshift(first)
   }
 
   #isOfLastLineage(view: tutti.View.$Properties | null | undefined): boolean {
@@ -246,15 +297,15 @@ export class PersistentState {
     const { incarnation } = record
     const installed = loggedView(record, number)
     if (installed === undefined) return
-    this.views.push(installed)
+    this.#views.push(installed)
     // Only views of one lineage can be compared. An old vote would otherwise hide those in a lineage that the group has
     // re-formed.
     if (this.vote?.value.lineage !== installed.view.lineage) this.vote = null
-    this.#index = installed.index
+    this.#at.index = installed.index
     // The view comes from the log of another member.
     if (incarnation?.length !== 8) return
     this.#installedAt = number
-    this.#staged = undefined
+    this.#replacement = NO_REPLACEMENT
     this.seat ??= decodeSeatId(record.seat)
     const { members } = installed.view
     for (const own of this.lives) if (!members.some(member => member.incarnation === own)) this.lives.delete(own)

@@ -4,7 +4,6 @@ import { reformedAfter } from '../wire/reforms.js'
 import { encodeView, type Peer } from '../wire/view-codec.js'
 import type { Disk, StartTimer } from './disk.js'
 import { openLog } from './disk-log.js'
-import type { PersistentState } from './persistent-state.js'
 import { readPersistentState } from './read-persistent-state.js'
 import { encodeRecord } from './record.js'
 import { scanLog } from './scan.js'
@@ -43,7 +42,7 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
     const persisted = await readPersistentState(log)
     const { last, isSalvaged } = persisted
     const { index } = persisted.reformBase
-    const self = memberOf(persisted)
+    const self = persisted.owner
     if (last === undefined || self === undefined) {
       throw optionError(`The member of the log in ${disk.path} has been in no view.`)
     }
@@ -73,15 +72,11 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
       ...reformedAfter(last.view, index, persisted.applicationIndex),
     }
     const record = encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })
-    await writer.write(persisted.dueUndo ? [persisted.dueUndo, record] : [record])
+    const undo = persisted.undo()
+    await writer.write(undo ? [undo, record] : [record])
     const without = last.view.members.map(({ name }) => name).filter(name => name !== self.name)
     return { group: header!.group, name: self.name, index, without, isSalvaged }
   } finally {
     await writer.finish()
   }
-}
-
-/** The member that owns the log, as it was in the last view that includes it. */
-function memberOf({ views, lives }: PersistentState): Peer | undefined {
-  return views.flatMap(({ view }) => view.members).findLast(({ incarnation }) => lives.has(incarnation))
 }

@@ -5,7 +5,8 @@ export interface HeldRecord {
   readonly entry: LogEntry
   /** Index of the last message that precedes it, or that it contains. */
   readonly index: number
-  /** Size of the messages; 0: the record has none. */
+  /** Number and size of the messages; 0: the record has none. */
+  readonly count: number
   readonly bytes: number
 }
 

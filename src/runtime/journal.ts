@@ -1,6 +1,7 @@
 import type { PendingVote } from '../contract/outbox.js'
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
+import { invariant } from '../errors.js'
 import { messagesHead, messagesRecord } from '../log/messages-record.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import { encodeRecord, RECORD_TYPES } from '../log/record.js'
@@ -17,6 +18,15 @@ import { LogMemory } from './log-memory.js'
 const HELD_BYTES_MAX = 16 << 20
 
 type Retained = 'all' | 'records'
+
+/** Whether the log has the group's history. `held` are this member's records, which must follow the missing ones. */
+type JournalState =
+  | { readonly is: 'complete'; readonly held: null; readonly provider: null }
+  | { readonly is: 'receiving'; readonly held: HeldRecords; readonly provider: string }
+  /** A replacement was undone, and the next view names a provider. */
+  | { readonly is: 'interrupted'; readonly held: HeldRecords; readonly provider: null }
+
+const COMPLETE: JournalState = { is: 'complete', held: null, provider: null }
 
 interface Awaited {
   readonly number: number
@@ -43,10 +53,8 @@ export class Journal {
   #waitingForDiskSpace: (() => void)[] | null = null
   /** By index of a message, in ascending order. */
   readonly #undelivered: Awaited[] = []
-  /** Records that must follow the log of another member, while that log is arriving. Null at other times. */
-  #held: HeldRecords | null = null
+  #state = COMPLETE
   readonly #heldBytesMax: number
-  #provider: string | null = null
   #failure: TuttiError | undefined
   /** The readers that keep records or checkpoints from being deleted; see `retain`. */
   readonly #readers = new Set<{ readonly needs: Retained }>()
@@ -92,17 +100,14 @@ export class Journal {
     return this.#port
   }
 
-  /**
-   * Incarnation of the member that sends its log to this one, or that has sent it. The transfer learns of a new
-   * provider a little later.
-   */
+  /** Incarnation of the member that sends its log to this one. The transfer learns of a new one a little later. */
   get provider(): string | null {
-    return this.#provider
+    return this.#state.provider
   }
 
   /** The log of another member has not arrived completely. */
   get isIncomplete(): boolean {
-    return this.#held !== null
+    return this.#state.is !== 'complete'
   }
 
   /** Number of the last record. */
@@ -170,17 +175,17 @@ export class Journal {
     for (const event of events) {
       if (event instanceof Delivery) {
         const { index, count, bytes } = event
-        if (index !== undefined) records.push({ entry: this.#entryOf(event), index: index + count - 1, bytes })
+        if (index !== undefined) records.push({ entry: this.#entryOf(event), index: index + count - 1, count, bytes })
       } else if (event.type === 'state') {
         const { view, index, provider, isFirst } = event
         this.#fitFormat(view)
         // The others can agree on a view before they learn that this member has the log.
-        if (isFirst || (this.#held !== null && provider !== null && provider !== this.#provider)) {
+        if (isFirst || (this.isIncomplete && provider !== null && provider !== this.#state.provider)) {
           this.#add(records.splice(0))
           this.#beginWith(provider)
         }
         const entry = encodeRecord('view', { view: encodeView(view), index, ...own() })
-        records.push({ entry, index, bytes: 0 })
+        records.push({ entry, index, count: 0, bytes: 0 })
       }
     }
     this.#add(records)
@@ -200,12 +205,21 @@ export class Journal {
   }
 
   #add(records: readonly HeldRecord[]): void {
-    if (this.#held === null)
-      this.append(
-        records.map(({ entry }) => entry),
-        false,
-      )
-    else if (this.#held.add(records)) this.#releaseDropped()
+    if (this.#state.is === 'complete') this.#extend(records)
+    else if (this.#state.held.add(records)) this.#releaseDropped()
+  }
+
+  /** Appends this member's own messages and views to a complete log. */
+  #extend(records: readonly HeldRecord[]): void {
+    let last = Math.max(this.persisted.index, this.persisted.checkpointIndex)
+    for (const { index, count } of records) {
+      invariant(index - count === last, 'messages and views continue the log and its checkpoint')
+      last = index
+    }
+    this.append(
+      records.map(({ entry }) => entry),
+      false,
+    )
   }
 
   /**
@@ -214,16 +228,16 @@ export class Journal {
    */
   #beginWith(provider: string | null): void {
     this.undoReplacement()
-    this.#provider = provider
-    this.#held?.end(0)
-    this.#held = provider === null ? null : new HeldRecords(this.#heldBytesMax)
+    this.#state.held?.end(0)
+    this.#state =
+      provider === null ? COMPLETE : { is: 'receiving', held: new HeldRecords(this.#heldBytesMax), provider }
     this.#releaseDropped()
   }
 
   append(entries: readonly LogEntry[], sync: boolean): void {
     if (entries.length === 0) return
     const last = this.#port.append(entries, sync)
-    if (this.#held === null) this.#releaseWith(last, this.#memory.takeUsed())
+    if (this.#state.is === 'complete') this.#releaseWith(last, this.#memory.takeUsed())
     const first = last - entries.length + 1
     for (const [i, { type, body }] of entries.entries()) {
       let bytes = 0
@@ -239,12 +253,12 @@ export class Journal {
   }
 
   #has(index: number): boolean {
-    return this.#held === null && index <= this.persisted.index
+    return this.#state.is === 'complete' && index <= this.persisted.index
   }
 
   /** Appends records from the log of another member. This member's own views come between them. */
   receive(entries: readonly LogEntry[]): void {
-    const held = this.#held
+    const held = this.#state.held
     const viewsBefore = ({ type, body }: LogEntry) =>
       (type === RECORD_TYPES.messages && held?.takeViews(messagesHead({ body: body[0] }).index)) || []
     this.append(
@@ -255,7 +269,7 @@ export class Journal {
 
   /** A part of the log of another member has arrived, so the others may send more. */
   arrived(bytes: number): void {
-    this.#held?.throttle.advance(bytes)
+    this.#state.held?.throttle.advance(bytes)
   }
 
   /** Invalidates the messages of this log whose index is above `index`. */
@@ -273,10 +287,10 @@ export class Journal {
 
   /** The rest of the replacement will not arrive, if one has begun. */
   undoReplacement(): void {
-    this.persisted.undo()
-    if (this.persisted.dueUndo === undefined) return
-    this.#provider = null
-    this.#appendCut(this.persisted.dueUndo)
+    const undo = this.persisted.undo()
+    if (undo === undefined) return
+    if (this.#state.is === 'receiving') this.#state = { ...this.#state, is: 'interrupted', provider: null }
+    this.#appendCut(undo)
   }
 
   #appendCut(entry: LogEntry): void {
@@ -289,21 +303,21 @@ export class Journal {
    * are in the log of the other member.
    */
   takeMissing(): number {
-    if (this.#held === null) return 0
-    const { missing } = this.#held
-    this.#held.missing = 0
+    if (this.#state.is === 'complete') return 0
+    const { missing } = this.#state.held
+    this.#state.held.missing = 0
     return missing
   }
 
   /** While the log of another member arrives: resolves when this one has delivered the message `index` itself. */
   async whenHeld(index: number): Promise<void> {
-    await this.#held?.whenAdded(index)
+    await this.#state.held?.whenAdded(index)
   }
 
   /** The log of another member has arrived. Its records are followed by those since then. */
   release(): void {
-    const held = this.#held?.end(this.persisted.index) ?? []
-    this.#held = null
+    const held = this.#state.held?.end(this.persisted.index) ?? []
+    this.#state = COMPLETE
     this.append(held, true)
     this.#settleDelivered()
   }
@@ -336,8 +350,8 @@ export class Journal {
   /** Calls `act` when the log has room for more messages than these. */
   whenKept(delivery: Delivery, act: () => void): void {
     const { index, bytes } = delivery
-    if (this.#held === null || index === undefined) this.whenReady(act)
-    else this.#held.throttle.consume(bytes, () => this.whenReady(act))
+    if (this.#state.is === 'complete' || index === undefined) this.whenReady(act)
+    else this.#state.held.throttle.consume(bytes, () => this.whenReady(act))
   }
 
   /** Calls `act` when the operating system has every record so far, and the disk has room for more. */

@@ -3,10 +3,10 @@ import type { LogEntry } from '../../ports.js'
 import { tutti } from '../../wire/generated/control.js'
 import { type AgreedView, encodeView } from '../../wire/view-codec.js'
 import { lastState } from '../checkpoint-state.js'
+import { history } from '../history.js'
 import type { LogReader } from '../log-reader.js'
-import { messagesHead } from '../messages-record.js'
 import type { LoggedView, PersistentState } from '../persistent-state.js'
-import { encodeRecord, typeOf } from '../record.js'
+import { encodeRecord } from '../record.js'
 import { CHECKPOINT_PART, encodeBackup, HEADER } from './format.js'
 
 export interface CopySource {
@@ -34,10 +34,10 @@ async function* entriesOf(source: CopySource): AsyncGenerator<LogEntry> {
   const { group, log, persisted, timeOfDayMs, whenReadable, removal } = source
   const checkpoint = removal?.beginsAfter === undefined ? await lastState(log, persisted) : undefined
   const after = checkpoint === undefined ? (removal?.beginsAfter ?? 0) : checkpoint.states.index - checkpoint.states.lag
-  const { index, saved, validViews } = persisted
+  const { index, checkpointIndex, validViews } = persisted
   const first = validViews.findLastIndex(view => view.index <= after)
   if (index === 0) throw new TuttiError('ERR_TUTTI_STATE', `The log of ${group} has no messages to back up.`)
-  if (first < 0 || index < saved)
+  if (first < 0 || index < checkpointIndex)
     throw new TuttiError('ERR_TUTTI_STATE', 'The member has not received all of the log yet: back up another one.')
   const views = validViews.slice(first)
   await whenReadable?.()
@@ -49,18 +49,14 @@ async function* entriesOf(source: CopySource): AsyncGenerator<LogEntry> {
   for await (const chunk of checkpoint?.chunks ?? []) yield { type: CHECKPOINT_PART, body: [chunk] }
 
   // The views come from memory, because the record of the first one may be gone.
-  const from = views[0].number + 1
   let position = after
-  for await (const records of position < index ? log.read(from) : []) {
-    for (const record of persisted.uncut(records)) {
+  for await (const entries of position < index ? history(log, persisted, views[0].number) : []) {
+    for (const { record, messages } of entries) {
       if (position === index) break
-      if (typeOf(record) !== 'messages') continue
-      const head = messagesHead(record)
-      const last = head.index + head.count - 1
-      if (last <= position) continue
+      if (messages === undefined || messages.last <= position) continue
       while (views.length > 0 && views[0].number < record.number) yield viewEntry(views.shift()!)
       yield { type: record.type, body: [record.body] }
-      position = last
+      position = messages.last
     }
     if (position === index) break
   }

@@ -186,7 +186,7 @@ export class Checkpointer {
     if (this.isClosed) return 'later'
     const { persisted } = this.#journal
     const hasState = this.#options.state !== undefined
-    const cuts = persisted.cuts.length
+    const { lastCut } = persisted
     persisted.records.mark()
     const outcome = await this.#inTurn(async () => {
       // Messages are logged up to a turn before they are delivered.
@@ -203,7 +203,7 @@ export class Checkpointer {
     if (draft === undefined || this.isClosed) return 'later'
     return this.#inTurn(async () => {
       const before = await this.#last()
-      return this.#isExplicit || persisted.cuts.length > cuts ? 'later' : this.#writeIfUseful(draft, before)
+      return this.#isExplicit || persisted.lastCut > lastCut ? 'later' : this.#writeIfUseful(draft, before)
     })
   }
 
@@ -217,8 +217,7 @@ export class Checkpointer {
     return this.#inTurn(async () => {
       await this.#store(states, last, chunks, () => !this.isClosed)
       if (persisted.isUndone(last)) return
-      persisted.saved = lastIndexIn(states)
-      persisted.from = states.index - states.lag
+      persisted.rebase(states)
       if (!states.stateless && state === undefined && !witness) this.#warnings.skipped(states.index)
     })
   }
@@ -238,7 +237,7 @@ export class Checkpointer {
       const upTo = this.#journal.recordOf(states.index)
       if (!this.#advances(states.index, before) || persisted.isCut(upTo, lastIndexIn(states))) return false
       await this.#store(states, upTo, chunks)
-      persisted.saved = Math.max(persisted.saved, lastIndexIn(states))
+      persisted.onCheckpoint(states)
       this.#trimTo(before)
       return true
     })
@@ -316,7 +315,7 @@ export class Checkpointer {
     const lag = pinning.length === 0 ? 0 : index - from
     const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag, features: FEATURES }
     if (persisted.isCut(upTo, lastIndexIn(states))) return false
-    persisted.saved = Math.max(persisted.saved, lastIndexIn(states))
+    persisted.onCheckpoint(states)
     await this.#store(states, upTo, stateChunks(replicas, application))
     this.#trimTo(before)
     return true
@@ -346,8 +345,9 @@ export class Checkpointer {
 
   /** What this member knows from its log, as far as that would be lost with the records up to number `upTo`. */
   #headerOf(states: SavedStates, upTo: number): tutti.CheckpointHeader.$Properties {
-    const { views, promised, vote, lives, seat } = this.#journal.persisted
-    const last = views.findLast(({ number, index }) => number <= upTo && index <= states.index - states.lag)
+    const { persisted } = this.#journal
+    const { promised, vote, lives, seat } = persisted
+    const last = persisted.viewAt(upTo, states.index - states.lag)
     return {
       ...states,
       view: last && { view: encodeView(last.view), index: last.index },

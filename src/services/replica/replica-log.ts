@@ -150,7 +150,7 @@ export class ReplicaLog {
   /** Visits the changes of a state after index `after`. Returns false if they do not bring such a copy up to date. */
   replay(name: string, after: number, upTo: number, apply: (change: EncodedChange) => void): Promise<boolean> {
     return this.#read(async () => {
-      if (after < this.#journal.persisted.from) return false
+      if (after < this.#journal.persisted.trimmedIndex) return false
       let isRestarted = false
       await this.#scan(this.#journal.recordOf(after) + 1, upTo, event => {
         if (event.name !== name || event.index <= after || isRestarted) return

@@ -64,7 +64,7 @@ export class LogReceiver {
     await checkpoints.idle
     if (this.#isOver) return
     const last = persisted.last?.view
-    const end = [last?.lineage ?? '', last?.id ?? 0, persisted.index, persisted.saved] as const
+    const end = [last?.lineage ?? '', last?.id ?? 0, persisted.index, persisted.checkpointIndex] as const
     await host.request(host.knowsTags ? ['since', ...end, last?.tag ?? 0] : ['after', ...end])
     /**
      * Later messages are known not to be the group's. If the log is merely too old, the provider cannot confirm any of
@@ -89,7 +89,7 @@ export class LogReceiver {
         if (persisted.index < expected)
           throw this.#failure(`it ends at message ${persisted.index} instead of ${expected}`)
         // The provider's checkpoint or last record may be ahead of this member's deliveries (R21).
-        await journal.whenHeld(Math.max(persisted.index, persisted.saved))
+        await journal.whenHeld(Math.max(persisted.index, persisted.checkpointIndex))
         if (this.#isOver) return
         const missing = journal.takeMissing()
         if (missing === 0) return host.completed()

@@ -1,8 +1,8 @@
 import { lastState } from '../../log/checkpoint-state.js'
-import { messagesHead } from '../../log/messages-record.js'
+import type { HistoryEntry } from '../../log/history.js'
+import { history } from '../../log/history.js'
 import type { LoggedView } from '../../log/persistent-state.js'
-import { encodeRecord, typeOf } from '../../log/record.js'
-import type { LogRecord } from '../../ports.js'
+import { encodeRecord } from '../../log/record.js'
 import type { Journal } from '../../runtime/journal.js'
 import { encodeView } from '../../wire/view-codec.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
@@ -101,21 +101,21 @@ export class LogSender {
     // The joiner may have messages at the end of its last view that the group lacks.
     const common = at < 0 ? 0 : Math.min(index, views[at + 1]?.index ?? persisted.index)
     // The joiner's log is void if its checkpoint has such messages, or if the next ones are gone here.
-    const kept = common < saved || common < persisted.from ? 0 : common
+    const kept = common < saved || common < persisted.trimmedIndex ? 0 : common
     // Until a quorum has the new view, a restart of the group may depend on the messages that the joiner removes.
     // With seats, that quorum may need the joiner. Its orphans were never confirmed, and it keeps a void log until it
     // has the new one.
-    const hasSeats = persisted.views.find(({ number }) => number === boundary)?.view.seats !== undefined
+    const hasSeats = persisted.viewAt(boundary)?.view.seats !== undefined
     if (kept < index && !hasSeats && !(await this.#host.confirm())) return
     await to.send(['begin', common, kept])
-    const begin = kept < persisted.from ? await this.#giveState(to) : kept
+    const begin = kept < persisted.trimmedIndex ? await this.#giveState(to) : kept
     await this.#journal.whenWritten(boundary)
     const first = views.findLastIndex(({ index, number }) => index <= begin && number < boundary)
     // A checkpoint may have replaced the records of these views.
     for (const view of views.slice(kept > 0 ? at + 1 : Math.max(first, 0), first + 1))
       await to.sendRecord(...viewRecord(view))
-    const isMissing = (record: LogRecord) => typeOf(record) === 'view' || hasAfter(record, begin)
-    await this.#giveRecords(to, (views[first]?.number ?? boundary) + 1, boundary - 1, isMissing)
+    const isMissing = ({ messages }: HistoryEntry): boolean => messages === undefined || messages.last > begin
+    await this.#giveRecords(to, views[first]?.number ?? boundary, boundary - 1, isMissing)
   }
 
   /** Sends messages that were sent since the first view of the joiner. */
@@ -124,24 +124,21 @@ export class LogSender {
     await new Promise<void>(resolve => journal.whenDelivered(upTo, resolve))
     const last = journal.last
     await journal.whenWritten(last)
-    const isMissing = (record: LogRecord) => hasAfter(record, after) && messagesHead(record).index <= upTo
-    await this.#giveRecords(to, journal.recordOf(after) + 1, last, isMissing)
+    const isMissing = ({ messages }: HistoryEntry): boolean =>
+      messages !== undefined && messages.last > after && messages.index <= upTo
+    await this.#giveRecords(to, journal.recordOf(after), last, isMissing)
   }
 
-  /** Sends the records from number `from` up to `upTo` that the joiner lacks. */
+  /** Sends the records after number `after`, up to `upTo`, that the joiner lacks. */
   async #giveRecords(
     to: LogLink,
-    from: number,
+    after: number,
     upTo: number,
-    isMissing: (record: LogRecord) => boolean,
+    isMissing: (entry: HistoryEntry) => boolean,
   ): Promise<void> {
-    for await (const group of from > upTo ? [] : this.#journal.port.read(from)) {
-      for (const record of this.#journal.persisted.uncut(group)) {
-        if (record.number > upTo) break
-        if (!to.isOpen) return
-        if (isMissing(record)) await to.sendRecord(record.type, record.body)
-      }
-      if (group.at(-1)!.number >= upTo) break
+    for await (const entries of history(this.#journal.port, this.#journal.persisted, after, upTo)) {
+      if (!to.isOpen) return
+      for (const { record } of entries.filter(isMissing)) await to.sendRecord(record.type, record.body)
     }
     await to.send(['end'])
   }
@@ -163,13 +160,6 @@ export class LogSender {
       release()
     }
   }
-}
-
-/** Whether a record has messages after index `after`. */
-function hasAfter(record: LogRecord, after: number): boolean {
-  if (typeOf(record) !== 'messages') return false
-  const { index, count } = messagesHead(record)
-  return index + count - 1 > after
 }
 
 function viewRecord({ view, index }: LoggedView): [type: number, body: Uint8Array] {

@@ -111,7 +111,7 @@ export class LogTransfer implements Transfer {
 
   onStateEvent({ view, provider, receivers, index, isFirst }: StateEvent): void {
     this.#features = view.features
-    const boundary = this.#journal.persisted.views.findLast(logged => logged.view.tag === view.tag)?.number ?? 0
+    const boundary = this.#journal.persisted.viewWithTag(view.tag)?.number ?? 0
     this.#sender.installed(receivers, boundary, isFirst)
     this.#exchange.fetcher.installed(view)
     if (provider === null) return this.#complete()

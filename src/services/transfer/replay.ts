@@ -1,9 +1,9 @@
 import { type DeliveredEvent, Delivery } from '../../delivery.js'
 import { stateError, TuttiError } from '../../errors.js'
 import { applicationChunks, type LoadedState, lastState } from '../../log/checkpoint-state.js'
-import { MESSAGES_HEAD_BYTES, messagesHead, senderIn } from '../../log/messages-record.js'
-import { typeOf } from '../../log/record.js'
-import type { LogRecord } from '../../ports.js'
+import type { HistoryEntry } from '../../log/history.js'
+import { history } from '../../log/history.js'
+import { MESSAGES_HEAD_BYTES, senderIn } from '../../log/messages-record.js'
 import { CatchUpThrottle } from '../../runtime/catch-up-throttle.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
@@ -145,10 +145,7 @@ export class Replay {
   ): AsyncGenerator<DeliveredEvent[], DeliveredEvent[] | undefined> {
     const { port, persisted } = this.#journal
     reading.position = await this.#rewind()
-    // The record of this view may be gone.
-    const begin = persisted.views.findLast(({ index }) => index <= reading.position)
-    let view = begin?.view
-    let next = begin?.number ?? 1
+    let next = persisted.viewAt(this.#journal.last, reading.position)?.number ?? 1
     let replayed = 0
     let first: DeliveredEvent[] = []
     while (next <= reading.last) {
@@ -162,24 +159,14 @@ export class Replay {
       }
       const upTo = Math.min(reading.last, this.#journal.last)
       if (upTo >= next) await this.#journal.whenWritten(upTo)
-      for await (const records of port.read(next)) {
+      for await (const entries of history(port, persisted, next - 1, upTo, { asOf: reading.last })) {
         if (reading.isStopped) return
-        if (reading === this.#reading) this.#advance(records)
-        const batch: DeliveredEvent[] = []
-        for (const record of persisted.uncut(records, reading.last)) {
-          if (record.number > upTo) break
-          if (typeOf(record) === 'view') view = persisted.views.find(({ number }) => number === record.number)?.view
-          else if (typeOf(record) === 'messages') {
-            const delivery = this.#deliveryOf(record, view, reading)
-            if (delivery === null) continue
-            replayed += delivery.count
-            batch.push(delivery)
-          }
-        }
-        next = Math.min(records.at(-1)!.number, upTo) + 1
+        if (reading === this.#reading) this.#advance(entries)
+        const batch = entries.flatMap(entry => this.#deliveryOf(entry, reading) ?? [])
+        for (const { count } of batch) replayed += count
         if (batch.length > 0) yield batch
-        if (next > upTo) break
       }
+      next = upTo + 1
     }
     const orphans = this.#orphans
     this.#orphans = 0
@@ -189,8 +176,8 @@ export class Replay {
     return [recovered, ...first]
   }
 
-  #advance(records: readonly LogRecord[]): void {
-    const bytes = records.reduce((sum, { body }) => sum + body.length, 0)
+  #advance(entries: readonly HistoryEntry[]): void {
+    const bytes = entries.reduce((sum, { record }) => sum + record.body.length, 0)
     this.#readBytes += bytes
     if (this.#throttle === null) this.#endThrottleIfIdle()
     this.#throttle ??= new CatchUpThrottle(0)
@@ -217,7 +204,7 @@ export class Replay {
     this.#orphans += orphans
     this.#cutTo = Number.POSITIVE_INFINITY
     events.position = this.#position
-    if (orphans === 0 && this.#position > 0 && this.#position >= persisted.from) return this.#position
+    if (orphans === 0 && this.#position > 0 && this.#position >= persisted.trimmedIndex) return this.#position
     // No checkpoint may be written while the state is replaced.
     this.#isRewinding = true
     const checkpoint = await lastState(port, persisted)
@@ -252,10 +239,9 @@ export class Replay {
   }
 
   /** The messages of a record that the application has not received, or null. */
-  #deliveryOf(record: LogRecord, view: AgreedView | undefined, reading: Reading): Delivery | null {
-    const { rank, safe, channel, count, index } = messagesHead(record)
-    const end = index + count - 1
-    if (view === undefined || channel !== 0 || end <= reading.position) return null
+  #deliveryOf({ record, view, messages }: HistoryEntry, reading: Reading): Delivery | null {
+    if (view === undefined || messages?.channel !== 0 || messages.last <= reading.position) return null
+    const { rank, safe, count, index, last: end } = messages
     const { body } = record
     if (!this.#published.has(view)) this.#published.set(view, publish(view))
     const from = senderIn(this.#published.get(view)!, rank)
