@@ -36,6 +36,8 @@ export type EngineEvent =
   | { readonly type: 'unblocked'; readonly reason: BlockReason }
   /** Another member has answered a survey. */
   | { readonly type: 'report'; readonly report: MemberReport }
+  /** Member `rank` has the view with that tag on disk, and the messages up to `index`. */
+  | { readonly type: 'stored'; readonly tag: number; readonly rank: number; readonly index: number }
   /** An operator has told this member to leave. */
   | { readonly type: 'removed' }
   /** A group of the same name has another history. `at` is one of its members. */

@@ -515,6 +515,12 @@ export class Engine {
     this.#membership.watch?.reviewVotes(nowMs)
   }
 
+  /** Tells all members that this one has the current view on disk, and the messages up to `index`. */
+  announceStored(index: number): void {
+    const { view, rank } = this.#current!
+    if (view.members.length > 1) this.#sender.send(null, view.tag, rank, { stored: { index } })
+  }
+
   /** Probes an endpoint outside the view. If its port is closed, the network reports that. */
   probe(endpoint: Endpoint): void {
     this.#sender.probe(endpoint, 0)

@@ -25,6 +25,7 @@ type ViewChanges =
   | 'refused'
   | 'resumed'
   | 'probe'
+  | 'announceStored'
   | 'reform'
   | 'stateReceived'
   | 'reviewVotes'

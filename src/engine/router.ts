@@ -117,7 +117,7 @@ export class Router {
     const { current } = views
     const isOurs = current !== null && current.view.tag === tag
     // A status without a stamp is a report to all members. The stamps of heartbeats extend leases.
-    if (!isOurs || !(body.report || body.ack || body.announce || (body.beat && !body.beat.stamp)))
+    if (!isOurs || !(body.report || body.ack || body.stored || body.announce || (body.beat && !body.beat.stamp)))
       this.needsFullTurn = true
     const stream = isOurs ? undefined : direct.of(tag, from)
     if (stream !== undefined) return stream.onControl(tag, body, nowMs)

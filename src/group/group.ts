@@ -38,6 +38,7 @@ import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
 import { outsideHandlers } from '../services/calls/nesting.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
+import { DurableGate } from '../services/durable-gate.js'
 import type { StateCallOptions, StateInfo, Verification } from '../services/replica/administration.js'
 import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.js'
 import type { AnyResult, StateMachine } from '../services/replica/options.js'
@@ -93,6 +94,8 @@ export class Group extends Messenger<GroupEvents> {
   readonly #services: ModeServices
   readonly #transfer: Transfer
   readonly #dispatcher: Dispatcher
+  /** Undefined in a Byzantine group, which decides only what a quorum has on disk. */
+  readonly #gate: DurableGate | undefined
   readonly #messaging: Messaging
   readonly #meta: MetaSupport
   readonly #windDown = new WindDown()
@@ -163,8 +166,13 @@ export class Group extends Messenger<GroupEvents> {
         context.waits.begin()
       },
       onDrain: () => drains.emit(),
+      isViewHeld: () => this.#gate?.holdsView === true,
     })
-    const parking = new Parking(context, this.#queues, () => this.#transfer.held)
+    const parking = new Parking(
+      context,
+      this.#queues,
+      () => this.#gate?.withTold(this.#transfer.held) ?? this.#transfer.held,
+    )
     const readAhead: ReadAhead = new ReadAhead(context, sends, this.#queues, () => drains.isAwaited)
     const registry = new ServiceRegistry(context, sends, readAhead)
     this.#context = context
@@ -188,6 +196,13 @@ export class Group extends Messenger<GroupEvents> {
     })
     this.#transfer = this.#services.transfer
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, registry, this.#transfer)
+    const { trusting } = this.#services
+    this.#gate =
+      trusting &&
+      new DurableGate(context, trusting.durability, {
+        pass: (batch, hasView) => this.#deliver(batch, hasView),
+        onGap: () => trusting.replicas.abandon(),
+      })
     this.#messaging = {
       context,
       sends,
@@ -196,7 +211,7 @@ export class Group extends Messenger<GroupEvents> {
       dispatcher: this.#dispatcher,
       parking,
       releases,
-      trusting: this.#services.trusting,
+      trusting,
     }
     this.connect(this.#messaging)
     context.waits.begin()
@@ -496,7 +511,9 @@ export class Group extends Messenger<GroupEvents> {
 
   #driverSink(options: CheckedOptions): DriverSink {
     return {
-      deliver: (batch, hasView) => outsideHandlers(() => this.#deliver(batch, hasView)),
+      deliver: (batch, hasView) =>
+        outsideHandlers(() => (this.#gate ? this.#gate.push(batch, hasView) : this.#deliver(batch, hasView))),
+      release: () => outsideHandlers(() => this.#gate!.release()),
       onEvent: event => outsideHandlers(() => this.#handle(event)),
       onNetworkError: error => this.#diagnostics.networkFailed(error),
       onResize: () => this.#driver.resize(packetBytesOf(options, this.#ports.network)),
@@ -539,7 +556,6 @@ export class Group extends Messenger<GroupEvents> {
     if (hasView)
       for (const event of batch)
         if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason)
-    this.#services.trusting?.durability.delivered(batch)
     this.#dispatcher.push(batch)
     if (views !== undefined) for (const view of views) this.#installed(view)
     this.#begin()
@@ -591,10 +607,12 @@ export class Group extends Messenger<GroupEvents> {
       trusting.sizeWarnings.installed(agreed)
       trusting.leases.poll()
     }
-    this.#sends.install(view)
+    this.#sends.onView()
   }
 
   #handle(event: EngineEvent): void {
+    if (event.type === 'stored') return this.#services.trusting!.durability.onStored(event.tag, event.rank, event.index)
+    if (event.type === 'abandoned' || event.type === 'excluded') this.#gate?.end(event.lineage)
     if (event.type === 'quorum') this.#reachability.onLease(event.hasQuorum, this.#ports.clock.now())
     this.#diagnostics.lost(this.#sends.handle(event), this.#ports.clock)
     this.#diagnostics.handle(event)
@@ -644,6 +662,7 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   #close(error: TuttiError | undefined): void {
+    this.#gate?.end()
     const isUnexpected = this.#lifecycle.phase === 'joined'
     this.#lifecycle.close(error)
     void this.#windDown.stop()

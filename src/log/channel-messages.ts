@@ -29,9 +29,8 @@ export async function* channelMessages(
   { from, upTo }: { readonly from: number; readonly upTo: number },
 ): AsyncGenerator<ChannelMessage> {
   let position = 0
-  for await (const entries of history(port, persisted, from - 1, undefined, { chunkBytes: CHUNK_BYTES })) {
+  for await (const entries of history(port, persisted, from - 1, upTo, { chunkBytes: CHUNK_BYTES })) {
     for (const { record, view, messages } of entries) {
-      if (record.number > upTo) return
       if (messages?.channel !== tag || view === undefined) continue
       const { rank, count, index } = messages
       let at = MESSAGES_HEAD_BYTES

@@ -123,7 +123,8 @@ const isGroupMessage = (event: DeliveredEvent | StateEvent): event is Delivery =
 function lastIndexOf(batch: readonly (DeliveredEvent | StateEvent)[]): number | undefined {
   for (let i = batch.length - 1; i >= 0; i--) {
     const event = batch[i]
-    if (event.type === 'state') return event.index
+    // Any other state event may have overtaken messages that wait for the disks.
+    if (event.type === 'state' && (event.isFirst || event.checkpoint !== undefined)) return event.index
     if (event instanceof Delivery && event.index !== undefined) return event.index + event.count - 1
   }
   return undefined

@@ -31,6 +31,8 @@ export interface DriverSink {
   /** Views and messages in sequence. The sink can keep the array. */
   deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void
   onEvent(event: EngineEvent): void
+  /** See `Driver.requestRelease`. */
+  release?(): void
   /** A port reports a failure. */
   onNetworkError(error: Error): void
   /** The engine has dropped this datagram, or a part of it. */
@@ -61,6 +63,7 @@ export class Driver {
   #isDelivering = false
   /** A latency-sensitive message, such as a request, is in the outbox. */
   #isUrgent = false
+  #isReleaseDue = false
   #isClosed = false
   /** Messages have waited for so long that the engine has reported it. */
   #isBlocked = false
@@ -158,6 +161,12 @@ export class Driver {
 
   #consume(delivery: Delivery): void {
     this.#engine.consume(delivery)
+    this.#defer()
+  }
+
+  /** Lets the sink pass on events that it has held back, after the deliveries of this turn or the next. */
+  requestRelease(): void {
+    this.#isReleaseDue = true
     this.#defer()
   }
 
@@ -331,7 +340,7 @@ export class Driver {
     this.#noteSuspension(nowMs)
     if (this.#alarms.length > 0) this.#fireAlarms(nowMs)
     let atMs = this.#run(nowMs)
-    if (outbox.deliveries.length > 0 || outbox.events.length > 0) {
+    if (outbox.deliveries.length > 0 || outbox.events.length > 0 || this.#isReleaseDue) {
       this.#deliver(outbox)
       if (this.#isClosed) return
       // The listeners may have sent messages and consumed others. Both are sent now, not one turn later.
@@ -358,6 +367,10 @@ export class Driver {
     try {
       this.#sink.deliver(outbox.takeDeliveries(), hasView)
       if (outbox.events.length > 0) for (const event of outbox.events.splice(0)) this.#handle(event)
+      while (this.#isReleaseDue) {
+        this.#isReleaseDue = false
+        this.#sink.release?.()
+      }
     } finally {
       this.#isDelivering = false
     }

@@ -334,6 +334,11 @@ export class Journal {
     this.#undelivered.sort((a, b) => a.number - b.number)
   }
 
+  /** Syncs the log once it has all messages of the group up to that index, and then calls `act`. */
+  whenStored(index: number, act: () => void): void {
+    this.whenDelivered(index, () => this.sync(act))
+  }
+
   /** Calls `act` when everything that has been appended is on disk. */
   whenSynced(act: () => void): void {
     if (this.#synced >= this.last) return act()

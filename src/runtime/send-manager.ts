@@ -3,7 +3,6 @@ import type { DeliveredEvent, StateEvent } from '../delivery.js'
 import { PENDING, REFUSED } from '../engine/engine.js'
 import type { TuttiError } from '../errors.js'
 import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
-import type { View } from '../types.js'
 import { isSafeClass, orderOfClass } from '../wire/order.js'
 import { lacksSeats } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
@@ -21,6 +20,8 @@ export interface SendListener {
   onHeld(isForReaders: boolean): void
   /** The window is open again after a refused offer. */
   onDrain(): void
+  /** Whether a view waits behind a change that is not durable yet. */
+  isViewHeld(): boolean
 }
 
 /** The sends of one member by destination: the whole group, or one other member. */
@@ -136,7 +137,7 @@ export class SendManager {
    * when the engine's deliveries have been dispatched.
    */
   pump(): void {
-    this.#dispatchedTag = this.#context.viewTag
+    if (!this.#listener.isViewHeld()) this.#dispatchedTag = this.#context.viewTag
     for (const queue of this.#queues.values()) queue.pump()
     if (this.#isDrainDue && this.toGroup.length === 0) this.#drain()
   }
@@ -164,10 +165,10 @@ export class SendManager {
     return lost
   }
 
-  /** Fails the sends to members that are not in `view`. */
-  install(view: View): void {
+  /** Fails the sends to members that have left the view. */
+  onView(): void {
     for (const [to, queue] of this.#queues) {
-      if (to === TO_GROUP || view.members.some(member => member.incarnation === to)) continue
+      if (to === TO_GROUP || this.#context.member(to) !== undefined) continue
       queue.fail(notMember())
       this.#queues.delete(to)
     }

@@ -57,7 +57,7 @@ export class ServiceRegistry {
     for (const event of this.#events.splice(0)) {
       if (event instanceof Delivery) this.#deliver(event)
       else if (typeof event === 'function') event()
-      else for (const { service } of this.#services.values()) service.onView(event)
+      else for (const { service } of this.#services.values()) service.onView?.(event)
     }
   }
 

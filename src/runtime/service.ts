@@ -5,7 +5,7 @@ import type { Pending } from './wait-monitor.js'
 
 /** A protocol on a reserved channel. It receives views and the channel's messages in their order of delivery. */
 export interface Service {
-  onView(event: ViewEvent): void
+  onView?(event: ViewEvent): void
   /** A multicast. Without this method, it counts as malformed. */
   onMessage?(message: Message<'message'>): void
   /**

@@ -8,8 +8,9 @@ import type { Service } from '../runtime/service.js'
 import type { ServiceChannel } from '../runtime/service-channel.js'
 import { CONTROL } from '../runtime/traffic.js'
 import type { Pending } from '../runtime/wait-monitor.js'
-import type { Member, View, ViewEvent } from '../types.js'
+import type { Member, ViewEvent } from '../types.js'
 import { hasFeature, SYNC_ON_DELIVERY } from '../wire/features.js'
+import type { AgreedView } from '../wire/view-codec.js'
 import { EarlyMessages } from './early-messages.js'
 import { MessageFormat, number, text } from './formats.js'
 import { pack } from './msgpack/index.js'
@@ -18,6 +19,9 @@ export const DURABILITY_CHANNEL = 'tutti:durable'
 
 /** A sender ends its subscription after this many turns that delivered its messages, but no durable one. */
 const PLAIN_TURNS_MAX = 3
+/** How long a member waits for announcements before it asks. That grows with the view, which spares the voters. */
+const PATIENCE_MS_MIN = 10
+const PATIENCE_MS_PER_MEMBER = 2
 
 /** `index` is that of the last message that the log must have, or has, on disk. `need` also ends a subscription. */
 type SyncRequest = ['need' | 'subscribe', view: string, index: number]
@@ -33,14 +37,24 @@ interface Unconfirmed extends Deferred<void> {
  * Confirms that messages are durable: a quorum of the current view has them on disk, together with that view. Any
  * quorum with which the group could continue after a crash then has a member whose log has them (group-restart.ts).
  *
- * A sender asks the voters after the delivery. If it sends durable messages in a row, it subscribes: the voters then
- * sync and answer whenever they deliver a message of it, which saves a hop.
+ * Every member waits for a change of a replicated state, so the voters sync it unasked, and announce that to all. A
+ * member that misses the announcements asks.
+ *
+ * Only its sender waits for a durable message, and asks after the delivery. If it sends such messages in a row, it
+ * subscribes: the voters then sync and answer whenever they deliver a message of it, which saves a hop.
  */
 export class Durability implements Service {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #waiting: Unconfirmed[] = []
-  #view: View | null = null
+  #index = -1
+  /** Index of the last message that all members wait for. */
+  #expected = -1
+  #isWatching = false
+  /** The view in which a sync for an announcement is under way. */
+  #announcingIn: AgreedView | null = null
+  /** The engine's view, which can be ahead of the installed one. */
+  #view: AgreedView | null = null
   /** Distinguishes the views of all lineages. */
   #name = ''
   #self = ''
@@ -55,11 +69,8 @@ export class Durability implements Service {
   /** Turns that have delivered messages of this member since its last durable one. */
   #plainTurns = 0
   readonly #subscribers = new Set<string>()
-  /**
-   * By incarnation: the index of the sender's last message in `#latestView`, which is ahead of `#view` until `onView`.
-   */
+  /** By incarnation: the index of the sender's last message in the view. */
   readonly #latest = new Map<string, number>()
-  #latestView: View | null = null
   readonly #early = new EarlyMessages<SyncRequest>()
 
   constructor(channel: ServiceChannel, context: MemberContext) {
@@ -67,21 +78,24 @@ export class Durability implements Service {
     this.#context = context
   }
 
-  /** Takes the events of all channels, before any service or listener does. */
+  /** The messages up to this index are known to be durable. */
+  get index(): number {
+    return this.#index
+  }
+
+  /** Takes the events of all channels, before the gate holds any of them back. */
   delivered(batch: readonly (DeliveredEvent | StateEvent)[]): void {
-    if (!this.#context.engine.isLogged) return
     const senders = new Set<string>()
     for (const event of batch) {
       if (event.type === 'view') {
-        this.#latestView = event.view
-        this.#latest.clear()
+        // In a new view, the senders ask again.
+        senders.clear()
+        this.#install(event)
       } else if (event.type === 'messages' && event.index !== undefined) {
         this.#latest.set(event.from.incarnation, event.index + event.count - 1)
         senders.add(event.from.incarnation)
       }
     }
-    // In a new view, the senders ask again.
-    if (this.#latestView !== this.#view) return
     for (const from of senders) if (this.#subscribers.has(from)) this.#store(from, this.#latest.get(from)!)
     if (senders.has(this.#self) && ++this.#plainTurns > PLAIN_TURNS_MAX && this.#isSubscribed) {
       this.#isSubscribed = false
@@ -89,11 +103,27 @@ export class Durability implements Service {
     }
   }
 
-  onView(event: ViewEvent): void {
-    const { view, agreed } = event
-    this.#view = view
+  /** All members wait until the messages up to that index are durable. */
+  expect(index: number): void {
+    this.#expected = index
+    this.#announce()
+    this.#watch()
+  }
+
+  /** Member `rank` has the view with that tag on disk, and the messages up to `index`. */
+  onStored(tag: number, rank: number, index: number): void {
+    if (tag !== this.#view?.tag || index <= this.#stored[rank]) return
+    this.#stored[rank] = index
+    this.#settle()
+  }
+
+  #install({ view, agreed, change }: ViewEvent): void {
+    // After a restart of the group, other messages may have these indexes.
+    if (change.stayed.length === 0) this.#index = this.#expected = -1
+    this.#view = agreed
+    this.#latest.clear()
     this.#name = `${view.lineage} ${view.id}`
-    this.#self = this.#context.self.incarnation
+    this.#self = this.#context.engine.self.incarnation
     this.#electorate = electorateOf(agreed)
     this.#voters = this.#electorate.acceptors.map(rank => view.members[rank])
     this.#stored = view.members.map(() => -1)
@@ -103,7 +133,7 @@ export class Durability implements Service {
     for (const [from, request] of this.#early.takeAll()) {
       if (view.members.some(({ incarnation }) => incarnation === from)) this.#requested(from, request)
     }
-    if (this.#waiting.length > 0) this.#request(0)
+    if (this.#waiting.length > 0 || this.#expected > this.#index) this.#request(Math.max(0, this.#expected))
   }
 
   onTold({ from, data }: Message<'told'>): void {
@@ -120,7 +150,7 @@ export class Durability implements Service {
 
   /** Resolves when the messages of this member that it has delivered so far are durable, and all before them. */
   confirmOwn(): Promise<void> {
-    const index = this.#latestOf(this.#self)
+    const index = this.#latest.get(this.#self)
     if (index === undefined) return this.confirm()
     if (!this.#isSubscribed) {
       this.#isSubscribed = this.#maySubscribe && this.#plainTurns === 1
@@ -146,8 +176,37 @@ export class Durability implements Service {
     for (const { reject } of this.#waiting.splice(0)) reject(new TuttiError('ERR_TUTTI_FATE_UNKNOWN', message))
   }
 
-  #latestOf(sender: string): number | undefined {
-    return this.#latestView === this.#view ? this.#latest.get(sender) : undefined
+  /** At a voter: syncs the expected messages, and tells all members. One sync covers all that came during the last. */
+  #announce(): void {
+    const context = this.#context
+    const { journal } = context
+    const [view, index] = [this.#view!, this.#expected]
+    const rank = this.#electorate.acceptors.find(rank => view.members[rank].incarnation === this.#self)
+    if (journal === undefined || rank === undefined || this.#announcingIn === view) return
+    this.#announcingIn = view
+    journal.whenStored(index, () => {
+      if (context.viewTag !== view.tag || view !== this.#view) return
+      this.#announcingIn = null
+      context.engine.announceStored!(index)
+      this.onStored(view.tag, rank, index)
+      if (this.#expected > index) this.#announce()
+    })
+  }
+
+  /** Asks for the expected messages if their announcements are late. */
+  #watch(): void {
+    const index = this.#expected
+    if (this.#isWatching || index <= this.#index || this.#context.viewTag === undefined) return
+    this.#isWatching = true
+    const again = (): void => {
+      this.#isWatching = false
+      this.#watch()
+    }
+    this.#context.driver.after(PATIENCE_MS_MIN + PATIENCE_MS_PER_MEMBER * this.#stored.length, () => {
+      if (Math.min(index, this.#expected) <= this.#index) return again()
+      this.#askSoon()
+      this.#whenStored(this.#expected).then(again, again)
+    })
   }
 
   #whenStored(index: number): Promise<void> {
@@ -158,7 +217,7 @@ export class Durability implements Service {
     else if (isNew) {
       this.#context.waits.begin()
       // The answers to a subscription can precede the delivery here.
-      if (this.#latestView === this.#view) this.#settle()
+      this.#settle()
     }
     return promise
   }
@@ -184,10 +243,7 @@ export class Durability implements Service {
     if (message[0] !== 'has') return this.#requested(from, message)
     const [, view, index] = message
     const i = this.#voters.findIndex(({ incarnation }) => incarnation === from)
-    if (view !== this.#name || i < 0) return
-    const rank = this.#electorate.acceptors[i]
-    this.#stored[rank] = Math.max(this.#stored[rank], index)
-    this.#settle()
+    if (view === this.#name && i >= 0) this.onStored(this.#view!.tag, this.#electorate.acceptors[i], index)
   }
 
   #requested(from: string, request: SyncRequest): void {
@@ -197,13 +253,13 @@ export class Durability implements Service {
     if (kind === 'subscribe') this.#subscribers.add(from)
     else this.#subscribers.delete(from)
     // Messages that rely on a subscription can overtake it.
-    this.#store(from, Math.max(index, this.#latestOf(from) ?? 0))
+    this.#store(from, Math.max(index, this.#latest.get(from) ?? 0))
   }
 
   #store(sender: string, index: number): void {
     const { journal } = this.#context
     const answer: SyncMessage = ['has', this.#name, index]
-    journal?.whenDelivered(index, () => journal.sync(() => this.#tell(sender, answer)))
+    journal?.whenStored(index, () => this.#tell(sender, answer))
   }
 
   #tell(to: string, message: SyncMessage): void {
@@ -213,8 +269,13 @@ export class Durability implements Service {
   }
 
   #settle(): void {
-    const waiting = this.#waiting
-    const hasFirst = (rank: number): boolean => this.#stored[rank] >= waiting[0].index
-    while (waiting.length > 0 && this.#electorate.isQuorum(hasFirst)) waiting.shift()!.resolve()
+    const [waiting, stored, electorate] = [this.#waiting, this.#stored, this.#electorate]
+    let reached = -1
+    for (const voter of electorate.acceptors)
+      if (stored[voter] > reached && electorate.isQuorum(rank => stored[rank] >= stored[voter])) reached = stored[voter]
+    while (waiting.length > 0 && waiting[0].index <= reached) waiting.shift()!.resolve()
+    if (reached <= this.#index) return
+    if (this.#expected > this.#index) this.#context.driver.requestRelease()
+    this.#index = reached
   }
 }

@@ -246,7 +246,14 @@ export class ViewStreams {
 
   /** Handles a control frame of the reliable multicast. Returns false if it is of another kind. */
   onControl(rank: number, body: Control, nowMs: number): boolean {
-    const { nack, announce, beat, suspect, ack, lag } = body
+    const { nack, announce, beat, suspect, ack, lag, stored } = body
+    if (stored) {
+      const { outbox, counters } = this.#environment
+      const index = stored.index ?? 0
+      if (Number.isSafeInteger(index)) outbox.events.push({ type: 'stored', tag: this.view.tag, rank, index })
+      else countDrop(counters, 'malformed')
+      return true
+    }
     this.#isExpected = false
     if (ack || lag) {
       const isValid = ack ? this.#commits?.onAck(rank, ack) : this.#lags?.onLag(rank, lag!, nowMs)

@@ -82,6 +82,12 @@ export const PLEDGES = 1 << 24
 /** A member keeps its place in the view when its address changes (membership/move-announcer.ts). */
 export const MOVES = 1 << 25
 
+/**
+ * Changes take effect once they are durable (services/durable-gate.ts). Members say when their log is damaged, and
+ * beacons reveal a seat that two servers share.
+ */
+export const STORAGE = 1 << 26
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -105,6 +111,7 @@ export const FEATURES =
   TENURE |
   PLEDGES |
   MOVES |
+  STORAGE |
   MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>

@@ -175,6 +175,7 @@ export class Checkpointer {
       // The new file would replace one that is being read.
       const isInUse = !this.#advances(index, before) && this.#journal.isCheckpointRetained
       if (before !== undefined && (before.states.index > index || isInUse)) return { index: before.states.index }
+      if (index > this.#deliveredIndex) return { index: before?.states.index ?? 0 }
       const replicas = await this.#replicas.collect()
       for (const name of replicas.pinning) this.#warnings.pinned(name)
       return { index: (await this.#write(draft, replicas, before)) ? index : (before?.states.index ?? 0) }
@@ -289,6 +290,8 @@ export class Checkpointer {
     const { isIncomplete, persisted } = this.#journal
     const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
+    // The application's state can come from a checkpoint that is ahead of the replicated ones.
+    if (draft.index > this.#deliveredIndex) return 'later'
     const replicas = await this.#replicas.collect()
     if (replicas.pinning.length > 0) return replicas
     return (await this.#write(draft, replicas, before)) ? 'saved' : 'later'

@@ -161,18 +161,16 @@ export class ReplicaLog {
     })
   }
 
-  /** The states in the log. */
+  /** The states in the log, as of this member's last delivery. Later changes may not be durable. */
   list(): Promise<StoredState[]> {
     return this.#read(async checkpoint => {
       const journal = this.#journal
-      const { index } = journal.persisted
-      // Messages are logged up to a turn before they are delivered.
-      await this.#context.nextTurn()
-      await journal.whenWritten(journal.last)
+      const index = Math.min(journal.persisted.index, this.#context.deliveredIndex)
       const events = this.#lastEvents
-      if (!this.#isScanned || this.#context.deliveredIndex < index) {
+      if (!this.#isScanned) {
         const isFinal = !journal.isIncomplete && this.#context.viewTag !== undefined
-        await this.#scan(firstRecordAfter(checkpoint), journal.persisted.index, ({ name, kind, index }) =>
+        await journal.whenWritten(journal.last)
+        await this.#scan(firstRecordAfter(checkpoint), index, ({ name, kind, index }) =>
           noteEvent(events, name, { kind, index }),
         )
         if (!isFinal) this.invalidate()

@@ -224,7 +224,9 @@ export class WriteQueue {
   #multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown> {
     const { channel, position, durability } = this.#states
     const sent = channel.multicast(message, options)
-    return options.safe && position.view.logged ? sent.then(() => durability.confirmOwn()) : sent
+    if (!options.safe || !position.view.logged) return sent
+    // Before 0.5: no gate holds a change back until it is durable.
+    return sent.then(() => (position.index <= durability.index ? undefined : durability.confirmOwn()))
   }
 
   #stamp(write: Write, request: Uint8Array): void {

@@ -84,7 +84,7 @@ export class TableSession implements TableObserver {
     })
   }
 
-  /** T1: with logs, a change is applied before it is durable, and a power cut can still undo it. */
+  /** T1. Before 0.5: a change is applied before it is durable, and a power cut can still undo it. */
   whenStable(act: () => void): void {
     if (!this.#host.context.engine.isLogged) return act()
     this.#host.durability.confirm().then(

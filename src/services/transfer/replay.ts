@@ -3,7 +3,7 @@ import { stateError, TuttiError } from '../../errors.js'
 import { applicationChunks, type LoadedState, lastState } from '../../log/checkpoint-state.js'
 import type { HistoryEntry } from '../../log/history.js'
 import { history } from '../../log/history.js'
-import { MESSAGES_HEAD_BYTES, senderIn } from '../../log/messages-record.js'
+import { firstMessagesOf, MESSAGES_HEAD_BYTES, senderIn } from '../../log/messages-record.js'
 import { CatchUpThrottle } from '../../runtime/catch-up-throttle.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
@@ -28,6 +28,8 @@ interface Reading {
   position: number
   /** The number of the last record to read. Infinite until the application has caught up. */
   last: number
+  /** Index of the last message to read. Later ones wait at the gate. Infinite until the application has caught up. */
+  lastIndex: number
   isStopped: boolean
 }
 
@@ -69,15 +71,18 @@ export class Replay {
   }
 
   /**
-   * These events go to the application without the log. Removes from them the messages that the application reads in
-   * the log, because they were logged a turn before their delivery.
+   * These events go to the application without the log. Removes from them the messages that the application has from
+   * the checkpoint of a member that was ahead of this one.
    */
   passed(batch: DeliveredEvent[]): void {
     for (let i = 0; i < batch.length; i++) {
       const event = batch[i]
       if (!(event instanceof Delivery) || event.index === undefined) continue
-      if (event.index > this.#readTo) this.#position = event.index + event.count - 1
-      else {
+      const last = event.index + event.count - 1
+      if (last > this.#readTo) {
+        if (event.index <= this.#readTo) event.keepLast(last - this.#readTo)
+        this.#position = last
+      } else {
         batch.splice(i--, 1)
         this.#context.unread.consume(event)
       }
@@ -107,7 +112,12 @@ export class Replay {
    */
   begin(goLive: () => DeliveredEvent[]): void {
     if (this.#reading !== null || this.#hasFailed) return
-    this.#reading = { position: 0, last: Number.POSITIVE_INFINITY, isStopped: false }
+    this.#reading = {
+      position: 0,
+      last: Number.POSITIVE_INFINITY,
+      lastIndex: Number.POSITIVE_INFINITY,
+      isStopped: false,
+    }
     const batches = this.#read(this.#reading, goLive)
     this.#events.source(async () => {
       try {
@@ -150,14 +160,16 @@ export class Replay {
     let first: DeliveredEvent[] = []
     while (next <= reading.last) {
       if (reading.isStopped) return
-      if (reading === this.#reading && this.#journal.last - next < LAG_MAX) {
+      const { deliveredIndex } = this.#context
+      const delivered = this.#journal.recordOf(deliveredIndex)
+      if (reading === this.#reading && delivered - next < LAG_MAX) {
         reading.last = this.#journal.last
-        this.#readTo = persisted.index
+        this.#readTo = reading.lastIndex = Math.max(deliveredIndex, reading.position)
         this.#reading = null
         this.#endThrottle()
         first = goLive()
       }
-      const upTo = Math.min(reading.last, this.#journal.last)
+      const upTo = reading === this.#reading ? delivered : reading.last
       if (upTo >= next) await this.#journal.whenWritten(upTo)
       for await (const entries of history(port, persisted, next - 1, upTo, { asOf: reading.last })) {
         if (reading.isStopped) return
@@ -240,9 +252,12 @@ export class Replay {
 
   /** The messages of a record that the application has not received, or null. */
   #deliveryOf({ record, view, messages }: HistoryEntry, reading: Reading): Delivery | null {
-    if (view === undefined || messages?.channel !== 0 || messages.last <= reading.position) return null
-    const { rank, safe, count, index, last: end } = messages
-    const { body } = record
+    if (view === undefined || messages?.channel !== 0) return null
+    const { rank, safe, index } = messages
+    const end = Math.min(messages.last, reading.lastIndex)
+    const count = end - index + 1
+    if (count <= 0 || end <= reading.position) return null
+    const { body } = count < messages.count ? firstMessagesOf(record, count) : record
     if (!this.#published.has(view)) this.#published.set(view, publish(view))
     const from = senderIn(this.#published.get(view)!, rank)
     const slab = new Slab(body, null)
