@@ -164,6 +164,8 @@ const LAYERS = {
       'unknown-options',
       'runtime/fifo',
       'runtime/turn-budget',
+      'log/channel-messages',
+      'wire/channel-tags',
       'group/state-relay',
       'services/formats',
       'services/machines/topics',

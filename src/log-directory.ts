@@ -2,6 +2,7 @@
  * `tutti/log`: tools for the directory in which a member keeps its message log. docs/internals/log-format.md describes
  * the files.
  */
+
 import { backupByzantineLog, inspectByzantineBackup, restoreByzantineLog } from './byzantine-backups.js'
 import { optionError } from './errors.js'
 import { type BackupSummary, isByzantineBackup, openWholeBackup, verifyBackup } from './log/backup/reader.js'
@@ -12,13 +13,13 @@ import { type Reformed, type ReformOptions, reform } from './log/reform.js'
 import { type RemovedMessage, removedMessages } from './log/removed-messages.js'
 import { type Salvaged, salvage } from './log/salvage.js'
 import { isLogFile } from './log/segment.js'
+import { setAside } from './log/set-aside.js'
 import { type LogSummary, summarize } from './log/summary.js'
 import { createLogDirectory, readBackupFile, writeBackupFile } from './node/backup-files.js'
-import { openDirectory, readDirectory } from './node/file-disk.js'
+import { fileStamp, openDirectory, readDirectory } from './node/file-disk.js'
 import { openFileLog, timer } from './node/file-log.js'
 import { NodeClock } from './node/node-clock.js'
 import { NodeRandom } from './node/node-random.js'
-import { setAside } from './node/set-aside.js'
 import type { ByzantineBackupOptions, ByzantineInspectOptions } from './runtime/byzantine-backup-options.js'
 import { checkRestoreOptions, type RestoreOptions } from './runtime/restore-options.js'
 
@@ -67,7 +68,8 @@ export async function reformLog(dir: string): Promise<Reformed> {
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED while a member uses the log
  */
 export async function setLogAside(dir: string): Promise<string> {
-  return withDisk(await lockExisting(dir), setAside)
+  const folder = `aside-${fileStamp()}`
+  return withDisk(await lockExisting(dir), disk => setAside(disk, folder))
 }
 
 /**

@@ -203,6 +203,8 @@ export interface LogHandler {
    * any more. Without this method, the log fails when a write has found no space for half a minute.
    */
   stalled?(ms: number): void
+  /** A read has met a damaged or missing file, and rejects with this error. The log can still be written. */
+  damaged?(error: TuttiError): void
   /**
    * The log cannot be written any more. This is final, because the system may have dropped data that it could not
    * write.
@@ -221,6 +223,8 @@ export interface LogPort {
   readonly checkpoints: readonly number[]
   /** Bytes after the last complete block that were removed when the log was opened. A crash leaves such a torn tail. */
   readonly cutBytes: number
+  /** Present if the log is too damaged to open. Only `renew` and `close` work then. */
+  readonly damage?: TuttiError
   /** Called once, before the first `append`. */
   start(handler: LogHandler): void
   /**
@@ -263,6 +267,11 @@ export interface LogPort {
    * after it.
    */
   release(upTo: number): void
+  /**
+   * Like `close`, but then moves the files to the folder `aside`, and opens an empty log in their place. If it
+   * rejects, `close` must follow.
+   */
+  renew?(): Promise<{ readonly log: LogPort; readonly aside: string }>
   /**
    * Writes and syncs all records, then closes the files. Do not call it while a `save` is in progress. The handler is
    * not called after it resolves.

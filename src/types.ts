@@ -58,7 +58,7 @@ export interface ViewEvent {
 export type ExclusionReason = 'silent' | 'no-progress' | 'slow' | 'paused' | 'disk'
 
 /** The disk of a log has not completed an operation within `log.timeoutMs`, or is out of space. */
-export type DiskFault = 'hung' | 'full'
+export type DiskFault = 'hung' | 'full' | 'damaged'
 
 /**
  * The group has excluded this member, which rejoins as `incarnation`. The other members may lack the last messages that

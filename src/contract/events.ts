@@ -42,6 +42,8 @@ export type EngineEvent =
   | { readonly type: 'removed' }
   /** A group of the same name has another history. `at` is one of its members. */
   | { readonly type: 'conflict'; readonly at: Endpoint }
+  /** This lineage runs twice, because two servers share a seat. */
+  | { readonly type: 'rival'; readonly problem: string }
   /** A group of the same name cannot merge with this one, because it has members of an older release. */
   | { readonly type: 'outdated'; readonly at: Endpoint }
   /** This member continues the group, although these dead voters may have gone on without it. */

@@ -150,6 +150,9 @@ export class Engine {
           get packetBytes() {
             return newPacketBytes()
           },
+          get isDamaged() {
+            return config.disk?.isDamaged || undefined
+          },
           get isBacklogged() {
             return parked.isBacklogged || undefined
           },
@@ -177,6 +180,7 @@ export class Engine {
           outbox.deliveries.push({ type: 'merged', lineage, won })
         },
         conflict: at => outbox.events.push({ type: 'conflict', at }),
+        rival: problem => outbox.events.push({ type: 'rival', problem }),
         outdated: at => outbox.events.push({ type: 'outdated', at }),
         presumed: dead => outbox.events.push({ type: 'presumed', dead }),
         abandon: () => this.#abandon(),
@@ -519,6 +523,11 @@ export class Engine {
   announceStored(index: number): void {
     const { view, rank } = this.#current!
     if (view.members.length > 1) this.#sender.send(null, view.tag, rank, { stored: { index } })
+  }
+
+  /** See `ViewWatch`. */
+  handOverJoiners(nowMs: number): void {
+    this.#membership.watch?.handOverJoiners(nowMs)
   }
 
   /** Probes an endpoint outside the view. If its port is closed, the network reports that. */

@@ -25,6 +25,7 @@ type ViewChanges =
   | 'refused'
   | 'resumed'
   | 'probe'
+  | 'handOverJoiners'
   | 'announceStored'
   | 'reform'
   | 'stateReceived'

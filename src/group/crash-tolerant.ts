@@ -1,13 +1,19 @@
 import type { EngineConfig } from '../contract/config.js'
 import { Engine } from '../engine/engine.js'
 import type { MemberEngine } from '../engine/member-engine.js'
-import type { PersistentState } from '../log/persistent-state.js'
+import type { TuttiError } from '../errors.js'
+import { isDamage } from '../log/disk.js'
+import { PersistentState } from '../log/persistent-state.js'
+import { readPersistentState } from '../log/read-persistent-state.js'
+import type { LogPort } from '../ports.js'
+import type { CheckedOptions } from '../runtime/options.js'
 import { BACKUP_CHANNEL } from '../services/backup/messages.js'
 import { Backups } from '../services/backup/service.js'
 import { CALLS_CHANNEL } from '../services/calls/payload.js'
 import { Calls } from '../services/calls/service.js'
 import { CHECKPOINTS_CHANNEL } from '../services/checkpoint/exchange-messages.js'
 import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
+import { isHealable, LogHealer } from '../services/log-healer.js'
 import { ReplicaManager } from '../services/replica/manager.js'
 import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
 import { REQUESTS_CHANNEL, Requests } from '../services/requests.js'
@@ -24,21 +30,43 @@ import { LeaseWaiter } from './lease-waiter.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 import { SizeWarnings } from './size-warnings.js'
 
+/** @param visited  see `readPersistentState` */
+export async function openCrashTolerantMode(
+  options: CheckedOptions,
+  log: LogPort | undefined,
+  visited?: PersistentState,
+): Promise<Mode> {
+  try {
+    return new CrashTolerantMode(log && (await readPersistentState(log, options.log?.dir ?? 'DIR', visited)))
+  } catch (error) {
+    if (!isDamage(error) || !isHealable(log!, options.servers)) throw error
+    return new CrashTolerantMode(new PersistentState(), error)
+  }
+}
+
 /** The ordinary mode, in which members may crash but do not lie. */
-export class CrashTolerantMode implements Mode {
+class CrashTolerantMode implements Mode {
   readonly plainTag = undefined
   readonly mayLie = false
-  readonly persisted: PersistentState | undefined
+  persisted: PersistentState | undefined
+  readonly #damage: TuttiError | undefined
+  #healer: LogHealer | undefined
   #replicas!: ReplicaManager
 
-  /** @param persisted  the state that was read from the log, if there is a log */
-  constructor(persisted: PersistentState | undefined) {
+  /**
+   * @param persisted  the state that was read from the log, if there is a log
+   * @param damage  why it could not be read, and is empty
+   */
+  constructor(persisted: PersistentState | undefined, damage?: TuttiError) {
+    this.#damage = damage
     this.persisted = persisted
   }
 
   newEngine(common: EngineConfig, nowMs: number, past?: MemberEngine): MemberEngine {
+    this.persisted = this.#healer?.onExcluded() ?? this.persisted
     const config: EngineConfig = {
       ...common,
+      memory: this.persisted,
       mayVote: incarnation => this.#replicas.directory.mayVote(incarnation),
       patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
       hasChanges: () => this.#replicas.directory.changeCount > 0,
@@ -76,6 +104,9 @@ export class CrashTolerantMode implements Mode {
         durability,
         registry.channel(CHECKPOINTS_CHANNEL),
       )
+    const healer = logTransfer && new LogHealer(context, logTransfer.checkpoints, host.disk, host.logFailed)
+    this.#healer = healer
+    if (this.#damage !== undefined) healer!.onUnopened(this.#damage)
     const backups = registry.register(
       BACKUP_CHANNEL,
       channel => new Backups(channel, context, logTransfer?.checkpoints),
@@ -90,7 +121,19 @@ export class CrashTolerantMode implements Mode {
     return {
       transfer,
       replicas,
-      trusting: { durability, replicas, requests, calls, streams, commits, backups, leases, logTransfer, ...warnings },
+      trusting: {
+        durability,
+        replicas,
+        requests,
+        calls,
+        streams,
+        commits,
+        backups,
+        leases,
+        logTransfer,
+        healer,
+        ...warnings,
+      },
       close: () => logTransfer?.close(),
     }
   }

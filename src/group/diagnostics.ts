@@ -5,6 +5,7 @@ import { TuttiError } from '../errors.js'
 import { healthText } from '../health.js'
 import type { ClockPort } from '../ports.js'
 import type { Reporter } from '../runtime/context.js'
+import { isBlocking } from '../runtime/disk-watch.js'
 import type { Lost } from '../runtime/in-flight.js'
 import { warn } from '../runtime/logger.js'
 import type { CheckedOptions } from '../runtime/options.js'
@@ -32,7 +33,7 @@ const relisted = (names: readonly string[]): string =>
 const STARTED_BEFORE =
   'this member has run in the group before: remove byzantine.firstStart (--first-start), because with it a member that has lost its disk could contradict its votes'
 
-const DISK_PROBLEMS: Record<DiskFault, string> = {
+const DISK_PROBLEMS: Record<'hung' | 'full', string> = {
   hung: 'does not answer: repair it, or raise log.timeoutMs if it is only slow. The member continues by itself afterwards',
   full: 'is full: free space there. The member continues by itself afterwards',
 }
@@ -104,6 +105,7 @@ export class Diagnostics implements Reporter {
     if (event.type === 'quorum') this.#quorum(event.hasQuorum)
     else if (event.type === 'leader') this.#emit('leader', event.leader)
     else if (event.type === 'conflict') this.#conflict(event.at)
+    else if (event.type === 'rival') this.alert(new TuttiError('ERR_TUTTI_LINEAGE', event.problem))
     else if (event.type === 'faulty') this.#faulty(event.fault)
     else if (event.type === 'health') this.#health(event.health)
     else if (event.type === 'degraded') this.#degraded(event.health)
@@ -152,14 +154,15 @@ export class Diagnostics implements Reporter {
   }
 
   /** Reports that the fault of the log's disk has changed or ended. */
-  disk(fault: DiskFault | null): void {
+  disk(fault: DiskFault | null, before: DiskFault | null): void {
     const group = this.#group
     const { logger, log } = this.#options
     if (fault === null) logger?.info('the disk of the log works again')
-    else if (logger !== undefined || group.listenerCount('disk') === 0)
+    else if (isBlocking(fault) && (logger !== undefined || group.listenerCount('disk') === 0))
       this.warn('TUTTI_DISK', `the disk of the log${log ? ` in ${log.dir}` : ''} ${DISK_PROBLEMS[fault]}`)
     this.#emit('disk', fault)
-    this.handle({ type: fault === null ? 'unblocked' : 'blocked', reason: 'log', waiting: [group.self.name] })
+    if (isBlocking(fault) || isBlocking(before))
+      this.handle({ type: isBlocking(fault) ? 'blocked' : 'unblocked', reason: 'log', waiting: [group.self.name] })
   }
 
   /** Reports the absent members that transactions are waiting for. The list is empty once they no longer wait. */

@@ -38,6 +38,7 @@ import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
 import { outsideHandlers } from '../services/calls/nesting.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
+import type { Durability } from '../services/durability.js'
 import { DurableGate } from '../services/durable-gate.js'
 import type { StateCallOptions, StateInfo, Verification } from '../services/replica/administration.js'
 import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.js'
@@ -55,7 +56,7 @@ import { Drains } from './drains.js'
 import type { GroupEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { type Mode, type ModeServices, trusted } from './mode.js'
-import { blamingLink, blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
+import { blamingDamage, blamingLink, blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
 import { WindDown } from './wind-down.js'
 
@@ -134,7 +135,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#disk = new DiskWatch(options.log?.timeoutMs ?? LOG_TIMEOUT_MS, {
       now: () => ports.clock.now(),
       after: (ms, fire) => this.#driver.after(ms, fire),
-      onFault: fault => this.#lifecycle.isClosed || this.#diagnostics.disk(fault),
+      onFault: (fault, before) => this.#lifecycle.isClosed || this.#diagnostics.disk(fault, before),
       onChange: () => this.#driver.wake(),
     })
     const { persisted } = mode
@@ -156,6 +157,7 @@ export class Group extends Messenger<GroupEvents> {
     const pending = () => {
       const call = pendingCall(this.#context, this.#sends, this.#registry, this.#transfer)
       if (network.linkProblem !== undefined) return blamingLink(call, network.linkProblem)
+      if (this.#disk.fault === 'damaged') return blamingDamage(call)
       return this.#mismatches.secretsDiffer ? blamingSecrets(call) : call
     }
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)
@@ -360,6 +362,11 @@ export class Group extends Messenger<GroupEvents> {
     return this.#services.trusting?.replicas.refreshing
   }
 
+  /** @internal For exports: undefined unless a crash can undo a message that the logs do not have yet. */
+  get durability(): Pick<Durability, 'confirm'> | undefined {
+    return this.#context.engine.isLogged ? this.#services.trusting?.durability : undefined
+  }
+
   /** @internal For recipes: false in a Byzantine group. */
   get hasLocks(): boolean {
     return this.#services.trusting !== undefined
@@ -519,6 +526,7 @@ export class Group extends Messenger<GroupEvents> {
       onResize: () => this.#driver.resize(packetBytesOf(options, this.#ports.network)),
       disk: this.#disk,
       onDrop: watchStrangers(options, this.#ports, this.#mismatches),
+      onLogDamage: error => this.#services.trusting?.healer?.onDamage(error) ?? false,
       onLogError: error => this.#close(error),
     }
   }
@@ -618,8 +626,10 @@ export class Group extends Messenger<GroupEvents> {
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()
     else if (event.type === 'mismatch') this.#mismatches.report(event.cause, event.at, event.name)
-    else if (event.type === 'report') this.#messaging.releases.onReport(event.report)
-    else if (event.type === 'lapsed') this.#lapsed()
+    else if (event.type === 'report') {
+      this.#messaging.releases.onReport(event.report)
+      this.#services.trusting?.healer?.onReport(event.report)
+    } else if (event.type === 'lapsed') this.#lapsed()
     else if (event.type === 'abandoned') this.#endIncarnation()
     else if (event.type === 'excluded') this.#rejoin(event.reason)
     else if (event.type === 'closed') this.#close(event.error)

@@ -13,6 +13,7 @@ import type { Backups } from '../services/backup/service.js'
 import type { Reconfigurer } from '../services/byzantine/reconfigurer.js'
 import type { Calls } from '../services/calls/service.js'
 import type { Durability } from '../services/durability.js'
+import type { LogHealer } from '../services/log-healer.js'
 import type { ReplicaManager } from '../services/replica/manager.js'
 import type { Request } from '../services/request.js'
 import type { Requests } from '../services/requests.js'
@@ -78,8 +79,9 @@ export interface TrustingServices {
   readonly leases: LeaseWaiter
   readonly sizeWarnings: SizeWarnings
   readonly confirmWarnings: ConfirmWarnings
-  /** Undefined if this member keeps no log. */
+  /** These are undefined if this member keeps no log. */
   readonly logTransfer: LogTransfer | undefined
+  readonly healer: LogHealer | undefined
 }
 
 /** @throws TuttiError  ERR_TUTTI_UNSUPPORTED in a Byzantine group, naming `what` */

@@ -1,13 +1,12 @@
 import { aborted, deferred, onAbort } from '../async.js'
 import { TuttiError } from '../errors.js'
 import type { PersistentState } from '../log/persistent-state.js'
-import { readPersistentState } from '../log/read-persistent-state.js'
 import type { Ports } from '../ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { type CheckedOptions, checkOptions, checkRoomForSeal } from '../runtime/options.js'
 import { warnOfIgnoredOption } from '../unknown-options.js'
 import type { openByzantineMode } from './byzantine.js'
-import { CrashTolerantMode } from './crash-tolerant.js'
+import { openCrashTolerantMode } from './crash-tolerant.js'
 import { Group } from './group.js'
 import type { Mode } from './mode.js'
 
@@ -54,7 +53,7 @@ export async function openChecked(
   try {
     checkRoomForSeal(options, ports)
     if (options.byzantine !== undefined) mode = await (openByzantine ?? (await importByzantineMode()))(options, ports)
-    else mode = new CrashTolerantMode(ports.log && (await readPersistentState(ports.log, visited)))
+    else mode = await openCrashTolerantMode(options, ports.log, visited)
     if (mode.persisted?.isSalvaged) throw salvaged(options.log?.dir)
     if (signal?.aborted) throw aborted(signal)
   } catch (error) {

@@ -64,6 +64,12 @@ export function blamingSecrets(pending: Pending | null): Pending | null {
 export const blamingLink = (pending: Pending | null, problem: string): Pending | null =>
   pending === null || pending.reason === 'log' ? pending : { ...pending, remedy: problem }
 
+const DAMAGED =
+  "this member's log is damaged, and is replaced once a majority of the servers runs without it: start the others"
+
+export const blamingDamage = (pending: Pending | null): Pending | null =>
+  pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
+
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. */
 function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending | null {
   if (call !== 'send') return null

@@ -2,21 +2,28 @@ import { invariant, TuttiError } from '../errors.js'
 import type { LogEntry, LogHandler, LogPort, LogRecord } from '../ports.js'
 import { blocksIn } from './block-reader.js'
 import { type InRoom, loadCheckpoint, saveCheckpoint } from './checkpoint.js'
-import { type Disk, type DiskFile, damageRemedy, naming, type StartTimer } from './disk.js'
+import { type Disk, type DiskFile, damageRemedy, isDamage, naming, type StartTimer } from './disk.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
 import { saveRemoved } from './removed-files.js'
 import { type LogFault, type LogScan, type Segment, scanLog } from './scan.js'
 import { BYZANTINE_LOG_VERSION, FILE_HEADER_BYTES, fileName, LOG_VERSION } from './segment.js'
 import { createFile, type LogIdentity, SegmentFiles } from './segment-files.js'
+import { setAside } from './set-aside.js'
 import { TimedDisk } from './timed-disk.js'
 
-const SEGMENT_BYTES = 67_108_864
+export const SEGMENT_BYTES = 67_108_864
+/** A read that fails with one of these has met a missing file, or a bad sector. */
+const UNREADABLE_CODES = ['ENOENT', 'EIO']
+
+type Renew = NonNullable<LogPort['renew']>
 
 export interface LogSettings extends WriterSettings {
   /** Name of the group. */
   readonly group: string
   /** Decides the format of a new log. */
   readonly isByzantine?: boolean
+  /** @internal A damaged log opens too: see `LogPort.damage`. */
+  readonly toleratesDamage?: boolean
   /** 32 random bits, for a new log. */
   readonly salt: number
   /** Size at which a segment is full. Default: 64 MiB. */
@@ -37,14 +44,31 @@ export interface LogSettings extends WriterSettings {
 export async function openLog(directory: Disk, timer: StartTimer, settings: LogSettings): Promise<LogPort> {
   const disk = new TimedDisk(directory, timer)
   const scan = await naming(disk, '', () => scanLog(disk, ({ records }) => settings.visit?.(records), settings.group))
-  if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
+  const renew: Renew = async () => {
+    const salt = (settings.salt + 1) >>> 0
+    const folder = `damaged-${salt.toString(16).padStart(8, '0')}`
+    const aside = await naming(disk, folder, () => setAside(disk, folder))
+    return { log: await openLog(directory, timer, { ...settings, salt }), aside }
+  }
+  if (scan.fault?.isTorn === false) {
+    if (!settings.toleratesDamage) throw corrupt(disk, scan.fault)
+    return damagedLog(disk, corrupt(disk, scan.fault), renew)
+  }
   const version = scan.header?.version ?? (settings.isByzantine ? BYZANTINE_LOG_VERSION : LOG_VERSION)
   const identity = { group: settings.group, version, salt: scan.header?.salt ?? settings.salt }
   const segments = [...scan.segments]
   const file = await naming(disk, '', () => repair(disk, scan, segments, identity))
   const files = new SegmentFiles(disk, identity, settings.segmentBytes ?? SEGMENT_BYTES, segments, file)
   const writer = new LogWriter(disk, files, timer, settings, identity.salt, scan.last)
-  return new DiskLog(disk, files, writer, identity, scan)
+  return new DiskLog(disk, files, writer, identity, scan, renew)
+}
+
+function damagedLog(disk: Disk, damage: TuttiError, renew: Renew): LogPort {
+  const refuse = (): never => {
+    throw damage
+  }
+  const refused = { append: refuse, read: refuse, save: refuse, load: refuse, release: refuse }
+  return { ...refused, last: 0, checkpoints: [], cutBytes: 0, damage, start() {}, renew, close: () => disk.release() }
 }
 
 export function corrupt(disk: Disk, { file, offset }: LogFault): TuttiError {
@@ -91,10 +115,12 @@ class DiskLog implements LogPort {
   #checkpoints: readonly number[]
   #releasedTo = 0
   #releasing = Promise.resolve()
-  #isStarted = false
+  readonly #renew: Renew
+  #handler: LogHandler | undefined
   #isClosed = false
 
-  constructor(disk: Disk, files: SegmentFiles, writer: LogWriter, identity: LogIdentity, scan: LogScan) {
+  constructor(disk: Disk, files: SegmentFiles, writer: LogWriter, identity: LogIdentity, scan: LogScan, renew: Renew) {
+    this.#renew = renew
     this.#disk = disk
     this.#files = files
     this.#writer = writer
@@ -112,13 +138,13 @@ class DiskLog implements LogPort {
   }
 
   start(handler: LogHandler): void {
-    invariant(!this.#isStarted, 'a log is started once')
-    this.#isStarted = true
+    invariant(this.#handler === undefined, 'a log is started once')
+    this.#handler = handler
     this.#writer.start(handler)
   }
 
   append(entries: readonly LogEntry[], sync: boolean): number {
-    invariant(this.#isStarted, 'a log is started before the first record')
+    invariant(this.#handler !== undefined, 'a log is started before the first record')
     return this.#writer.append(entries, sync)
   }
 
@@ -137,13 +163,19 @@ class DiskLog implements LogPort {
         throw new TuttiError('ERR_TUTTI_LOG', `Record ${next} was released before it was read.`)
       const begin = next
       const blocks = blocksIn(this.#disk, segment.name, this.#identity.salt, () => segment.bytes, chunkBytes)
-      for await (const { first, records } of blocks) {
-        const wanted = first >= next ? records : records.slice(next - first)
-        if (wanted.length === 0) continue
-        next = first + records.length
-        yield wanted
+      try {
+        for await (const { first, records } of blocks) {
+          const wanted = first >= next ? records : records.slice(next - first)
+          if (wanted.length === 0) continue
+          next = first + records.length
+          yield wanted
+        }
+        if (next === begin) throw corrupt(this.#disk, { file: segment.name, offset: 0, bytes: 0, isTorn: false })
+      } catch (error) {
+        throw segments.some(({ first }) => first > segment.first && first <= this.#releasedTo + 1)
+          ? error
+          : this.#diagnose(error)
       }
-      if (next === begin) throw corrupt(this.#disk, { file: segment.name, offset: 0, bytes: 0, isTorn: false })
     }
   }
 
@@ -158,8 +190,22 @@ class DiskLog implements LogPort {
     this.#checkpoints = [...new Set([...this.#checkpoints, upTo])].sort((a, b) => a - b)
   }
 
-  load(checkpoint: number): AsyncIterable<Uint8Array> {
-    return loadCheckpoint(this.#disk, this.#identity.salt, checkpoint)
+  async *load(checkpoint: number): AsyncGenerator<Uint8Array> {
+    try {
+      yield* loadCheckpoint(this.#disk, this.#identity.salt, checkpoint)
+    } catch (error) {
+      throw checkpoint < this.#releasedTo ? error : this.#diagnose(error)
+    }
+  }
+
+  /** Returns the error for a failed read of a file that has not been released, and reports it if that is damage. */
+  #diagnose(error: unknown): unknown {
+    const { message, cause } = error as Error & { cause?: { code?: string } }
+    const damage = UNREADABLE_CODES.includes(cause?.code ?? '')
+      ? new TuttiError('ERR_TUTTI_LOG_CORRUPT', `${message} ${damageRemedy(this.#disk.path)}`, { cause })
+      : error
+    if (isDamage(damage) && !this.#isClosed) this.#handler?.damaged?.(damage)
+    return damage
   }
 
   keep(key: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
@@ -171,6 +217,13 @@ class DiskLog implements LogPort {
     if (this.#isClosed) return
     this.#releasedTo = Math.max(this.#releasedTo, Math.min(upTo, this.#checkpoints.at(-1) ?? 0))
     this.#releasing = this.#releasing.then(() => this.#delete())
+  }
+
+  async renew(): ReturnType<Renew> {
+    this.#isClosed = true
+    await this.#releasing
+    await this.#writer.close()
+    return this.#renew()
   }
 
   async close(): Promise<void> {

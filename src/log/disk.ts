@@ -12,6 +12,7 @@ export interface Disk {
   read(name: string, at: number, length: number): Promise<Uint8Array>
   /** Opens a file for writing, creates it if necessary, and cuts it to a length of at most `bytes`. */
   open(name: string, bytes: number): Promise<DiskFile>
+  /** @param to  may lie in a folder, which is created if necessary */
   rename(from: string, to: string): Promise<void>
   remove(name: string): Promise<void>
   /** Makes the creation, renaming and removal of files survive a power cut. */
@@ -67,9 +68,17 @@ const FULL_CODES = ['ENOSPC', 'EDQUOT']
 export const isFullError = (error: unknown): boolean =>
   FULL_CODES.includes((error as { code?: string } | null)?.code ?? '')
 
+const REMEDY = 'Start the member with an empty directory'
+
+/** The description of some damage, for a member that needs no operator. */
+export const withoutRemedy = (message: string): string => message.split(` ${REMEDY}`)[0]
+
 /** The remedy for a damaged log in the directory `path`. */
 export const damageRemedy = (path: string): string =>
-  `Start the member with an empty directory: the others then supply the state. If none of them has it, \`tutti log ${path} --salvage OUT\` saves the readable records.`
+  `${REMEDY}: the others then supply the state. If none of them has it, \`tutti log ${path} --salvage OUT\` saves the readable records.`
+
+export const isDamage = (error: unknown): error is TuttiError =>
+  (error as Partial<TuttiError> | null)?.code === 'ERR_TUTTI_LOG_CORRUPT'
 
 /** Wraps an error of the system in one that names the file. */
 export function logError({ path }: Pick<Disk, 'path'>, name: string, cause: unknown): TuttiError {

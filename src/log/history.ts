@@ -7,7 +7,7 @@ import type { PersistentState } from './persistent-state.js'
 import { typeOf } from './record.js'
 
 /** A view or some messages of the group's history. */
-export interface HistoryEntry {
+export interface HistoryRecord {
   readonly record: LogRecord
   /** Undefined if a checkpoint has replaced the record of the view, and so has these messages. */
   readonly view: AgreedView | undefined
@@ -32,11 +32,11 @@ export async function* history(
   after: number,
   upTo = Number.POSITIVE_INFINITY,
   { asOf, chunkBytes }: HistoryOptions = {},
-): AsyncGenerator<HistoryEntry[]> {
+): AsyncGenerator<HistoryRecord[]> {
   if (after >= upTo) return
   let view: AgreedView | undefined
   for await (const records of log.read(after + 1, chunkBytes)) {
-    const entries: HistoryEntry[] = []
+    const entries: HistoryRecord[] = []
     for (const record of persisted.uncut(records, asOf)) {
       if (record.number > upTo) break
       const type = typeOf(record)

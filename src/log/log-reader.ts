@@ -5,7 +5,7 @@ import type { Disk } from './disk.js'
 import type { LogScan } from './scan.js'
 
 /** The part of a log that only reads. */
-export type LogReader = Pick<LogPort, 'checkpoints' | 'load' | 'read'>
+export type LogReader = Pick<LogPort, 'checkpoints' | 'damage' | 'load' | 'read'>
 
 /** Reads the good part of a log that no member uses. Unlike `openLog`, it changes nothing, not even a torn tail. */
 export function readerOf(disk: Disk, { header, segments, checkpoints }: LogScan): LogReader {

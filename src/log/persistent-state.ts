@@ -36,6 +36,8 @@ interface Positions {
   trimmedIndex: number
   checkpointIndex: number
   applicationIndex: number
+  /** The records begin after this message. Undefined while they have no message. */
+  beginIndex: number | undefined
 }
 
 /** Whether the whole log is being replaced by that of another member. */
@@ -68,7 +70,7 @@ export class PersistentState {
   /** The random number of this log, to which a seat can belong: the first incarnation that has written it. */
   seat: string | undefined
 
-  #at: Positions = { index: 0, trimmedIndex: 0, checkpointIndex: 0, applicationIndex: 0 }
+  #at: Positions = { index: 0, trimmedIndex: 0, checkpointIndex: 0, applicationIndex: 0, beginIndex: undefined }
   #replacement = NO_REPLACEMENT
   /** From the oldest to the newest. */
   readonly #views: LoggedView[] = []
@@ -122,6 +124,20 @@ export class PersistentState {
   /** Index of the last message that is not of the channel with that tag, or 0 if the log shows none. */
   indexOutside(tag: number): number {
     return [...this.#channelIndexes].reduce((max, [channel, last]) => (channel === tag ? max : Math.max(max, last)), 0)
+  }
+
+  /**
+   * The first and the last message that neither the records nor the newest valid checkpoint have. Within the records,
+   * their numbers rule out a gap.
+   */
+  gapBeside(checkpoint: tutti.CheckpointHeader.$Properties = {}): readonly [first: number, last: number] | undefined {
+    if (this.isSalvaged) return undefined
+    const { index, beginIndex = index, trimmedIndex, checkpointIndex } = this.#at
+    // A re-formed group continues after the last change in its checkpoint.
+    if (beginIndex > (checkpoint.lag ? trimmedIndex : checkpointIndex)) return [trimmedIndex + 1, beginIndex]
+    // A checkpoint that names its release was not received in a transfer, and so follows its messages.
+    const hasRecords = this.#at.beginIndex !== undefined
+    return checkpoint.features && hasRecords && this.index < checkpointIndex ? [index + 1, checkpointIndex] : undefined
   }
 
   /** The views since the log was last void. The log has no gap between them. */
@@ -231,6 +247,7 @@ export class PersistentState {
     this.isSalvaged = typeOf(record) === 'lost'
     if (typeOf(record) === 'messages') {
       const { index, count, channel } = messagesHead(record)
+      this.#at.beginIndex ??= index - 1
       this.#at.index = index + count - 1
       this.#channelIndexes.set(channel, this.#at.index)
       if (channel === 0) this.#at.applicationIndex = this.#at.index
@@ -247,6 +264,7 @@ export class PersistentState {
     const at = this.#at
     if (staged) this.#replacement = { is: 'staged', number, before: { ...at, index: this.index } }
     at.index = index
+    if (index <= (at.beginIndex ?? 0)) at.beginIndex = undefined
     if (undoes) return this.#undo(undoes, number)
     if (index === 0) at.trimmedIndex = at.checkpointIndex = 0
     at.applicationIndex = Math.min(at.applicationIndex, index)
@@ -302,6 +320,7 @@ export class PersistentState {
     // re-formed.
     if (this.vote?.value.lineage !== installed.view.lineage) this.vote = null
     this.#at.index = installed.index
+    if (acceptsGaps(installed)) this.#at.beginIndex = 0
     // The view comes from the log of another member.
     if (incarnation?.length !== 8) return
     this.#installedAt = number
@@ -316,6 +335,13 @@ export class PersistentState {
 /** Index of the last message that is part of any state in a checkpoint. */
 export const lastIndexIn = ({ index, replicas }: tutti.CheckpointHeader.$Properties): number =>
   Math.max(index ?? 0, ...(replicas ?? []).map(replica => replica.index ?? 0))
+
+/** The name of the only member in the first view of a restored group. */
+export const RESTORED = '(restored)'
+
+/** Whether the view re-forms a group from a salvaged log. Only that and a restore change a history's origin. */
+const acceptsGaps = ({ view: { id, origin, lineage, members }, index }: LoggedView): boolean =>
+  id === 1 && origin === lineage && index > 0 && members[0].name !== RESTORED
 
 function loggedView({ view, index }: tutti.ViewRecord.$Properties, number: number): LoggedView | undefined {
   const agreed = decodeView(view)

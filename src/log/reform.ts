@@ -39,7 +39,7 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
   const log = await openLog(disk, timer, { group: header?.group ?? '', salt: random(), sync: 'always' })
   const writer = toolWriter(log)
   try {
-    const persisted = await readPersistentState(log)
+    const persisted = await readPersistentState(log, disk.path)
     const { last, isSalvaged } = persisted
     const { index } = persisted.reformBase
     const self = persisted.owner

@@ -2,11 +2,13 @@ import { optionError, TuttiError } from '../errors.js'
 import { validBlocks } from './block.js'
 import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import type { Disk, StartTimer } from './disk.js'
-import { openLog } from './disk-log.js'
+import { SEGMENT_BYTES } from './disk-log.js'
+import { LogWriter } from './log-writer.js'
 import { RECORD_TYPES } from './record.js'
 import { numbered } from './scan.js'
 import { decodeFileHeader, FILE_HEADER_BYTES, fileName } from './segment.js'
-import { createFile, type LogIdentity } from './segment-files.js'
+import { createFile, type LogIdentity, SegmentFiles } from './segment-files.js'
+import { TimedDisk } from './timed-disk.js'
 import { toolWriter } from './tool-writer.js'
 
 export interface Salvaged {
@@ -50,9 +52,12 @@ export async function salvage(from: Disk, to: Disk, timer: StartTimer): Promise<
   // Records that a checkpoint covers may be absent, and need no replacement.
   const begin = segments[0]?.first ?? (checkpoints.at(-1) ?? 0) + 1
   let next = begin <= (checkpoints.at(-1) ?? 0) + 1 ? begin : 1
-  await (await createFile(to, fileName('segment', next), 'segment', next, identity)).close()
-  const log = await openLog(to, timer, { group, salt, sync: 'never' })
-  const { write, finish } = toolWriter(log)
+  // The log cannot be opened before it has the records of its checkpoints.
+  const segment = { name: fileName('segment', next), first: next, bytes: FILE_HEADER_BYTES }
+  const file = await createFile(to, segment.name, 'segment', next, identity)
+  const disk = new TimedDisk(to, timer)
+  const files = new SegmentFiles(to, identity, SEGMENT_BYTES, [segment], file)
+  const { write, finish } = toolWriter(new LogWriter(disk, files, timer, { sync: 'never' }, salt, next - 1))
   const writeLost = async (count: number) => {
     for (let left = count; left > 0; left -= LOST_MAX)
       await write(Array(Math.min(left, LOST_MAX)).fill({ type: RECORD_TYPES.lost, body: [] }))
@@ -70,7 +75,7 @@ export async function salvage(from: Disk, to: Disk, timer: StartTimer): Promise<
     }
   }
   await writeLost(1 + Math.max(0, (checkpoints.at(-1) ?? 0) - next))
-  await finish()
+  await finish().finally(() => disk.release())
   return { group, saved, lost, checkpoints }
 }
 

@@ -82,6 +82,7 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
       break
     }
   }
+  if (fault?.isTorn !== false) fault = (await misfit(disk, checkpoints.at(-1), segments.at(-1), next)) ?? fault
   const kept = new Set(segments.map(({ name }) => name))
   const isSurplus = (name: string) =>
     name === REMOVED_DRAFT ||
@@ -89,6 +90,24 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
     (numberIn('segment', name) !== undefined && !kept.has(name))
   const surplus = entries.map(({ name }) => name).filter(isSurplus)
   return { header, segments, checkpoints, last: next - 1, fault, surplus }
+}
+
+/**
+ * The newest checkpoint must be the one that its name says, and its records were synced before it.
+ * @param next  the number after the last record
+ */
+async function misfit(
+  disk: Disk,
+  checkpoint: number | undefined,
+  last: Segment | undefined,
+  next: number,
+): Promise<LogFault | undefined> {
+  if (checkpoint === undefined) return undefined
+  if (checkpoint >= next)
+    return { file: last?.name ?? fileName('segment', next), offset: last?.bytes ?? 0, bytes: 0, isTorn: false }
+  const file = fileName('checkpoint', checkpoint)
+  const { first = checkpoint } = (await headerOf(disk, file)) ?? {}
+  return first === checkpoint ? undefined : { file, offset: 0, bytes: 0, isTorn: false }
 }
 
 /** Only a checkpoint makes older segments unnecessary, and no checkpoint replaces the last one. */

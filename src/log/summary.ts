@@ -3,7 +3,10 @@ import type { LogRecord } from '../ports.js'
 import { toHex } from '../wire/bytes.js'
 import { tutti } from '../wire/generated/control.js'
 import { loadCheckpoint } from './checkpoint.js'
+import { lastState } from './checkpoint-state.js'
 import type { Disk } from './disk.js'
+import type { LogReader } from './log-reader.js'
+import { readerOf } from './log-reader.js'
 import { messagesHead } from './messages-record.js'
 import { lastIndexIn, PersistentState } from './persistent-state.js'
 import { decodeRecord, type RecordType, typeOf } from './record.js'
@@ -50,6 +53,8 @@ export interface LogSummary {
   readonly records: Readonly<Partial<Record<RecordType | 'unknown', number>>>
   readonly views: readonly ViewSummary[]
   readonly fault: LogFault | undefined
+  /** The first and the last message that the log lacks, although each of its files is intact. */
+  readonly gap: readonly [first: number, last: number] | undefined
   /** The files with messages that the member has removed, because the group did not have them. */
   readonly removals: readonly RemovalSummary[]
 }
@@ -81,6 +86,8 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
   // A rank without a name and without messages is a hole.
   const named = views.map(view => ({ ...view, senders: view.senders.filter(Boolean) }))
   const { index, isSalvaged } = persisted
+  const isReadable = fault?.isTorn !== false && checkpoints.every(({ isIntact }) => isIntact) && !persisted.isByzantine
+  const gap = isReadable && index > 0 ? await gapIn(readerOf(disk, scan), persisted) : undefined
   const removals = await summarizeRemovals(disk)
   return {
     group: header?.group,
@@ -92,8 +99,15 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
     records,
     views: named,
     fault,
+    gap,
     removals,
   }
+}
+
+async function gapIn(log: LogReader, persisted: PersistentState): Promise<LogSummary['gap']> {
+  const state = await lastState(log, persisted)
+  if (state !== undefined) persisted.begin(state.header, state.number)
+  return persisted.gapBeside(state?.header)
 }
 
 function viewIn(record: LogRecord): ViewSummary {

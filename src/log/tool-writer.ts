@@ -8,7 +8,7 @@ export interface ToolWriter {
 }
 
 /** Writes to a log that no member uses. */
-export function toolWriter(log: LogPort): ToolWriter {
+export function toolWriter(log: Pick<LogPort, 'start' | 'append' | 'close'>): ToolWriter {
   let failure: Error | undefined
   let settle = () => {}
   log.start({

@@ -75,6 +75,8 @@ export interface MembershipEffects {
    * @param at  the endpoint of one of its members
    */
   conflict(at: Endpoint): void
+  /** This lineage runs twice. */
+  rival(problem: string): void
   /** Reports a group of the same name that cannot merge with this one because it runs an older release. */
   outdated(at: Endpoint): void
   /** Reports that this member continues the group, although these dead voters may have advanced without it. */

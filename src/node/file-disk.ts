@@ -1,6 +1,6 @@
 import { constants } from 'node:fs'
 import { type FileHandle, lstat, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { type Disk, type DiskEntry, type DiskFile, logError } from '../log/disk.js'
 import { isLogFile } from '../log/segment.js'
 import { lockDirectory } from './directory-lock.js'
@@ -86,7 +86,8 @@ class FileDisk implements Disk {
     return { write: (pieces, at) => writeAll(file, pieces, at), sync: () => file.datasync(), close: () => file.close() }
   }
 
-  rename(from: string, to: string): Promise<void> {
+  async rename(from: string, to: string): Promise<void> {
+    if (dirname(to) !== '.') await mkdir(join(this.path, dirname(to)), { recursive: true })
     return rename(join(this.path, from), join(this.path, to))
   }
 
@@ -138,3 +139,6 @@ function behind(pieces: readonly Uint8Array[], bytes: number): readonly Uint8Arr
   if (left > 0) rest[0] = rest[0].subarray(left)
   return rest
 }
+
+/** The time of day, as a part of a file's name. */
+export const fileStamp = (): string => new Date().toISOString().replaceAll(/[:.]/g, '-')

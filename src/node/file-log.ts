@@ -6,7 +6,7 @@ import type { LogPort } from '../ports.js'
 import { warnOfUnknownOptions } from '../unknown-options.js'
 import { openDirectory } from './file-disk.js'
 
-const OPTIONS = new Set(['dir', 'group', 'isByzantine', 'sync', 'segmentBytes', 'visit'])
+const OPTIONS = new Set(['dir', 'group', 'isByzantine', 'sync', 'segmentBytes', 'visit', 'toleratesDamage'])
 
 export interface FileLogOptions extends Pick<LogSettings, 'segmentBytes' | 'visit'> {
   /** The directory of the log, used by one member alone. It is created if necessary. */
@@ -14,6 +14,8 @@ export interface FileLogOptions extends Pick<LogSettings, 'segmentBytes' | 'visi
   /** Name of the group. */
   readonly group: string
   readonly isByzantine?: boolean
+  /** @internal */
+  readonly toleratesDamage?: boolean
   /** Default: 'interval'. */
   readonly sync?: SyncLevel
 }

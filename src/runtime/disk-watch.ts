@@ -9,11 +9,18 @@ const TIMEOUT_FACTOR_MAX = 8
 /** The original limit applies again once no call has exceeded it for this long. */
 const STEADY_MS = 600_000
 
+/** A `damaged` log still serves. The member stays out of the group with a `retired` one. */
+export type LogCondition = 'sound' | 'damaged' | 'retired'
+
+/** Whether the log cannot be written with that fault. */
+export const isBlocking = (fault: DiskFault | null | undefined): fault is 'hung' | 'full' =>
+  fault === 'hung' || fault === 'full'
+
 export interface DiskWatchHost {
   now(): number
   after(ms: number, fire: () => void): void
   /** `fault` has changed. */
-  onFault(fault: DiskFault | null): void
+  onFault(fault: DiskFault | null, before: DiskFault | null): void
   /** Called after each input, because any getter may have changed. */
   onChange(): void
 }
@@ -27,6 +34,7 @@ export class DiskWatch implements DiskHealth {
   isHung = false
   readonly #timeoutMs: number
   readonly #host: DiskWatchHost
+  #condition: LogCondition = 'sound'
   #timeoutFactor = 1
   #stalledMs = 0
   #overdueAtMs = Number.NEGATIVE_INFINITY
@@ -45,7 +53,16 @@ export class DiskWatch implements DiskHealth {
   }
 
   get hasFailed(): boolean {
-    return this.isHung || this.#full?.isLong === true
+    return this.isHung || this.#full?.isLong === true || this.#condition === 'retired'
+  }
+
+  get isDamaged(): boolean {
+    return this.#condition !== 'sound'
+  }
+
+  onCondition(condition: LogCondition): void {
+    this.#condition = condition
+    this.#review()
   }
 
   /** Resolves when `fault` is 'hung'. */
@@ -80,12 +97,13 @@ export class DiskWatch implements DiskHealth {
   }
 
   #review(): void {
-    const fault = this.#full !== null ? 'full' : this.isHung ? 'hung' : null
+    const fault = this.#full !== null ? 'full' : this.isHung ? 'hung' : this.isDamaged ? 'damaged' : null
     this.#host.onChange()
     if (fault === this.fault) return
     if (this.fault === 'hung') this.#hang = deferred()
     else if (fault === 'hung') this.#hang.resolve()
+    const before = this.fault
     this.fault = fault
-    this.#host.onFault(fault)
+    this.#host.onFault(fault, before)
   }
 }

@@ -14,6 +14,7 @@ import { isSame } from '../wire/endpoints.js'
 import { DATA, kindOf, lengthOf } from '../wire/header.js'
 import { isSafeClass } from '../wire/order.js'
 import type { DiskWatch } from './disk-watch.js'
+import { isBlocking } from './disk-watch.js'
 import { Journal } from './journal.js'
 
 /** A shorter suspension of the host does not matter: every timeout is longer. */
@@ -41,6 +42,8 @@ export interface DriverSink {
   onResize?(): void
   /** Receives the log's reports of a full or stalled disk. */
   readonly disk?: DiskWatch
+  /** See `JournalHost.damaged`. */
+  onLogDamage?(error: TuttiError): boolean
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
   onLogError(error: TuttiError): void
 }
@@ -88,6 +91,7 @@ export class Driver {
       progressed: () => this.wake(),
       full: isFull => sink.disk?.onFull(isFull),
       stalled: ms => sink.disk?.onStall(ms),
+      damaged: error => sink.onLogDamage?.(error) ?? false,
       failed: error => sink.onLogError(error),
     })
   }
@@ -106,7 +110,9 @@ export class Driver {
     const blocker = status.blocker(this.#ports.clock.now())
     if (blocker?.reason !== 'window' && blocker?.reason !== 'network') return blocker
     if (!this.#isBlocked) return null
-    return this.#journal !== undefined && this.#sink.disk?.fault ? { reason: 'log', members: [self.name] } : blocker
+    return this.#journal !== undefined && isBlocking(this.#sink.disk?.fault)
+      ? { reason: 'log', members: [self.name] }
+      : blocker
   }
 
   /** Names of the members whose answers to this member's packets, or to a ballot, are outstanding. */
@@ -203,6 +209,8 @@ export class Driver {
     if (this.#engine.self.role === 'non-voter') {
       throw optionError('a member with voter: false cannot re-form the group: call reform() at a voter')
     }
+    if (this.#sink.disk?.isDamaged)
+      throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', "this member's log is damaged: call reform() at another one")
     if (!this.#engine.isStranded) {
       throw new TuttiError('ERR_TUTTI_QUORUM', 'a quorum of the view is alive, so the group continues by itself')
     }
@@ -276,7 +284,9 @@ export class Driver {
     this.#isClosed = true
     this.#ports.clock.disarm()
     await this.#ports.network.close()
-    const closed = Promise.resolve(logIdle).then(() => this.#ports.log?.close().then(() => true) ?? true)
+    const closed = Promise.resolve(logIdle).then(
+      () => (this.#journal?.port ?? this.#ports.log)?.close().then(() => true) ?? true,
+    )
     return Promise.race([closed, this.#sink.disk?.whenHung.then(() => false) ?? closed])
   }
 

@@ -2,6 +2,7 @@ import type { PendingVote } from '../contract/outbox.js'
 import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
 import type { TuttiError } from '../errors.js'
 import { invariant } from '../errors.js'
+import { isDamage } from '../log/disk.js'
 import { messagesHead, messagesRecord } from '../log/messages-record.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import { encodeRecord, RECORD_TYPES } from '../log/record.js'
@@ -37,16 +38,20 @@ interface Awaited {
 export interface JournalHost extends Required<Pick<LogHandler, 'full' | 'stalled' | 'failed'>> {
   /** Records that something waits for are written or on disk. */
   progressed(): void
+  /** As in `LogHandler`. Returns whether the log will be replaced by that of the others. */
+  damaged(error: TuttiError): boolean
 }
 
 /** Writes what a member delivers, installs and votes for to its log, and tells when it is on disk. */
 export class Journal {
-  readonly persisted: PersistentState
-  readonly #port: LogPort
+  #persisted!: PersistentState
+  #port!: LogPort
+  #healsDamage = false
+  #former: PersistentState['reformBase'] | undefined
   readonly #host: JournalHost
   /** The last record that the operating system has, and the last one that is on disk. */
-  #written: number
-  #synced: number
+  #written = 0
+  #synced = 0
   readonly #unwritten: Awaited[] = []
   readonly #unsynced: Awaited[] = []
   /** Callbacks to run once the disk has space again. Null while it is not full. */
@@ -65,10 +70,41 @@ export class Journal {
 
   /** @param heldBytesMax  size of the messages that are kept in memory while the log of another member arrives */
   constructor(port: LogPort, persisted: PersistentState, heldBytesMax: number, host: JournalHost) {
-    this.#port = port
     this.#heldBytesMax = Math.min(heldBytesMax, HELD_BYTES_MAX)
-    this.persisted = persisted
     this.#host = host
+    this.#open(port, persisted)
+  }
+
+  /**
+   * Sets the log aside, and continues with an empty one. Resolves with the path of the old files. Nothing may be
+   * appended or saved meanwhile.
+   */
+  async renew(empty: PersistentState): Promise<string> {
+    const { log, aside } = await this.#port.renew!()
+    this.#former = this.#persisted.reformBase
+    this.#dueTrim = undefined
+    this.#open(log, empty)
+    return aside
+  }
+
+  /** Where the log ended that was set aside, until the new one is complete. The application may have got so far. */
+  get former(): PersistentState['reformBase'] | undefined {
+    return this.#former
+  }
+
+  /** Whether a read has failed because of damage that the member heals by itself. */
+  heals(error: unknown): boolean {
+    return this.#healsDamage && isDamage(error)
+  }
+
+  get persisted(): PersistentState {
+    return this.#persisted
+  }
+
+  #open(port: LogPort, persisted: PersistentState): void {
+    const host = this.#host
+    this.#port = port
+    this.#persisted = persisted
     this.#written = this.#synced = port.last
     persisted.records.mark()
     port.start({
@@ -87,6 +123,9 @@ export class Journal {
         if (!isFull) for (const act of acts) act()
       },
       stalled: ms => host.stalled(ms),
+      damaged: error => {
+        this.#healsDamage = host.damaged(error)
+      },
       failed: error => {
         this.#failure = error
         for (const { fail } of this.#unwritten) fail?.(error)
@@ -272,6 +311,11 @@ export class Journal {
     this.#state.held?.throttle.advance(bytes)
   }
 
+  /** Stops holding up the senders of the messages so far, although the log of another member is still arriving. */
+  unthrottle(): void {
+    this.#state.held?.throttle.end()
+  }
+
   /** Invalidates the messages of this log whose index is above `index`. */
   cut(index: number): void {
     this.#appendCut(encodeRecord('cut', { index }))
@@ -318,6 +362,7 @@ export class Journal {
   release(): void {
     const held = this.#state.held?.end(this.persisted.index) ?? []
     this.#state = COMPLETE
+    this.#former = undefined
     this.append(held, true)
     this.#settleDelivered()
   }
@@ -356,7 +401,7 @@ export class Journal {
   whenKept(delivery: Delivery, act: () => void): void {
     const { index, bytes } = delivery
     if (this.#state.is === 'complete' || index === undefined) this.whenReady(act)
-    else this.#state.held.throttle.consume(bytes, () => this.whenReady(act))
+    else this.#state.held.throttle.consume(bytes, act)
   }
 
   /** Calls `act` when the operating system has every record so far, and the disk has room for more. */

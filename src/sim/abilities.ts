@@ -21,6 +21,8 @@ const NAMES = {
   /** `reply`, changes with an id, and snapshots with shared references. */
   results: 'group.verifyStates',
   shards: 'shards',
+  /** Changes wait for the disks, and damaged logs heal. */
+  storage: 'group.durability',
   streams: 'group.createWriteStream',
   /** Retained values, patterns and subscriptions. */
   topics: 'bus.clear',

@@ -1,5 +1,5 @@
 import type { LogPort } from '../ports.js'
-import type { LogOptions } from '../runtime/join-options.js'
+import type { JoinOptions } from '../runtime/join-options.js'
 import { SeededRandom } from './random.js'
 import { SimDisk } from './sim-disk.js'
 
@@ -22,8 +22,14 @@ export class Disks {
     this.#random = new SeededRandom(seed)
   }
 
-  open(host: string, group: string, { dir, sync }: LogOptions): Promise<LogPort> {
-    return this.get(host, dir).open({ group, salt: this.#random.next(), sync: sync ?? 'interval' })
+  open(host: string, group: string, { log, byzantine }: JoinOptions): Promise<LogPort> {
+    const { dir, sync = 'interval' } = log!
+    return this.get(host, dir).open({
+      group,
+      salt: this.#random.next(),
+      sync,
+      toleratesDamage: byzantine === undefined,
+    })
   }
 
   get(host: string, dir: string): SimDisk {

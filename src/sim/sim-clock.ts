@@ -20,6 +20,8 @@ export class SimClock implements ClockPort {
   #fire: (() => void) | undefined
   /** When the timer fires, in simulated time. Infinity if none is armed. */
   fireAtMs = Infinity
+  /** How far the host's time of day is ahead of simulated time. */
+  aheadMs = 0
   /** How long the host was suspended so far. */
   #suspendedMs = 0
   #lastMs = 0
@@ -43,7 +45,7 @@ export class SimClock implements ClockPort {
   }
 
   timeOfDay(): number {
-    return this.#host.nowMs
+    return this.#host.nowMs + this.aheadMs
   }
 
   defer(turn: () => void): void {

@@ -16,7 +16,16 @@ export interface SimDiskOptions {
 }
 
 const OPTIONS = new Set(['timer', 'random', 'callMs', 'syncMs'])
-const LOG_SETTINGS = new Set(['group', 'isByzantine', 'salt', 'segmentBytes', 'visit', 'sync', 'reserveBytes'])
+const LOG_SETTINGS = new Set([
+  'group',
+  'isByzantine',
+  'salt',
+  'segmentBytes',
+  'visit',
+  'sync',
+  'reserveBytes',
+  'toleratesDamage',
+])
 
 const RESERVE_BYTES = 65_536
 /** Small segments, so that a checkpoint makes some of them unnecessary. */

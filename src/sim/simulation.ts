@@ -111,6 +111,8 @@ export class Simulation {
   readonly #voters: Voters = new Map()
   readonly #disks: Disks
   readonly #path: SimulationOptions['path']
+  /** By host: see `SimClock.aheadMs`. */
+  readonly #aheadMs = new Map<string, number>()
   #outsider: Outsider | undefined
 
   constructor(options: SimulationOptions = {}) {
@@ -159,7 +161,7 @@ export class Simulation {
    */
   async join(group: string, options: JoinOptions & { name: string }): Promise<Group> {
     const { ports, attach } = this.#spawn(group, options)
-    const log = options.log && (await this.until(this.#disks.open(options.name, group, options.log)))
+    const log = options.log && (await this.until(this.#disks.open(options.name, group, options)))
     return this.until(openGroup(group, simulated(options), { ...ports, log }).then(attach))
   }
 
@@ -182,7 +184,7 @@ export class Simulation {
   /** @internal Like `join`, but on any host, and without advancing time. */
   async launch(host: string, group: string, options: JoinOptions & { name: string }, open = openGroup): Promise<Group> {
     const { ports, attach } = this.#spawn(group, options, host)
-    const log = options.log && (await this.#disks.open(host, group, options.log))
+    const log = options.log && (await this.#disks.open(host, group, options))
     return attach(await open(group, simulated(options), { ...ports, log }))
   }
 
@@ -197,7 +199,7 @@ export class Simulation {
     host = options.name,
   ): Promise<Group> {
     const { ports } = this.#spawn(group, options, host)
-    const log = options.log && (await this.#disks.open(host, group, options.log))
+    const log = options.log && (await this.#disks.open(host, group, options))
     return open(group, options, { ...ports, log })
   }
 
@@ -213,6 +215,7 @@ export class Simulation {
     const { receiveBufferBytes } = this.#network.options
     const ordinal = this.#lives.length
     const process = new SimProcess(name, this.#world, random, path, receiveBufferBytes, () => this.#turn(ordinal))
+    process.clock.aheadMs = this.#aheadMs.get(name) ?? 0
     const port = this.#network.open(process, group)
     const nth = 1 + this.#lives.filter(life => life.name === name).length
     const recorder = new Recorder(`${name}#${nth}`, line => this.#record(line), this.#world, options)
@@ -354,6 +357,11 @@ export class Simulation {
   /** @internal Gives a new host the address of another, so that members take the two for one. */
   shareAddress(name: string, owner: string): void {
     this.#network.shareAddress(name, owner)
+  }
+
+  /** @internal Sets the time of day ahead of simulated time, for the processes that a host starts from now on. */
+  setClock(host: string, aheadMs: number): void {
+    this.#aheadMs.set(host, aheadMs)
   }
 
   /** @internal Shows all later packets to `wiretap`. */

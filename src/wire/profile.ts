@@ -47,6 +47,8 @@ export interface Profile {
   readonly isBacklogged?: true | undefined
   /** Present if the member has asked to leave, and stays for a change of the seats. */
   readonly isLeaving?: true | undefined
+  /** Present if the member cannot send its log to a joiner. */
+  readonly isDamaged?: true | undefined
   /** The size of its packets, if that has changed since it began. */
   readonly packetBytes?: number | undefined
   /** The member's metadata. It is left out once the view has it. */
@@ -69,6 +71,7 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
     majority: profile.confirm && true,
     backlogged: isBacklogged,
     leaving: profile.isLeaving,
+    damaged: profile.isDamaged,
     packetBytes: profile.packetBytes,
     meta: encodeMeta(profile.meta),
   }
@@ -90,6 +93,7 @@ export function decodeProfile(profile: tutti.Profile.$Properties | null | undefi
     confirm: profile?.majority ? 'majority' : undefined,
     isBacklogged: backlogged || undefined,
     isLeaving: profile?.leaving || undefined,
+    isDamaged: profile?.damaged || undefined,
     packetBytes: isPacketSize(profile?.packetBytes) ? profile.packetBytes : undefined,
     meta: decodeMeta(profile?.meta),
   }

@@ -176,7 +176,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     voter: surveyed.voter ?? null,
     ...(surveyed.sealed && { sealed: true }),
     ...((plaintext === 'send' || plaintext === 'accept') && { plaintext }),
-    ...((diskFault === 'hung' || diskFault === 'full') && { diskFault }),
+    ...((diskFault === 'hung' || diskFault === 'full' || diskFault === 'damaged') && { diskFault }),
     atMs: now ?? 0,
     place,
     waiting: reason ? { reason, members: waiting ?? [] } : null,

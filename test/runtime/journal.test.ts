@@ -35,7 +35,7 @@ test('a founder drops the records that have waited for an interrupted transfer',
   install(2, 'b', true)
   install(3, null, true)
   journal.release()
-  expect(journal.persisted.views.map(({ view }) => view.id)).toEqual([3])
+  expect(journal.persisted.validViews.map(({ view }) => view.id)).toEqual([3])
 })
 
 test.each([false, true])(

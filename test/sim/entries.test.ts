@@ -53,6 +53,7 @@ const undone = (write: Line[], ...between: Line[]): Line[] => [
   ...between,
   ...use(3, 'read'),
 ]
+const OLDER: Line = ['d', { type: 'start', host: 'd', lacksEntries: false, lacksGate: true }]
 const UNCONFIRMED = use(1, 'set').slice(0, 1)
 const WAIT: Line[] = Array(20).fill(['sim', { type: 'note', text: '' }])
 const rejected = (code: string, message: string): Line[] => [
@@ -87,7 +88,10 @@ test('a correct history passes', () => {
 })
 
 test.each<[string, Line[]]>([
-  ['a power cut undoes an unconfirmed write that was read', undone(UNCONFIRMED, ...stops('bc'))],
+  [
+    'a power cut undoes an unconfirmed write that was read beside an older member',
+    [OLDER, ...undone(UNCONFIRMED, ...stops('bc'))],
+  ],
   ['a read misses a concurrent write', around(use(2, 'read'), ...use(1, 'set'))],
   ['the write that ends last comes first', [...around(use(1, 'set'), ...use(2, 'set')), ...use(3, 'read', 2)]],
   ['a write without a result takes effect late', [use(1, 'set')[0], ...use(2, 'read'), ...use(3, 'read', 1)]],
@@ -124,9 +128,11 @@ const BROKEN: [string, string, Line[]][] = [
   ['linearizable', 'got false from add', [...use(1, 'set'), ...use(2, 'delete'), ...use(3, 'add', false)]],
   ['linearizable', 'got true from add', around(use(1, 'add', true), ...use(2, 'add', true))],
   ['linearizable', 'from locked read', around(use(2, 'locked read'), ...use(1, 'set'), held(1, 7n), held(2, 8n))],
-  ['linearizable', 'from read 3', undone(use(1, 'set'), ...stops('bc'))],
-  ['linearizable', 'from read 3', undone(UNCONFIRMED, ...stops('b'))],
-  ['linearizable', 'from read 3', undone(UNCONFIRMED, ...WAIT, ...stops('bc'))],
+  ['linearizable', 'from read 3', undone(UNCONFIRMED, ...stops('bc'))],
+  ['linearizable', 'from read 3', [OLDER, ...stops('d'), ...WAIT, ...undone(UNCONFIRMED, ...stops('bc'))]],
+  ['linearizable', 'from read 3', [OLDER, ...undone(use(1, 'set'), ...stops('bc'))]],
+  ['linearizable', 'from read 3', [OLDER, ...undone(UNCONFIRMED, ...stops('b'))]],
+  ['linearizable', 'from read 3', [OLDER, ...undone(UNCONFIRMED, ...WAIT, ...stops('bc'))]],
   ['watch', 'missed a change', [event('k', 1, 2)]],
   ['watch', 'copy differs', [calm({ k: 1 })]],
   ['refusal', 'names no older', rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b')],

@@ -75,11 +75,37 @@ export class ExportBacklog {
       [stored: bigint, newest: bigint],
       ...[token: bigint, from: string, data: Uint8Array][][],
     ]
+    this.#merge(
+      others.flat().map(([token, from, data]) => ({ token, from, data })),
+      newest,
+    )
+    this.store(stored)
+  }
+
+  /** Adds the messages of the log, which may precede those that are here. */
+  async backfill(messages: AsyncIterable<Exported>, signal: AbortSignal): Promise<void> {
+    const logged = new ExportBacklog(this.#bytesMax)
+    logged.store(this.stored)
+    for await (const message of messages) logged.add(message)
+    if (signal.aborted) return
+    if (logged.dropped > this.dropped) this.dropped = logged.dropped
+    const read = logged.#messages.peek()
+    if (read.length > 0)
+      this.#merge([...this.#messages.peek().filter(({ token }) => token < read[0].token), ...read], logged.newest)
+  }
+
+  /** Forgets the messages that the stream lacks. */
+  clear(): void {
+    this.#removeWhile(() => true)
+    this.newest = this.stored
+  }
+
+  /** Replaces the messages up to the token `newest`. */
+  #merge(messages: readonly Exported[], newest: bigint): void {
     const later = this.#messages.peek().filter(({ token }) => token > newest)
-    this.#messages = new Fifo([...others.flat().map(([token, from, data]) => ({ token, from, data })), ...later])
+    this.#messages = new Fifo([...messages.filter(({ token }) => token > this.stored), ...later])
     this.#bytes = this.#messages.peek().reduce((sum, message) => sum + sizeOf(message), 0)
     if (newest > this.newest) this.newest = newest
-    this.store(stored)
   }
 
   /** Removes messages from the front. */

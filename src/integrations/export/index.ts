@@ -1,8 +1,10 @@
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
-import { APPROXIMATE } from '../../services/replica/options.js'
+import type { ChannelMessage } from '../../log/channel-messages.js'
+import { APPROXIMATE, FOLLOWS } from '../../services/replica/options.js'
 import { warnOfUnknownOptions } from '../../unknown-options.js'
+import { channelTag } from '../../wire/channel-tags.js'
 import { ExportBacklog, type Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'
 
@@ -69,6 +71,8 @@ export class Export extends EventEmitter<ExportEvents> {
   #close = (): void => {}
   #isClosed = false
   #isWriting = false
+  /** The newest token before an exclusion, until the backlog has been loaded again. */
+  #forgotten = 0n
   /** Whether this member knows which message is the last one in the stream. */
   #isPositioned = false
   /** The number of refused appends since the stream last advanced. */
@@ -98,8 +102,8 @@ export class Export extends EventEmitter<ExportEvents> {
   async flush(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     warnOfUnknownOptions('export.flush', options, FLUSH_OPTIONS)
     await this.ready
-    const { newest } = this.#backlog
-    while (this.#backlog.stored < newest) {
+    const newest = this.#newest
+    while (this.#backlog.stored < newest && this.#backlog.stored < this.#newest) {
       if (this.#isClosed) throw closed(this.#stream.name)
       await new Promise((resolve, reject) => {
         this.#flushes.add(reject)
@@ -136,6 +140,7 @@ export class Export extends EventEmitter<ExportEvents> {
       this.#progress?.close()
     }
     if (this.#isClosed) return this.#close()
+    if (group.durability !== undefined) this.#forgetOnExclusion(group)
     const backlog = this.#backlog
     this.#progress = await group.replicate<ExportBacklog, bigint>(`export ${this.#stream.name}`, {
       [APPROXIMATE]: true,
@@ -145,16 +150,42 @@ export class Export extends EventEmitter<ExportEvents> {
         if (stored < token) backlog.store(stored)
         return undefined
       },
+      [FOLLOWS]: {
+        tag: 'group' in source ? channelTag(source.name) : 0,
+        take: messages => backlog.backfill(exported(messages), group.signal),
+      },
       snapshot: () => backlog.snapshot(),
       restore(parts) {
         backlog.restore(Buffer.concat(parts))
         return backlog
       },
     })
+    this.#progress.on('replaced', () => {
+      this.#forgotten = 0n
+      void this.#write()
+    })
     for (const event of ['change', 'replaced'] as const)
       this.#progress.on(event, () => this.emit('stored', backlog.stored))
     if (this.#isClosed) return this.#close()
     void this.#write()
+  }
+
+  get #newest(): bigint {
+    return this.#forgotten > this.#backlog.newest ? this.#forgotten : this.#backlog.newest
+  }
+
+  /** The group may restart without this member's last messages. A log or another member has those that count. */
+  #forgetOnExclusion(group: Group): void {
+    if (this.#isClosed || group.signal.aborted) return
+    const ended = (): void => {
+      // A member that leaves has no next signal, and hands its backlog on.
+      if (group.signal.aborted) return
+      this.#forgotten = this.#newest
+      this.#backlog.clear()
+      this.#isPositioned = false
+      this.#forgetOnExclusion(group)
+    }
+    group.signal.addEventListener('abort', () => queueMicrotask(ended), { once: true })
   }
 
   #received({ token, safe, from, data }: Message<'message'>): void {
@@ -199,6 +230,8 @@ export class Export extends EventEmitter<ExportEvents> {
     }
     const messages = this.#backlog.first(BATCH_MESSAGES, BATCH_BYTES)
     if (messages.length === 0) return false
+    await this.#group!.durability?.confirm()
+    if (!this.#isPositioned) return true
     const appended = await this.#stream.append(messages)
     if (!Number.isInteger(appended) || appended < 0 || appended > messages.length)
       throw new TuttiError('ERR_TUTTI_OPTION', `append must return the number of appended messages, not ${appended}`)
@@ -226,6 +259,10 @@ export class Export extends EventEmitter<ExportEvents> {
     if (!this.emit('failed', error))
       process.emitWarning(`export to ${this.#stream.name}: ${error.message}`, 'TuttiWarning')
   }
+}
+
+async function* exported(messages: AsyncIterable<ChannelMessage>): AsyncGenerator<Exported> {
+  for await (const { token, from, data } of messages) yield { token, from: from.name, data: Buffer.from(data) }
 }
 
 const closed = (name: string) =>

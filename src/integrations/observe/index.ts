@@ -98,7 +98,7 @@ function okText(group: Group): string {
 /** Returns the reason why this member cannot serve its application, if there is one. */
 function problemOf(group: Group): string | undefined {
   const { diskFault, awaitedDisks, health } = group.stats()
-  if (diskFault !== null) return `the disk of this member's log is ${diskFault}`
+  if (diskFault === 'hung' || diskFault === 'full') return `the disk of this member's log is ${diskFault}`
   if (!group.hasQuorum) return `this member has no quorum${health === null ? '' : `: ${healthText(health)}`}`
   // A convicted member may still vote.
   const voters = health?.members.filter(({ condition }) => condition === 'up' || condition === 'behind')

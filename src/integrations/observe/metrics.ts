@@ -78,7 +78,7 @@ const stateSet = (label: string, states: readonly string[], current: string | nu
   states.map(state => ({ labels: { [label]: state }, value: Number(state === current) }))
 
 const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
-const DISK_FAULTS: readonly DiskFault[] = ['hung', 'full']
+const DISK_FAULTS: readonly DiskFault[] = ['hung', 'full', 'damaged']
 
 /** Reasons for which messages have waited for more than half a second. Filled by `watchBlocks`. */
 const blocks = new WeakMap<Group, Set<string>>()

@@ -2,6 +2,7 @@ import type { LogEntry, LogPort } from '../../ports.js'
 import { fromHex, randomId } from '../../wire/bytes.js'
 import { type AgreedView, encodeView } from '../../wire/view-codec.js'
 import { withHeader } from '../checkpoint-state.js'
+import { RESTORED } from '../persistent-state.js'
 import { encodeRecord } from '../record.js'
 import type { ReformOptions } from '../reform.js'
 import { toolWriter } from '../tool-writer.js'
@@ -48,7 +49,7 @@ export async function restore(backup: OpenBackup, log: LogPort, settings: Restor
 function firstView({ view, summary }: OpenBackup, { random, timeOfDayMs, terms }: RestoreSettings): AgreedView {
   const last = portable(view)
   const lineage = randomId(random)
-  const founder = { ...last.members[0], name: '(restored)', incarnation: randomId(random), role: undefined }
+  const founder = { ...last.members[0], name: RESTORED, incarnation: randomId(random), role: undefined }
   return {
     ...last,
     ...terms,

@@ -25,6 +25,6 @@ export async function* copyStoppedLog(disk: Disk, timeOfDayMs: number): AsyncGen
     )
   }
   const log = readerOf(disk, scan)
-  await readPersistentState(log, persisted)
+  await readPersistentState(log, disk.path, persisted)
   yield* copyLog({ group: scan.header?.group ?? disk.path, log, persisted, timeOfDayMs })
 }

@@ -120,6 +120,7 @@ function successor(
   const entering = assignState(
     [...known.map(withRole), ...joining.map(({ peer, profile }) => described(peer, profile))],
     received,
+    incarnation => profiles.get(incarnation)?.isDamaged === true,
   )
   const isShared = hasFeature({ features }, SHARED_STATE)
   const seating = nextSeating(view, entering.filter(stays), servers, knowledge.givenUp, leavers)

@@ -120,6 +120,12 @@ export class RequestedChanges {
     this.#request(nowMs + COLLECT_MS)
   }
 
+  /** The member cannot send its log. */
+  onDamaged(rank: number, nowMs: number): void {
+    const { members } = this.#view
+    if (members.some(({ provider }) => provider === members[rank].incarnation)) this.#request(nowMs)
+  }
+
   giveUpSeat(id: string): void {
     this.#givenUp.add(id)
   }

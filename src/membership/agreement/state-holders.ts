@@ -19,15 +19,21 @@ export const isSoleKeeper = (view: AgreedView, rank: number): boolean =>
  *
  * @param members  of the next view, by seniority
  * @param received  incarnations of the members that have reported that they have the state now
+ * @param isDamaged  such a member provides only if no other can
  */
-export function assignState(members: readonly Peer[], received: ReadonlySet<string>): Peer[] {
+export function assignState(
+  members: readonly Peer[],
+  received: ReadonlySet<string>,
+  isDamaged: (incarnation: string) => boolean = () => false,
+): Peer[] {
   const hold = (peer: Peer): Peer => ({ ...peer, state: 'held', provider: null })
   const known = members.map(peer => (peer.state === 'awaited' && received.has(peer.incarnation) ? hold(peer) : peer))
   if (!known.some(({ state }) => state === 'held')) {
     const first = known.findIndex(({ state }) => state === 'awaited')
     if (first >= 0) known[first] = hold(known[first])
   }
-  const holders = known.filter(({ state }) => state === 'held').map(({ incarnation }) => incarnation)
+  const all = known.filter(({ state }) => state === 'held').map(({ incarnation }) => incarnation)
+  const holders = all.every(isDamaged) ? all : all.filter(each => !isDamaged(each))
   const isServed = ({ state, provider }: Peer) => state !== 'awaited' || holders.includes(provider ?? '')
   return known.map((peer, i) => (isServed(peer) ? peer : { ...peer, provider: holders[i % holders.length] }))
 }

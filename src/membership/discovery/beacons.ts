@@ -14,6 +14,7 @@ import type { Merge } from '../agreement/requested-changes.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { compareWeight, type LineageClaim, PROVISIONAL_FORKS, precedes, weightOf } from '../quorum/precedence.js'
 import type { ViewWatch } from '../view-watch.js'
+import { leasedEra, Rivals } from './rivals.js'
 
 /** How long a request to join another lineage counts. The lineage may be gone after that. */
 const WANTED_MS = 1_000
@@ -70,6 +71,7 @@ export class Beacons {
   #laterViewFromMs = 0
   #laterViewAtMs = Number.NEGATIVE_INFINITY
 
+  readonly #rivals = new Rivals()
   #conflictAtMs = Number.NEGATIVE_INFINITY
 
   constructor(send: MembershipEffects['send'], options: MembershipOptions) {
@@ -152,6 +154,7 @@ export class Beacons {
    * - 'join': request to join its lineage.
    * - 'excluded': this member's own lineage has moved on without it.
    * - 'conflict': each side has logged messages that the other one lacks, so neither may end.
+   * - 'rival', 'stop': this lineage runs twice, and the other side or this one must stop.
    * - 'outdated': the other lineage lacks a feature on which this one relies.
    * - 'give up': abandon this provisional lineage, and wait for the other one like a new process.
    */
@@ -160,7 +163,7 @@ export class Beacons {
     watch: ViewWatch,
     areMissingDead: boolean,
     nowMs: number,
-  ): 'ignore' | 'join' | 'excluded' | 'conflict' | 'outdated' | 'give up' {
+  ): 'ignore' | 'join' | 'excluded' | 'conflict' | 'rival' | 'stop' | 'outdated' | 'give up' {
     const claim = claimIn(beacon)
     const theirs = claim.lineage
     const { lineage: ours, origin, id, logged, seats } = watch.view
@@ -174,6 +177,8 @@ export class Beacons {
       return beacon.hasHistory && this.#mayReport(nowMs) ? 'conflict' : 'ignore'
     }
     if (theirs === ours) {
+      const step = this.#rivals.onBeacon(leasedEra(watch, nowMs), beacon.era ?? undefined, nowMs)
+      if (step !== undefined) return step === 'stop' ? step : this.#mayReport(nowMs) ? 'rival' : 'ignore'
       // Only a later view counts. In the same view another member may have a quorum that needs this one: 1. This member
       // gives up its incarnation. 2. The quorum of the view is gone.
       return (beacon.view ?? 0) > id && this.#isLeftBehind(watch.hasQuorum, nowMs) ? 'excluded' : 'ignore'
@@ -277,6 +282,7 @@ export class Beacons {
         hasHistory,
         substance,
         marks,
+        era: leasedEra(watch, nowMs),
         survivor,
       },
     }

@@ -332,6 +332,7 @@ export class Discovery {
     if (nowMs < this.#deadlineMs) return false
     // While this process paused, others may have founded the group. Their packets are still to be read.
     if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#foundAtMs = Math.max(this.#foundAtMs, nowMs + SEARCH_MS)
+    if (this.#options.disk.isDamaged) this.#defer(nowMs)
     if (nowMs >= this.#foundAtMs) return true
     this.#deadlineMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
     this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)

@@ -9,13 +9,15 @@ const { SOUND, DOUBTFUL, FAILED } = tutti.Suspect.Disk
 export interface DiskHealth {
   /** The disk is full, or a call to it is overdue. */
   readonly isDoubtful: boolean
-  /** It has been degraded for longer than `log.timeoutMs`. */
+  /** It has been degraded for longer than `log.timeoutMs`, or its log is to be replaced. */
   readonly hasFailed: boolean
   /** Not even a vote can be stored. */
   readonly isHung: boolean
+  /** A part of the log cannot be read. */
+  readonly isDamaged: boolean
 }
 
-export const SOUND_DISK: DiskHealth = { isDoubtful: false, hasFailed: false, isHung: false }
+export const SOUND_DISK: DiskHealth = { isDoubtful: false, hasFailed: false, isHung: false, isDamaged: false }
 
 /**
  * Tracks the disk health of a view's members. A member whose disk has failed asks to be excluded, if the others can

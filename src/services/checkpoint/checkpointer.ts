@@ -135,7 +135,7 @@ export class Checkpointer {
 
   /** Size of the states in the newest checkpoint. */
   lastBytes(): Promise<number> {
-    return this.#inTurn(async () => {
+    return this.inTurn(async () => {
       if (this.#lastBytes !== undefined) return this.#lastBytes
       let bytes = 0
       for await (const chunk of (await this.#last())?.chunks ?? []) bytes += chunk.length
@@ -144,13 +144,11 @@ export class Checkpointer {
     })
   }
 
-  /**
-   * Runs `act` with the result of `lastBytes`, while no checkpoint is being written. `idle` and `close` wait for it.
-   */
+  /** Like `inTurn`, with the result of `lastBytes`. */
   alone<T>(act: (lastBytes: number) => Promise<T>): Promise<T> {
     const lastBytes = this.lastBytes()
     lastBytes.catch(() => {})
-    return this.#inTurn(async () => act(await lastBytes))
+    return this.inTurn(async () => act(await lastBytes))
   }
 
   /** Resolves with the index of the newest checkpoint on disk. @param given  Default: the result of `state.snapshot` */
@@ -162,20 +160,21 @@ export class Checkpointer {
     // A checkpoint without the application's state would take its messages away.
     if (isStateless && persisted.applicationIndex > 0) throw needsState()
     if (isIncomplete || this.#application.isUnsettled())
-      return this.#inTurn(async () => ({ index: (await this.#last())?.states.index ?? 0 }))
+      return this.inTurn(async () => ({ index: (await this.#last())?.states.index ?? 0 }))
     if (given !== undefined) checkIndex(given.index, persisted.index)
     const index = given?.index ?? (isStateless ? this.#deliveredIndex : this.#application.position())
     const data = Promise.resolve(given?.data ?? (isStateless ? undefined : this.#snapshot()))
     // The promise may reject while an earlier checkpoint is written.
     data.catch(() => {})
-    return this.#inTurn(async () => {
+    return this.inTurn(async () => {
       const draft = { index, data: await data, fromSnapshot: given === undefined }
       if (persisted.last === undefined) throw new TuttiError('ERR_TUTTI_LOG', 'the log has no view yet')
       const before = await this.#last()
       // The new file would replace one that is being read.
       const isInUse = !this.#advances(index, before) && this.#journal.isCheckpointRetained
       if (before !== undefined && (before.states.index > index || isInUse)) return { index: before.states.index }
-      if (index > this.#deliveredIndex) return { index: before?.states.index ?? 0 }
+      if (index > this.#deliveredIndex || persisted !== this.#journal.persisted)
+        return { index: before?.states.index ?? 0 }
       const replicas = await this.#replicas.collect()
       for (const name of replicas.pinning) this.#warnings.pinned(name)
       return { index: (await this.#write(draft, replicas, before)) ? index : (before?.states.index ?? 0) }
@@ -189,7 +188,7 @@ export class Checkpointer {
     const hasState = this.#options.state !== undefined
     const { lastCut } = persisted
     persisted.records.mark()
-    const outcome = await this.#inTurn(async () => {
+    const outcome = await this.inTurn(async () => {
       // Messages are logged up to a turn before they are delivered.
       await this.#context.nextTurn()
       const before = await this.#last()
@@ -202,7 +201,7 @@ export class Checkpointer {
     // Outside the queue: an application that does not read must not hold up `checkpoint`, `leave` or a transfer.
     const draft = await this.#draftBetweenEvents()
     if (draft === undefined || this.isClosed) return 'later'
-    return this.#inTurn(async () => {
+    return this.inTurn(async () => {
       const before = await this.#last()
       return this.#isExplicit || persisted.lastCut > lastCut ? 'later' : this.#writeIfUseful(draft, before)
     })
@@ -215,7 +214,7 @@ export class Checkpointer {
   receive(states: SavedStates, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { persisted, last } = this.#journal
     const { state, witness } = this.#options
-    return this.#inTurn(async () => {
+    return this.inTurn(async () => {
       await this.#store(states, last, chunks, () => !this.isClosed)
       if (persisted.isUndone(last)) return
       persisted.rebase(states)
@@ -231,7 +230,7 @@ export class Checkpointer {
    */
   adopt(fetch: (after: number, upTo: number) => Promise<ForeignCheckpoint>): Promise<boolean> {
     const { persisted } = this.#journal
-    return this.#inTurn(async () => {
+    return this.inTurn(async () => {
       const before = await this.#last()
       if (this.isClosed || this.#journal.isIncomplete) return false
       const { states, chunks } = await fetch(before?.states.index ?? 0, persisted.index)
@@ -252,7 +251,8 @@ export class Checkpointer {
     return lastState(this.#journal.port, this.#journal.persisted)
   }
 
-  #inTurn<T>(act: () => Promise<T>): Promise<T> {
+  /** Runs `act` while no checkpoint is being written. `idle` and `close` wait for it. */
+  inTurn<T>(act: () => Promise<T>): Promise<T> {
     const done = this.#idle.then(act)
     this.#idle = done.catch(() => {})
     return done

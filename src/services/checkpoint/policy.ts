@@ -52,6 +52,8 @@ export class CheckpointPolicy {
   poll(): void {
     const { persisted, isIncomplete } = this.#journal
     const { bytes } = persisted.records
+    // An empty log has replaced a damaged one.
+    if (this.#journal.former !== undefined) this.#schedule()
     if (bytes < this.#dueBytes || isIncomplete) return
     if (this.#isBusy) {
       if (this.#checkpoints.awaitsApplication) this.#reportIfLarge('unread', bytes - this.#dueBytes)

@@ -51,7 +51,7 @@ export class CheckpointSupplier {
   }
 
   #failed(cause: unknown): false {
-    if (!this.#checkpoints.isClosed)
+    if (!this.#checkpoints.isClosed && !this.#context.journal!.heals(cause))
       this.#context.reporter.alert(stateError('a checkpoint could not be sent to a witness', cause))
     return false
   }

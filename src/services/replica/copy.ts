@@ -17,6 +17,7 @@ import {
   stepsOf,
 } from './machine.js'
 import type { ChangeOrigin, Machine } from './options.js'
+import { FOLLOWS } from './options.js'
 import type { ReplicaLog } from './replica-log.js'
 import { restore, type StateSnapshot, snapshotOf } from './snapshot.js'
 import { IncomingSnapshot } from './snapshot-exchange.js'
@@ -259,7 +260,7 @@ export class Copy {
     const backlog = this.#backlog
     // An exclusion may have come between a custom state's `initial` and its record.
     const isBlank = this.version === null || (this.version.count === 0 && this.machine instanceof CustomMachine)
-    const since = isBlank ? undefined : this.#suspendedAt
+    const since = isBlank || this.machine[FOLLOWS] ? undefined : this.#suspendedAt
     void this.#load('initial failed, or the log cannot be read', async () => {
       await log.whenComplete(upTo)
       if (since?.view.logged && log.has(since.view, since.index)) {
@@ -295,7 +296,8 @@ export class Copy {
     try {
       data = await read()
     } catch (error) {
-      return isWanted() ? this.fail(failure, error) : undefined
+      // The member steps out to replace a damaged log, and then loads the copy again.
+      return isWanted() && !this.#context.journal?.heals(error) ? this.fail(failure, error) : undefined
     }
     const { budget } = this.#context
     // A pass that does not shorten the backlog is the last one: the writers are faster than these slices.

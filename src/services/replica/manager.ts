@@ -28,6 +28,7 @@ import { NoticeStream } from './notice-stream.js'
 import { OpenState, type StateRegistry } from './open-state.js'
 import { checkReplicaOptions } from './option-checks.js'
 import type { ChangeOptions, Machine, StateMachine } from './options.js'
+import { FOLLOWS } from './options.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
@@ -156,9 +157,17 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   collect(): Promise<CollectedStates> {
     return this.log!.collect(
-      () => this.copies().flatMap(copy => (copy.isCurrent ? copy.snapshot() : [])),
+      () => this.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])),
       name => this.#borrow(name),
     )
+  }
+
+  /** The index covers all messages in the state, so that the checkpoint is void if one of them is an orphan. */
+  #snapshotOf(copy: Copy): ReplicaSnapshot {
+    const snapshot = copy.snapshot()
+    return copy.machine[FOLLOWS]
+      ? { ...snapshot, index: Math.max(snapshot.index, this.context.deliveredIndex) }
+      : snapshot
   }
 
   /** A witness fetches whole checkpoints instead. */

@@ -1,3 +1,4 @@
+import type { ChannelMessage } from '../../log/channel-messages.js'
 import type { Traffic } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
 
@@ -30,6 +31,7 @@ export type Machine = ReplicaOptions<unknown, unknown>
 
 /** Marks the state of an integration, whose copies include local data, and so are neither recorded nor compared. */
 export const APPROXIMATE: unique symbol = Symbol('approximate')
+export const FOLLOWS: unique symbol = Symbol('follows')
 
 /** A state with a copy at each member, which only messages in total order change. */
 export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
@@ -69,6 +71,8 @@ export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
   enterView?(state: State, members: readonly Member[]): boolean
   /** @internal These take the place of `apply` and `decoder` for what is read from the log. */
   inReplay?: Pick<ReplicaOptions<State, Change>, 'apply' | 'decoder'>
+  /** @internal The state includes the messages of a channel. When it is loaded, `take` gets those in the log. */
+  [FOLLOWS]?: { readonly tag: number; take(messages: AsyncIterable<ChannelMessage>): Promise<void> }
   /** @internal */
   extension?: Extension<State, Change>
   /** @internal A change without an effect. Where all members can, they order it without counting or applying it. */

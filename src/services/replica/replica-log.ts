@@ -1,4 +1,5 @@
 import { attempt, messageOf } from '../../errors.js'
+import type { ChannelMessage } from '../../log/channel-messages.js'
 import { channelMessages } from '../../log/channel-messages.js'
 import {
   firstState,
@@ -22,6 +23,7 @@ import { builtInMachine } from './built-in.js'
 import { applyChange, type ChangeFaults, type EncodedChange, type IndexedState, replaying, stepsOf } from './machine.js'
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
 import type { Machine } from './options.js'
+import { FOLLOWS } from './options.js'
 import { isRequest } from './request.js'
 import { isExtended, restore, snapshotOf } from './snapshot.js'
 
@@ -143,8 +145,19 @@ export class ReplicaLog {
           this.fitFormat(machine, applyChange(machine, loaded, event.change, faults))
         } else if (event.index > (loaded?.index ?? 0)) [loaded, dropIndex] = [undefined, event.index]
       })
+      await machine[FOLLOWS]?.take(this.#messagesOf(machine[FOLLOWS].tag, upTo))
       return loaded ?? { state: machine.initial(), index: dropIndex, isNew: true }
     })
+  }
+
+  /** The messages of a channel that the log still has, up to that index. */
+  async *#messagesOf(tag: number, upTo: number): AsyncGenerator<ChannelMessage> {
+    const { port, persisted, last } = this.#journal
+    const from = this.#journal.recordOf(persisted.trimmedIndex) + 1
+    for await (const message of channelMessages(port, persisted, tag, { from, upTo: last })) {
+      if (message.index > upTo) return
+      yield message
+    }
   }
 
   /** Visits the changes of a state after index `after`. Returns false if they do not bring such a copy up to date. */

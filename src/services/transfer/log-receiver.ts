@@ -63,8 +63,13 @@ export class LogReceiver {
     // A checkpoint that is under way changes the part of the log that this member can keep.
     await checkpoints.idle
     if (this.#isOver) return
-    const last = persisted.last?.view
-    const end = [last?.lineage ?? '', last?.id ?? 0, persisted.index, persisted.checkpointIndex] as const
+    const { former } = journal
+    const last = former?.view ?? persisted.last?.view
+    // A checkpoint beyond its last message makes the provider replace a log, and still say how much of it was valid.
+    const indexes: [number, number] = former?.view
+      ? [former.index, former.index + 1]
+      : [persisted.index, persisted.checkpointIndex]
+    const end = [last?.lineage ?? '', last?.id ?? 0, ...indexes] as const
     await host.request(host.knowsTags ? ['since', ...end, last?.tag ?? 0] : ['after', ...end])
     /**
      * Later messages are known not to be the group's. If the log is merely too old, the provider cannot confirm any of

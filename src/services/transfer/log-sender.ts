@@ -1,5 +1,5 @@
 import { lastState } from '../../log/checkpoint-state.js'
-import type { HistoryEntry } from '../../log/history.js'
+import type { HistoryRecord } from '../../log/history.js'
 import { history } from '../../log/history.js'
 import type { LoggedView } from '../../log/persistent-state.js'
 import { encodeRecord } from '../../log/record.js'
@@ -114,7 +114,7 @@ export class LogSender {
     // A checkpoint may have replaced the records of these views.
     for (const view of views.slice(kept > 0 ? at + 1 : Math.max(first, 0), first + 1))
       await to.sendRecord(...viewRecord(view))
-    const isMissing = ({ messages }: HistoryEntry): boolean => messages === undefined || messages.last > begin
+    const isMissing = ({ messages }: HistoryRecord): boolean => messages === undefined || messages.last > begin
     await this.#giveRecords(to, views[first]?.number ?? boundary, boundary - 1, isMissing)
   }
 
@@ -124,7 +124,7 @@ export class LogSender {
     await new Promise<void>(resolve => journal.whenDelivered(upTo, resolve))
     const last = journal.last
     await journal.whenWritten(last)
-    const isMissing = ({ messages }: HistoryEntry): boolean =>
+    const isMissing = ({ messages }: HistoryRecord): boolean =>
       messages !== undefined && messages.last > after && messages.index <= upTo
     await this.#giveRecords(to, journal.recordOf(after), last, isMissing)
   }
@@ -134,7 +134,7 @@ export class LogSender {
     to: LogLink,
     after: number,
     upTo: number,
-    isMissing: (entry: HistoryEntry) => boolean,
+    isMissing: (entry: HistoryRecord) => boolean,
   ): Promise<void> {
     for await (const entries of history(this.#journal.port, this.#journal.persisted, after, upTo)) {
       if (!to.isOpen) return

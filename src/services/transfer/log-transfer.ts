@@ -81,7 +81,7 @@ export class LogTransfer implements Transfer {
     this.#sender = new LogSender(journal, this.checkpoints, {
       link: (to, isWanted) => this.#linkToJoiner(to, isWanted),
       confirm: () => succeeds(durability.confirm()),
-      failed,
+      failed: error => (journal.heals(error) && !this.#isSoleProvider) || failed(error),
     })
   }
 
@@ -91,6 +91,19 @@ export class LogTransfer implements Transfer {
 
   get receivedBytes(): number {
     return this.#receiver?.receivedBytes ?? 0
+  }
+
+  get #isSoleProvider(): boolean {
+    const { viewTag, engine } = this.#context
+    return viewTag !== undefined && engine.view.members.filter(({ state }) => state === 'held').length === 1
+  }
+
+  /** A joiner slows the senders down to catch up. Where a majority confirms, it must not stop them (M4). */
+  readonly #limitThrottle = (): void => {
+    const { viewTag, engine, driver } = this.#context
+    if (viewTag === undefined || engine.view.confirm === undefined || !this.#journal.isIncomplete) return
+    this.#journal.unthrottle()
+    driver.schedule(engine.view.failureTimeoutMs / 3, this.#limitThrottle)
   }
 
   /** Index of the last message that the application's state can contain now. */
@@ -115,6 +128,7 @@ export class LogTransfer implements Transfer {
     this.#sender.installed(receivers, boundary, isFirst)
     this.#exchange.fetcher.installed(view)
     if (provider === null) return this.#complete()
+    this.#limitThrottle()
     // The others can agree on a view before they learn that this member has the log.
     if (!isFirst && (this.provider?.incarnation ?? provider) === provider) return
     // Otherwise the application could receive new events before the older ones that this member lacks.

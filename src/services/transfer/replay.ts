@@ -1,7 +1,7 @@
 import { type DeliveredEvent, Delivery } from '../../delivery.js'
 import { stateError, TuttiError } from '../../errors.js'
 import { applicationChunks, type LoadedState, lastState } from '../../log/checkpoint-state.js'
-import type { HistoryEntry } from '../../log/history.js'
+import type { HistoryRecord } from '../../log/history.js'
 import { history } from '../../log/history.js'
 import { firstMessagesOf, MESSAGES_HEAD_BYTES, senderIn } from '../../log/messages-record.js'
 import { CatchUpThrottle } from '../../runtime/catch-up-throttle.js'
@@ -188,7 +188,7 @@ export class Replay {
     return [recovered, ...first]
   }
 
-  #advance(entries: readonly HistoryEntry[]): void {
+  #advance(entries: readonly HistoryRecord[]): void {
     const bytes = entries.reduce((sum, { record }) => sum + record.body.length, 0)
     this.#readBytes += bytes
     if (this.#throttle === null) this.#endThrottleIfIdle()
@@ -251,7 +251,7 @@ export class Replay {
   }
 
   /** The messages of a record that the application has not received, or null. */
-  #deliveryOf({ record, view, messages }: HistoryEntry, reading: Reading): Delivery | null {
+  #deliveryOf({ record, view, messages }: HistoryRecord, reading: Reading): Delivery | null {
     if (view === undefined || messages?.channel !== 0) return null
     const { rank, safe, index } = messages
     const end = Math.min(messages.last, reading.lastIndex)

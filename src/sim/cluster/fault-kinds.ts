@@ -22,6 +22,7 @@ export const WEIGHTS = {
   'hung disk': 2,
   'full disk': 2,
   'failing disk': 2,
+  'damaged log': 4,
 } as const
 
 export type ClusterFault = keyof typeof WEIGHTS

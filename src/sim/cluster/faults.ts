@@ -1,6 +1,8 @@
 import type { TuttiError } from '../../errors.js'
 import type { SendOptions } from '../../runtime/send-options.js'
 import { lacks } from '../abilities.js'
+import type { Damage } from '../damage.js'
+import { DAMAGES, damageFile, logFilesOf } from '../damage.js'
 import type { SeededRandom } from '../random.js'
 import type { SimDisk } from '../sim-disk.js'
 import type { SimCluster } from './cluster.js'
@@ -74,6 +76,8 @@ export const isSlowLeave = ({ code }: TuttiError, { hasCongestion }: SimCluster)
 const LEAVE_MS = 8_000
 /** How long a rolling restart waits for a process before it continues with the next. */
 const ROLL_MS = 3_000
+/** A member that was excluded several times waits for up to 30 s. */
+const HEAL_MS = 45_000
 /** How often a flapping link fails, and a process pauses. */
 const REPEATS = 3
 /** A member tries a full disk again within this time. */
@@ -175,7 +179,7 @@ export class FaultInjector<Own extends string = never> {
         because: 'the option `servers` must state the number of servers',
       },
       {
-        faults: ['re-form', 'power cut', 'maintenance', 'shared hosts'],
+        faults: ['re-form', 'power cut', 'maintenance', 'shared hosts', 'damaged log'],
         when: !hasLogs || (options.servers ?? 0) < 3,
         because: 'these test the rules of seats, of which one must be able to fail',
       },
@@ -263,6 +267,7 @@ export class FaultInjector<Own extends string = never> {
     'slow disk': host => this.#breakDisk(host, 'slow'),
     'hung disk': host => this.#breakDisk(host, 'hung'),
     'full disk': host => this.#breakDisk(host, 'full'),
+    'damaged log': host => this.#damageLog(host),
     'failing disk': async host => {
       const process = this.#cluster.process(host)
       if (!process?.isActive) return
@@ -326,6 +331,30 @@ export class FaultInjector<Own extends string = never> {
   #pause(host: string, ms: number): Promise<void> {
     this.#cluster.pause(host, ms)
     return this.#plan.work(ms)
+  }
+
+  /**
+   * Damages a file of a stopped server. The group survives that only while the other logs are whole, and a shortened
+   * log may look valid. So the cluster settles before and afterwards.
+   */
+  async #damageLog(host: string): Promise<void> {
+    const [cluster, random] = [this.#cluster, this.#random]
+    const settle = async (): Promise<boolean> => {
+      for (let ms = 0; ms < HEAL_MS && !cluster.isInOneView; ms += 200) await cluster.sim.run(200)
+      return cluster.isInOneView
+    }
+    const dir = cluster.logOf(host)
+    cluster.heal()
+    if (dir === undefined || !(await settle()) || cluster.process(host)!.lacks('storage')) return
+    await this.#plan.work(2)
+    cluster.crash([host])
+    const disk = cluster.sim.disk(host, dir)
+    const [file, damage] = [random.pick(logFilesOf(disk)), random.pick(Object.keys(DAMAGES) as Damage[])]
+    cluster.note(`${file} of ${host} is ${damage}`)
+    damageFile(disk, file, damage, random.fraction())
+    cluster.start([host])
+    await this.#last()
+    if (!(await settle())) throw new Error(`${host} has not returned with its damaged log`)
   }
 
   async #breakDisk(host: string, state: DiskState): Promise<void> {

@@ -3,6 +3,7 @@ import type { Group } from '../../group/group.js'
 import { openGroup } from '../../group/open-group.js'
 import type { NetworkPort, Ports } from '../../ports.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
+import { hash32 } from '../../wire/checksum.js'
 import { type Ability, lacks } from '../abilities.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating, rotatingNetwork } from '../rotation.js'
@@ -32,6 +33,8 @@ export interface ClusterSite {
   /** For the processes that start from now on. */
   options: DeployedOptions
 }
+
+const CLOCK_OFFSET_MS_MAX = 120_000
 
 /** Faults cause warnings, such as those about late packets with another secret. */
 const SILENT = pino({ enabled: false }, { write() {} })
@@ -118,6 +121,9 @@ export class HostProcess {
     const options = { name: this.host, logger: SILENT, ...joinOptionsOf(cluster, own, this.release) }
     this.options = options
     this.#hasLife = true
+    // Without logs, only the clocks keep tokens rising when all members restart.
+    if (options.log !== undefined)
+      sim.setClock(this.host, (hash32(Buffer.from(`${sim.seed} ${this.id}`)) >>> 0) % CLOCK_OFFSET_MS_MAX)
     const group = await sim.launch(this.host, name, options, (...args) => {
       this.isLaunched = true
       return opener(...args)

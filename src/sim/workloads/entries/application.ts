@@ -43,7 +43,7 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
   constructor(process: HostProcess, stage: EntriesStage, isVisitor: boolean) {
     super(process, stage)
     const lacks = { lacksEntries: process.lacks('entries'), lacksTransfers: lacksTransfers(process) }
-    this.note({ type: 'start', host: process.host, ...lacks })
+    this.note({ type: 'start', host: process.host, lacksGate: process.lacks('storage'), ...lacks })
     void this.#call({ op: 'other' }, async () => {
       const group = await process.join(stage.options).catch((error: TuttiError) => {
         if (!isVisitor || error.code !== 'ERR_TUTTI_VERSION') throw error

@@ -199,8 +199,12 @@ function registerCallsOf(run: Run, { op, call, atMs, returned }: Operation): Reg
   return [{ ...period, fromMs, accepts: value => value === returned.result }]
 }
 
-/** Whether a read has seen a write that was never confirmed, just before several processes ended. */
+/** Before 0.5: whether a read has seen a write that was never confirmed, just before several processes ended. */
 function mayHaveReadOrphan({ history, calls }: Run, read: EntriesRecord<'return'>): boolean {
+  const hasEnded = (process: string): boolean =>
+    history.all('stop', process).some(({ atMs }) => atMs < read.atMs - UNSYNCED_MS_MAX)
+  if (!history.all('start').some(start => start.lacksGate && isBefore(start, read) && !hasEnded(start.process)))
+    return false
   const isSource = ({ op, key, call }: Operation): boolean =>
     key === REGISTER && (op === 'delete' ? read.result === undefined : read.result === call)
   const stops = history.all('stop').filter(({ atMs }) => atMs >= read.atMs && atMs <= read.atMs + UNSYNCED_MS_MAX)

@@ -33,7 +33,7 @@ export interface Lacks {
 
 export type EntriesObservation =
   | ProcessObservation
-  | ({ readonly type: 'start'; readonly host: string } & Lacks)
+  | ({ readonly type: 'start'; readonly host: string; readonly lacksGate?: boolean } & Lacks)
   /** The holder of the lock has made that read, or has had that write confirmed while its lease was valid. */
   | { readonly type: 'held'; readonly call: number; readonly token: bigint }
   /** The sum of the balances in the map, or in the copy that a watcher keeps. */

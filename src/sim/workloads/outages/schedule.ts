@@ -30,7 +30,7 @@ const EXEMPTIONS: readonly Exemption[] = [
     faults: [...MAJORITY_FAULTS, 'restart with a late network', 'graceful restart'],
     because: 'the oracle must follow each host and process, so crashes, reboots and leaves have their own versions',
   },
-  { faults: ['failing disk'], because: 'the oracle counts a disk as working, bad or lost' },
+  { faults: ['failing disk', 'damaged log'], because: 'the oracle counts a disk as working, bad or lost' },
 ]
 const COMMON_FAULTS = CLUSTER_FAULTS.filter(fault => !EXEMPTIONS.some(({ faults }) => faults.includes(fault)))
 /** An own fault replaces the common one of the same name. */

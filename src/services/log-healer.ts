@@ -1,0 +1,147 @@
+import type { TuttiError } from '../errors.js'
+import { withoutRemedy } from '../log/disk.js'
+import { PersistentState } from '../log/persistent-state.js'
+import type { LogPort } from '../ports.js'
+import type { MemberContext } from '../runtime/context.js'
+import type { DiskWatch, LogCondition } from '../runtime/disk-watch.js'
+import type { MemberReport } from '../types.js'
+import { hasFeature, STORAGE } from '../wire/features.js'
+import { isSeatMajority } from '../wire/seats.js'
+import type { Checkpointer } from './checkpoint/checkpointer.js'
+
+/** With fewer seats, the others are no majority. */
+const SERVERS_MIN = 3
+const SURVEY_MS = 500
+/** A member answers once a second. */
+const REPORT_VALID_MS = 1_800
+/** How long `join` waits for the others. */
+const START_MS_MAX = 30_000
+
+/** Whether a member could replace that log by the others'. */
+export const isHealable = (log: LogPort, servers = 0): boolean => log.renew !== undefined && servers >= SERVERS_MIN
+
+type Phase =
+  | { readonly is: 'sound' | 'renewing' }
+  /** The member stays while the others need it, and then asks to be excluded. */
+  | { readonly is: 'serving' | 'stepping out' }
+  /** The log did not open, so the member has no view and no vote. */
+  | { readonly is: 'starting'; readonly damage: TuttiError; readonly untilMs: number }
+
+const CONDITIONS: Readonly<Record<Phase['is'], LogCondition>> = {
+  sound: 'sound',
+  serving: 'damaged',
+  'stepping out': 'retired',
+  starting: 'retired',
+  renewing: 'retired',
+}
+
+/**
+ * Replaces a damaged log. Once a majority of the seats has whole logs without this member, it sets its files aside, and
+ * joins like a server with a new disk. Not sooner: the damaged log may be needed for the quorum, or be the best copy.
+ */
+export class LogHealer {
+  readonly #context: MemberContext
+  readonly #checkpoints: Checkpointer
+  readonly #disk: DiskWatch
+  readonly #failed: (error: TuttiError) => void
+  #phase: Phase = { is: 'sound' }
+  /** By seat: the last report of its server. */
+  readonly #reports = new Map<string, { readonly report: MemberReport; readonly atMs: number }>()
+
+  /** @param failed  ends the member */
+  constructor(context: MemberContext, checkpoints: Checkpointer, disk: DiskWatch, failed: (error: TuttiError) => void) {
+    this.#context = context
+    this.#checkpoints = checkpoints
+    this.#disk = disk
+    this.#failed = failed
+  }
+
+  /** The log did not open, and the member has started with an empty state. */
+  onUnopened(damage: TuttiError): void {
+    this.#begin({ is: 'starting', damage, untilMs: this.#context.clock.now() + START_MS_MAX }, damage)
+  }
+
+  /** A read has met damage. Returns whether that will heal. */
+  onDamage(damage: TuttiError): boolean {
+    if (this.#phase.is !== 'sound') return true
+    const { port, persisted } = this.#context.journal!
+    const view = persisted.last?.view
+    if (view === undefined || !hasFeature(view, STORAGE) || !isHealable(port, view.seats?.length)) return false
+    this.#begin({ is: 'serving' }, damage)
+    return true
+  }
+
+  onReport(report: MemberReport): void {
+    if (this.#phase.is === 'sound' || report.seat === undefined) return
+    this.#reports.set(report.seat, { report, atMs: this.#context.clock.now() })
+    this.#review()
+  }
+
+  /** The group has excluded this member. Returns the state of the new log, if the next incarnation has one. */
+  onExcluded(): PersistentState | undefined {
+    if (this.#phase.is !== 'stepping out') return undefined
+    const empty = new PersistentState()
+    void this.#renew(empty)
+    return empty
+  }
+
+  #begin(phase: Phase, { message }: TuttiError): void {
+    const plan = 'This member replaces its log as soon as a majority of the servers runs without it.'
+    this.#context.reporter.warn('TUTTI_LOG_DAMAGED', `${withoutRemedy(message)} ${plan}`)
+    this.#enter(phase)
+    this.#context.driver.schedule(0, this.#survey)
+  }
+
+  #enter(phase: Phase): void {
+    this.#phase = phase
+    this.#disk.onCondition(CONDITIONS[phase.is])
+  }
+
+  readonly #survey = (): void => {
+    const { driver, clock } = this.#context
+    const phase = this.#phase
+    if (phase.is === 'sound' || phase.is === 'renewing') return
+    if (phase.is === 'starting' && clock.now() >= phase.untilMs) return this.#failed(phase.damage)
+    driver.survey()
+    driver.schedule(SURVEY_MS, this.#survey)
+    this.#review()
+  }
+
+  #review(): void {
+    const { clock, engine, journal, lifecycle } = this.#context
+    if (this.#phase.is === 'renewing' || lifecycle.isLeaving) return
+    for (const [seat, { atMs }] of this.#reports) if (clock.now() - atMs > REPORT_VALID_MS) this.#reports.delete(seat)
+    const sound = [...this.#reports.values()].map(({ report }) => report).filter(isSound)
+    const isDispensable = sound.some(report => isMajority(sound, report))
+    if (this.#phase.is === 'starting') return isDispensable ? void this.#renew(journal!.persisted) : undefined
+    // Only a member of a view can be excluded.
+    this.#enter({ is: isDispensable && engine.status.hasView ? 'stepping out' : 'serving' })
+    if (sound.length > 0) engine.handOverJoiners!(clock.now())
+  }
+
+  async #renew(empty: PersistentState): Promise<void> {
+    const { journal, reporter, lifecycle } = this.#context
+    this.#enter({ is: 'renewing' })
+    try {
+      const aside = await this.#checkpoints.inTurn(() => journal!.renew(empty))
+      const fate = `the damaged log is now in ${aside}, and this member receives that of the others`
+      reporter.warn('TUTTI_LOG_REPLACED', `${fate}: check the disk, and delete that folder once the member is back`)
+      this.#reports.clear()
+      this.#enter({ is: 'sound' })
+    } catch (error) {
+      if (!lifecycle.isClosed) this.#failed(error as TuttiError)
+    }
+  }
+}
+
+/** A voter has the whole log. */
+const isSound = ({ voter, diskFault, standing }: MemberReport): boolean =>
+  voter === true && diskFault === undefined && standing?.hasQuorum === true
+
+/** Whether these servers hold a majority of the seats in the view of one of them, and no seat is changing hands. */
+function isMajority(servers: readonly MemberReport[], { seats = [], place, servers: stated }: MemberReport): boolean {
+  const present = servers.filter(each => each.place?.lineage === place?.lineage && each.place?.view === place?.view)
+  // A report has only as many seats as fit into it.
+  if (2 * present.length <= (stated?.expected ?? 0)) return false
+  return !seats.some(({ isFormer }) => isFormer) && isSeatMajority({ seats }, present)
+}
