@@ -31,21 +31,17 @@ import type { Mode, ModeHost, ModeServices } from './mode.js'
 import { SizeWarnings } from './size-warnings.js'
 
 /** @param visited  see `readPersistentState` */
-export async function openCrashTolerantMode(
-  options: CheckedOptions,
-  log: LogPort | undefined,
-  visited?: PersistentState,
-): Promise<Mode> {
+export async function openLoggedMode(options: CheckedOptions, log: LogPort, visited?: PersistentState): Promise<Mode> {
   try {
-    return new CrashTolerantMode(log && (await readPersistentState(log, options.log?.dir ?? 'DIR', visited)))
+    return new CrashTolerantMode(await readPersistentState(log, options.log?.dir ?? 'DIR', visited))
   } catch (error) {
-    if (!isDamage(error) || !isHealable(log!, options.servers)) throw error
+    if (!isDamage(error) || !isHealable(log, options.servers)) throw error
     return new CrashTolerantMode(new PersistentState(), error)
   }
 }
 
 /** The ordinary mode, in which members may crash but do not lie. */
-class CrashTolerantMode implements Mode {
+export class CrashTolerantMode implements Mode {
   readonly plainTag = undefined
   readonly mayLie = false
   persisted: PersistentState | undefined

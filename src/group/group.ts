@@ -202,7 +202,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#gate =
       trusting &&
       new DurableGate(context, trusting.durability, {
-        pass: (batch, hasView) => this.#deliver(batch, hasView),
+        pass: (batch, hasView, decided) => this.#deliver(batch, hasView, decided),
         onGap: () => trusting.replicas.abandon(),
       })
     this.#messaging = {
@@ -549,8 +549,9 @@ export class Group extends Messenger<GroupEvents> {
     this.leave().catch(() => {})
   }
 
-  #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean): void {
-    this.#sends.settle(batch, this.#context.engine.self.incarnation)
+  /** @param decided  see `GateOutlet` */
+  #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean, decided = batch): void {
+    this.#sends.settle(decided, this.#gate?.next)
     const calls = this.#services.trusting?.calls
     if (calls?.isAnswering) for (const part of calls.split(batch)) this.#dispatch(part, hasView)
     else this.#dispatch(batch, hasView)

@@ -6,7 +6,7 @@ import type { JoinOptions } from '../runtime/join-options.js'
 import { type CheckedOptions, checkOptions, checkRoomForSeal } from '../runtime/options.js'
 import { warnOfIgnoredOption } from '../unknown-options.js'
 import type { openByzantineMode } from './byzantine.js'
-import { openCrashTolerantMode } from './crash-tolerant.js'
+import { CrashTolerantMode, openLoggedMode } from './crash-tolerant.js'
 import { Group } from './group.js'
 import type { Mode } from './mode.js'
 
@@ -53,7 +53,9 @@ export async function openChecked(
   try {
     checkRoomForSeal(options, ports)
     if (options.byzantine !== undefined) mode = await (openByzantine ?? (await importByzantineMode()))(options, ports)
-    else mode = await openCrashTolerantMode(options, ports.log, visited)
+    else
+      mode =
+        ports.log === undefined ? new CrashTolerantMode(undefined) : await openLoggedMode(options, ports.log, visited)
     if (mode.persisted?.isSalvaged) throw salvaged(options.log?.dir)
     if (signal?.aborted) throw aborted(signal)
   } catch (error) {

@@ -1,9 +1,9 @@
 import type { SendProgress } from '../contract/events.js'
-import type { DeliveredEvent, StateEvent } from '../delivery.js'
+import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
 import { TuttiError } from '../errors.js'
 import type { Order, View } from '../types.js'
 import { isSafeClass } from '../wire/order.js'
-import { distance, later } from '../wire/seqno.js'
+import { distance, later, plus } from '../wire/seqno.js'
 import { Fifo } from './fifo.js'
 import { orderNameOf } from './send-options.js'
 import type { PendingSend, Sent } from './send-queue.js'
@@ -88,8 +88,12 @@ export class InFlight {
     return sent
   }
 
-  /** Resolves the safe sends that `batch` delivers. @param incarnation  this member's */
-  settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string): void {
+  /**
+   * Resolves the safe sends that `batch` delivers.
+   * @param incarnation  this member's
+   * @param held  the next delivery, if it is held back. The sends in its first packet wait for it
+   */
+  settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string, held?: Delivery): void {
     for (const event of batch) {
       if (event.type === 'view') {
         this.#settleAll()
@@ -103,7 +107,8 @@ export class InFlight {
         event.from.incarnation === incarnation
       ) {
         this.#forget(event.last)
-        if (event.safe !== false) this.#settleUpTo(event.order, event.last)
+        const isPartial = held?.from === event.from && held.first === event.last
+        if (event.safe !== false) this.#settleUpTo(event.order, isPartial ? plus(event.last, -1) : event.last)
       }
     }
   }

@@ -1,5 +1,5 @@
 import type { EngineEvent } from '../contract/events.js'
-import type { DeliveredEvent, StateEvent } from '../delivery.js'
+import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
 import { PENDING, REFUSED } from '../engine/engine.js'
 import type { TuttiError } from '../errors.js'
 import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
@@ -148,8 +148,8 @@ export class SendManager {
   }
 
   /** See `InFlight.settle`. */
-  settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string): void {
-    this.#inFlightOf(TO_GROUP).settle(batch, incarnation)
+  settle(batch: readonly (DeliveredEvent | StateEvent)[], held?: Delivery): void {
+    this.#inFlightOf(TO_GROUP).settle(batch, this.#context.engine.self.incarnation, held)
   }
 
   /** See InFlight. @param to  the member that is gone; undefined: this member's part in the view has ended */

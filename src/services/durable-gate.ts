@@ -16,8 +16,8 @@ const GATED = channelTag(REPLICAS_CHANNEL)
 const EXEMPT = new Set([DURABILITY_CHANNEL, LOG_CHANNEL, CHECKPOINTS_CHANNEL].map(name => channelTag(name)))
 
 export interface GateOutlet {
-  /** Takes the events that have passed, and can keep the array. */
-  pass(batch: Event[], hasView: boolean): void
+  /** Takes the events that have passed, and can keep the array. @param decided  the same, with dropped changes */
+  pass(batch: Event[], hasView: boolean, decided?: Event[]): void
   /** The replicated states will not get the changes before the next events. */
   onGap(): void
 }
@@ -45,6 +45,12 @@ export class DurableGate {
     this.#context = context
     this.#durability = durability
     this.#outlet = outlet
+  }
+
+  /** The first held event, unless that has no messages. */
+  get next(): Delivery | undefined {
+    const { first } = this.#held
+    return first?.type === 'messages' ? first : undefined
   }
 
   get holdsView(): boolean {
@@ -80,10 +86,14 @@ export class DurableGate {
 
   /** Passes the held events on, up to the first change that is not durable. */
   release(): void {
-    const passed: Event[] = []
-    const views = this.#heldViews
-    while (this.#held.size > 0 && this.#mayPass(this.#held.first!)) passed.push(this.#shift())
-    if (passed.length > 0) this.#outlet.pass(passed, this.#heldViews < views)
+    const mayPass = (): boolean => this.#held.size > 0 && this.#mayPass(this.#held.first!)
+    while (mayPass()) {
+      // Within a batch, listeners and states take turns. So changes and other events go into different ones.
+      const views = this.#heldViews
+      const passed = [this.#shift()]
+      while (mayPass() && isOfStates(this.#held.first!) === isOfStates(passed[0])) passed.push(this.#shift())
+      this.#outlet.pass(passed, this.#heldViews < views)
+    }
   }
 
   /**
@@ -95,14 +105,15 @@ export class DurableGate {
     this.release()
     if (this.#held.size === 0) return
     const { holdsView } = this
+    const decided = this.#held.peek()
     const passed: Event[] = []
     while (this.#held.size > 0) {
       const event = this.#shift()
-      if (event instanceof Delivery && event.channel === GATED) this.#context.unread.consume(event)
+      if (isOfStates(event)) this.#context.unread.consume(event as Delivery)
       else passed.push(event)
     }
     this.#outlet.onGap()
-    this.#outlet.pass(passed, holdsView)
+    this.#outlet.pass(passed, holdsView, decided)
   }
 
   /** Before 0.5: members apply a change on delivery, and only its sender waits for the disks. */
@@ -141,6 +152,8 @@ export class DurableGate {
     return event
   }
 }
+
+const isOfStates = (event: Event): boolean => event instanceof Delivery && event.channel === GATED
 
 /** Whether the event belongs to a view that does not follow this member's last one. */
 const isFreshStart = (event: Event): boolean =>

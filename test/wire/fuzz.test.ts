@@ -587,6 +587,7 @@ describe('an almost valid control packet', () => {
     ['refer: with a port out of range', 'malformed', { refer: { address: '192.0.2.9', port: 65_536 } }],
     ['tally: in a view without sections', 'malformed', { tally: { origins: [1], received: [1], consumed: [1] } }],
     ['moved: of an incarnation that no view has', 'source', { moved: { incarnation: life } }],
+    ['stored: an index that is no integer', 'malformed', { stored: { index: Number.NaN } }],
     ['moved: without an incarnation', 'source', { moved: {} }],
     ['pledge: without seats', 'malformed', { pledge: {} }],
     ['accused: without followers', 'malformed', { accused: { by: 2 } }],

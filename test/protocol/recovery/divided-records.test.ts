@@ -32,10 +32,10 @@ describe('a confirmed message that shares its record with an orphan (R20)', () =
   test('is replayed', () => expect(c.texts).toEqual(['confirmed']))
 
   test('reaches a joiner', async () => {
-    world.crash('a')
-    await world.run(2_000)
-    world.crash('b')
-    await world.restart('b')
+    for (const name of 'ab') {
+      world.crash(name)
+      await world.restart(name)
+    }
     const [d] = await world.restart('d')
     expect(d.group.view.members[0].name).toBe('c')
     expect(d.texts).toEqual(['confirmed'])

@@ -106,15 +106,14 @@ test('a restarted member does not replay its orphans (R10, R12)', async () => {
   expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
 })
 
-test('a map loses its orphans, also if no other member has opened it', async () => {
+test('a map never shows an orphan, also if no other member has opened it', async () => {
   const map = await world.openMap(a)
   await world.until(map.set('kept', 1))
   const b = await orphan(() => map.set('lost', 2))
-  expect([...map.keys()]).toEqual(['kept', 'lost'])
-  const replaced = once(map, 'replaced')
-  expect(await rejoin()).toBe(0)
   expect([...map.keys()]).toEqual(['kept'])
-  await world.until(replaced)
+  expect(await rejoin()).toBe(0)
+  await world.until(map.sync())
+  expect([...map.keys()]).toEqual(['kept'])
   expect([...(await world.openMap(b)).keys()]).toEqual(['kept'])
 })
 

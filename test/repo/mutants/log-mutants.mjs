@@ -123,15 +123,15 @@ export const logMutants = [
   mutant(
     'confirms a durable send when the operating system has it',
     'services/durability.ts',
-    '() => journal.sync(() => this.#tell(sender, answer)))',
-    '() => this.#tell(sender, answer))',
+    'journal?.whenStored(',
+    'journal?.whenDelivered(',
     'services/log',
   ),
   mutant(
     'confirms a durable send when one member has it on disk',
     'services/durability.ts',
-    'this.#electorate.isQuorum(hasFirst)',
-    'this.#electorate.acceptors.some(hasFirst)',
+    'electorate.isQuorum(',
+    'electorate.acceptors.some(',
     'protocol/recovery/rules',
   ),
   mutant(
@@ -200,7 +200,7 @@ export const logMutants = [
   mutant(
     'relies on a checkpoint of a log that is void',
     'log/persistent-state.ts',
-    'if (this.#index === 0) this.from = this.saved = 0',
+    'if (index === 0) at.trimmedIndex = at.checkpointIndex = 0',
     '',
     'log/persistent-state',
   ),
@@ -221,7 +221,7 @@ export const logMutants = [
   mutant(
     'requests the log again that it has just received',
     'runtime/journal.ts',
-    'this.#held !== null && provider !== null',
+    'this.isIncomplete && provider !== null',
     'provider !== null',
     'runtime/journal',
   ),
@@ -242,8 +242,8 @@ export const logMutants = [
   mutant(
     'confirms a message that is not in its log yet (R3)',
     'services/durability.ts',
-    'whenDelivered(index,',
-    'whenDelivered(0,',
+    '?.whenStored(index,',
+    '?.whenStored(0,',
     'protocol/recovery/rules',
   ),
   mutant(
@@ -326,15 +326,15 @@ export const logMutants = [
   mutant(
     're-forms a group at the end of an unfinished replacement',
     'log/persistent-state.ts',
-    'this.#staged ?? this',
+    'staged?.before ?? this',
     'this',
     'protocol/operator/reform-during-transfer',
   ),
   mutant(
     're-forms a group behind its checkpoint',
     'log/persistent-state.ts',
-    'Math.max(index, saved)',
-    'Math.max(index, 0 * saved)',
+    'Math.max(index, checkpointIndex)',
+    'Math.max(index, 0 * checkpointIndex)',
     'protocol/operator/salvage',
   ),
   mutant(

@@ -7,7 +7,7 @@ export const shortPathMutants = [
     ['a request for a report', 'src/view/view-streams.ts', ' || train.flags & ANSWERED', ''],
     ['a packet that waits for its order', 'src/view/view-streams.ts', ' || delivery.hasWaiting', ''],
     ['a report that is due', 'src/view/view-streams.ts', 'if (streams[i].isReportDue) return false', ';'],
-    ['a tail probe', 'src/view/view-streams.ts', '= body\n    this.#isExpected = false', '= body'],
+    ['a tail probe', 'src/view/view-streams.ts', 'this.#isExpected = false\n    if (ack', 'if (ack'],
     ['a send in total order', 'src/view/send-stream.ts', 'return isFifo && ', 'return '],
     ['a heartbeat', 'src/engine/engine.ts', 'this.#router.needsFullTurn ||', ''],
     ['a message to one member', 'src/engine/engine.ts', 'if (to !== null) this.#shortPath = null', ''],

@@ -104,8 +104,9 @@ test('a change that a restart from logs has removed is repeated', async () => {
   const { sim, start, startAll, cutPower } = servers(LOGS)
   const [, , c] = await startAll(SHOP)
   await sim.run(500)
+  for (const name of 'ab') sim.disk(name, LOGS.log.dir).stalling = 'write'
   const sent = c.send(2, { id: 'x' })
-  await sim.runUntil(() => c.state.free === 98)
+  await sim.run(50)
   sim.partition(['c'])
   cutPower('ab')
   const [a] = await Promise.all([...'ab'].map(name => start(name, SHOP)))

@@ -20,6 +20,7 @@ const SCHEDULES = [
   scheduleWith('production', { absentHosts: 3 }, [
     { kind: 'firewall', host: 1, incoming: 'reject', outgoing: 'drop' },
     { kind: 'carrier', hosts: HOSTS },
+    { kind: 'damage', members: ['a'], damage: 'corrupted', share: 0.5 },
   ]),
   scheduleWith('lan', { isSnooping: true }, [
     { kind: 'forgetful-switch', hosts: [2] },

@@ -1,3 +1,4 @@
+import type { Damage } from '../../../src/sim/damage.js'
 import { type Layout, membersOn } from './layout.js'
 
 export type Verdict = 'accept' | 'drop' | 'reject'
@@ -17,6 +18,8 @@ export type Fault =
   | { readonly kind: 'address-renewed' | 'address-changed' | 'interface-deleted' | 'no-arp'; readonly host: number }
   /** The host is off for the first half of the time. Then its members start before its link is up. */
   | { readonly kind: 'reboot'; readonly host: number }
+  /** The member is killed, and a file of its log is damaged. `share` picks the file, and the place in it. */
+  | { readonly kind: 'damage'; readonly members: readonly [string]; readonly damage: Damage; readonly share: number }
   | { readonly kind: 'kill' | 'pause' | 'rolling-restart'; readonly members: readonly string[] }
 
 export const rejects = (fault: Fault): boolean =>

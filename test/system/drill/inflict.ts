@@ -1,4 +1,7 @@
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { isLogFile } from '../../../src/log/segment.js'
+import { DAMAGES } from '../../../src/sim/damage.js'
 import { RECOVERY_MS } from './checkers/progress.js'
 import type { Fault } from './fault.js'
 import { membersOn } from './layout.js'
@@ -53,11 +56,27 @@ async function cause(site: Site, fault: Fault, ms: number): Promise<void> {
     }
     case 'kill':
       return restart(site, fault.members, 'SIGKILL', ms)
+    case 'damage':
+      return site.each(fault.members, async member => {
+        await member.stop('SIGKILL')
+        damageLog(member.logDir, fault)
+        await delay(ms)
+        await member.start()
+      })
     case 'rolling-restart':
       return restart(site, fault.members, 'SIGTERM', ms)
     case 'pause':
       return site.each(fault.members, member => member.pause(ms))
   }
+}
+
+function damageLog(dir: string, { damage, share }: Extract<Fault, { kind: 'damage' }>): void {
+  const names = readdirSync(dir).filter(isLogFile).sort()
+  const path = `${dir}/${names[Math.floor(share * names.length)]}`
+  const bytes = readFileSync(path)
+  const damaged = DAMAGES[damage](bytes, Math.floor(share * bytes.length))
+  if (damaged === undefined) rmSync(path)
+  else writeFileSync(path, damaged)
 }
 
 const restart = (site: Site, names: readonly string[], signal: 'SIGKILL' | 'SIGTERM', downMs: number): Promise<void> =>

@@ -17,7 +17,7 @@ test.each(PROGRAMS)('%s: every fault occurs, also two at once and for longer tha
   const timed = faultsOf(program)
   const kinds =
     'address-changed address-renewed carrier firewall interface-deleted kill no-arp pause reboot rolling-restart'
-  const expected = [...kinds.split(' '), ...(program === 'lan' ? ['forgetful-switch'] : [])]
+  const expected = [...kinds.split(' '), ...(program === 'lan' ? ['forgetful-switch'] : ['damage'])]
   expect(distinct(timed.map(({ fault }) => fault.kind))).toEqual(expected.sort())
   const firewalls = timed.flatMap(({ fault }) => (fault.kind === 'firewall' ? fault.incoming + fault.outgoing : []))
   expect(distinct(firewalls)).toHaveLength(8)

@@ -84,12 +84,17 @@ function drawFault(random: SeededRandom, layout: Layout): Fault {
     { kind: 'rolling-restart', members: names },
   ]
   if (membersOn(layout, [host]).length <= killsMax) faults.push({ kind: 'reboot', host })
+  if (layout.program === 'production')
+    for (const damage of ['corrupted', random.pick(['deleted', 'emptied', 'truncated'] as const)] as const)
+      faults.push({ kind: 'damage', members: [names[0]], damage, share: random.fraction() })
   if (layout.isSnooping) for (const hosts of [[host], HOSTS]) faults.push({ kind: 'forgetful-switch', hosts })
   return random.pick(faults)
 }
 
 /** A process has one fault at a time. Without logs, two faults that kill might together kill a majority. */
 function canOverlap(first: Fault, second: Fault, layout: Layout): boolean {
+  // Until a damaged log has healed, the group needs both of the others.
+  if (first.kind === 'damage' || second.kind === 'damage') return false
   const kills = ({ kind }: Fault) => kind === 'kill' || kind === 'reboot'
   if (layout.program === 'lan' && kills(first) && kills(second)) return false
   return !victimsOf(first, layout).some(name => victimsOf(second, layout).includes(name))

@@ -29,6 +29,10 @@ export class Supervisor {
     this.#journal = journal
   }
 
+  get logDir(): string {
+    return `${this.#folder}/data/${this.#name}`
+  }
+
   get #process(): string {
     return `${this.#name}#${this.#starts}`
   }
