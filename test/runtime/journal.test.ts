@@ -77,3 +77,9 @@ test('a written message is not consumed while the disk is full', async () => {
   disk.full(false)
   expect(consume).toHaveBeenCalledOnce()
 })
+
+test('a view must begin where a complete log ends', async () => {
+  const { journal, install } = await openJournal()
+  journal.persisted.rebase({ index: 5 })
+  expect(() => install(2, null, true)).toThrow('messages and views continue the log')
+})

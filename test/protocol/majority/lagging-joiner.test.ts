@@ -28,3 +28,23 @@ test('a joiner misses no message if it lags behind the checkpoint that it receiv
   await world.run(2_000)
   expect(d.texts).toEqual(['trimmed', 'trimmed too', 'in the checkpoint', 'after it'])
 })
+
+test('a joiner with a slow disk holds a majority up for no longer than the failure timeout (M4)', async () => {
+  const world = new MajorityWorld()
+  const [a] = await world.found(undefined, { state: undefined, limits: { heldBytesMax: 100_000 } })
+  world.disk('c', 'log').delayMs = 4_000
+  world.impair({ delayMs: [5, 5] })
+  expect(await world.longestWrite(a, 6_000, 3_000)).toBeLessThan(1_500)
+})
+
+test('a joiner whose transfer stands still stays, stops no write, and catches up afterwards (M4)', async () => {
+  const world = new MajorityWorld()
+  const [a] = await world.found()
+  world.drop(({ from, isData, control }) => from === 'd' && !isData && control === null)
+  const joining = world.spawn('d', { limits: { heldBytesMax: 100_000 } })
+  expect(await world.longestWrite(a, 2_000, 5_000)).toBeLessThan(400)
+  world.drop(() => false)
+  const d = await joining
+  await world.run(500)
+  expect([d.texts, d.group.stats().exclusions]).toEqual([a.texts, 0])
+})

@@ -25,6 +25,7 @@ import { seatMutants } from './seat-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
 import { shortPathMutants } from './short-path-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
+import { storageMutants } from './storage-mutants.mjs'
 import { streamMutants } from './stream-mutants.mjs'
 import { topicMutants } from './topic-mutants.mjs'
 import { viewMutants } from './view-mutants.mjs'
@@ -48,6 +49,7 @@ export const mutants = [
   ...orderMutants,
   ...outageMutants,
   ...hostMutants,
+  ...storageMutants,
   ...logMutants,
   ...streamMutants,
   ...seatMutants,

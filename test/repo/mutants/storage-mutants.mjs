@@ -1,0 +1,84 @@
+const GATED = ['test/protocol/recovery/gate.test.ts']
+const DAMAGED = ['test/protocol/recovery/damaged-logs.test.ts']
+const JOINER = ['test/protocol/majority/lagging-joiner.test.ts']
+const GATE = 'src/services/durable-gate.ts'
+const HEALER = 'src/services/log-healer.ts'
+const EXPORT = 'src/integrations/export/index.ts'
+const OPENING = 'src/log/read-persistent-state.ts'
+
+const mutant = (name, tests, file, find, replace) => ({ name: `storage: ${name}`, file, find, replace, tests })
+
+/** Mistakes with changes that are not durable yet, and with damaged or copied logs. */
+export const storageMutants = [
+  mutant('applies a change on delivery (R22)', GATED, GATE, 'index <= this.#durability.index', 'true'),
+  mutant('lets events overtake a change (R22)', GATED, GATE, ': this.#isExempt(event)', ': this.#mayPass(event)'),
+  mutant('holds the transfer of the log back', GATED, GATE, 'DURABILITY_CHANNEL, LOG_CHANNEL,', 'DURABILITY_CHANNEL,'),
+  mutant(
+    'announces a change before its sync (R22)',
+    GATED,
+    'src/services/durability.ts',
+    'journal.whenStored(',
+    'journal.whenDelivered(',
+  ),
+  mutant(
+    'saves a change that waits (R22)',
+    GATED,
+    'src/services/replica/replica-log.ts',
+    'Math.min(journal.persisted.index, this.#context.deliveredIndex)',
+    'journal.persisted.index',
+  ),
+  mutant('exports a message before it is durable (R22)', GATED, EXPORT, 'await this.#group!.durability?.confirm()', ''),
+  mutant(
+    'applies the changes that wait when it is excluded (R23)',
+    GATED,
+    GATE,
+    'if (isOfStates(event)) this',
+    'if (false) this',
+  ),
+  mutant('keeps orphans for an export (R23)', GATED, EXPORT, 'this.#backlog.clear()', ''),
+  mutant('opens a log with a gap (R24)', DAMAGED, OPENING, 'gap !== undefined', 'false'),
+  mutant('does not read its checkpoint (R24)', DAMAGED, OPENING, 'state?.chunks ?? []', '[]'),
+  mutant(
+    'replaces a log that the others need (R25)',
+    DAMAGED,
+    HEALER,
+    'sound.some(report => isMajority(sound, report))',
+    'true',
+  ),
+  mutant('relies on another damaged log (R25)', DAMAGED, HEALER, ' && diskFault === undefined', ''),
+  mutant(
+    'founds a group beside its damaged log (R25)',
+    DAMAGED,
+    'src/membership/discovery/discovery.ts',
+    'this.#options.disk.isDamaged',
+    'false',
+  ),
+  mutant(
+    'keeps a damaged provider',
+    DAMAGED,
+    'src/membership/agreement/state-holders.ts',
+    'all.every(isDamaged)',
+    'true',
+  ),
+  mutant(
+    'stops the side without the copy (S7)',
+    DAMAGED,
+    'src/membership/discovery/rivals.ts',
+    'own > theirs',
+    'own < theirs',
+  ),
+  mutant(
+    'lets a joiner stop a majority (M4)',
+    JOINER,
+    'src/view/majority/laggard-watch.ts',
+    '!hasFeature(this.#view, STORAGE)',
+    'true',
+  ),
+  mutant(
+    'throttles a majority without a limit (M4)',
+    JOINER,
+    'src/services/transfer/log-transfer.ts',
+    'this.#journal.unthrottle()',
+    '',
+  ),
+]
