@@ -35,7 +35,7 @@ export async function openLoggedMode(options: CheckedOptions, log: LogPort, visi
   try {
     return new CrashTolerantMode(await readPersistentState(log, options.log?.dir ?? 'DIR', visited))
   } catch (error) {
-    if (!isDamage(error) || !isHealable(log, options.servers)) throw error
+    if (!isDamage(error) || !isHealable(log, options.servers ?? visited?.last?.view.servers)) throw error
     return new CrashTolerantMode(new PersistentState(), error)
   }
 }

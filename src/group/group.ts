@@ -203,6 +203,7 @@ export class Group extends Messenger<GroupEvents> {
       trusting &&
       new DurableGate(context, trusting.durability, {
         pass: (batch, hasView, decided) => this.#deliver(batch, hasView, decided),
+        isRelayed: channel => this.#dispatcher.isRelayed(channel),
         onGap: () => trusting.replicas.abandon(),
       })
     this.#messaging = {

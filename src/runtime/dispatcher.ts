@@ -67,6 +67,11 @@ export class Dispatcher {
     this.#services.push(begin)
   }
 
+  isRelayed(tag: number): boolean {
+    const queue = this.#queues.get(tag)
+    return queue !== undefined && this.#relayed.has(queue)
+  }
+
   /** Adds messages to their channel, behind the events that have come before them. */
   relay(delivery: Delivery): void {
     const queue = this.#queues.get(delivery.channel)
@@ -106,8 +111,7 @@ export class Dispatcher {
   #toChannel(delivery: Delivery): void {
     if (this.#transfer.onDelivery(delivery)) return
     if (this.#services.has(delivery.channel)) return this.#services.push(delivery)
-    const queue = this.#queues.get(delivery.channel)
-    if (queue !== undefined && this.#relayed.has(queue)) this.#services.push(() => this.relay(delivery))
+    if (this.isRelayed(delivery.channel)) this.#services.push(() => this.relay(delivery))
     else this.relay(delivery)
   }
 

@@ -4,6 +4,7 @@ import { Fifo } from '../runtime/fifo.js'
 import { channelTag } from '../wire/channel-tags.js'
 import { hasFeature, STORAGE } from '../wire/features.js'
 import type { AgreedView } from '../wire/view-codec.js'
+import { lacksSeats } from '../wire/view-codec.js'
 import { CHECKPOINTS_CHANNEL } from './checkpoint/exchange-messages.js'
 import { DURABILITY_CHANNEL, type Durability } from './durability.js'
 import { REPLICAS_CHANNEL } from './replica/messages.js'
@@ -20,6 +21,8 @@ export interface GateOutlet {
   pass(batch: Event[], hasView: boolean, decided?: Event[]): void
   /** The replicated states will not get the changes before the next events. */
   onGap(): void
+  /** Whether changes are among the messages of that channel. It would have a gap too. */
+  isRelayed(channel: number): boolean
 }
 
 /**
@@ -81,7 +84,10 @@ export class DurableGate {
     }
     if (expected !== undefined && this.#isInEffect) this.#durability.expect(expected)
     this.#outlet.pass(passed, hasView)
-    if (hasView) this.release()
+    if (!hasView) return
+    // Only a restart can follow such a view.
+    if (lacksSeats(this.#view!)) this.end()
+    else this.release()
   }
 
   /** Passes the held events on, up to the first change that is not durable. */
@@ -109,7 +115,8 @@ export class DurableGate {
     const passed: Event[] = []
     while (this.#held.size > 0) {
       const event = this.#shift()
-      if (isOfStates(event)) this.#context.unread.consume(event as Delivery)
+      const isDropped = isOfStates(event) || (event.type === 'messages' && this.#outlet.isRelayed(event.channel))
+      if (isDropped) this.#context.unread.consume(event as Delivery)
       else passed.push(event)
     }
     this.#outlet.onGap()

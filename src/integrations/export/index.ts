@@ -1,6 +1,7 @@
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
+import { onAbort } from '../../async.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, FOLLOWS } from '../../services/replica/options.js'
 import { warnOfUnknownOptions } from '../../unknown-options.js'
@@ -69,6 +70,7 @@ export class Export extends EventEmitter<ExportEvents> {
   /** The backlog as a replicated state. Each change is the token up to which the stream has the messages. */
   #progress: Replica<ExportBacklog, bigint> | undefined
   #close = (): void => {}
+  #unwatch = (): void => {}
   #isClosed = false
   #isWriting = false
   /** The newest token before an exclusion, until the backlog has been loaded again. */
@@ -118,6 +120,7 @@ export class Export extends EventEmitter<ExportEvents> {
   close(): void {
     this.#isClosed = true
     this.#close()
+    this.#unwatch()
     for (const reject of this.#flushes) reject(closed(this.#stream.name))
   }
 
@@ -180,12 +183,12 @@ export class Export extends EventEmitter<ExportEvents> {
     const ended = (): void => {
       // A member that leaves has no next signal, and hands its backlog on.
       if (group.signal.aborted) return
-      this.#forgotten = this.#newest
+      if (this.#progress !== undefined) this.#forgotten = this.#newest
       this.#backlog.clear()
       this.#isPositioned = false
       this.#forgetOnExclusion(group)
     }
-    group.signal.addEventListener('abort', () => queueMicrotask(ended), { once: true })
+    this.#unwatch = onAbort(group.signal, () => queueMicrotask(ended))
   }
 
   #received({ token, safe, from, data }: Message<'message'>): void {

@@ -132,10 +132,11 @@ export class Discovery {
     // A joiner whose `join` has not resolved holds no state of its group, which may have ended since.
     const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
     const hasHistory = this.#hasHistory
-    // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over.
+    // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over,
+    // but only a restart or a re-form can continue the messages in a log.
     const foundAfterMs = {
       new: hasHistory ? Number.POSITIVE_INFINITY : SEARCH_MS,
-      'given up': GIVEN_UP_MS,
+      'given up': (memory?.index ?? 0) > 0 ? Number.POSITIVE_INFINITY : GIVEN_UP_MS,
       excluded: mayStartOver && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
     }
     this.#foundAtMs = profile.role === undefined ? fromMs + foundAfterMs[past] : Number.POSITIVE_INFINITY

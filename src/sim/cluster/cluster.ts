@@ -27,6 +27,8 @@ export interface ClusterPlan<App extends Application> {
    * upgrade them.
    */
   readonly upgradesByHand?: boolean
+  /** By default, each process with a log has its own time of day. */
+  readonly sharesClock?: boolean
   /** The guarantee that an unexpected error breaks. Default: 'no-errors'. */
   readonly errorsBreak?: string
 }
@@ -88,7 +90,7 @@ export class SimCluster<App extends Application = Application> {
     this.locks = new LockWatch(this.sim)
     this.usesMajority = options.confirm === 'majority'
     this.#plan = plan
-    this.#site = { sim: this.sim, group, options }
+    this.#site = { sim: this.sim, group, options, sharesClock: plan.sharesClock }
     this.#congester = new Congester(this.sim, hosts, options)
     this.#upgrades = new SeededRandom(seed).fork().fork().fork().fork()
     const old = this.#upgradesByItself ? this.some(this.#upgrades, hosts) : hosts

@@ -30,6 +30,7 @@ export interface Application {
 export interface ClusterSite {
   readonly sim: Simulation
   readonly group: string
+  readonly sharesClock?: boolean | undefined
   /** For the processes that start from now on. */
   options: DeployedOptions
 }
@@ -122,7 +123,7 @@ export class HostProcess {
     this.options = options
     this.#hasLife = true
     // Without logs, only the clocks keep tokens rising when all members restart.
-    if (options.log !== undefined)
+    if (options.log !== undefined && !this.#site.sharesClock)
       sim.setClock(this.host, (hash32(Buffer.from(`${sim.seed} ${this.id}`)) >>> 0) % CLOCK_OFFSET_MS_MAX)
     const group = await sim.launch(this.host, name, options, (...args) => {
       this.isLaunched = true

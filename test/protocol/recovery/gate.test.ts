@@ -92,6 +92,22 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     expect(seen).toEqual(['told', 'kept'])
   })
 
+  test('the last server gets its view, although a change before it can no longer become durable', async () => {
+    const { world, a, b, c } = await start()
+    const map = await world.openMap(a)
+    await world.until(c.group.leave())
+    await world.until(map.sync())
+    world.drop(
+      ({ from, isData, control }) => !isData && (control?.stored != null || (from === 'a' && control === null)),
+    )
+    map.set('k', 1).catch(() => {})
+    await world.until(b.group.leave())
+    expect([a.group.view.members.length, map.size]).toEqual([1, 0])
+    world.drop(() => false)
+    await world.spawn('b', { confirm })
+    await world.runUntil(() => map.get('k') === 1)
+  })
+
   test('a checkpoint leaves out the changes that wait (R22)', async () => {
     const { world, a, b, slow } = await start()
     const map = await world.openMap(b)

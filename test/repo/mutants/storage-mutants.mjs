@@ -32,7 +32,7 @@ export const storageMutants = [
     'applies the changes that wait when it is excluded (R23)',
     GATED,
     GATE,
-    'if (isOfStates(event)) this',
+    'if (isDropped) this',
     'if (false) this',
   ),
   mutant('keeps orphans for an export (R23)', GATED, EXPORT, 'this.#backlog.clear()', ''),

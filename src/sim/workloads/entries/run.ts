@@ -54,6 +54,8 @@ class EntriesRun {
       group: 'app',
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
+      // An entry that is read from the log expires by the time of day.
+      sharesClock: true,
       upgradesByHand: lacks(options.release, 'entries'),
       run: process => {
         if (this.#hasLogs && lacksTransfers(process) && process.host !== VISITOR)
