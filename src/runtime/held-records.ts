@@ -1,6 +1,9 @@
 import type { LogEntry } from '../ports.js'
 import { CatchUpThrottle } from './catch-up-throttle.js'
 
+/** A joiner catches up only if it keeps the messages that come while it requests the last missing ones. */
+const TAIL_BYTES_MIN = 65_536
+
 export interface HeldRecord {
   readonly entry: LogEntry
   /** Index of the last message that precedes it, or that it contains. */
@@ -15,10 +18,10 @@ export interface HeldRecord {
  * are dropped, and the joiner requests them from the log too. So it needs little memory, and the group continues.
  */
 export class HeldRecords {
-  /** Index of the last message that was dropped and not requested; 0: none. */
-  missing = 0
   readonly throttle: CatchUpThrottle
-  readonly #bytesMax: number
+  #bytesMax: number
+  /** Index of the last message that was dropped and not requested; 0: none. */
+  #missing = 0
   #records: HeldRecord[] = []
   #bytes = 0
   /** Index of the last message that the joiner has delivered. */
@@ -40,10 +43,18 @@ export class HeldRecords {
     }
     if (this.#awaited !== undefined && this.#awaited.index <= this.#index) this.#awaited.act()
     if (this.#bytes <= this.#bytesMax) return false
-    this.missing = this.#records.findLast(({ bytes }) => bytes > 0)!.index
+    this.#missing = this.#records.findLast(({ bytes }) => bytes > 0)!.index
     this.#records = this.#records.filter(({ bytes }) => bytes === 0)
     this.#bytes = 0
     return true
+  }
+
+  /** See `Journal.takeMissing`. */
+  takeMissing(): number {
+    const missing = this.#missing
+    this.#missing = 0
+    this.#bytesMax = Math.max(this.#bytesMax, TAIL_BYTES_MIN)
+    return missing
   }
 
   /** Resolves when the message `index` has been added, or precedes the first view. One call at a time. */

@@ -347,10 +347,7 @@ export class Journal {
    * are in the log of the other member.
    */
   takeMissing(): number {
-    if (this.#state.is === 'complete') return 0
-    const { missing } = this.#state.held
-    this.#state.held.missing = 0
-    return missing
+    return this.#state.held?.takeMissing() ?? 0
   }
 
   /** While the log of another member arrives: resolves when this one has delivered the message `index` itself. */

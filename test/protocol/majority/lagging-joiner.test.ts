@@ -48,3 +48,15 @@ test('a joiner whose transfer stands still stays, stops no write, and catches up
   await world.run(500)
   expect([d.texts, d.group.stats().exclusions]).toEqual([a.texts, 0])
 })
+
+test('a joiner that may hold no messages catches up with a steady feed', async () => {
+  const world = new MajorityWorld()
+  const [a] = await world.found()
+  world.distance('d', 20)
+  let hasJoined = false
+  void world.spawn('d', { limits: { heldBytesMax: 0 } }).then(() => {
+    hasJoined = true
+  })
+  for (let i = 0; i < 100; i++) await Promise.all([a.group.send('x'), world.run(15)])
+  expect(hasJoined).toBe(true)
+})
