@@ -31,8 +31,8 @@ export const groupMutants = [
   {
     name: 'never founds a group again after it has given up its lineage',
     file: 'src/membership/discovery/discovery.ts',
-    find: "'given up': GIVEN_UP_MS",
-    replace: "'given up': Number.POSITIVE_INFINITY",
+    find: '(memory?.index ?? 0) > 0',
+    replace: 'true',
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
   {
