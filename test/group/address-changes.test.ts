@@ -2,8 +2,8 @@ import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
 import { fromHex } from '../../src/wire/bytes.js'
+import { hash32 } from '../../src/wire/checksum.js'
 import { encodeControl } from '../../src/wire/control-codec.js'
-import { sealedTagOf } from '../../src/wire/sealed.js'
 import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { World } from '../setup/world.js'
 import { FULL } from '../tier.js'
@@ -88,7 +88,8 @@ test('a member that is alone admits others at its new address', async () => {
 test('an outsider cannot divert a member that answers at its endpoint', async () => {
   const world = await started('abc')
   const { agreed } = world.lastView('a')
-  const frame = { groupTag: sealedTagOf('orders'), viewTag: agreed.tag, rank: 2, packetBytes: 1_400 }
+  const { dropped } = world.groups.a.stats()
+  const frame = { groupTag: hash32(Buffer.from('orders')), viewTag: agreed.tag, rank: 2, packetBytes: 1_400 }
   const [forged] = encodeControl({ moved: { incarnation: fromHex(agreed.members[2].incarnation) } }, frame)
   const { network } = await world.start('orders', { name: 'outsider' }, async (_group, _options, ports) => ports)
   for (let i = 0; i < 50; i++) {
@@ -96,6 +97,7 @@ test('an outsider cannot divert a member that answers at its endpoint', async ()
     await world.run(37)
   }
   expect(world.lastView('a').agreed).toBe(agreed)
+  expect(world.groups.a.stats().dropped).toEqual(dropped)
 })
 
 test.runIf(FULL && hasRelease(V0_4))('beside a member of 0.4, one that moves rejoins', async () => {

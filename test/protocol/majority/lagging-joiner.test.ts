@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { SMALL_WINDOW } from '../../setup/world.js'
 import { MajorityWorld } from './world.js'
 
 test('a joiner misses no message if it lags behind the checkpoint that it receives (R21)', async () => {
@@ -29,19 +30,20 @@ test('a joiner misses no message if it lags behind the checkpoint that it receiv
   expect(d.texts).toEqual(['trimmed', 'trimmed too', 'in the checkpoint', 'after it'])
 })
 
-test('a joiner with a slow disk holds a majority up for no longer than the failure timeout (M4)', async () => {
+test('a joiner whose disk is too slow is excluded like any laggard (M4)', async () => {
   const world = new MajorityWorld()
-  const [a] = await world.found(undefined, { state: undefined, limits: { heldBytesMax: 100_000 } })
-  world.disk('c', 'log').delayMs = 4_000
-  world.impair({ delayMs: [5, 5] })
-  expect(await world.longestWrite(a, 6_000, 3_000)).toBeLessThan(1_500)
+  const [a] = await world.found(undefined, { limits: SMALL_WINDOW })
+  world.spawn('d').catch(() => {})
+  await world.runUntil(() => a.group.view.members.length === 4)
+  world.disk('d', 'log').delayMs = 4_000
+  expect(await world.longestWrite(a, 1_500, 3_000)).toBeLessThan(1_500)
 })
 
 test('a joiner whose transfer stands still stays, stops no write, and catches up afterwards (M4)', async () => {
   const world = new MajorityWorld()
-  const [a] = await world.found()
+  const [a] = await world.found(undefined, { limits: SMALL_WINDOW })
   world.drop(({ from, isData, control }) => from === 'd' && !isData && control === null)
-  const joining = world.spawn('d', { limits: { heldBytesMax: 100_000 } })
+  const joining = world.spawn('d', { limits: { heldBytesMax: 10_000 } })
   expect(await world.longestWrite(a, 2_000, 5_000)).toBeLessThan(400)
   world.drop(() => false)
   const d = await joining

@@ -159,7 +159,7 @@ describe('in a running server', () => {
     const [a, b] = await world.found(undefined, { state: undefined })
     const map = await world.openMap(a)
     for (let i = 0; i < 30; i++) await world.until(Promise.all([map.set(`${i}`.padEnd(300), i), a.group.send(`${i}`)]))
-    for (const name of names) damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log')).at(-2)!, how, 0.6)
+    for (const name of names) damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log'))[1], how, 0.6)
     world.crash('c')
     await world.run(2_000)
     return { world, a, b, map }
@@ -192,6 +192,19 @@ describe('in a running server', () => {
     expect([codesOf(world), a.group.view.id]).toEqual([['a TUTTI_LOG_DAMAGED', 'b TUTTI_LOG_DAMAGED'], id])
   })
 
+  test('two damaged servers do not count on each other (R25)', async () => {
+    const world = new MajorityWorld()
+    const [a, b] = await world.found()
+    await world.fill(a, 60)
+    for (const name of 'ab')
+      damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log'))[1], 'corrupted', 0.6)
+    world.impair({ delayMs: [20, 20] })
+    await world.until(Promise.allSettled([a, b].map(({ group }) => group.checkpoint())))
+    await world.run(5_000)
+    expect(codesOf(world).sort()).toEqual(['a TUTTI_LOG_DAMAGED', 'b TUTTI_LOG_DAMAGED'])
+    expect(a.group.stats().awaitedDisks).toEqual([])
+  })
+
   test('a map that the damaged log cannot supply opens after the healing', async () => {
     const world = new MajorityWorld()
     const [a] = await world.found()
@@ -199,7 +212,7 @@ describe('in a running server', () => {
     for (let i = 0; i < 30; i++) await world.until(map.set(`${i}`.padEnd(300), i))
     map.close()
     await world.run(100)
-    damageFile(world.disk('a', 'log'), logFilesOf(world.disk('a', 'log')).at(-2)!, 'corrupted', 0.6)
+    damageFile(world.disk('a', 'log'), logFilesOf(world.disk('a', 'log'))[1], 'corrupted', 0.6)
     expect([(await world.openMap(a)).size, a.errors]).toEqual([30, []])
     expect(codesOf(world)).toContain('a TUTTI_LOG_REPLACED')
   })
