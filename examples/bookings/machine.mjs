@@ -7,7 +7,11 @@ const SEATS_PER_GUEST = 6
 export const bookings = {
   initial: () => ({ free: Number(process.env.SEATS ?? 100), byNumber: new Map(), byGuest: new Map() }),
   apply(state, change, { reply }) {
-    if (change.version > VERSION) throw new Error(`this server is too old for a change of version ${change.version}`)
+    if (change.version > VERSION) {
+      // An exception would only skip the change, and this server would then give its seats out again.
+      console.error(`this server is too old for a change of version ${change.version}`)
+      process.exit(1)
+    }
     reply(change.op === 'book' ? book(state, change) : cancel(state, change))
   },
 }
