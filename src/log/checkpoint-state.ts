@@ -1,3 +1,4 @@
+import { invariant } from '../errors.js'
 import { tutti } from '../wire/generated/control.js'
 import { history } from './history.js'
 import type { LogReader } from './log-reader.js'
@@ -106,22 +107,34 @@ export async function* replicaHeads(state: LoadedState | undefined): AsyncGenera
 
 /** The chunks of the application's state. */
 export function applicationChunks(state: LoadedState): AsyncGenerator<Buffer> {
-  return chunksOfState(state, state.states.replicas.length)
+  return new StateCursor(state.chunks).chunksOf(state.states.replicas.length)
 }
 
-/** The replicated state with that name, or undefined. */
-export function savedReplica(state: LoadedState | undefined, name: string): ReplicaSnapshot | undefined {
-  const at = state?.states.replicas.findIndex(replica => replica.name === name) ?? -1
-  return at < 0 ? undefined : { ...state!.states.replicas[at], chunks: chunksOfState(state!, at) }
+/** The replicated states by name. They share one pass through the file, so read them in this order, or skip them. */
+export function savedReplicas(state: LoadedState | undefined): Map<string, ReplicaSnapshot> {
+  if (state === undefined) return new Map()
+  const cursor = new StateCursor(state.chunks)
+  return new Map(state.states.replicas.map((each, at) => [each.name, { ...each, chunks: cursor.chunksOf(at) }]))
 }
 
-/** @param at  the number of states that precede this one in the checkpoint */
-async function* chunksOfState({ chunks }: LoadedState, at: number): AsyncGenerator<Buffer> {
-  let passed = 0
-  for await (const chunk of chunks) {
-    if (chunk.length > 0) {
-      if (passed === at) yield chunk
-    } else if (passed++ === at) return
+class StateCursor {
+  readonly #chunks: AsyncIterator<Buffer>
+  /** The number of states that have ended. */
+  #passed = 0
+
+  constructor(chunks: AsyncIterable<Buffer>) {
+    this.#chunks = chunks[Symbol.asyncIterator]()
+  }
+
+  /** @param at  the number of states that precede this one in the checkpoint */
+  async *chunksOf(at: number): AsyncGenerator<Buffer> {
+    invariant(at >= this.#passed, 'the states of a checkpoint are read in their order')
+    while (this.#passed <= at) {
+      const { done, value } = await this.#chunks.next()
+      if (done) return
+      if (value.length === 0) this.#passed++
+      else if (this.#passed === at) yield value
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import { MAP_MACHINE, type MapEntries } from '../machines/map.js'
+import type { MapCapture } from '../machines/map-entries.js'
 import { packState } from '../msgpack/index.js'
 import type { Copy } from './copy.js'
 import { CustomMachine } from './custom-machine.js'
@@ -18,7 +19,6 @@ export const isComparable = ({ machine }: Copy): boolean =>
 /** The digest of the copy as it is at this call. */
 export async function digestOf(copy: Copy, budget: TurnBudget): Promise<string> {
   const { machine } = copy
-  const { chunks } = copy.snapshot(true)
   const hash = createHash('sha256')
   const add = async (parts: Iterable<Uint8Array>): Promise<void> => {
     for (const part of parts) {
@@ -26,19 +26,20 @@ export async function digestOf(copy: Copy, budget: TurnBudget): Promise<string> 
       if (budget.spend(stepsOf(part))) await budget.renewed()
     }
   }
-  if (machine instanceof CustomMachine && machine.snapshot !== undefined) await add(chunks)
+  if (!(machine instanceof CustomMachine)) await add(packedEntries((copy.state as MapEntries).capture()))
+  else if (machine.snapshot !== undefined) await add(copy.snapshot(true).chunks)
   else {
-    const { state, results } = await restore(machine, chunks, budget)
-    if (machine instanceof CustomMachine) hash.update(await describeGraph([state], budget))
-    else await add(packedEntries(state as MapEntries))
+    const { state, results } = await restore(machine, copy.snapshot(true).chunks, budget)
+    hash.update(await describeGraph([state], budget))
     await add(results?.records ?? [])
   }
   return hash.digest('hex').slice(0, DIGEST_DIGITS)
 }
 
 /** Without their timers, which each member keeps by its own clock. */
-function* packedEntries(entries: MapEntries): Generator<Uint8Array> {
-  for (const [key, { value, index }] of entries) yield packState([key, value, index])
+function* packedEntries({ keys, entries, size, isRemoved }: MapCapture): Generator<Uint8Array> {
+  for (const [i, entry] of entries.entries())
+    if (size === keys.length || !isRemoved(entry)) yield packState([keys[i] ?? null, entry.value, entry.index])
 }
 
 interface Visit {

@@ -1,4 +1,4 @@
-import { attempt, messageOf } from '../../errors.js'
+import { attempt, messageOf, type TuttiError } from '../../errors.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { channelMessages } from '../../log/channel-messages.js'
 import {
@@ -7,8 +7,9 @@ import {
   lastState,
   type ReplicaSnapshot,
   replicaHeads,
-  savedReplica,
+  savedReplicas,
 } from '../../log/checkpoint-state.js'
+import { isDamage } from '../../log/disk.js'
 import { MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../../log/segment.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
@@ -20,31 +21,21 @@ import type { AgreedView } from '../../wire/view-codec.js'
 import type { CollectedStates } from '../checkpoint/checkpointer.js'
 import { unpackState } from '../msgpack/index.js'
 import { builtInMachine } from './built-in.js'
-import { applyChange, type ChangeFaults, type EncodedChange, type IndexedState, replaying, stepsOf } from './machine.js'
+import { type ChangeFaults, type EncodedChange, stepsOf } from './machine.js'
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
 import type { Machine } from './options.js'
 import { FOLLOWS } from './options.js'
 import { isRequest } from './request.js'
-import { isExtended, restore, snapshotOf } from './snapshot.js'
+import { isExtended, snapshotOf } from './snapshot.js'
+import type { LoggedEvent, LoggedState } from './state-builder.js'
+import { StateBuilder } from './state-builder.js'
 
 const TAG = channelTag(REPLICAS_CHANNEL)
 /** How long the result of `#search` stays valid. A joiner repeats its request several times in this period. */
 const SEARCH_VALID_MS = 2_000
 
-/** What a message does to a state. */
-type StateEvent = { readonly name: string; readonly index: number } & (
-  | { readonly kind: 'change'; readonly change: EncodedChange }
-  | { readonly kind: 'drop' }
-  | { readonly kind: 'initial'; readonly parts: readonly Uint8Array[] }
-)
-
 /** The last event of a state. An initial state is no change, so it has the index of the drop before it, or 0. */
-type LastEvent = Pick<StateEvent, 'kind' | 'index'>
-
-export interface LoggedState extends IndexedState {
-  /** The log has no trace of it, so it is the result of `initial`. */
-  readonly isNew?: true
-}
+type LastEvent = Pick<LoggedEvent, 'kind' | 'index'>
 
 /** The replicated states in this member's log: the snapshots of the last checkpoint, and the changes since then. */
 export class ReplicaLog {
@@ -122,32 +113,51 @@ export class ReplicaLog {
   }
 
   /** Computes a state. It has all changes up to that index, and may have later ones. */
-  load(name: string, live: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
-    const machine = replaying(live)
-    const { port, persisted } = this.#journal
-    const { budget } = this.#context
+  load(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
+    const builder = this.#builderOf(machine, faults)
     return this.#read(async last => {
-      const checkpoint = mayHaveSkipped(last, name) ? await firstState(port, persisted, last!) : last
-      const saved = savedReplica(checkpoint, name)
-      let loaded: IndexedState | undefined = saved && {
-        index: saved.index,
-        ...(await restore(machine, saved.chunks, budget)),
-      }
-      let dropIndex = 0
-      const begin = async (parts: readonly Uint8Array[]): Promise<void> => {
-        loaded ??= { index: dropIndex, ...(await restore(machine, parts, budget)) }
-      }
-      await this.#scan(firstRecordAfter(checkpoint), upTo, (event): Promise<void> | void => {
-        if (event.name !== name) return
-        if (event.kind === 'initial') return begin(event.parts)
-        if (event.kind === 'change') {
-          loaded ??= { state: machine.initial(), index: dropIndex }
-          this.fitFormat(machine, applyChange(machine, loaded, event.change, faults))
-        } else if (event.index > (loaded?.index ?? 0)) [loaded, dropIndex] = [undefined, event.index]
-      })
+      const checkpoint = await this.#baseOf([name], last)
+      const saved = savedReplicas(checkpoint).get(name)
+      if (saved !== undefined) await builder.begin(saved)
+      const hasNoNews = this.#isScanned && (this.#lastEvents.get(name)?.index ?? -1) <= (saved?.index ?? -1)
+      if (checkpoint !== last || !hasNoNews)
+        await this.#survey(checkpoint, event =>
+          event.name === name && event.index <= upTo ? builder.take(event) : undefined,
+        )
       await machine[FOLLOWS]?.take(this.#messagesOf(machine[FOLLOWS].tag, upTo))
-      return loaded ?? { state: machine.initial(), index: dropIndex, isNew: true }
+      return builder.end()
     })
+  }
+
+  #builderOf(machine: Machine, faults: ChangeFaults): StateBuilder {
+    return new StateBuilder(machine, faults, this.#context.budget, change => this.fitFormat(machine, change))
+  }
+
+  /** The checkpoint from which these states are computed. */
+  async #baseOf(names: readonly string[], last: LoadedState | undefined): Promise<LoadedState | undefined> {
+    const { port, persisted } = this.#journal
+    return names.some(name => mayHaveSkipped(last, name)) ? firstState(port, persisted, last!) : last
+  }
+
+  /**
+   * Scans the log from a checkpoint up to this member's last delivery, since later changes may not be durable. Returns
+   * the last event of each state, and keeps these for later calls.
+   */
+  async #survey(
+    checkpoint: LoadedState | undefined,
+    visit?: (event: LoggedEvent) => Promise<void> | void,
+  ): Promise<ReadonlyMap<string, LastEvent>> {
+    const journal = this.#journal
+    const upTo = Math.min(journal.persisted.index, this.#context.deliveredIndex)
+    const isFinal = !journal.isIncomplete && this.#context.viewTag !== undefined
+    const events = isFinal ? this.#lastEvents : new Map(this.#lastEvents)
+    await journal.whenWritten(journal.last)
+    await this.#scan(firstRecordAfter(checkpoint), upTo, event => {
+      noteEvent(events, event.name, { kind: event.kind, index: event.index })
+      return visit?.(event)
+    })
+    this.#isScanned ||= events === this.#lastEvents
+    return events
   }
 
   /** The messages of a channel that the log still has, up to that index. */
@@ -174,21 +184,10 @@ export class ReplicaLog {
     })
   }
 
-  /** The states in the log, as of this member's last delivery. Later changes may not be durable. */
+  /** The states in the log, as of this member's last delivery. */
   list(): Promise<StoredState[]> {
     return this.#read(async checkpoint => {
-      const journal = this.#journal
-      const index = Math.min(journal.persisted.index, this.#context.deliveredIndex)
-      const events = this.#lastEvents
-      if (!this.#isScanned) {
-        const isFinal = !journal.isIncomplete && this.#context.viewTag !== undefined
-        await journal.whenWritten(journal.last)
-        await this.#scan(firstRecordAfter(checkpoint), index, ({ name, kind, index }) =>
-          noteEvent(events, name, { kind, index }),
-        )
-        if (!isFinal) this.invalidate()
-        this.#isScanned = events === this.#lastEvents
-      }
+      const events = this.#isScanned ? this.#lastEvents : await this.#survey(checkpoint)
       const stored = new Map(checkpoint?.states.replicas.map(({ name, index }) => [name, index]))
       for (const [name, { index, kind }] of events) {
         if (index <= (stored.get(name) ?? -1)) continue
@@ -213,13 +212,16 @@ export class ReplicaLog {
     // A state that has just come from another member can be ahead of this log.
     const snapshots = snapshotsOfOpen().filter(({ index }) => index <= persisted.index)
     const open = new Set(snapshots.map(({ name }) => name))
+    const closed = stored.filter(([name]) => !open.has(name))
+    const checkpoint = closed.length > 0 ? await lastState(port, persisted) : undefined
+    const saved = savedReplicas(checkpoint)
+    const outdated = new Map(
+      closed.filter(([name, index]) => saved.get(name)?.index !== index || mayHaveSkipped(checkpoint, name)),
+    )
+    const computed = await this.#compact(outdated)
     const pinning: string[] = []
-    for (const [name, index] of stored) {
-      if (open.has(name)) continue
-      const checkpoint = await lastState(port, persisted)
-      const saved = savedReplica(checkpoint, name)
-      const isSaved = saved?.index === index && !mayHaveSkipped(checkpoint, name)
-      const snapshot = (isSaved ? saved : ((await this.#compact(name, index)) ?? (await borrow(name)))) ?? saved
+    for (const [name, index] of closed) {
+      const snapshot = computed.get(name) ?? (outdated.has(name) ? await borrow(name) : undefined) ?? saved.get(name)
       if (snapshot !== undefined) snapshots.push(snapshot)
       if (snapshot === undefined || snapshot.index < index) pinning.push(name)
     }
@@ -262,37 +264,46 @@ export class ReplicaLog {
     }
   }
 
-  /** The snapshot of a state that is not open here; undefined if only the application can compute it. */
-  async #compact(name: string, upTo: number): Promise<ReplicaSnapshot | undefined> {
-    if (this.#lastEvents.get(name)?.kind === 'initial') return this.#initialSnapshot(name, upTo)
-    const machine = builtInMachine(name, this.#context.clock)
-    if (machine === undefined) return undefined
-    const faults: ChangeFaults = {
-      // The members that had the state open have reported it.
-      onUndecodable: () => {},
-      onThrow: error => {
-        throw error
-      },
+  /**
+   * The snapshots of states that are not open here, from one pass through the log. It leaves out those that only the
+   * application can compute.
+   * @param indexes  by name: the index of the last change or drop
+   */
+  async #compact(indexes: ReadonlyMap<string, number>): Promise<Map<string, ReplicaSnapshot>> {
+    const snapshots = new Map<string, ReplicaSnapshot>()
+    const unchanged = new Set([...indexes.keys()].filter(name => this.#lastEvents.get(name)?.kind === 'initial'))
+    const builders = new Map<string, StateBuilder>()
+    // An application has given its own state the name of a map. The caller reports that it pins the log.
+    const giveUp =
+      (name: string) =>
+      (error: unknown): void => {
+        if (hasLogFailed(error)) throw error
+        builders.delete(name)
+      }
+    for (const name of indexes.keys()) {
+      const machine = unchanged.has(name) ? undefined : builtInMachine(name, this.#context.clock)
+      // The members that had the state open have reported a change that cannot be decoded.
+      if (machine !== undefined)
+        builders.set(name, this.#builderOf(machine, { onUndecodable() {}, onThrow: giveUp(name) }))
     }
-    await this.#journal.whenWritten(this.#journal.last)
-    return this.load(name, machine, upTo, faults).then(
-      ({ state, index }) => ({ name, index, chunks: snapshotOf(machine, { state }).chunks }),
-      // An application has given its own state the name of a map. The caller reports that it pins the log.
-      () => undefined,
-    )
-  }
-
-  /** @param index  of the last drop of the state, or 0 */
-  #initialSnapshot(name: string, index: number): Promise<ReplicaSnapshot | undefined> {
-    return this.#read(async checkpoint => {
-      let snapshot: ReplicaSnapshot | undefined
-      await this.#journal.whenWritten(this.#journal.last)
-      await this.#scan(firstRecordAfter(checkpoint), this.#journal.persisted.index, event => {
-        if (event.kind === 'initial' && event.name === name && event.index > index)
-          snapshot ??= { name, index, chunks: event.parts }
+    if (builders.size + unchanged.size === 0) return snapshots
+    await this.#read(async last => {
+      const checkpoint = await this.#baseOf([...builders.keys()], last)
+      for (const [name, saved] of savedReplicas(checkpoint)) await builders.get(name)?.begin(saved).catch(giveUp(name))
+      await this.#survey(checkpoint, event => {
+        const { name } = event
+        const index = indexes.get(name) ?? 0
+        if (event.index <= index) return builders.get(name)?.take(event)?.catch(giveUp(name))
+        if (event.kind === 'initial' && unchanged.delete(name))
+          snapshots.set(name, { name, index, chunks: event.parts })
+        return undefined
       })
-      return snapshot
     })
+    for (const [name, builder] of builders) {
+      const { state, index } = builder.end()
+      snapshots.set(name, { name, index, chunks: snapshotOf(builder.machine, { state }).chunks })
+    }
+    return snapshots
   }
 
   async #read<T>(read: (checkpoint: LoadedState | undefined) => Promise<T>): Promise<T> {
@@ -305,7 +316,7 @@ export class ReplicaLog {
   }
 
   /** @param from  number of the first record  @param upTo  index of the last message */
-  async #scan(from: number, upTo: number, visit: (event: StateEvent) => Promise<void> | void): Promise<void> {
+  async #scan(from: number, upTo: number, visit: (event: LoggedEvent) => Promise<void> | void): Promise<void> {
     const { port, persisted, last } = this.#journal
     const { budget } = this.#context
     let logged: readonly Member[] | undefined
@@ -345,6 +356,9 @@ const mayHaveSkipped = (checkpoint: LoadedState | undefined, name: string): bool
 
 /** Undefined for a change that every release skips. The members that had the state open have reported it. */
 const decoded = ({ bytes }: EncodedChange): unknown => attempt(() => unpackState(bytes))
+
+const hasLogFailed = (error: unknown): boolean =>
+  isDamage(error) || (error as Partial<TuttiError>)?.code === 'ERR_TUTTI_LOG'
 
 /** A checkpoint with a lag lacks changes of the records that it covers. */
 const firstRecordAfter = (checkpoint: LoadedState | undefined): number =>

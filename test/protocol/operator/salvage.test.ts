@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { reform } from '../../../src/log/reform.js'
 import { salvage } from '../../../src/log/salvage.js'
+import { logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { LoggedWorld } from '../../setup/logged-world.js'
 
@@ -29,4 +30,24 @@ test('a salvaged map applies new writes although the records of its last ones ar
   await world.until(after.set('apples', 20))
   expect(after.get('apples')).toBe(20)
   expect((await world.openMap(await world.spawn('b'))).get('apples')).toBe(20)
+})
+
+test('a history that was salvaged without its first messages is not taken for damaged, also at a joiner', async () => {
+  const world = new LoggedWorld()
+  const before = await world.spawn('a')
+  for (let i = 0; i < 40; i++) await world.confirm(before, `${i}`.padEnd(200))
+  world.crash('a')
+  const disk = world.disk('a', 'log')
+  const [first] = logFilesOf(disk)
+  const bytes = Buffer.from(disk.files.get(first)!.read(0, Infinity))
+  replaceFile(disk, first, bytes.subarray(0, bytes.indexOf('0    ')))
+  const target = world.disk('a', 'salvaged').mount()
+  await world.until(salvage(disk.mount(), target, target.timer))
+  const [salvaged, random] = [world.disk('a', 'salvaged').mount(), new SeededRandom(99)]
+  await world.until(reform(salvaged, salvaged.timer, { random: () => random.next(), timeOfDayMs: 0 }))
+
+  const a = await world.spawn('a', { log: { dir: 'salvaged' } })
+  await world.until((await world.spawn('b')).group.leave())
+  const [b] = await world.restart('b')
+  expect([b.texts, a.texts.at(-1), a.texts.length < 40]).toEqual([a.texts, before.texts.at(-1), true])
 })

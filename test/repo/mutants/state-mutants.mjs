@@ -156,8 +156,8 @@ export const stateMutants = [
   },
   {
     name: 'replicas: replays a dropped state',
-    file: 'src/services/replica/replica-log.ts',
-    find: 'else if (event.index > (loaded?.index ?? 0))',
+    file: 'src/services/replica/state-builder.ts',
+    find: 'else if (event.index > (this.#loaded?.index ?? 0))',
     replace: 'else if (false)',
     tests: ['test/services/replica/state-directory.test.ts'],
   },
