@@ -162,15 +162,17 @@ class DiskLog implements LogPort {
       if (segment === undefined)
         throw new TuttiError('ERR_TUTTI_LOG', `Record ${next} was released before it was read.`)
       const begin = next
+      let offset = FILE_HEADER_BYTES
       const blocks = blocksIn(this.#disk, segment.name, this.#identity.salt, () => segment.bytes, chunkBytes)
       try {
-        for await (const { first, records } of blocks) {
+        for await (const { first, records, bytes } of blocks) {
+          offset += bytes
           const wanted = first >= next ? records : records.slice(next - first)
           if (wanted.length === 0) continue
           next = first + records.length
           yield wanted
         }
-        if (next === begin) throw corrupt(this.#disk, { file: segment.name, offset: 0, bytes: 0, isTorn: false })
+        if (next === begin) throw corrupt(this.#disk, { file: segment.name, offset, bytes: 0, isTorn: false })
       } catch (error) {
         throw segments.some(({ first }) => first > segment.first && first <= this.#releasedTo + 1)
           ? error

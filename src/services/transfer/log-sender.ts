@@ -115,7 +115,8 @@ export class LogSender {
     for (const view of views.slice(kept > 0 ? at + 1 : Math.max(first, 0), first + 1))
       await to.sendRecord(...viewRecord(view))
     const isMissing = ({ messages }: HistoryRecord): boolean => messages === undefined || messages.last > begin
-    await this.#giveRecords(to, views[first]?.number ?? boundary, boundary - 1, isMissing)
+    const after = Math.max(views[first]?.number ?? boundary, this.#journal.recordOf(begin))
+    await this.#giveRecords(to, after, boundary - 1, isMissing)
   }
 
   /** Sends messages that were sent since the first view of the joiner. */

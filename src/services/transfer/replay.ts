@@ -155,7 +155,7 @@ export class Replay {
   ): AsyncGenerator<DeliveredEvent[], DeliveredEvent[] | undefined> {
     const { port, persisted } = this.#journal
     reading.position = await this.#rewind()
-    let next = persisted.viewAt(this.#journal.last, reading.position)?.number ?? 1
+    let next = this.#journal.recordOf(reading.position) + 1
     let replayed = 0
     let first: DeliveredEvent[] = []
     while (next <= reading.last) {

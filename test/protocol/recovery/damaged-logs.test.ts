@@ -205,6 +205,20 @@ describe('in a running server', () => {
     expect(a.group.stats().awaitedDisks).toEqual([])
   })
 
+  test('old damage does not keep a server from returning, or from helping another to return', async () => {
+    const world = new MajorityWorld()
+    const [a, , c] = await world.found()
+    for (let i = 0; i < 80; i++) await world.confirm(a, `${i}`.padEnd(200))
+    for (const name of 'abc')
+      damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log'))[3], 'corrupted', 0.6)
+    world.partition(['c'])
+    await world.run(2_000)
+    await world.confirm(a, 'missed')
+    world.heal()
+    await world.run(3_000)
+    expect([c.texts, c.errors, votersIn(c)]).toEqual([a.texts, [], ['a', 'b', 'c']])
+  })
+
   test('a map that the damaged log cannot supply opens after the healing', async () => {
     const world = new MajorityWorld()
     const [a] = await world.found()
