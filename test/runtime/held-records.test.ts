@@ -9,9 +9,9 @@ const typesOf = (entries: readonly { readonly type: number }[]) => entries.map((
 test('beyond the limit all messages are dropped, and the views stay', () => {
   const held = new HeldRecords(100)
   expect(held.add([view(0), messages(5, 60)])).toBe(false)
-  expect(held.missing).toBe(0)
   expect(held.add([view(5), messages(9, 60)])).toBe(true)
-  expect(held.missing).toBe(9)
+  expect(held.takeMissing()).toBe(9)
+  expect(held.takeMissing()).toBe(0)
   expect(held.add([messages(12, 60)])).toBe(false)
   expect(typesOf(held.takeViews(6))).toEqual([2, 2])
   expect(typesOf(held.end(9))).toEqual([1])
