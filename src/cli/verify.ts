@@ -3,6 +3,9 @@ import { table, wrapped } from './columns.js'
 import { printable } from './terminal.js'
 import { toJson } from './values.js'
 
+const REPAIR =
+  'Fix that, and restart the member with the wrong copy. If it has a log, give it an empty directory, and then call group.checkpoint() at every member.'
+
 interface VerifiedCopy {
   readonly member: string
   readonly digest: string | null
@@ -31,7 +34,7 @@ export function verificationReport(
   const unequal = states.filter(state => !state.isEqual).map(({ name }) => name)
   const verdict = isEqual
     ? `All copies are equal at index ${index}.`
-    : `The copies of ${unequal.join(', ')} do not agree at index ${index}. \`apply\` and \`snapshot\` must be deterministic, and the same at every member.`
+    : `The copies of ${unequal.join(', ')} do not agree at index ${index}. \`apply\` and \`snapshot\` must be deterministic, and the same at every member. ${REPAIR}`
   return { isEqual, lines: [...table([['STATE', 'MEMBER', 'DIGEST'], ...rows]), '', ...wrapped(printable(verdict))] }
 }
 

@@ -4,9 +4,9 @@ import { pack } from '../services/msgpack/index.js'
 import type { Copy } from '../services/replica/copy.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from '../services/replica/locator.js'
 import type { ToAll } from '../services/replica/messages.js'
+import { featuresIn } from '../services/replica/snapshot.js'
 import { type Version, versionAt } from '../services/replica/version.js'
 import type { Member } from '../types.js'
-import { FEATURES } from '../wire/features.js'
 
 interface Search {
   readonly copy: Copy
@@ -141,7 +141,7 @@ export class SearchLocator implements Locator {
     const copy = this.#states.copy(name)
     if (copy === undefined) sender.tell(by, ['closed', name, id])
     // Nothing tells the release of that member. One of 0.1 fails on what it cannot decode.
-    else if (copy.isCurrent) void sender.send(by, copy, id, FEATURES)
+    else if (copy.isCurrent) void sender.send(by, copy, id, featuresIn(this.#states.position.view))
     else this.#fetches.set(name, [...(this.#fetches.get(name) ?? []).filter(fetch => fetch.by !== by), { by, id }])
   }
 

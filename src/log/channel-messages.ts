@@ -1,6 +1,7 @@
 import type { LogPort } from '../ports.js'
 import type { Member } from '../types.js'
 import { readU32 } from '../wire/header.js'
+import type { AgreedView } from '../wire/view-codec.js'
 import { history } from './history.js'
 import { MESSAGES_HEAD_BYTES, senderIn } from './messages-record.js'
 import type { PersistentState } from './persistent-state.js'
@@ -11,8 +12,7 @@ const CHUNK_BYTES = 131_072
 /** A message of a channel, as the log has it. */
 export interface ChannelMessage {
   readonly from: Member
-  /** The members of the message's view. */
-  readonly members: readonly Member[]
+  readonly view: AgreedView
   readonly index: number
   readonly token: bigint
   readonly data: Uint8Array
@@ -40,7 +40,7 @@ export async function* channelMessages(
         at += 4 + length
         if (i <= position) continue
         position = i
-        yield { from: senderIn(view, rank), members: view.members, index: i, token: BigInt(view.tokenBase + i), data }
+        yield { from: senderIn(view, rank), view, index: i, token: BigInt(view.tokenBase + i), data }
       }
     }
   }

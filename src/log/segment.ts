@@ -23,7 +23,9 @@ export const SEATS_LOG_VERSION = 3
 export const EPOCHS_LOG_VERSION = 4
 /** Earlier releases would skip or misread the changes and snapshots of the feature MACHINES, and break pledges. */
 export const MACHINES_LOG_VERSION = 5
-export const LOG_VERSION_MAX = MACHINES_LOG_VERSION
+/** Earlier releases would misread a framed snapshot, and a state that a checkpoint carries with its changes. */
+export const FRAMES_LOG_VERSION = 6
+export const LOG_VERSION_MAX = FRAMES_LOG_VERSION
 const CRC_AT = FILE_HEADER_BYTES - 4
 const NAME_AT = 18
 const SEGMENT = 0x7475746c

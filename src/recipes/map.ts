@@ -517,7 +517,8 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const former = this.#state
     this.#state = state
     state.effects = []
-    this.#watchers.replaced(former, state)
+    // A copy that has caught up in place has reported each change.
+    if (state !== former) this.#watchers.replaced(former, state)
     this.#ephemerals.replaced()
     this.#expiry.review()
     void this.#purge()

@@ -95,6 +95,7 @@ export class ServiceRegistry {
       else if (service.onMessage === undefined) channel.countMalformed()
       else service.onMessage(message)
     }
-    channel.consume(delivery)
+    if (service.whenReady === undefined) channel.consume(delivery)
+    else service.whenReady(() => channel.consume(delivery))
   }
 }

@@ -13,6 +13,8 @@ export interface Service {
    * already delivered. The service must then keep it until this member has caught up: see `EarlyMessages`.
    */
   onTold(message: Message<'told'>): void
+  /** Calls `act` when the messages so far may count as read. Default: at once. */
+  whenReady?(act: () => void): void
   /** `join` has resolved, and the application has had a turn to add its listeners. */
   onJoined?(): void
   /** The call that waits for this service, or null. */

@@ -17,29 +17,38 @@ export interface Pacing {
   readonly partsPerTurn?: number
 }
 
+export const isWhole = (source: ChunkSource): source is Uint8Array | string =>
+  typeof source === 'string' || ArrayBuffer.isView(source)
+
+export function bytesOfPart(part: Uint8Array | string): Uint8Array {
+  if (!isWhole(part)) throw new TypeError('each part of a snapshot must be a string or a Uint8Array')
+  return typeof part === 'string' ? Buffer.from(part) : part
+}
+
+export function* splitPart(part: Uint8Array, bytesMax: number): Generator<Uint8Array> {
+  for (let at = 0; at < part.length; at += bytesMax) yield part.subarray(at, at + bytesMax)
+}
+
 /** Splits a source into chunks, none of them empty, and lets the event loop run in between. */
 export async function* chunksOf(
   source: ChunkSource,
   pacing: Pacing,
   chunkBytesMax = CHUNK_BYTES_MAX,
 ): AsyncGenerator<Uint8Array> {
-  const isWhole = typeof source === 'string' || ArrayBuffer.isView(source)
   let parts = 0
   let bytes = 0
   const pause = () => {
     parts = bytes = 0
     return pacing.nextTurn()
   }
-  for await (const part of isWhole ? [source] : source) {
-    const data = typeof part === 'string' ? Buffer.from(part) : part
-    if (!ArrayBuffer.isView(data)) throw new TypeError('each part of a snapshot must be a string or a Uint8Array')
-    for (let at = 0; at < data.length; at += chunkBytesMax) {
+  for await (const part of isWhole(source) ? [source] : source) {
+    const data = bytesOfPart(part)
+    for (const chunk of splitPart(data, chunkBytesMax)) {
       if (bytes >= TURN_BYTES_MAX) await pause()
-      const chunk = data.subarray(at, at + chunkBytesMax)
       bytes += chunk.length
       yield chunk
     }
-    if (!isWhole && (data.length === 0 || ++parts >= (pacing.partsPerTurn ?? 1))) await pause()
+    if (!isWhole(source) && (data.length === 0 || ++parts >= (pacing.partsPerTurn ?? 1))) await pause()
   }
 }
 

@@ -88,6 +88,12 @@ export const MOVES = 1 << 25
  */
 export const STORAGE = 1 << 26
 
+/**
+ * Members announce long steps, snapshots keep the boundaries of their parts, checkpoints carry closed states, results
+ * record failures and have a bound in bytes, and digests are computed in a faster way.
+ */
+export const LARGE_STATES = 1 << 27
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -112,6 +118,7 @@ export const FEATURES =
   PLEDGES |
   MOVES |
   STORAGE |
+  LARGE_STATES |
   MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
 import { onAbort } from '../../async.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
-import { APPROXIMATE, FOLLOWS } from '../../services/replica/options.js'
+import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/replica/options.js'
 import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { channelTag } from '../../wire/channel-tags.js'
 import { ExportBacklog, type Exported } from './backlog.js'
@@ -145,7 +145,7 @@ export class Export extends EventEmitter<ExportEvents> {
     if (this.#isClosed) return this.#close()
     if (group.durability !== undefined) this.#forgetOnExclusion(group)
     const backlog = this.#backlog
-    this.#progress = await group.replicate<ExportBacklog, bigint>(`export ${this.#stream.name}`, {
+    this.#progress = await group.replicate<ExportBacklog, bigint>(EXPORT_PREFIX + this.#stream.name, {
       [APPROXIMATE]: true,
       initial: () => backlog,
       apply(_, stored, { token }) {

@@ -1,4 +1,3 @@
-import { pack, unpack } from 'tutti'
 import { type PatternSyntax, PatternTree } from '../pattern-tree.js'
 
 export const TOPIC_FILTERS: PatternSyntax = {
@@ -34,7 +33,7 @@ export interface MqttSubscriber extends MqttSubscription {
   readonly clientId: string
 }
 
-interface Session {
+export interface Session {
   /** By topic filter. */
   readonly subscriptions: Map<string, MqttSubscriber>
   /** PUBLISH and PUBREL packets that the client has not acknowledged. */
@@ -65,7 +64,17 @@ export type BrokerChange =
   | readonly ['delete will', clientId: string, brokerId: string | null]
   | readonly ['barrier']
 
-type Tables = [sessions: Map<string, Session>, retained: Map<string, MqttPacket>, wills: Map<string, Will>]
+export type Tables = [sessions: Map<string, Session>, retained: Map<string, MqttPacket>, wills: Map<string, Will>]
+
+export interface Capture<Value> {
+  readonly keys: readonly string[]
+  readonly values: readonly Value[]
+}
+
+const captureOf = <Value>(table: Map<string, Value>): Capture<Value> => ({
+  keys: [...table.keys()],
+  values: [...table.values()],
+})
 
 /**
  * The state machine that all brokers replicate: persistent sessions and wills by client ID, and retained messages by
@@ -76,22 +85,24 @@ export class BrokerState {
   readonly retained: Map<string, MqttPacket>
   readonly wills: Map<string, Will>
   /** An index of the subscriptions of all sessions. */
-  readonly subscribers = new PatternTree<MqttSubscriber>(TOPIC_FILTERS)
+  readonly subscribers: PatternTree<MqttSubscriber>
+  /** The sessions that no snapshot shares. Any other one is copied before it changes. */
+  #unshared = new WeakSet<Session>()
 
-  constructor([sessions, retained, wills]: Tables = [new Map(), new Map(), new Map()]) {
+  constructor(
+    [sessions, retained, wills]: Tables = [new Map(), new Map(), new Map()],
+    subscribers = new PatternTree<MqttSubscriber>(TOPIC_FILTERS),
+  ) {
     this.sessions = sessions
     this.retained = retained
     this.wills = wills
-    for (const { subscriptions } of sessions.values())
-      for (const [filter, subscriber] of subscriptions) this.subscribers.add(filter, subscriber)
+    this.subscribers = subscribers
   }
 
-  static restore(parts: readonly Uint8Array[]): BrokerState {
-    return new BrokerState(unpack<Tables>(Buffer.concat(parts)))
-  }
-
-  snapshot(): Uint8Array[] {
-    return [pack([this.sessions, this.retained, this.wills])]
+  /** The tables as they are now. Later changes do not affect the result. */
+  capture(): [sessions: Capture<Session>, retained: Capture<MqttPacket>, wills: Capture<Will>] {
+    this.#unshared = new WeakSet()
+    return [captureOf(this.sessions), captureOf(this.retained), captureOf(this.wills)]
   }
 
   apply(change: BrokerChange): undefined {
@@ -172,7 +183,14 @@ export class BrokerState {
   }
 
   #session(clientId: string): Session {
-    const session = this.sessions.get(clientId) ?? { subscriptions: new Map(), outgoing: [], incoming: new Set() }
+    const known = this.sessions.get(clientId)
+    if (known !== undefined && this.#unshared.has(known)) return known
+    const session = {
+      subscriptions: new Map(known?.subscriptions),
+      outgoing: known?.outgoing.slice() ?? [],
+      incoming: new Set(known?.incoming),
+    }
+    this.#unshared.add(session)
     this.sessions.set(clientId, session)
     return session
   }

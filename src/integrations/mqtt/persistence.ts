@@ -3,6 +3,7 @@ import type { Group, Replica } from 'tutti'
 import { APPROXIMATE } from '../../services/replica/options.js'
 import { PatternTree } from '../pattern-tree.js'
 import { hasCode, type ReportFailure } from '../reporter.js'
+import { BrokerDecoder, snapshotBroker } from './broker-snapshot.js'
 import {
   type BrokerChange,
   BrokerState,
@@ -70,8 +71,8 @@ export class Persistence {
       expendable: true,
       initial: () => new BrokerState(),
       apply: (state, change) => state.apply(change),
-      snapshot: state => state.snapshot(),
-      restore: BrokerState.restore,
+      snapshot: snapshotBroker,
+      decoder: () => new BrokerDecoder(),
     })
     this.#state = this.#replica.state
     this.#replica.on('replaced', state => {

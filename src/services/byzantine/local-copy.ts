@@ -8,7 +8,7 @@ import { CustomMachine, mayReply } from '../replica/custom-machine.js'
 import type { ResultSlot } from '../replica/machine.js'
 import type { Machine } from '../replica/options.js'
 import { type Inspection, Replica, type ReplicaBackend } from '../replica/replica.js'
-import { decodeResult } from '../replica/results.js'
+import { decodeResult, failedResult } from '../replica/results.js'
 import { guarded, type Scheduler, type Steps } from './scheduler.js'
 import { BYZANTINE_ENCODING, decodeSnapshot, encodeSnapshot, ITEM_COST, partsOf } from './snapshot-codec.js'
 import type { CopyBasis, SourceChange } from './snapshot-keeper.js'
@@ -153,14 +153,14 @@ export class LocalCopy {
       const change = this.#decodeChange(bytes)
       const next = this.#machine.apply(this.#state, change, origin)
       if (next !== undefined) this.#state = next
+      if (caller !== undefined) caller.result = custom && decodeResult(custom.result)
       if (isLive) this.#emit(() => this.replica.emit('change', change, origin))
     } catch (error) {
+      if (caller !== undefined) caller.result = failedResult(error)
       if (this.#reported.has(origin.from.incarnation)) return
       this.#reported.add(origin.from.incarnation)
       const problem = `the replicated state ${this.replica.name} has rejected a change by ${origin.from.name}`
       this.#host.reporter.warn('TUTTI_BAD_CHANGE', `${problem}: ${messageOf(error)}`)
-    } finally {
-      if (caller !== undefined) caller.result = custom && decodeResult(custom.result)
     }
   }
 

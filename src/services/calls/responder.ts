@@ -25,6 +25,8 @@ export interface ResponderHost {
   readonly answerBytesMax: number
   /** Whether the application's state and its replicated states are those of the group. */
   hasState(): boolean
+  /** See `ChangeHold.inOrder`. */
+  inOrder(act: () => void): void
   /** Resolves when the answer is sent, or is no longer needed. */
   respond(to: Member, id: number, status: AnswerStatus, data?: Uint8Array): Promise<unknown>
   readerStuck(tag: number): void
@@ -35,6 +37,8 @@ interface Job {
   readonly request: CallRequest
   /** The application has received the messages before the request. */
   isDue: boolean
+  /** Changes before the request are held back. */
+  isHeld: boolean
 }
 
 /** Runs the handler of one channel: one request at a time, each after the messages that precede it. */
@@ -68,7 +72,7 @@ export class Responder {
   add(from: Member, index: number, payload: RequestPayload): void {
     if (this.#backlog >= BACKLOG_MAX || this.#backlogBytes >= BACKLOG_BYTES_MAX) return this.#refuse(from, payload.id)
     const request = new CallRequest(from, bufferOf(payload.data), index, this.#requestsEnd.signal)
-    const job: Job = { payload, request, isDue: false }
+    const job: Job = { payload, request, isDue: false, isHeld: true }
     this.#backlog++
     this.#backlogBytes += payload.data.length
     this.#jobs.push(job)
@@ -78,6 +82,10 @@ export class Responder {
     }
     if (this.#events.hasReader) this.#events.mark(reached)
     else reached()
+    this.#host.inOrder(() => {
+      job.isHeld = false
+      this.#run()
+    })
     if (!job.isDue) this.#poll()
   }
 
@@ -98,7 +106,7 @@ export class Responder {
   }
 
   #run(): void {
-    while (this.#running === undefined && this.#jobs.length > 0) {
+    while (this.#running === undefined && this.#jobs[0]?.isHeld === false) {
       const isDue = this.#jobs[0].isDue || !this.#events.hasReader
       if (!isDue || !this.#host.hasState()) return this.#poll()
       this.#start(this.#jobs.shift()!)

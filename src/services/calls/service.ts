@@ -48,6 +48,7 @@ interface Enrollment {
 export class Calls implements Service, ResponderHost {
   readonly context: MemberContext
   readonly hasState: () => boolean
+  readonly inOrder: (act: () => void) => void
   readonly #channel: ServiceChannel
   readonly #requests: Requests
   readonly #roster = new CallRoster()
@@ -58,9 +59,15 @@ export class Calls implements Service, ResponderHost {
   #lastId = 0
   #isWatching = false
 
-  constructor(channel: ServiceChannel, context: MemberContext, requests: Requests, hasState: () => boolean) {
+  constructor(
+    channel: ServiceChannel,
+    context: MemberContext,
+    requests: Requests,
+    { hasState, inOrder }: Pick<ResponderHost, 'hasState' | 'inOrder'>,
+  ) {
     this.context = context
     this.hasState = hasState
+    this.inOrder = inOrder
     this.#channel = channel
     this.#requests = requests
     this.#caller = new Caller(channel, context.options.waitingSendsMax, () => this.#ensureRoster())

@@ -15,7 +15,6 @@ import type { Journal } from '../../runtime/journal.js'
 import type { CheckedOptions } from '../../runtime/options.js'
 import type { Snapshot } from '../../types.js'
 import { fromHex } from '../../wire/bytes.js'
-import { FEATURES } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { encodeSeatId } from '../../wire/seats.js'
 import { encodeView } from '../../wire/view-codec.js'
@@ -34,14 +33,21 @@ export interface CollectedStates {
   readonly snapshots: readonly ReplicaSnapshot[]
   /** Names of the states with logged changes that no snapshot contains. The log must keep those changes. */
   readonly pinning: readonly string[]
+  /** The features with which they are encoded. */
+  readonly features: number
 }
 
 export interface SnapshotSource {
   /**
    * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
    * delivered at the call.
+   * @param isPatient  gives up, with only `pinning`, rather than carry a state that may be about to be opened
    */
-  collect(): Promise<CollectedStates>
+  collect(isPatient: boolean): Promise<CollectedStates>
+  /** A copy is on its way. Until it is current, a checkpoint would have to compute a second one. */
+  readonly isLoading: boolean
+  /** See `ReplicaLog.fitting`. */
+  fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
 }
 
 /** How far the application has got. */
@@ -175,14 +181,17 @@ export class Checkpointer {
       if (before !== undefined && (before.states.index > index || isInUse)) return { index: before.states.index }
       if (index > this.#deliveredIndex || persisted !== this.#journal.persisted)
         return { index: before?.states.index ?? 0 }
-      const replicas = await this.#replicas.collect()
+      const replicas = await this.#replicas.collect(false)
       for (const name of replicas.pinning) this.#warnings.pinned(name)
       return { index: (await this.#write(draft, replicas, before)) ? index : (before?.states.index ?? 0) }
     })
   }
 
-  /** Writes a checkpoint if that loses nothing and lets the log be trimmed. Calls `state.snapshot` only if it must. */
-  async saveAutomatically(): Promise<CheckpointOutcome> {
+  /**
+   * Writes a checkpoint if that loses nothing and lets the log be trimmed. Calls `state.snapshot` only if it must.
+   * @param isPatient  see `SnapshotSource`
+   */
+  async saveAutomatically(isPatient: boolean): Promise<CheckpointOutcome> {
     if (this.isClosed) return 'later'
     const { persisted } = this.#journal
     const hasState = this.#options.state !== undefined
@@ -195,7 +204,7 @@ export class Checkpointer {
       const wasExplicit = before !== undefined && !before.states.stateless && !before.states.fromSnapshot
       if (this.#isExplicit || (hasState && wasExplicit)) return 'explicit'
       if (persisted.applicationIndex > (before?.states.index ?? 0)) return hasState ? undefined : 'stateless'
-      return this.#writeIfUseful({ index: this.#deliveredIndex }, before)
+      return this.#writeIfUseful({ index: this.#deliveredIndex }, before, isPatient)
     })
     if (outcome !== undefined) return outcome
     // Outside the queue: an application that does not read must not hold up `checkpoint`, `leave` or a transfer.
@@ -203,7 +212,7 @@ export class Checkpointer {
     if (draft === undefined || this.isClosed) return 'later'
     return this.inTurn(async () => {
       const before = await this.#last()
-      return this.#isExplicit || persisted.lastCut > lastCut ? 'later' : this.#writeIfUseful(draft, before)
+      return this.#isExplicit || persisted.lastCut > lastCut ? 'later' : this.#writeIfUseful(draft, before, isPatient)
     })
   }
 
@@ -286,13 +295,13 @@ export class Checkpointer {
     return this.#journal.recordOf(index) > (before?.number ?? 0)
   }
 
-  async #writeIfUseful(draft: Draft, before: LoadedState | undefined): Promise<CheckpointOutcome> {
+  async #writeIfUseful(draft: Draft, before: LoadedState | undefined, isPatient: boolean): Promise<CheckpointOutcome> {
     const { isIncomplete, persisted } = this.#journal
     const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
     // The application's state can come from a checkpoint that is ahead of the replicated ones.
-    if (draft.index > this.#deliveredIndex) return 'later'
-    const replicas = await this.#replicas.collect()
+    if (draft.index > this.#deliveredIndex || this.#replicas.isLoading) return 'later'
+    const replicas = await this.#replicas.collect(isPatient)
     if (replicas.pinning.length > 0) return replicas
     return (await this.#write(draft, replicas, before)) ? 'saved' : 'later'
   }
@@ -303,7 +312,7 @@ export class Checkpointer {
    */
   async #write(
     draft: Draft,
-    { snapshots, pinning }: CollectedStates,
+    { snapshots, pinning, features }: CollectedStates,
     before: LoadedState | undefined,
   ): Promise<boolean> {
     const { persisted } = this.#journal
@@ -316,7 +325,7 @@ export class Checkpointer {
     const application = chunksOf(data ?? [], { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN })
     const from = before === undefined ? 0 : before.states.index - before.states.lag
     const lag = pinning.length === 0 ? 0 : index - from
-    const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag, features: FEATURES }
+    const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag, features }
     if (persisted.isCut(upTo, lastIndexIn(states))) return false
     persisted.onCheckpoint(states)
     await this.#store(states, upTo, stateChunks(replicas, application))
@@ -342,7 +351,11 @@ export class Checkpointer {
         yield chunk
       }
     }
-    await this.#journal.port.save(upTo, withHeader(this.#headerOf(states, upTo), counted()), isNeeded)
+    await this.#journal.port.save(
+      upTo,
+      withHeader(this.#headerOf(states, upTo), this.#replicas.fitting(counted())),
+      isNeeded,
+    )
     this.#lastBytes = bytes
   }
 

@@ -11,7 +11,7 @@ const LARGE_INTERVALS = 8
  * on.
  */
 const RETRY_BYTES = 64
-/** A state that is not open is reported only after this many attempts. */
+/** A state that is not open is carried or reported only after this many attempts. */
 const QUIET_ATTEMPTS = 4
 
 /**
@@ -81,7 +81,7 @@ export class CheckpointPolicy {
     const grownBytes = this.#dueBytes - this.#coveredBytes
     if (grownBytes < this.#intervalBytes) return this.#schedule()
     this.#reportIfLarge('retained', this.#journal.overdueBytes)
-    const own = await this.#checkpoints.saveAutomatically()
+    const own = await this.#checkpoints.saveAutomatically(this.#attempts < QUIET_ATTEMPTS)
     const lacksState = own === 'stateless' || typeof own === 'object'
     const outcome = lacksState && this.#fetcher !== undefined ? await this.#fetcher.fetch() : own
     if (outcome === 'saved') {

@@ -1,11 +1,15 @@
 // The snapshot of a map is one packed Map of its entries, after a preamble if it has had lifetimes. Both directions
 // work in slices, so that a large map does not stall the event loop.
+
 import type { Member } from '../../types.js'
 import { number, tupleOf } from '../formats.js'
 import { STATE } from '../msgpack/index.js'
-import { Truncated, ValueReader } from '../msgpack/reader.js'
+import { PartReader } from '../msgpack/part-reader.js'
+import type { ValueReader } from '../msgpack/reader.js'
+import type { Slices } from '../msgpack/slices.js'
+import { collectionParts, SLICE_BYTES } from '../msgpack/slices.js'
 import { Extension } from '../msgpack/types.js'
-import { Writer } from '../msgpack/writer.js'
+import type { Writer } from '../msgpack/writer.js'
 import type { SnapshotDecoder } from '../replica/options.js'
 import type { MapCapture, MapEntries, MapEntry } from './map-entries.js'
 import { type EntryTimer, leftMsAt } from './map-timers.js'
@@ -23,9 +27,6 @@ interface SavedEntry {
   /** The owner in full at its first entry, and only its incarnation at later ones. */
   readonly owner?: Member | string
 }
-
-const SLICE_BYTES = 128 * 1_024
-const EMPTY = new Uint8Array()
 
 /** The map as it is at this call. The parts are encoded when they are read; the first ones of a large map are empty. */
 export function snapshotMap(map: MapEntries): Iterable<Uint8Array> {
@@ -49,38 +50,22 @@ function saved(entry: MapEntry, nowMs: number, owners: Set<string>): SavedEntry 
   }
 }
 
-function* partsOf(
+function partsOf(
   { keys, entries, size: count, isRemoved }: MapCapture,
   preamble: readonly number[] | undefined,
   nowMs: number,
 ): Generator<Uint8Array> {
-  const writer = new Writer()
-  /** Writes all pairs, and pauses whenever the writer holds a slice. */
-  function* slices(): Generator<void> {
+  function* writePairs(writer: Writer): Slices {
     const owners = new Set<string>()
     writer.arrayHeader(count)
     for (let i = 0; i < keys.length; i++) {
       if (count < keys.length && isRemoved(entries[i])) continue
-      if (writer.length >= SLICE_BYTES) {
-        yield
-        writer.reset()
-      }
+      if (writer.length >= SLICE_BYTES) yield
       // Release 0.1 accepts the key `undefined`, and could not read its tag.
       writer.write([keys[i] ?? null, saved(entries[i], nowMs, owners)], STATE)
     }
   }
-  // The size comes first. Encoding twice costs time, but keeping the bytes would cost as much memory as the map.
-  let size = 0
-  for (const _ of slices()) {
-    size += writer.length
-    yield EMPTY
-  }
-  size += writer.length
-  writer.reset()
-  if (preamble !== undefined) writer.write(preamble, STATE)
-  writer.extensionHeader(Extension.map, size)
-  for (const _ of slices()) yield writer.bytes()
-  yield writer.bytes()
+  return collectionParts(Extension.map, writePairs, writer => preamble && writer.write(preamble, STATE))
 }
 
 export class MapDecoder implements SnapshotDecoder<MapEntries> {
@@ -91,10 +76,7 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
   #header: { readonly count: number; readonly end: number } | undefined
   #count = 0
   #receivedBytes = 0
-  #pending: Uint8Array[] = []
-  #pendingBytes = 0
-  /** An incomplete entry is read again when its bytes have doubled, so that a large one takes linear time. */
-  #retryBytes = 0
+  readonly #parts = new PartReader(reader => this.#readItem(reader))
 
   /**
    * @param entries  an empty map, which the decoder fills
@@ -107,33 +89,20 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
 
   write(part: Uint8Array): void {
     this.#receivedBytes += part.length
-    this.#pendingBytes += part.length
-    const isDue = this.#pendingBytes > this.#retryBytes
-    this.#pending.push(isDue ? part : new Uint8Array(part))
-    if (isDue) this.#decode()
+    this.#parts.write(part)
   }
 
   end(): MapEntries {
-    this.#decode()
-    if (this.#count !== this.#header?.count || this.#receivedBytes !== this.#header.end || this.#pendingBytes > 0)
-      throw new Error('the snapshot of the map has a wrong size')
+    if (!this.#parts.end() || this.#count !== this.#header?.count || this.#receivedBytes !== this.#header.end)
+      throw wrongSize()
     return this.#entries
   }
 
-  #decode(): void {
-    const bytes = Buffer.concat(this.#pending)
-    const reader = new ValueReader(bytes, 'exact')
-    let done = 0
-    try {
-      if (this.#header === undefined && bytes[0] === PREAMBLE_TYPE) this.#begin(reader.read() as unknown[])
-      this.#header ??= reader.mapHeader()
-      for (done = reader.offset; this.#count < this.#header.count; done = reader.offset) this.#add(reader.read())
-    } catch (error) {
-      if (!(error instanceof Truncated)) throw error
-    }
-    this.#pending = [bytes.subarray(done)]
-    this.#pendingBytes = bytes.length - done
-    this.#retryBytes = 2 * this.#pendingBytes
+  #readItem(reader: ValueReader): void {
+    if (this.#count === this.#header?.count) throw wrongSize()
+    if (this.#header !== undefined) return this.#add(reader.read())
+    if (reader.nextCode === PREAMBLE_TYPE) this.#begin(reader.read() as unknown[])
+    this.#header = reader.mapHeader()
   }
 
   #begin([format, lastTimerId]: unknown[]): void {
@@ -173,6 +142,7 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
   }
 }
 
+const wrongSize = (): Error => new Error('the snapshot of the map has a wrong size')
 const foreign = (): TypeError => new TypeError('this is not the snapshot of a replicated map')
 
 const isTimer = tupleOf(number, number, number, number)

@@ -1,6 +1,7 @@
 import type { Member } from '../../types.js'
 import { MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
+import { NeedsHolder } from '../replica/options.js'
 import { type MapClock, MapEntries, type MapEntry } from './map-entries.js'
 import { MapDecoder, snapshotMap } from './map-snapshot.js'
 import { leftMsAt } from './map-timers.js'
@@ -87,6 +88,23 @@ export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntri
     apply: (entries, change, { version, from }) => apply(entries, change, { version, from, isReplay: true }),
     decoder: () => new MapDecoder(new MapEntries(clock), true),
   },
+  besideHolder: {
+    apply(entries, change, origin) {
+      apply(entries, change, origin)
+      untimed(entries)
+    },
+    decoder() {
+      const entries = new MapEntries(clock)
+      const decoder = new MapDecoder(entries)
+      return {
+        write(part) {
+          decoder.write(part)
+          untimed(entries)
+        },
+        end: () => untimed(decoder.end()),
+      }
+    },
+  },
   barrier: BARRIER,
   extension: {
     neededByChange,
@@ -98,6 +116,12 @@ export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntri
  * For a Byzantine group. It refuses extended changes, with which a faulty member could make an older honest one differ.
  */
 export const MAP_MACHINE = mapMachine(undefined)
+
+/** A timer from the log relies on the time of day, whereas a holder knows how much of it is left. */
+function untimed(entries: MapEntries): MapEntries {
+  if (entries.timers.firstDueMs < Number.POSITIVE_INFINITY) throw new NeedsHolder()
+  return entries
+}
 
 function apply(entries: MapEntries, change: MapChange, origin: Origin): undefined {
   if (!isChange(change) || (entries.clock === undefined && neededByChange(change) !== 0))

@@ -1,97 +1,112 @@
-import { malformed, ValueReader } from './reader.js'
-import { CONTAINERS, type Container, DEPTH_MAX, Tag } from './types.js'
+import { PartReader } from './part-reader.js'
+import { malformed, Truncated, type ValueReader } from './reader.js'
+import { CONTAINERS, type Container, Tag } from './types.js'
 
-/**
- * Decodes what `packGraph` has encoded.
- * @throws Error if the bytes are malformed
- */
-export const unpackGraph = (bytes: Uint8Array): unknown => new GraphReader(bytes).readAll()
-
-const EMPTY: Record<Container, () => object> = {
-  array: () => [],
+const EMPTY: Record<Container, (count: number) => object> = {
+  // A long array grows as it is read, so that a false length allocates nothing.
+  array: count => (count < 0x100 ? new Array(count) : []),
   object: () => ({}),
   dictionary: () => Object.create(null),
   map: () => new Map(),
   set: () => new Set(),
 }
 
-class GraphReader {
-  readonly #reader: ValueReader
-  readonly #length: number
+/** A container whose contents are being read. */
+interface Frame {
+  readonly container: object
+  readonly kind: Container
+  /** The number of values that it gets, and that it has. An entry of a Map is two of them. */
+  readonly count: number
+  at: number
+  key: unknown
+}
+
+/** Decodes what `packGraph` or `packState` has encoded, as its parts arrive. Throws if they are malformed. */
+export class GraphDecoder {
+  readonly #parts = new PartReader(reader => this.#readItem(reader))
+  readonly #root: unknown[] = []
+  readonly #stack: Frame[] = []
   /** By number. A container is here before its contents are read, because they may refer to it. */
-  readonly #objects: object[] = []
+  readonly #objects: object[] | undefined
   readonly #deferred: [container: object, kind: Container][] = []
+  #deferredAt = 0
 
-  constructor(bytes: Uint8Array) {
-    this.#reader = new ValueReader(bytes, 'exact')
-    this.#length = bytes.length
+  /** @param shape  a tree needs no table of its objects */
+  constructor(shape: 'tree' | 'graph') {
+    this.#objects = shape === 'graph' ? [] : undefined
+    this.#enter(this.#root, 'array', 1)
   }
 
-  readAll(): unknown {
-    const root = this.#value(0)
-    for (const [container, kind] of this.#deferred) {
-      const header = this.#reader.containerHeader()
-      if (header?.kind !== (kind === 'dictionary' ? 'object' : kind)) throw malformed('it lacks deferred contents')
-      this.#fill(container, header.kind, header.count, 1)
-    }
-    if (this.#reader.offset < this.#length) throw malformed('bytes follow the value')
-    return root
+  /** The value so far. Of each container in a tree, only the last item can be incomplete. */
+  get partial(): unknown {
+    return this.#root[0]
   }
 
-  #value(depth: number): unknown {
-    if (depth >= DEPTH_MAX) throw malformed('it is nested too deeply')
-    const reader = this.#reader
+  write(part: Uint8Array): void {
+    this.#parts.write(part)
+  }
+
+  end(): unknown {
+    if (!this.#parts.end() || this.#stack.length > 0 || this.#deferredAt < this.#deferred.length) throw new Truncated()
+    return this.#root[0]
+  }
+
+  /** Reads a leaf or the header of a container, with its key. */
+  #readItem(reader: ValueReader): void {
+    if (this.#stack.length === 0) return this.#beginDeferred(reader)
+    const frame = this.#stack[this.#stack.length - 1]
+    if (frame.kind === 'object') frame.key = reader.key(0)
+    else if (frame.kind === 'map' && frame.at % 2 === 0 && reader.arrayLength() !== 2)
+      throw malformed('an entry of a Map is not a pair')
     const tag = reader.nextTag
-    if (tag === Tag.reference) return this.#objects[reader.taggedInteger()] ?? unknown('object')
+    if (tag === Tag.reference) return this.#put(frame, this.#objects?.[reader.taggedInteger()] ?? unknown('object'))
+    if (tag === Tag.holes && frame.kind === 'array') return this.#skip(frame, reader.taggedInteger())
     if (tag === Tag.deferred) {
       const kind = CONTAINERS[reader.taggedInteger()] ?? unknown('kind of container')
-      const container = this.#number(EMPTY[kind]())
+      const container = EMPTY[kind](0)
       this.#deferred.push([container, kind])
-      return container
+      return this.#putNew(frame, container)
     }
     const header = reader.containerHeader()
-    if (header === undefined) {
-      const leaf = reader.read()
-      return typeof leaf === 'object' && leaf !== null ? this.#number(leaf) : leaf
-    }
-    const container = this.#number(EMPTY[header.kind]())
-    this.#fill(container, header.kind, header.count, depth + 1)
-    return container
+    if (header === undefined) return this.#putNew(frame, reader.read())
+    const container = EMPTY[header.kind](header.count)
+    this.#putNew(frame, container)
+    this.#enter(container, header.kind, header.count)
   }
 
-  #number(object: object): object {
-    this.#objects.push(object)
-    return object
+  #beginDeferred(reader: ValueReader): void {
+    if (this.#deferredAt === this.#deferred.length) throw malformed('bytes follow the value')
+    const header = reader.containerHeader()
+    const [container, kind] = this.#deferred[this.#deferredAt++]
+    if (header?.kind !== (kind === 'dictionary' ? 'object' : kind)) throw malformed('it lacks deferred contents')
+    this.#enter(container, header.kind, header.count)
   }
 
-  #fill(container: object, kind: Container, count: number, depth: number): void {
-    if (kind === 'array') this.#items(container as unknown[], count, depth)
-    else if (kind === 'map') this.#entries(container as Map<unknown, unknown>, count, depth)
-    else if (kind === 'set') for (let i = 0; i < count; i++) (container as Set<unknown>).add(this.#value(depth))
-    else this.#fields(container as Record<string, unknown>, count, depth)
+  #enter(container: object, kind: Container, count: number): void {
+    if (count > 0) this.#stack.push({ container, kind, count: kind === 'map' ? 2 * count : count, at: 0, key: null })
   }
 
-  #items(items: unknown[], count: number, depth: number): void {
-    while (items.length < count) {
-      if (this.#reader.nextTag === Tag.holes) items.length += this.#reader.taggedInteger()
-      else items.push(this.#value(depth))
-    }
+  #putNew(frame: Frame, value: unknown): void {
+    if (typeof value === 'object' && value !== null) this.#objects?.push(value)
+    this.#put(frame, value)
   }
 
-  #entries(map: Map<unknown, unknown>, count: number, depth: number): void {
-    for (let i = 0; i < count; i++) {
-      if (this.#reader.arrayLength() !== 2) throw malformed('an entry of a Map is not a pair')
-      map.set(this.#value(depth), this.#value(depth))
-    }
+  #put(frame: Frame, value: unknown): void {
+    const { container, kind, key, at } = frame
+    if (kind === 'array') (container as unknown[])[at] = value
+    else if (kind === 'set') (container as Set<unknown>).add(value)
+    else if (kind === 'map' && at % 2 === 0) frame.key = value
+    else if (kind === 'map') (container as Map<unknown, unknown>).set(key, value)
+    else if (key !== '__proto__') (container as Record<string, unknown>)[key as string] = value
+    else Object.defineProperty(container, key, { value, writable: true, enumerable: true, configurable: true })
+    if (++frame.at === frame.count) this.#stack.pop()
   }
 
-  #fields(object: Record<string, unknown>, count: number, depth: number): void {
-    for (let i = 0; i < count; i++) {
-      const key = this.#reader.key(0)
-      const value = this.#value(depth)
-      if (key !== '__proto__') object[key] = value
-      else Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true })
-    }
+  #skip(frame: Frame, holes: number): void {
+    const items = frame.container as unknown[]
+    frame.at += holes
+    items.length = frame.at
+    if (frame.at >= frame.count) this.#stack.pop()
   }
 }
 

@@ -3,123 +3,145 @@
 // than the stack, so a container at the greatest depth is written empty, and its contents follow the root value.
 //
 // A tree needs neither, and has the bytes that earlier releases read.
+
 import { types } from 'node:util'
 import { TuttiError } from '../../errors.js'
-import { withWriter } from './index.js'
-import { classNameOf, hidesContents, isInstance, lostProperty } from './instances.js'
+import { Cursor, type Kind, otherKindOf, plainKindOf } from './cursor.js'
+import { IdentityTable } from './identity-table.js'
+import { classNameOf, isInstance, lostProperty } from './instances.js'
+import type { Slices } from './slices.js'
+import { SLICE_BYTES, SLICE_VALUES } from './slices.js'
 import { CONTAINERS, type Container, DEPTH_MAX, Extension, Tag } from './types.js'
-import { describePath, isForeignExtension, STATE, unencodable, type ValuePath, type Writer } from './writer.js'
+import { describePath, endCollectionIn, STATE, unencodable, type ValuePath, Writer } from './writer.js'
 
 /** Looking for accessors and hidden properties costs more than encoding, so it ends after this many objects. */
 const INSPECTED_MAX = 200
-/** Listing the keys of a longer array takes too long for that. */
+/** Listing the keys of a larger array or object takes too long for that. */
 const INSPECTED_LENGTH_MAX = 1_000
 
 export interface PackedGraph {
-  readonly bytes: Uint8Array
-  /** Describes the first part that only `unpackGraph` can decode. Undefined for a tree. */
+  readonly parts: Uint8Array[]
+  /** Describes the first part that a reader of trees cannot decode. Undefined for a tree. */
   readonly beyondTree: string | undefined
   /** Describes the first part that is decoded as something else. */
   readonly loss: string | undefined
 }
 
 /**
- * Encodes a state with its shared references, cycles, holes and undefined fields.
+ * Encodes a state with its shared references, cycles, holes and undefined fields. It must not change between slices.
  * @param isThorough  looks for accessors and hidden properties in every object
  * @throws ERR_TUTTI_OPTION, with the path of the part that cannot be encoded
  */
-export const packGraph = (state: unknown, isThorough = false): PackedGraph =>
-  withWriter(writer => new GraphWriter(writer, isThorough).pack(state))
+export const packGraph = (state: unknown, isThorough = false): Slices<PackedGraph> =>
+  new GraphWriter(isThorough).pack(state)
+
+/** A container whose contents are being written. */
+interface Frame {
+  readonly cursor: Cursor
+  /** Levels of nesting around its values. */
+  readonly depth: number
+  /** Where a Map or a Set begins: in which part, and at which offset of that part and of all bytes. */
+  readonly start: { readonly part: number; readonly offset: number; readonly total: number } | undefined
+}
 
 class GraphWriter {
-  readonly #writer: Writer
+  readonly #writer = new Writer()
+  /** The bytes that have left the writer, and their number. */
+  readonly #parts: Uint8Array[] = []
+  #partsBytes = 0
   readonly #isThorough: boolean
-  /** In the order of their numbers. */
-  readonly #seen = new Set<object>()
-  /** Filled from `#seen` on demand, so that a tree pays for one hash operation per object. */
-  readonly #numbers = new Map<object, number>()
-  readonly #unnumbered = this.#seen.values()
+  readonly #numbers = new IdentityTable<number>()
+  readonly #stack: Frame[] = []
   readonly #deferred: [container: object, kind: Container, path: ValuePath][] = []
+  #deferredAt = 0
+  #inspected = 0
   readonly #arrayBuffers = new Set<ArrayBufferLike>()
-  /** The beginning of the path to the deferred container that is being written. */
+  /** The beginning of the path to the container at the bottom of the stack. */
   #base: ValuePath = ['state']
-  /** The keys that lead from there to the current part, and stale ones after `#depth`. */
-  readonly #keys: (string | number)[] = []
-  #depth = 0
   #beyondTree: string | undefined
   #loss: string | undefined
 
-  constructor(writer: Writer, isThorough: boolean) {
-    this.#writer = writer
+  constructor(isThorough: boolean) {
     this.#isThorough = isThorough
   }
 
-  pack(state: unknown): PackedGraph {
+  *pack(state: unknown): Slices<PackedGraph> {
     try {
-      this.#value(state)
-      for (const [container, kind, path] of this.#deferred) {
-        this.#base = path
-        this.#contents(container, kind)
-      }
+      this.#value(state, 0)
+      while (this.#slice()) yield
     } catch (error) {
       throw unencodable(this.#path, error instanceof TuttiError ? (error.cause ?? error) : error)
     }
-    return { bytes: this.#writer.bytes(), beyondTree: this.#beyondTree, loss: this.#loss }
+    this.#endPart()
+    return { parts: this.#parts, beyondTree: this.#beyondTree, loss: this.#loss }
+  }
+
+  /** Returns false when all is written. */
+  #slice(): boolean {
+    const stack = this.#stack
+    if (this.#writer.length >= SLICE_BYTES) this.#endPart()
+    for (let left = SLICE_VALUES; left > 0 && this.#writer.length < SLICE_BYTES; left--) {
+      if (stack.length > 0) this.#next(stack[stack.length - 1])
+      else if (this.#deferredAt === this.#deferred.length) return false
+      else {
+        const [container, kind, path] = this.#deferred[this.#deferredAt++]
+        this.#base = path
+        this.#enter(container, kind, 0)
+      }
+    }
+    return true
+  }
+
+  #endPart(): void {
+    this.#parts.push(this.#writer.bytes())
+    this.#partsBytes += this.#writer.length
+    this.#writer.reset()
   }
 
   /** Only its beginning, which is all that a message shows. */
   get #path(): ValuePath {
-    return [...this.#base, ...this.#keys.slice(0, Math.min(this.#depth, 100 - this.#base.length))]
+    const frames = this.#stack.slice(0, Math.max(0, 100 - this.#base.length))
+    return this.#base.concat(...frames.map(({ cursor }) => cursor.path))
   }
 
   #describe(what: string): string {
     return `${describePath(this.#path)} ${what}`
   }
 
-  #value(value: unknown): void {
+  #value(value: unknown, depth: number): void {
     if (typeof value !== 'object' || value === null) return this.#writer.primitive(value)
-    const prototype = Object.getPrototypeOf(value)
-    const kind =
-      prototype === Object.prototype ? 'object' : prototype === Array.prototype ? 'array' : this.#kindOf(value)
-    if (kind === 'opaque') return this.#opaque(value)
-    const count = this.#seen.size
-    if (this.#seen.add(value).size === count) return this.#reference(value)
+    const number = this.#numbers.get(value)
+    if (number !== undefined) return this.#reference(number)
+    const kind = plainKindOf(value) ?? this.#otherKindOf(value)
+    if (kind === 'opaque') return this.#opaque(value, depth)
+    this.#numbers.add(value, this.#numbers.size)
     if (kind === 'leaf') return this.#leaf(value)
-    if (this.#isThorough || count < INSPECTED_MAX) this.#inspect(value, kind)
-    if (kind !== 'dictionary' && this.#depth < DEPTH_MAX - 2) return this.#contents(value, kind)
+    if (kind !== 'dictionary' && depth < DEPTH_MAX - 2) return this.#enter(value, kind, depth)
     this.#beyondTree ??= this.#describe(kind === 'dictionary' ? 'has no prototype' : 'is nested deeply')
     this.#writer.taggedInteger(Tag.deferred, CONTAINERS.indexOf(kind), 1)
     this.#deferred.push([value, kind, this.#path])
   }
 
-  #kindOf(value: object): Container | 'leaf' | 'opaque' {
-    const prototype = Object.getPrototypeOf(value)
-    if (prototype === null) return 'dictionary'
-    if (prototype === Map.prototype) return 'map'
-    if (prototype === Set.prototype) return 'set'
-    if (prototype === Date.prototype || isForeignExtension(value)) return 'leaf'
+  #otherKindOf(value: object): Kind {
     if (this.#loss === undefined && isInstance(value)) this.#noteInstance(value)
-    if (ArrayBuffer.isView(value) || types.isDate(value) || types.isArrayBuffer(value)) return 'leaf'
-    if (Array.isArray(value)) return 'array'
-    if (types.isMap(value)) return 'map'
-    if (types.isSet(value)) return 'set'
-    return hidesContents(value) ? 'opaque' : 'object'
+    return otherKindOf(value)
   }
 
   #noteInstance(value: object): void {
     this.#loss ??= this.#describe(`is an instance of ${classNameOf(value)}`)
   }
 
-  #inspect(container: object, kind: Container): void {
-    if (!this.#isThorough && Array.isArray(container) && container.length > INSPECTED_LENGTH_MAX) return
+  #inspect({ container, kind, count, isCollection }: Cursor): void {
+    const isCheap = this.#inspected++ < INSPECTED_MAX && (isCollection || count <= INSPECTED_LENGTH_MAX)
+    if (!isCheap && !this.#isThorough) return
     const lost = lostProperty(container, kind)
     if (lost !== undefined) this.#loss ??= this.#describe(lost)
   }
 
   /** The writer refuses such an object unless it has `toJSON`. */
-  #opaque(value: object): void {
+  #opaque(value: object, depth: number): void {
     this.#noteInstance(value)
-    if ('toJSON' in value && typeof value.toJSON === 'function') this.#value(value.toJSON())
+    if ('toJSON' in value && typeof value.toJSON === 'function') this.#value(value.toJSON(), depth)
     else this.#writer.write(value, STATE)
   }
 
@@ -133,75 +155,48 @@ class GraphWriter {
     this.#writer.write(value, STATE)
   }
 
-  #reference(object: object): void {
-    const numbers = this.#numbers
-    let number = numbers.get(object)
-    while (number === undefined) {
-      const next = this.#unnumbered.next().value!
-      if (next === object) number = numbers.size
-      numbers.set(next, numbers.size)
-    }
+  #reference(number: number): void {
     this.#beyondTree ??= this.#describe('is a second reference to an object')
     this.#writer.taggedInteger(Tag.reference, number, 4)
   }
 
-  #contents(container: object, kind: Container): void {
-    if (kind === 'array') this.#items(container as unknown[])
-    else if (kind === 'map') this.#map(container as Map<unknown, unknown>)
-    else if (kind === 'set') this.#set(container as Set<unknown>)
-    else this.#fields(container as Record<string, unknown>)
+  #enter(container: object, kind: Container, depth: number): void {
+    const writer = this.#writer
+    const cursor = new Cursor(container, kind)
+    this.#inspect(cursor)
+    const total = this.#partsBytes + writer.length
+    const start = cursor.isCollection
+      ? { part: this.#parts.length, offset: writer.beginCollection(), total }
+      : undefined
+    if (cursor.keys !== undefined) writer.objectHeader(cursor.count)
+    else writer.arrayHeader(kind === 'map' ? cursor.count / 2 : cursor.count)
+    this.#stack.push({ cursor, depth: depth + (kind === 'map' ? 2 : 1), start })
   }
 
-  #items(items: readonly unknown[]): void {
-    const { length } = items
-    const level = this.#depth++
-    this.#writer.arrayHeader(length)
-    for (let i = 0; i < length; i++) {
-      this.#keys[level] = i
-      const item = items[i]
-      if (item !== undefined || i in items) {
-        this.#value(item)
-        continue
-      }
-      const first = i
-      while (i + 1 < length && !(i + 1 in items)) i++
-      this.#beyondTree ??= this.#describe('is a hole in an array')
-      this.#writer.taggedInteger(Tag.holes, i + 1 - first, 4)
-    }
-    this.#depth--
+  #next(frame: Frame): void {
+    const { cursor } = frame
+    if (cursor.isDone) return this.#leave(frame)
+    const value = cursor.next()
+    const { container, kind, keys, at } = cursor
+    if (keys !== undefined) this.#writer.key(keys[at])
+    else if (kind === 'map' && at % 2 === 0) this.#writer.arrayHeader(2)
+    else if (kind === 'array' && value === undefined && !(at in container)) return this.#holes(cursor)
+    this.#value(value, frame.depth)
   }
 
-  #fields(object: Record<string, unknown>): void {
-    const keys = Object.keys(object)
-    const level = this.#depth++
-    this.#writer.objectHeader(keys.length)
-    for (const key of keys) {
-      this.#keys[level] = key
-      this.#writer.key(key)
-      this.#value(object[key])
-    }
-    this.#depth--
+  #holes(cursor: Cursor): void {
+    const first = cursor.at
+    this.#beyondTree ??= this.#describe('is a hole in an array')
+    while (!cursor.isDone && !(cursor.at + 1 in cursor.container)) cursor.at++
+    this.#writer.taggedInteger(Tag.holes, cursor.at + 1 - first, 4)
   }
 
-  #map(map: ReadonlyMap<unknown, unknown>): void {
-    const level = this.#depth
-    this.#depth += 2
-    this.#writer.collection(Extension.map, () => {
-      let at = 0
-      this.#writer.arrayHeader(map.size)
-      map.forEach((value, key) => {
-        this.#writer.arrayHeader(2)
-        this.#keys[level] = at++
-        this.#keys[level + 1] = 0
-        this.#value(key)
-        this.#keys[level + 1] = 1
-        this.#value(value)
-      })
-    })
-    this.#depth = level
-  }
-
-  #set(set: ReadonlySet<unknown>): void {
-    this.#writer.collection(Extension.set, () => this.#items([...set]))
+  #leave({ cursor, start }: Frame): void {
+    this.#stack.pop()
+    if (start === undefined) return
+    const type = cursor.kind === 'map' ? Extension.map : Extension.set
+    const { part, offset, total } = start
+    if (part === this.#parts.length) this.#writer.endCollection(type, offset)
+    else endCollectionIn(this.#parts[part], type, offset, this.#partsBytes + this.#writer.length - total)
   }
 }

@@ -10,7 +10,7 @@ export interface PackOptions {
 }
 
 /** The sender of a message does not know the releases of its receivers, so `undefined` in a list remains null. */
-const MESSAGE: Dialect = { ...STATE, keepsUndefined: false }
+export const MESSAGE: Dialect = { ...STATE, keepsUndefined: false }
 /** A state nests the values of its changes more deeply. */
 export const CHANGE: Dialect = { ...STATE, depthMax: DEPTH_MAX / 2 }
 /** Release 0.1 encodes 100 levels, and the snapshot of a map adds two. */

@@ -3,7 +3,11 @@ import { FastBuffer } from '../../copies.js'
 import { type Container, DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
 
 /** The bytes end within a value. */
-export class Truncated extends RangeError {}
+export class Truncated extends RangeError {
+  constructor() {
+    super('cannot decode the value: it is incomplete')
+  }
+}
 
 /** How a Uint8Array is returned: as a copy of that type, as a copy in a Buffer, or as a view of the input. */
 type Binaries = 'exact' | 'buffer' | 'view'
@@ -98,11 +102,17 @@ export class ValueReader {
     return this.#buffer.subarray(start, this.#at)
   }
 
+  get nextCode(): number | undefined {
+    return this.#buffer[this.#at]
+  }
+
   /** Undefined unless the next value is a tagged one. */
   get nextTag(): number | undefined {
     const buffer = this.#buffer
     const at = this.#at
-    return buffer[at] === 0x81 && buffer[at + 1] === 0xd4 ? buffer[at + 3] : undefined
+    if (buffer[at] !== 0x81 || (buffer[at + 1] ?? 0xd4) !== 0xd4) return undefined
+    if (at + 3 >= buffer.length) throw new Truncated()
+    return buffer[at + 3]
   }
 
   /** Reads what `Writer.taggedInteger` has written. */
@@ -245,7 +255,7 @@ export class ValueReader {
 
   #advance(size: number): number {
     const at = this.#at
-    if (at + size > this.#buffer.length) throw new Truncated('cannot decode the value: it is incomplete')
+    if (at + size > this.#buffer.length) throw new Truncated()
     this.#at += size
     return at
   }

@@ -118,11 +118,13 @@ export class Writer {
     else this.#string(key)
   }
 
-  /** Appends a Map or a Set. @param writeItems  appends the array of its entries */
-  collection(type: number, writeItems: () => void): void {
-    const start = this.#advance(EXTENSION_HEADER_BYTES_MAX)
-    const body = this.#at
-    writeItems()
+  /** Leaves room for the longest header of a Map or a Set, and returns its offset. The array of the items follows. */
+  beginCollection(): number {
+    return this.#advance(EXTENSION_HEADER_BYTES_MAX)
+  }
+
+  endCollection(type: number, start: number): void {
+    const body = start + EXTENSION_HEADER_BYTES_MAX
     const size = this.#at - body
     this.#replaceHeader(start, body, () => this.extensionHeader(type, size))
   }
@@ -209,7 +211,9 @@ export class Writer {
   }
 
   #collection(type: number, items: readonly unknown[]): void {
-    this.collection(type, () => this.#array(items))
+    const start = this.beginCollection()
+    this.#array(items)
+    this.endCollection(type, start)
   }
 
   /** The new header may be shorter than the room between `start` and `body`. */
@@ -356,6 +360,13 @@ export class Writer {
     }
     return at
   }
+}
+
+/** `endCollection` for a beginning that has left the writer. @param length  with the header */
+export function endCollectionIn(bytes: Uint8Array, type: number, start: number, length: number): void {
+  const header = Buffer.from(bytes.buffer, bytes.byteOffset + start, EXTENSION_HEADER_BYTES_MAX)
+  header[0] = 0xc9
+  header[header.writeUInt32BE(length - EXTENSION_HEADER_BYTES_MAX, 1)] = type
 }
 
 /** An extension type of the application, which the reader returns as it is. */

@@ -6,7 +6,8 @@ import type { Member } from '../../types.js'
 import { MACHINES } from '../../wire/features.js'
 import { pack } from '../msgpack/index.js'
 import { traitsOf } from './built-in.js'
-import { digestOf, isComparable } from './digest.js'
+import { isComparable } from './custom-machine.js'
+import { digestOf } from './digest.js'
 import type { Directory } from './directory.js'
 import type { DirectoryLocator, DirectoryRound } from './directory-locator.js'
 import type { LocalStates } from './locator.js'
@@ -190,7 +191,7 @@ export class StateAdministration {
     const copies = this.#states.copies().filter(copy => copy.isInStep && isComparable(copy))
     const digests = await Promise.all(
       copies.map(copy =>
-        digestOf(copy, this.#states.context.budget).then(
+        digestOf(copy, this.#states.position.view, this.#states.context.budget).then(
           (digest): CopyDigest => [copy.name, digest, null],
           (error): CopyDigest => [copy.name, null, messageOf(error)],
         ),

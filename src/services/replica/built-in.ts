@@ -7,6 +7,7 @@ import { SHARDS_MACHINE, SHARDS_STATE } from '../machines/shards.js'
 import { TOPICS_MACHINE, TOPICS_PREFIX } from '../machines/topics.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
 import type { Machine } from './options.js'
+import { EXPORT_PREFIX } from './options.js'
 
 /** How the group treats a state that needs no code of the application. A custom state has none of these. */
 export interface StateTraits {
@@ -23,6 +24,10 @@ export interface StateTraits {
   readonly trailsOtherWrites?: true
   /** Holders announce whether their application has it open, so that it can be dropped although voters keep it. */
   readonly announcesUse?: true
+  /** It has the application's data, and so may be large: a copy catches up from its member's log. */
+  readonly isData?: true
+  /** It includes the messages of a channel, which only the log has while the state is closed. */
+  readonly followsLog?: true
   /** Instead of reporting a discarded copy, the member sends the changes that restore `what` it held. */
   readonly salvage?: { readonly what: string; changes(discarded: unknown, current: unknown): unknown[] }
 }
@@ -45,8 +50,9 @@ const BY_NAME = new Map<string, StateTraits>([
 ])
 
 const BY_PREFIX: readonly (StateTraits & { readonly prefix: string })[] = [
-  { prefix: MAP_PREFIX, machine: MAP_MACHINE as Machine },
-  { prefix: TOPICS_PREFIX, machine: TOPICS_MACHINE as Machine, keptByCoreWith: TOPICS },
+  { prefix: MAP_PREFIX, machine: MAP_MACHINE as Machine, isData: true },
+  { prefix: TOPICS_PREFIX, machine: TOPICS_MACHINE as Machine, keptByCoreWith: TOPICS, isData: true },
+  { prefix: EXPORT_PREFIX, followsLog: true },
   { prefix: TRANSACTIONS_PREFIX, machine: TRANSACTIONS_MACHINE as Machine, tableWith: OUTCOMES, announcesUse: true },
 ]
 

@@ -1,11 +1,15 @@
 import { invariant, messageOf, stateError, type TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Member } from '../../types.js'
-import { hasFeature, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, LARGE_STATES, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { pack, packState } from '../msgpack/index.js'
+import type { Slices } from '../msgpack/slices.js'
+import { atOnce } from '../msgpack/slices.js'
 import { type StateTraits, traitsOf } from './built-in.js'
-import { CustomMachine } from './custom-machine.js'
+import type { ChangeHold } from './change-hold.js'
+import { CustomMachine, isComparable } from './custom-machine.js'
 import {
   applyChange,
   type ChangeFaults,
@@ -17,10 +21,11 @@ import {
   stepsOf,
 } from './machine.js'
 import type { ChangeOrigin, Machine } from './options.js'
-import { FOLLOWS } from './options.js'
+import { FOLLOWS, NeedsHolder } from './options.js'
+import type { Pace } from './pauses.js'
 import type { ReplicaLog } from './replica-log.js'
 import { restore, type StateSnapshot, snapshotOf } from './snapshot.js'
-import { IncomingSnapshot } from './snapshot-exchange.js'
+import { IncomingSnapshot, wholeBytesMax } from './snapshot-exchange.js'
 import { branch, commonCount, UNCHANGED, type Version, versionAt } from './version.js'
 
 /** A longer backlog is applied over several turns before the new state replaces the old one. */
@@ -39,6 +44,8 @@ export interface CopyListener {
   onSuspended(): void
   /** Logs the initial value of a state that the log does not know. Resolves to the index of that record, if any. */
   recordInitial(state: unknown): Promise<number | undefined>
+  /** The log could not bring the copy up to date, so it has to come from a holder. */
+  onNeedsHolder(): void
   /** The copy cannot become current. */
   onError(error: TuttiError): void
 }
@@ -48,6 +55,17 @@ export interface SequencePosition {
   readonly view: AgreedView
   /** Index of the last message of a replicated state. */
   readonly index: number
+}
+
+/** What all copies of a member share. */
+export interface CopyHost {
+  readonly context: MemberContext
+  readonly channel: ServiceChannel
+  readonly log: ReplicaLog | undefined
+  /** An object that is updated as the member advances. */
+  readonly position: SequencePosition
+  readonly pace: Pace
+  readonly hold: ChangeHold
 }
 
 export interface CopySnapshot extends StateSnapshot {
@@ -61,24 +79,31 @@ interface Backlog {
   readonly changes: EncodedChange[]
   /** The version after these changes. */
   version: Version
-  isLoading: boolean
 }
+
+type CopyState =
+  | { readonly is: 'empty' | 'current' | 'suspended'; readonly incoming?: undefined; readonly backlog?: undefined }
+  /** It has asked for the state. The backlog begins at the place of that request in the total order. */
+  | { readonly is: 'fetching'; readonly incoming: IncomingSnapshot | undefined; readonly backlog: Backlog | undefined }
+  /** It reads a snapshot, or the log if none is `incoming`. */
+  | { readonly is: 'loading'; readonly incoming: IncomingSnapshot | undefined; readonly backlog: Backlog }
 
 /**
  * The data of one replicated state at this member. A *current* copy applies each change as it is delivered. A suspended
- * one keeps its data, readable and on offer to the group, until another state has been loaded in full.
+ * one keeps its data, readable and on offer to the group, until it has caught up or another state has been loaded.
  */
 export class Copy {
   readonly name: string
   readonly id: number
   readonly machine: Machine
   readonly traits: StateTraits
-  isCurrent = false
   /** Null while there is no data. */
   version: Version | null = null
-  incoming: IncomingSnapshot | undefined
   /** Rises whenever the state continues without changes that may have been confirmed. */
   losses = 0
+  readonly #host: CopyHost
+  /** Undefined for the states of protocols and integrations, which must keep in step with views and messages. */
+  readonly #hold: ChangeHold | undefined
   readonly #context: MemberContext
   readonly #log: ReplicaLog | undefined
   readonly #position: SequencePosition
@@ -86,7 +111,7 @@ export class Copy {
   readonly #liveFaults: ChangeFaults
   readonly #replayFaults: ChangeFaults
   #data: IndexedState = { state: undefined, index: 0 }
-  #backlog: Backlog | undefined
+  #state: CopyState = { is: 'empty' }
   /** Where the copy was last current. */
   #suspendedAt: SequencePosition | undefined
   /** The number of changes that all surviving members are known to have too. */
@@ -97,21 +122,19 @@ export class Copy {
   #takenIndex = 0
   /** The copy has been current in a view with the feature MACHINES. From then on, no snapshot of it is lossy. */
   #isUpgraded = false
+  /** The log has failed to bring the copy up to date since it was last current. */
+  #needsHolder = false
+  /** About how long reading all of a custom state takes: as long as the last time, plus its changes since then. */
+  #readMs = 0
 
-  /** @param position  an object that is updated as the member advances */
-  constructor(
-    name: string,
-    id: number,
-    machine: Machine,
-    position: SequencePosition,
-    log: ReplicaLog | undefined,
-    context: MemberContext,
-    listener: CopyListener,
-  ) {
+  constructor(name: string, id: number, machine: Machine, host: CopyHost, listener: CopyListener) {
+    const { context, position, log, hold } = host
     this.name = name
     this.id = id
     this.machine = machine
     this.traits = traitsOf(name)
+    this.#host = host
+    this.#hold = isComparable(this) || this.traits.isArbiter ? hold : undefined
     this.#position = position
     this.#log = log
     this.#context = context
@@ -133,7 +156,29 @@ export class Copy {
   }
 
   get isLoading(): boolean {
-    return this.#backlog?.isLoading === true
+    return this.#state.is === 'loading'
+  }
+
+  get isCurrent(): boolean {
+    return this.#state.is === 'current'
+  }
+
+  get incoming(): IncomingSnapshot | undefined {
+    return this.#state.incoming
+  }
+
+  /** Whether `catchUp` is worth a try. */
+  get mayCatchUp(): boolean {
+    const isData = this.machine instanceof CustomMachine || this.traits.isData === true
+    if (!isData || this.#needsHolder || this.#log === undefined || !this.#position.view.logged) return false
+    return this.#suspendedAt === undefined ? this.#log.isContinued : this.#resumableAt !== undefined
+  }
+
+  /** The place from which the log's changes can be applied to this data, if it is in the group's history. */
+  get #resumableAt(): SequencePosition | undefined {
+    // An exclusion may have come between a custom state's `initial` and its record.
+    const isBlank = this.version === null || (this.version.count === 0 && this.machine instanceof CustomMachine)
+    return isBlank || this.machine[FOLLOWS] || !this.#suspendedAt?.view.logged ? undefined : this.#suspendedAt
   }
 
   /** The number of results that the state has ever recorded. */
@@ -146,31 +191,56 @@ export class Copy {
     return this.isCurrent && this.#data.index <= this.#position.index
   }
 
-  /** @param isReaderUpgraded  false if a member without the feature MACHINES may read it, as with a checkpoint */
-  snapshot(isReaderUpgraded = false): CopySnapshot {
-    const { index, results } = this.#data
-    const keepsGraph = isReaderUpgraded || this.#isUpgraded || results !== undefined
+  /** See `ChangeHold.inOrder`. */
+  inOrder(act: () => void): void {
+    if (this.#hold === undefined) act()
+    else this.#hold.inOrder(act)
+  }
+
+  /** Reads the data after the changes so far. It does not change between the slices. */
+  async read<Result>(slicesOf: (data: IndexedState) => Slices<Result>): Promise<Result> {
+    const slices = this.#timed(slicesOf(this.#data))
+    return this.#hold?.read(slices, this.machine instanceof CustomMachine ? this.#readMs : 0) ?? atOnce(slices)
+  }
+
+  *#timed<Result>(slices: Slices<Result>): Slices<Result> {
+    const beginMs = this.#context.clock.now()
+    const result = yield* slices
+    this.#readMs = this.#context.clock.now() - beginMs
+    return result
+  }
+
+  /** @param features  those of the members that may read it */
+  snapshot(features: number): Promise<CopySnapshot> {
+    return this.read(data => this.#snapshotOf(data, { features }))
+  }
+
+  *#snapshotOf(data: IndexedState, readers: { readonly features: number }): Slices<CopySnapshot> {
+    const { name, machine } = this
+    const keepsGraph = hasFeature(readers, MACHINES) || this.#isUpgraded || data.results !== undefined
     // Before 0.2: members cannot decode `undefined` in a list, which `pack` turns into null as they do.
     const encode = hasFeature(this.#position.view, SHARED_STATE) ? packState : pack
     const tree = keepsGraph && encode === packState ? undefined : { readers: 'members before tutti 0.4', encode }
-    return { name: this.name, index, ...snapshotOf(this.machine, this.#data, tree) }
+    const partBytesMax = hasFeature(readers, LARGE_STATES) ? wholeBytesMax(this.#host.channel, name) : undefined
+    return { name, index: data.index, ...(yield* snapshotOf(machine, data, { tree, partBytesMax })) }
   }
 
   /** Applies a change that is not void, or adds it to the backlog. @param version  the version after the change */
   change(change: EncodedChange, version: Version, isSafe: boolean): void {
-    if (!this.isCurrent && this.#backlog === undefined) return
+    if (!this.isCurrent && this.#state.backlog === undefined) return
     invariant(change.origin.index > this.#takenIndex, 'a copy takes changes in the order of their indexes')
     this.#takenIndex = change.origin.index
     this.renumber(version)
-    if (!this.isCurrent) return void this.#backlog!.changes.push(change)
+    if (!this.isCurrent) return void this.#state.backlog!.changes.push(change)
     if (isSafe) this.#stableCount = version.count
-    this.#apply(change, this.#liveFaults)
+    if (this.#hold?.isActive) this.#hold.inOrder(() => this.#apply(change, this.#liveFaults), change.bytes)
+    else this.#apply(change, this.#liveFaults)
   }
 
   /** Sets the version of the state that this copy has, or is loading. */
   renumber(version: Version): void {
     if (this.isCurrent) this.version = version
-    else if (this.#backlog !== undefined) this.#backlog.version = version
+    else if (this.#state.backlog !== undefined) this.#state.backlog.version = version
   }
 
   /** This member has survived a view change, so all other survivors have its changes. */
@@ -182,7 +252,7 @@ export class Copy {
   followView(): void {
     const { view } = this.#position
     if (this.isCurrent && hasFeature(view, MACHINES)) this.#isUpgraded = true
-    if (this.isInStep) this.#enterView(view.members)
+    if (this.isInStep) this.inOrder(() => this.#enterView(view.members))
   }
 
   /**
@@ -194,13 +264,19 @@ export class Copy {
     this.#hasUnstableTail = true
   }
 
-  /** Stops applying changes, and gives up a state that is being loaded. */
+  /** Stops applying changes, and gives up a state that is being loaded. The data is then that of `version`. */
   suspend(): void {
-    this.incoming?.cancel()
-    this.incoming = this.#backlog = undefined
+    if (this.isCurrent) this.#hold?.flush()
+    this.close()
+  }
+
+  /** Like `suspend`, but the held changes can take their time. */
+  close(): void {
+    const { is, incoming } = this.#state
+    incoming?.cancel()
+    this.#state = { is: is === 'current' || this.#suspendedAt !== undefined ? 'suspended' : 'empty' }
     this.#takenIndex = 0
-    if (!this.isCurrent) return
-    this.isCurrent = false
+    if (is !== 'current') return
     this.#suspendedAt = { view: this.#position.view, index: this.#position.index }
     this.#listener.onSuspended()
   }
@@ -218,19 +294,25 @@ export class Copy {
    * @param version  the version at this place in the total order
    */
   beginBacklog(version: Version): void {
-    this.#backlog = { changes: [], version, isLoading: false }
+    this.#fetch(this.incoming, { changes: [], version })
   }
 
   /** Accepts the parts of a snapshot. They can overtake this member's own request in the total order. */
   expect(provider: Member, transfer: number): void {
-    this.incoming = new IncomingSnapshot(provider, transfer)
+    this.#fetch(new IncomingSnapshot(provider, transfer), this.#state.backlog)
+  }
+
+  #fetch(incoming: IncomingSnapshot | undefined, backlog: Backlog | undefined): void {
+    invariant(!this.isCurrent && !this.isLoading, 'only a copy without a source asks for one')
+    this.#state = { is: 'fetching', incoming, backlog }
   }
 
   /** Loads the snapshot that `expect` has announced. */
   loadSnapshot(): void {
     const incoming = this.incoming!
-    void this.#load('restore failed', async () => {
-      const content = await restore(this.machine, incoming, this.#context.budget)
+    const failed = (error: unknown): void => this.fail('restore failed', error)
+    void this.#load(failed, async () => {
+      const content = await restore(this.machine, incoming, this.#host.pace)
       return { ...content, index: incoming.index! }
     })
   }
@@ -254,82 +336,117 @@ export class Copy {
     if (this.version !== null && hasFeature(this.#position.view, OUTCOMES)) this.machine.noteLoss?.(this.state)
   }
 
-  /** Loads the state from this member's log. @param upTo  index at which the backlog begins */
+  /** Loads a state without a holder from this member's log. @param upTo  index at which the backlog begins */
   loadFromLog(upTo: number): void {
     const log = this.#log!
-    const backlog = this.#backlog
-    // An exclusion may have come between a custom state's `initial` and its record.
-    const isBlank = this.version === null || (this.version.count === 0 && this.machine instanceof CustomMachine)
-    const since = isBlank || this.machine[FOLLOWS] ? undefined : this.#suspendedAt
-    void this.#load('initial failed, or the log cannot be read', async () => {
+    const machine = replaying(this.machine)
+    const failed = (error: unknown): void => this.fail('initial failed, or the log cannot be read', error)
+    void this.#load(failed, async isWanted => {
       await log.whenComplete(upTo)
-      if (since?.view.logged && log.has(since.view, since.index)) {
-        const position = { view: this.#position.view, index: since.index }
-        const machine = replaying(this.machine)
-        const apply = (change: EncodedChange): void => {
-          if (backlog !== this.#backlog) return
-          position.index = change.origin.index
-          this.#suspendedAt = position
-          this.#apply(change, this.#replayFaults, machine)
-        }
-        if (await log.replay(this.name, since.index, upTo, apply)) return this.#data
-      }
-      const loaded = await log.load(this.name, this.machine, upTo, this.#replayFaults)
-      const isNew = loaded.isNew && backlog === this.#backlog
+      if (await this.#replay(machine, upTo, isWanted)) return this.#data
+      const loaded = await log.load(this.name, machine, upTo, this.#replayFaults)
+      const isNew = loaded.basis === 'new' && isWanted()
       const recordIndex = isNew ? await this.#listener.recordInitial(loaded.state) : undefined
-      if (recordIndex === undefined || backlog !== this.#backlog) return loaded
+      if (recordIndex === undefined || !isWanted()) return loaded
       // The record of another member may have come first.
       await log.whenComplete(recordIndex)
-      return log.load(this.name, this.machine, recordIndex, this.#replayFaults)
+      return log.load(this.name, machine, recordIndex, this.#replayFaults)
     })
+  }
+
+  /** Like `loadFromLog`, to spare the holders a snapshot. The copy asks for one if the log does not do. */
+  catchUp(upTo: number): void {
+    const log = this.#log!
+    const since = this.#resumableAt
+    const failed = (error: unknown): void => {
+      const problem = `the replicated state ${this.name} cannot be read from the log, and is fetched instead`
+      if (!(error instanceof NeedsHolder))
+        this.#context.reporter.warn('ERR_TUTTI_STATE', `${problem}: ${messageOf(error)}`)
+      this.#needsHolder = true
+      this.suspend()
+      this.#listener.onNeedsHolder()
+    }
+    const read = async (isWanted: () => boolean): Promise<IndexedState> => {
+      await log.whenComplete(upTo)
+      if (since === undefined) return log.loadBesideHolder(this.name, this.machine, upTo, this.#replayFaults)
+      if (log.isExactAfter(since.index) && (await this.#replay(this.machine, upTo, isWanted))) return this.#data
+      throw new NeedsHolder()
+    }
+    void this.#load(failed, read, true)
   }
 
   fail(what: string, cause: unknown): void {
     this.#listener.onError(stateError(`replicated state ${this.name}: ${what}`, cause))
   }
 
-  async #load(failure: string, read: () => Promise<IndexedState>): Promise<void> {
-    const backlog = this.#backlog!
-    const isWanted = (): boolean => backlog === this.#backlog
-    backlog.isLoading = true
+  /** Applies the changes that the copy has missed. Returns false if the log does not continue it. */
+  async #replay(machine: Machine, upTo: number, isWanted: () => boolean): Promise<boolean> {
+    const since = this.#resumableAt
+    if (since === undefined || !this.#log!.has(since.view, Math.max(since.index, this.#data.index))) return false
+    return this.#log!.replay(this.name, since.index, upTo, change => {
+      if (isWanted()) this.#applyMissed(change, this.#replayFaults, machine)
+    })
+  }
+
+  #applyMissed(change: EncodedChange, faults: ChangeFaults, machine = this.machine): void {
+    this.#suspendedAt = { view: this.#position.view, index: change.origin.index }
+    this.#apply(change, faults, machine)
+  }
+
+  /** @param wasSeparated  see `#install` */
+  async #load(
+    failed: (error: unknown) => void,
+    read: (isWanted: () => boolean) => Promise<IndexedState>,
+    wasSeparated = false,
+  ): Promise<void> {
+    const { is, incoming, backlog } = this.#state
+    invariant(is === 'fetching' && backlog !== undefined, 'a load follows the beginning of its backlog')
+    const { budget, clock, journal } = this.#context
+    const beginMs = clock.now()
+    const isWanted = (): boolean => backlog === this.#state.backlog
+    this.#state = { is: 'loading', incoming, backlog }
     let data: IndexedState
     try {
-      data = await read()
+      data = await read(isWanted)
     } catch (error) {
       // The member steps out to replace a damaged log, and then loads the copy again.
-      return isWanted() && !this.#context.journal?.heals(error) ? this.fail(failure, error) : undefined
+      return isWanted() && !journal?.heals(error) ? failed(error) : undefined
     }
-    const { budget } = this.#context
     // A pass that does not shorten the backlog is the last one: the writers are faster than these slices.
     let before = Number.POSITIVE_INFINITY
-    while (data !== this.#data && backlog.changes.length > BACKLOG_MAX && backlog.changes.length < before) {
+    while (backlog.changes.length > BACKLOG_MAX && backlog.changes.length < before) {
       before = backlog.changes.length
       for (const change of backlog.changes.splice(0)) {
         if (!isWanted()) return
-        applyChange(this.machine, data, change, this.#liveFaults)
+        if (data === this.#data) this.#applyMissed(change, this.#liveFaults)
+        else applyChange(this.machine, data, change, this.#liveFaults)
         if (budget.spend(stepsOf(change.bytes))) await budget.renewed()
       }
     }
-    if (isWanted()) this.#install(data)
+    if (!isWanted()) return
+    if (data !== this.#data) this.#readMs = clock.now() - beginMs
+    this.#install(data, wasSeparated)
   }
 
-  #install(data: IndexedState): void {
-    const { changes, version } = this.#backlog!
+  /** @param wasSeparated  the others have gone on without this copy, which counts as replaced even if it is the same */
+  #install(data: IndexedState, wasSeparated = false): void {
+    const { changes, version } = this.#state.backlog!
     const { view } = this.#position
     const former = this.#data
-    const isReplaced = data !== former && this.#suspendedAt !== undefined
-    const reportLoss = isReplaced ? this.#lossReport(former, version) : undefined
+    const isReplaced = (data !== former || wasSeparated) && this.#suspendedAt !== undefined
+    const reportLoss = isReplaced && data !== former ? this.#lossReport(former, version) : undefined
     this.#data = data
     this.version = view.logged
       ? versionAt(view.lineage, Math.max(data.index, changes.at(-1)?.origin.index ?? 0))
       : version
     this.#stableCount = this.version.count - changes.length
-    this.#hasUnstableTail = false
-    this.incoming = this.#backlog = undefined
-    this.isCurrent = true
+    this.#hasUnstableTail = this.#needsHolder = false
+    this.#state = { is: 'current' }
     if (isReplaced) this.#listener.onReplaced()
     // A listener may close the copy.
     for (const change of changes) if (this.isCurrent) this.#apply(change, this.#liveFaults)
+    // The application gets the state now, even if the changes of other ones are held back.
+    if (this.isInStep) this.#enterView(view.members)
     this.followView()
     reportLoss?.()
     if (this.isCurrent) this.#listener.onCurrent()
@@ -355,8 +472,11 @@ export class Copy {
   }
 
   #apply(encoded: EncodedChange, faults: ChangeFaults, machine = this.machine): void {
-    if (encoded.origin.index > this.#data.index) this.#enterView(encoded.members)
+    if (encoded.origin.index > this.#data.index) this.#enterView(encoded.view.members)
+    const clock = machine instanceof CustomMachine ? this.#context.clock : undefined
+    const beginMs = clock?.now() ?? 0
     const change = applyChange(machine, this.#data, encoded, faults)
+    if (clock !== undefined) this.#readMs += clock.now() - beginMs
     if (change === SKIPPED) return
     this.#log?.fitFormat(this.machine, change)
     this.#listener.onChange(change, encoded.origin)

@@ -1,7 +1,9 @@
 import { types } from 'node:util'
 import { TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
+import { MAP_MACHINE } from '../machines/map.js'
 import { type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
+import type { Slices } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
 import { builtInMachine } from './built-in.js'
 import { APPROXIMATE, type ChangeContext, type ChangeOrigin, type Machine, type StateMachine } from './options.js'
@@ -83,8 +85,8 @@ export class CustomMachine implements Machine {
   }
 
   /** The default snapshot. Warns of what it cannot keep. */
-  pack(state: unknown, isThorough = false): PackedGraph {
-    const packed = packGraph(state, isThorough)
+  *pack(state: unknown, isThorough = false): Slices<PackedGraph> {
+    const packed = yield* packGraph(state, isThorough)
     const remedy = 'use plain data, or pass `snapshot` and `restore`'
     if (packed.loss !== undefined)
       this.warnOnce('TUTTI_LOSSY_SNAPSHOT', `${packed.loss}, which a snapshot cannot keep: ${remedy}`)
@@ -115,3 +117,7 @@ export class CustomMachine implements Machine {
 }
 
 export const mayReply = (machine: Machine): boolean => machine instanceof CustomMachine && machine.mayReply
+
+/** Whether it is a map or a custom state. The others are tutti's own, and have parts that differ between members. */
+export const isComparable = ({ machine }: { readonly machine: Machine }): boolean =>
+  machine instanceof CustomMachine || machine.apply === MAP_MACHINE.apply

@@ -1,5 +1,5 @@
 import type { Member, View } from '../../types.js'
-import { FEATURES, hasFeature, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
+import { FEATURES, hasFeature, LARGE_STATES, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import { HANDOVER_MS } from '../../wire/timing.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
@@ -434,7 +434,7 @@ export class DirectoryLocator implements Locator {
     const isWaitUseless =
       awaited.length > 0 &&
       (copy.machine.expendable || (copy.traits.isLeased && this.#absences.areLong(awaited, HANDOVER_MS)))
-    if (holders.length > 0) {
+    if (holders.length > 0 && !copy.mayCatchUp) {
       // Joiners that come together choose different providers.
       const provider = holders[view.members.findIndex(({ incarnation }) => incarnation === self) % holders.length]
       const transfer = this.#states.nextId()
@@ -445,7 +445,8 @@ export class DirectoryLocator implements Locator {
     else if (!position.view.logged) this.#probe()
     else if (context.journal !== undefined) {
       copy.beginBacklog(UNCHANGED)
-      copy.loadFromLog(position.index)
+      if (holders.length > 0) copy.catchUp(position.index)
+      else copy.loadFromLog(position.index)
     }
   }
 
@@ -455,11 +456,11 @@ export class DirectoryLocator implements Locator {
     const having = (features: number): Member[] =>
       holders.filter(each => directory.hasFeature(each.incarnation, features))
     // Before 0.4: a member that has read the state from its log has skipped the changes that it does not know.
-    const needed = log && position.view.logged ? log.features | MAP_ENTRIES : 0
+    const needed = log && position.view.logged ? (log.features & MACHINES) | MAP_ENTRIES : 0
     if (!(machine instanceof CustomMachine)) return machine.extension ? having(needed) : holders
     // Before 0.4: each snapshot may be lossy in its own way. Upgraded providers all descend from the same one.
-    const upgraded = having(MACHINES)
-    return upgraded.length > 0 ? upgraded : having(needed & MACHINES)
+    // Before 0.5: a snapshot takes one turn, and its parts may be split.
+    return [LARGE_STATES, MACHINES].map(having).find(({ length }) => length > 0) ?? having(needed & MACHINES)
   }
 
   /** Probes the awaited holders. "Port unreachable" shows that a process has ended, and its copy with it. */

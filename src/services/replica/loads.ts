@@ -26,6 +26,8 @@ export class Loads {
   readonly #clock: ClockPort
   /** By incarnation. */
   readonly #loads = new Map<string, Load>()
+  /** By incarnation: the patience for which a member has asked in this view. See `Pauses`. */
+  readonly #pausesMs = new Map<string, number>()
   /** Incarnations of the members that keep the log of the group. */
   #loggers: ReadonlySet<string> = new Set()
 
@@ -39,12 +41,18 @@ export class Loads {
    */
   patienceMs(incarnation: string, fromMs: number): number {
     const load = this.#loads.get(incarnation)
-    if (load === undefined) return 0
+    const pauseMs = this.#pausesMs.get(incarnation) ?? 0
+    if (load === undefined) return pauseMs
     const ms = Math.min(PATIENCE_SHARE * (Math.min(fromMs, load.endMs) - load.beginMs), PATIENCE_MS_MAX)
-    return fromMs <= load.endMs + ms ? Math.max(0, ms) : 0
+    return fromMs <= load.endMs + ms ? Math.max(pauseMs, ms) : pauseMs
+  }
+
+  onPause(incarnation: string, patienceMs: number): void {
+    this.#pausesMs.set(incarnation, Math.min(patienceMs, PATIENCE_MS_MAX))
   }
 
   onView({ members, logged }: AgreedView): void {
+    this.#pausesMs.clear()
     this.#loggers = new Set(members.filter(({ hasLog }) => logged && hasLog).map(({ incarnation }) => incarnation))
     const present = new Set(members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#loads.keys()) if (!present.has(incarnation)) this.#loads.delete(incarnation)

@@ -1,10 +1,7 @@
-import type { MemberContext } from '../../runtime/context.js'
-import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Member } from '../../types.js'
 import type { Durability } from '../durability.js'
-import type { Copy, SequencePosition } from './copy.js'
+import type { Copy, CopyHost } from './copy.js'
 import type { Loads } from './loads.js'
-import type { ReplicaLog } from './replica-log.js'
 import type { SnapshotSender } from './snapshot-exchange.js'
 import type { Version } from './version.js'
 
@@ -33,14 +30,10 @@ export interface Locator {
 }
 
 /** The replicated states of a member, as its locators and write queues see them. */
-export interface LocalStates {
-  readonly context: MemberContext
-  readonly channel: ServiceChannel
+export interface LocalStates extends CopyHost {
   readonly durability: Durability
   readonly loads: Loads
-  readonly log: ReplicaLog | undefined
   readonly sender: SnapshotSender
-  readonly position: SequencePosition
   /** Undefined while this member has no view. */
   readonly locator: Locator | undefined
   /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */

@@ -1,10 +1,11 @@
 import type { Member } from '../../types.js'
+import { hasFeature, LARGE_STATES } from '../../wire/features.js'
 import { unpackState } from '../msgpack/index.js'
 import { CustomMachine } from './custom-machine.js'
 import type { ChangeOrigin, Machine } from './options.js'
 import { type ChangeRequest, isRequest, unpackRequest } from './request.js'
 import { ResultTable } from './result-table.js'
-import { type ChangeResult, decodeResult, forgottenResult } from './results.js'
+import { type ChangeResult, decodeResult, FAILED, failedResult, forgottenResult, RESULT_BYTES_MAX } from './results.js'
 
 /** A call of this member that waits for the result of its change. */
 export interface ResultSlot {
@@ -15,10 +16,17 @@ export interface ResultSlot {
 export interface EncodedChange {
   readonly bytes: Uint8Array
   readonly origin: ChangeOrigin
-  /** The members of the view in which the change was delivered. */
-  readonly members: readonly Member[]
+  /** The view in which the change was delivered. */
+  readonly view: { readonly members: readonly Member[]; readonly features: number }
   readonly caller?: ResultSlot | undefined
 }
+
+/** What a message in the log does to a state. */
+export type LoggedEvent = { readonly name: string; readonly index: number } & (
+  | { readonly kind: 'change'; readonly change: EncodedChange }
+  | { readonly kind: 'drop' }
+  | { readonly kind: 'initial'; readonly parts: readonly Uint8Array[] }
+)
 
 /** All that a snapshot holds. */
 export interface StateContent {
@@ -50,11 +58,11 @@ export const stepsOf = ({ length }: Uint8Array): number => 2 + (length >> 5)
 export function applyChange(
   machine: Machine,
   target: IndexedState,
-  { bytes, origin, members, caller }: EncodedChange,
+  { bytes, origin, view, caller }: EncodedChange,
   faults: ChangeFaults,
 ): unknown {
   if (origin.index <= target.index) return SKIPPED
-  enterView(machine, target, members)
+  enterView(machine, target, view.members)
   target.index = origin.index
   const custom = machine instanceof CustomMachine ? machine : undefined
   let request: ChangeRequest<Uint8Array> | undefined
@@ -68,14 +76,21 @@ export function applyChange(
   }
   if (request !== undefined && answerRepetition(target, request, caller)) return SKIPPED
   if (custom !== undefined) custom.wantsResult = request !== undefined || caller !== undefined
+  let failure: ChangeResult | undefined
   try {
     const next = machine.apply(target.state, change, origin)
     if (next !== undefined) target.state = next
   } catch (error) {
+    failure = failedResult(error)
     faults.onThrow(error, origin)
   }
-  if (request !== undefined) target.results!.add(request.id, custom!.result, request.resultsMax)
-  if (caller !== undefined) caller.result = custom && decodeResult(custom.result)
+  if (request !== undefined) {
+    // Before 0.5: members keep every result as it is, and all tables must stay equal.
+    const isUpgraded = hasFeature(view, LARGE_STATES)
+    target.results!.add(request.id, failure && isUpgraded ? FAILED : custom!.result, request.resultsMax)
+    if (isUpgraded) target.results!.fit(RESULT_BYTES_MAX)
+  }
+  if (caller !== undefined) caller.result = failure ?? (custom && decodeResult(custom.result))
   return change
 }
 

@@ -8,7 +8,7 @@ import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import type { ViewEvent } from '../../types.js'
-import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
+import { FEATURES, hasFeature, LARGE_STATES, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/checkpointer.js'
@@ -18,6 +18,7 @@ import { StateAdministration } from './administration.js'
 import { BorrowedSnapshots } from './borrowed-snapshots.js'
 import { builtInMachine, isKept, TRAILING_STATES, traitsOf } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
+import { ChangeHold } from './change-hold.js'
 import type { Copy } from './copy.js'
 import { CustomMachine, machineOf } from './custom-machine.js'
 import { DirectoryLocator } from './directory-locator.js'
@@ -29,9 +30,13 @@ import { OpenState, type StateRegistry } from './open-state.js'
 import { checkReplicaOptions } from './option-checks.js'
 import type { ChangeOptions, Machine, StateMachine } from './options.js'
 import { FOLLOWS } from './options.js'
+import type { Pace } from './pauses.js'
+import { Pauses } from './pauses.js'
 import type { Replica } from './replica.js'
+import type { Holders } from './replica-log.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
+import { featuresIn } from './snapshot.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import type { WriteQueue } from './write-queue.js'
 
@@ -54,6 +59,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly durability: Durability
   readonly sender: SnapshotSender
   readonly loads: Loads
+  readonly pace: Pace
+  readonly hold: ChangeHold
   readonly log: ReplicaLog | undefined
   readonly directory: DirectoryLocator
   readonly administration: StateAdministration
@@ -81,7 +88,9 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.context = context
     this.sender = new SnapshotSender(channel, context)
     this.loads = new Loads(context.clock)
-    this.log = context.journal && new ReplicaLog(context.journal, context)
+    this.pace = { budget: context.budget, pauses: new Pauses(channel, context) }
+    this.hold = new ChangeHold(this.pace, context.options.heldBytesMax)
+    this.log = context.journal && new ReplicaLog(context.journal, context, this.pace)
     this.#notices = new NoticeStream(channel, error => this.close(error))
     this.directory = new DirectoryLocator(this, this.#notices)
     this.administration = new StateAdministration(this, this.directory, this.#notices)
@@ -114,11 +123,11 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     let { progress } = this.sender
     let stalledMs = 0
     const poll = (): void => {
-      stalledMs = progress === this.sender.progress ? stalledMs + HANDOVER_POLL_MS : 0
+      stalledMs = progress === this.sender.progress && !this.hold.isActive ? stalledMs + HANDOVER_POLL_MS : 0
       progress = this.sender.progress
       const isWriting =
         this.hasEnoughVoters && [...this.#open.values()].some(({ copy, writes }) => copy.isCurrent && !writes.isDrained)
-      const isHandingOver = isWriting || this.sender.isSending || this.directory.isNeeded
+      const isHandingOver = isWriting || this.hold.isActive || this.sender.isSending || this.directory.isNeeded
       if (isHandingOver && stalledMs < HANDOVER_STALL_MS) this.context.driver.after(HANDOVER_POLL_MS, poll)
       else done()
     }
@@ -155,19 +164,40 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#refreshed = undefined
   }
 
-  collect(): Promise<CollectedStates> {
-    return this.log!.collect(
-      () => this.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])),
-      name => this.#borrow(name),
-    )
+  get isLoading(): boolean {
+    return this.copies().some(({ isCurrent }) => !isCurrent)
+  }
+
+  async collect(isPatient: boolean): Promise<CollectedStates> {
+    let features = FEATURES
+    const own = (): Promise<ReplicaSnapshot[]> => {
+      features = featuresIn(this.position.view)
+      return Promise.all(this.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])))
+    }
+    const holders: Holders = { own, borrow: name => this.#borrow(name), mayCarry: name => this.#mayCarry(name) }
+    return { ...(await this.log!.collect(holders, isPatient)), features }
+  }
+
+  fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+    return this.log!.fitting(chunks)
   }
 
   /** The index covers all messages in the state, so that the checkpoint is void if one of them is an orphan. */
-  #snapshotOf(copy: Copy): ReplicaSnapshot {
-    const snapshot = copy.snapshot()
-    return copy.machine[FOLLOWS]
-      ? { ...snapshot, index: Math.max(snapshot.index, this.context.deliveredIndex) }
-      : snapshot
+  async #snapshotOf(copy: Copy): Promise<ReplicaSnapshot> {
+    const { deliveredIndex } = this.context
+    const { name, index, chunks, features } = await copy.snapshot(this.position.view.features)
+    // An older member must not join while the checkpoint is written.
+    this.log!.require(features & LARGE_STATES)
+    return { name, index: copy.machine[FOLLOWS] ? Math.max(index, deliveredIndex) : index, chunks }
+  }
+
+  #mayCarry(name: string): boolean {
+    const { machine, followsLog } = traitsOf(name)
+    const { round } = this.directory
+    if (machine !== undefined || followsLog || round === undefined || this.#open.has(name)) return false
+    // Nobody reports in a view without open states.
+    const isClosed = round.directory === undefined ? !round.hasReported : !round.directory.entries.has(name)
+    return isClosed && hasFeature(this.position.view, LARGE_STATES)
   }
 
   /** A witness fetches whole checkpoints instead. */
@@ -216,6 +246,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#borrowed.cancelAll()
     this.position.view = agreed
     this.loads.onView(agreed)
+    this.pace.pauses.onView()
     if (!hasStayed) this.position.index = 0
     this.hasEnoughVoters = !lacksVoters(agreed) && agreed.expect === 0
     this.locator = locator
@@ -243,15 +274,17 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
 
   onMessage(message: Message<'message'>): void {
     const { from, index } = message
-    if (index === undefined) return this.channel.countMalformed()
     const change = this.#envelope?.unwrap(message)
     const content: ToAll | null = change ? ['change', this.#envelope!.name, change] : TO_ALL.read(message.data)
-    if (content === null) return this.channel.countMalformed()
+    if (content?.[0] === 'pause') return this.loads.onPause(from.incarnation, content[1])
+    if (content === null || index === undefined) return this.channel.countMalformed()
     this.position.index = index
     if (content[0] === 'change') this.#onChange(content[1], content[2], message)
     else if (content[0] === 'barrier') this.#onBarrier(content[1], message)
-    else if (content[0] === 'initial') this.log?.onDelivered(content[1], index, 'initial')
-    else if (content[0] === 'drop') this.#onDrop(content[1], index)
+    else if (content[0] === 'initial') {
+      this.log?.onDelivered(content[1], index, 'initial')
+      this.log?.fitInitial(content[2])
+    } else if (content[0] === 'drop') this.#onDrop(content[1], index)
     else if (content[0] === 'search') {
       if (this.locator === this.#search) this.#search.onSearch(from, content[1], content[2])
     } else {
@@ -279,11 +312,16 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.locator?.reconcile(name)
   }
 
+  whenReady(act: () => void): void {
+    this.hold.whenReady(act)
+  }
+
   abandon(): void {
     if (this.locator !== undefined && this.context.viewTag !== this.position.view.tag) this.#suspendAll()
   }
 
   close(error: TuttiError): void {
+    this.hold.flush()
     this.administration.refuse(error)
     this.#borrowed.cancelAll()
     for (const state of this.#open.values()) state.close(error, true)
@@ -391,7 +429,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     const caller = from.incarnation === this.#incarnation ? writes.onDelivered(message.data, outcome) : undefined
     if (version === null) return
     const origin = { from, index, token: message.token!, version: version.count }
-    copy.change({ bytes, origin, members: this.position.view.members, caller }, version, message.safe !== false)
+    copy.change({ bytes, origin, view: this.position.view, caller }, version, message.safe !== false)
   }
 
   /** Like a change, a barrier is void while a joiner may still bring a better copy. */
@@ -422,6 +460,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
    */
   #suspendAll(): void {
     if (this.locator === undefined) return
+    this.hold.flush()
     if (this.locator === this.#search) this.directory.inherit()
     this.locator = undefined
     this.directory.end(false)

@@ -26,6 +26,8 @@ export type ToAll =
   | ['barrier', name: string]
   /** For the logs: the snapshot with which a state begins, unless it has begun already. */
   | ['initial', name: string, parts: readonly Uint8Array[]]
+  /** The only one in FIFO order: the sender may be silent for this much longer than the timeout. */
+  | ['pause', patienceMs: number]
   /** A piece of a packed `Notice` of `length` bytes. */
   | ['notice', offset: number, length: number, piece: Uint8Array]
 
@@ -42,6 +44,7 @@ export const TO_ALL = new MessageFormat<ToAll>({
   search: [text, number],
   drop: [text],
   barrier: [text],
+  pause: [count],
   initial: [text, listOf(bytes)],
   notice: [number, number, bytes],
 })

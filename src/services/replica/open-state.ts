@@ -49,7 +49,7 @@ export class OpenState implements CopyListener {
   constructor(name: string, machine: Machine, registry: StateRegistry) {
     this.#registry = registry
     this.envelope = new ChangeEnvelope(name)
-    this.copy = new Copy(name, registry.nextId(), machine, registry.position, registry.log, registry.context, this)
+    this.copy = new Copy(name, registry.nextId(), machine, registry, this)
     this.writes = new WriteQueue(this.copy, registry)
   }
 
@@ -74,7 +74,9 @@ export class OpenState implements CopyListener {
       inspect: () => {
         const { machine, version, isCurrent } = this.copy
         const place = `${this.#registry.position.view.tag} ${version?.count}`
-        return isCurrent && handle.closed === undefined ? { machine, place } : undefined
+        return isCurrent && !this.#registry.hold.isActive && handle.closed === undefined
+          ? { machine, place }
+          : undefined
       },
     })
     const opening = this.copy.isCurrent ? undefined : deferred<Replica<unknown, unknown>>()
@@ -99,7 +101,7 @@ export class OpenState implements CopyListener {
     this.#detach(error)
     this.#unblockTrailing()
     this.writes.close(error)
-    this.copy.suspend()
+    this.copy.close()
     this.#registry.remove(this, isBroken)
   }
 
@@ -152,6 +154,10 @@ export class OpenState implements CopyListener {
     this.#registry.locator?.reconcile(this.copy.name)
     this.#registry.flush(this)
     this.#registry.reviewStaleness()
+  }
+
+  onNeedsHolder(): void {
+    this.#registry.locator?.reconcile(this.copy.name)
   }
 
   onSuspended(): void {

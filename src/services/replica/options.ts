@@ -32,6 +32,11 @@ export type Machine = ReplicaOptions<unknown, unknown>
 /** Marks the state of an integration, whose copies include local data, and so are neither recorded nor compared. */
 export const APPROXIMATE: unique symbol = Symbol('approximate')
 export const FOLLOWS: unique symbol = Symbol('follows')
+/** Begins the name of each state with `FOLLOWS`. */
+export const EXPORT_PREFIX = 'export '
+
+/** The log does not give the same state as the copy of a holder. */
+export class NeedsHolder extends Error {}
 
 /** A state with a copy at each member, which only messages in total order change. */
 export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
@@ -47,7 +52,7 @@ export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
    * MessagePack.
    */
   snapshot?: ((state: State) => Iterable<Uint8Array>) | undefined
-  /** The reverse of `snapshot`. */
+  /** The reverse of `snapshot`. It gets the parts that `snapshot` has returned. */
   restore?: ((parts: readonly Uint8Array[]) => State) | undefined
   /** Replaces `restore` for a large state: the decoder receives each part as it arrives, so that no call takes long. */
   decoder?: (() => SnapshotDecoder<State>) | undefined
@@ -71,6 +76,8 @@ export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
   enterView?(state: State, members: readonly Member[]): boolean
   /** @internal These take the place of `apply` and `decoder` for what is read from the log. */
   inReplay?: Pick<ReplicaOptions<State, Change>, 'apply' | 'decoder'>
+  /** @internal Like `inReplay`, while another member holds the state. They may throw `NeedsHolder`. */
+  besideHolder?: Pick<ReplicaOptions<State, Change>, 'apply' | 'decoder'>
   /** @internal The state includes the messages of a channel. When it is loaded, `take` gets those in the log. */
   [FOLLOWS]?: { readonly tag: number; take(messages: AsyncIterable<ChannelMessage>): Promise<void> }
   /** @internal */

@@ -1,3 +1,4 @@
+import { NOTHING } from '../../async.js'
 import { attempt, messageOf, type TuttiError } from '../../errors.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { channelMessages } from '../../log/channel-messages.js'
@@ -10,29 +11,48 @@ import {
   savedReplicas,
 } from '../../log/checkpoint-state.js'
 import { isDamage } from '../../log/disk.js'
-import { MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../../log/segment.js'
+import type { PersistentState } from '../../log/persistent-state.js'
+import { FRAMES_LOG_VERSION, MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../../log/segment.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { Member } from '../../types.js'
 import { publishedMembers } from '../../view/published.js'
 import { channelTag } from '../../wire/channel-tags.js'
-import { MACHINES } from '../../wire/features.js'
+import { hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { CollectedStates } from '../checkpoint/checkpointer.js'
+import { chunksOf } from '../chunks.js'
 import { unpackState } from '../msgpack/index.js'
+import { atOnce } from '../msgpack/slices.js'
 import { builtInMachine } from './built-in.js'
-import { type ChangeFaults, type EncodedChange, stepsOf } from './machine.js'
+import { StateCarrier } from './carried-state.js'
+import { CustomMachine } from './custom-machine.js'
+import type { LoggedEvent } from './machine.js'
+import { type ChangeFaults, type EncodedChange, replaying, stepsOf } from './machine.js'
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
 import type { Machine } from './options.js'
-import { FOLLOWS } from './options.js'
+import { FOLLOWS, NeedsHolder } from './options.js'
+import type { Pace } from './pauses.js'
 import { isRequest } from './request.js'
-import { isExtended, snapshotOf } from './snapshot.js'
-import type { LoggedEvent, LoggedState } from './state-builder.js'
+import { featuresNeededBy, snapshotOf } from './snapshot.js'
+import type { LoggedState } from './state-builder.js'
 import { StateBuilder } from './state-builder.js'
 
 const TAG = channelTag(REPLICAS_CHANNEL)
 /** How long the result of `#search` stays valid. A joiner repeats its request several times in this period. */
 const SEARCH_VALID_MS = 2_000
+/** Each state costs a pass through the log, so a member with more of them fetches the others. */
+const CONTINUED_STATES_MAX = 16
+
+/** The members from which a checkpoint can get states. */
+export interface Holders {
+  /** The snapshots of this member's current copies. */
+  own(): Promise<ReplicaSnapshot[]>
+  /** Fetches a state that another member holds. */
+  borrow(name: string): Promise<ReplicaSnapshot | undefined>
+  /** Whether no member has the state open, and all could read a checkpoint that carries it. */
+  mayCarry(name: string): boolean
+}
 
 /** The last event of a state. An initial state is no change, so it has the index of the drop before it, or 0. */
 type LastEvent = Pick<LoggedEvent, 'kind' | 'index'>
@@ -43,14 +63,23 @@ export class ReplicaLog {
   features = 0
   readonly #journal: Journal
   readonly #context: MemberContext
+  readonly #pace: Pace
   /** By name. Complete only if `#isScanned`; deliveries keep it up to date. */
   #lastEvents = new Map<string, LastEvent>()
   #isScanned = false
   /** The last `#search`: the last record that it covers, and when it ended. */
   #searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
   #isSearching = false
+  /** The log as this process has found it. Undefined if it was empty. */
+  readonly #found: { readonly persisted: PersistentState; readonly lastCut: number } | undefined
+  #continuedStates = 0
+  /** Settles when no closed state is in memory for a checkpoint. Opening it meanwhile would make a second copy. */
+  #compaction: Promise<unknown> | undefined
 
-  constructor(journal: Journal, context: MemberContext) {
+  constructor(journal: Journal, context: MemberContext, pace: Pace) {
+    const { persisted } = journal
+    this.#found = persisted.last && { persisted, lastCut: persisted.lastCut }
+    this.#pace = pace
     this.#journal = journal
     this.#context = context
   }
@@ -68,7 +97,12 @@ export class ReplicaLog {
 
   onDelivered(name: string, index: number, kind: LastEvent['kind']): void {
     noteEvent(this.#lastEvents, name, { kind, index })
-    if (kind === 'initial') this.raiseFormat(MACHINES)
+  }
+
+  /** The log has, or is about to get, the record of an initial state. */
+  fitInitial([head]: readonly Uint8Array[]): void {
+    this.raiseFormat(MACHINES)
+    if (head !== undefined) this.require(featuresNeededBy(head) & LARGE_STATES)
   }
 
   /** Raises the log's format if earlier releases would skip this change in a replay. */
@@ -85,7 +119,8 @@ export class ReplicaLog {
 
   /** Keeps earlier releases from opening this log, but not from joining the group. */
   raiseFormat(features: number): void {
-    this.#journal.port.raiseVersion?.((features & MACHINES) === 0 ? SEATS_LOG_VERSION : MACHINES_LOG_VERSION)
+    const older = (features & MACHINES) === 0 ? SEATS_LOG_VERSION : MACHINES_LOG_VERSION
+    this.#journal.port.raiseVersion?.((features & LARGE_STATES) === 0 ? older : FRAMES_LOG_VERSION)
   }
 
   /** The member has lost its view, so its log may be truncated and continued from that of another member. */
@@ -112,13 +147,45 @@ export class ReplicaLog {
     return at < 0 ? undefined : index <= (views[at + 1]?.index ?? index)
   }
 
+  /** Whether `loadBesideHolder` is worth a try: this process continues an earlier one's log, and has removed nothing. */
+  get isContinued(): boolean {
+    const { persisted } = this.#journal
+    const isWhole = persisted === this.#found?.persisted && persisted.lastCut === this.#found.lastCut
+    return isWhole && this.#continuedStates < CONTINUED_STATES_MAX
+  }
+
+  /** Like `load`, but throws `NeedsHolder` unless the result is certain to equal the copies of the others. */
+  async loadBesideHolder(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
+    if (!this.isContinued) throw new NeedsHolder()
+    this.#continuedStates++
+    const saved = await this.#read(async last => last?.states)
+    const isOlder = saved !== undefined && ((saved.features ?? 0) & LARGE_STATES) === 0
+    if (isOlder || !this.isExactAfter(saved?.index ?? 0)) throw new NeedsHolder()
+    const onThrow: ChangeFaults['onThrow'] = (error, origin) => {
+      if (error instanceof NeedsHolder) throw error
+      faults.onThrow(error, origin)
+    }
+    const exact = machine.besideHolder ? { ...machine, ...machine.besideHolder } : machine
+    const loaded = await this.load(name, exact, upTo, { ...faults, onThrow })
+    if (machine instanceof CustomMachine && loaded.basis !== 'snapshot') throw new NeedsHolder()
+    return loaded
+  }
+
+  /** Before 0.4: false, because the copies of the others may descend from a lossy snapshot since that message. */
+  isExactAfter(index: number): boolean {
+    return this.#journal.persisted.validViews.every(
+      ({ view }, at, views) => hasFeature(view, MACHINES) || (views[at + 1]?.index ?? index) < index,
+    )
+  }
+
   /** Computes a state. It has all changes up to that index, and may have later ones. */
-  load(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
+  async load(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
+    await this.#compaction
     const builder = this.#builderOf(machine, faults)
     return this.#read(async last => {
       const checkpoint = await this.#baseOf([name], last)
       const saved = savedReplicas(checkpoint).get(name)
-      if (saved !== undefined) await builder.begin(saved)
+      if (saved !== undefined) await builder.begin({ ...saved, chunks: this.fitting(saved.chunks) })
       const hasNoNews = this.#isScanned && (this.#lastEvents.get(name)?.index ?? -1) <= (saved?.index ?? -1)
       if (checkpoint !== last || !hasNoNews)
         await this.#survey(checkpoint, event =>
@@ -130,7 +197,7 @@ export class ReplicaLog {
   }
 
   #builderOf(machine: Machine, faults: ChangeFaults): StateBuilder {
-    return new StateBuilder(machine, faults, this.#context.budget, change => this.fitFormat(machine, change))
+    return new StateBuilder(machine, faults, this.#pace, change => this.fitFormat(machine, change))
   }
 
   /** The checkpoint from which these states are computed. */
@@ -198,41 +265,46 @@ export class ReplicaLog {
     })
   }
 
-  /**
-   * See SnapshotSource.
-   * @param snapshotsOfOpen  returns the states that this member holds
-   * @param borrow  fetches a state that another member holds
-   */
-  async collect(
-    snapshotsOfOpen: () => ReplicaSnapshot[],
-    borrow: (name: string) => Promise<ReplicaSnapshot | undefined>,
-  ): Promise<CollectedStates> {
+  /** See SnapshotSource. */
+  async collect(holders: Holders, isPatient: boolean): Promise<Omit<CollectedStates, 'features'>> {
     const { port, persisted } = this.#journal
     const stored = await this.list()
+    const checkpoint = await lastState(port, persisted)
+    const saved = savedReplicas(checkpoint)
+    const isOutdated = ([name, index]: StoredState): boolean =>
+      saved.get(name)?.index !== index || mayHaveSkipped(checkpoint, name)
+    const isUnchanged = (name: string): boolean => this.#lastEvents.get(name)?.kind === 'initial'
+    const carried = stored
+      .filter(isOutdated)
+      .flatMap(([name]) => (holders.mayCarry(name) && !isUnchanged(name) ? name : []))
+    if (carried.length > 0 && isPatient) return { snapshots: [], pinning: carried }
+    if (carried.length > 0) this.require(LARGE_STATES)
     // A state that has just come from another member can be ahead of this log.
-    const snapshots = snapshotsOfOpen().filter(({ index }) => index <= persisted.index)
+    const snapshots = (await holders.own()).filter(({ index }) => index <= persisted.index)
     const open = new Set(snapshots.map(({ name }) => name))
     const closed = stored.filter(([name]) => !open.has(name))
-    const checkpoint = closed.length > 0 ? await lastState(port, persisted) : undefined
-    const saved = savedReplicas(checkpoint)
-    const outdated = new Map(
-      closed.filter(([name, index]) => saved.get(name)?.index !== index || mayHaveSkipped(checkpoint, name)),
-    )
-    const computed = await this.#compact(outdated)
+    const outdated = new Map(closed.filter(isOutdated))
+    const carriers = new Map<string, StateCarrier>()
+    for (const name of [...carried, ...[...outdated.keys()].filter(isUnchanged)])
+      carriers.set(name, new StateCarrier(name, saved.get(name)))
+    const compaction = this.#compact(outdated, carriers)
+    this.#compaction = compaction.then(NOTHING, NOTHING)
+    const computed = await compaction
     const pinning: string[] = []
     for (const [name, index] of closed) {
-      const snapshot = computed.get(name) ?? (outdated.has(name) ? await borrow(name) : undefined) ?? saved.get(name)
+      const snapshot =
+        computed.get(name) ?? (outdated.has(name) ? await holders.borrow(name) : undefined) ?? saved.get(name)
       if (snapshot !== undefined) snapshots.push(snapshot)
       if (snapshot === undefined || snapshot.index < index) pinning.push(name)
     }
-    return { snapshots: snapshots.map(each => ({ ...each, chunks: this.#fitting(each.chunks) })), pinning }
+    return { snapshots, pinning }
   }
 
-  /** Yields the parts of a snapshot for a checkpoint, and raises the log's format if it is extended. */
-  async *#fitting(parts: ReplicaSnapshot['chunks']): AsyncGenerator<Uint8Array> {
-    for await (const part of parts) {
-      if (ArrayBuffer.isView(part) && isExtended(part)) this.require(MACHINES)
-      yield part
+  /** Yields the chunks of a checkpoint, and raises the log's format as far as its snapshots need. */
+  async *fitting(chunks: ReplicaSnapshot['chunks']): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      this.require(featuresNeededBy(chunk))
+      yield chunk
     }
   }
 
@@ -249,7 +321,7 @@ export class ReplicaLog {
     try {
       await journal.whenWritten(last)
       for await (const head of replicaHeads(await lastState(journal.port, journal.persisted)))
-        if (isExtended(head)) this.require(MACHINES)
+        this.require(featuresNeededBy(head))
       await this.#scan(before.record + 1, journal.persisted.index, event => {
         const machine = builtInMachine(event.name)
         if (event.kind === 'change' && machine?.extension) this.fitFormat(machine, decoded(event.change))
@@ -265,13 +337,14 @@ export class ReplicaLog {
   }
 
   /**
-   * The snapshots of states that are not open here, from one pass through the log. It leaves out those that only the
-   * application can compute.
+   * The snapshots of states that are not open here, from one pass through the log. A custom state needs a carrier.
    * @param indexes  by name: the index of the last change or drop
    */
-  async #compact(indexes: ReadonlyMap<string, number>): Promise<Map<string, ReplicaSnapshot>> {
-    const snapshots = new Map<string, ReplicaSnapshot>()
-    const unchanged = new Set([...indexes.keys()].filter(name => this.#lastEvents.get(name)?.kind === 'initial'))
+  async #compact(
+    indexes: ReadonlyMap<string, number>,
+    carriers: ReadonlyMap<string, StateCarrier>,
+  ): Promise<Map<string, ReplicaSnapshot | undefined>> {
+    const snapshots = new Map<string, ReplicaSnapshot | undefined>()
     const builders = new Map<string, StateBuilder>()
     // An application has given its own state the name of a map. The caller reports that it pins the log.
     const giveUp =
@@ -281,27 +354,29 @@ export class ReplicaLog {
         builders.delete(name)
       }
     for (const name of indexes.keys()) {
-      const machine = unchanged.has(name) ? undefined : builtInMachine(name, this.#context.clock)
+      const machine = carriers.has(name) ? undefined : builtInMachine(name, this.#context.clock)
       // The members that had the state open have reported a change that cannot be decoded.
       if (machine !== undefined)
-        builders.set(name, this.#builderOf(machine, { onUndecodable() {}, onThrow: giveUp(name) }))
+        builders.set(name, this.#builderOf(replaying(machine), { onUndecodable() {}, onThrow: giveUp(name) }))
     }
-    if (builders.size + unchanged.size === 0) return snapshots
+    if (builders.size + carriers.size === 0) return snapshots
     await this.#read(async last => {
       const checkpoint = await this.#baseOf([...builders.keys()], last)
       for (const [name, saved] of savedReplicas(checkpoint)) await builders.get(name)?.begin(saved).catch(giveUp(name))
       await this.#survey(checkpoint, event => {
         const { name } = event
         const index = indexes.get(name) ?? 0
-        if (event.index <= index) return builders.get(name)?.take(event)?.catch(giveUp(name))
-        if (event.kind === 'initial' && unchanged.delete(name))
-          snapshots.set(name, { name, index, chunks: event.parts })
-        return undefined
+        if (event.index <= index || event.kind === 'initial') carriers.get(name)?.take(event)
+        return event.index <= index ? builders.get(name)?.take(event)?.catch(giveUp(name)) : undefined
       })
     })
+    for (const [name, carrier] of carriers) snapshots.set(name, carrier.end())
     for (const [name, builder] of builders) {
       const { state, index } = builder.end()
-      snapshots.set(name, { name, index, chunks: snapshotOf(builder.machine, { state }).chunks })
+      const chunks: Uint8Array[] = []
+      for await (const chunk of chunksOf(atOnce(snapshotOf(builder.machine, { state })).chunks, this.#context))
+        chunks.push(chunk)
+      snapshots.set(name, { name, index, chunks })
     }
     return snapshots
   }
@@ -323,19 +398,20 @@ export class ReplicaLog {
     /** The members as `apply` saw them live. Logged members have more fields, which must not get into the state. */
     let published: readonly Member[] = []
     for await (const each of channelMessages(port, persisted, TAG, { from, upTo: last })) {
-      const { data, members, index, token } = each
+      const { data, view, index, token } = each
+      const members: readonly Member[] = view.members
       if (index > upTo) return
       if (members !== logged) [logged, published] = [members, publishedMembers(members)]
       const message = TO_ALL.read(data)
       if (message?.[0] === 'drop') visit({ kind: 'drop', name: message[1], index })
       else if (message?.[0] === 'initial') {
-        this.raiseFormat(MACHINES)
+        this.fitInitial(message[2])
         await visit({ kind: 'initial', name: message[1], index, parts: message[2].map(part => Buffer.from(part)) })
       } else if (message?.[0] === 'change') {
         const [, name, bytes] = message
         const origin = { from: published[members.indexOf(each.from)], index, token, version: index }
         if (isRequest(bytes)) this.require(MACHINES)
-        visit({ kind: 'change', name, index, change: { bytes, origin, members } })
+        visit({ kind: 'change', name, index, change: { bytes, origin, view } })
       }
       if (budget.spend(stepsOf(data))) await budget.renewed()
     }

@@ -1,33 +1,20 @@
-// In a Map, looking up, adding and evicting a result would cost a member more than all else that it does for a change.
-// So the results are a queue of records in append-only blocks, which snapshots share, with an open-addressed index.
-//
-//   record:  length of the id u16 · length of the result u32 · packed id · encoded result
-import { randomInt } from 'node:crypto'
-import { readU16, readU32, writeU16, writeU32 } from '../../wire/header.js'
+import { ResultQueue, visitRecords } from './result-queue.js'
+import { DROPPED } from './results.js'
 
-const HEADER_BYTES = 6
-const BLOCK_BYTES = 49_152
-/** A slot has a hash, which is 0 if it is free, the number of a block, and an offset in that. */
-const SLOT_WORDS = 3
-/** Clients choose the ids, and must not be able to make them collide. Nothing observable depends on this. */
-const SEED = randomInt(2 ** 31)
+/** Dropping a short result would save nothing. */
+const droppableBytes = (length: number): number => (length > DROPPED.length ? length : 0)
 
-interface Block {
-  readonly bytes: Uint8Array
-  used: number
-}
-
-/** The results of the latest changes with an id. Only changes in total order alter it, so all copies are equal. */
+/**
+ * The results of the latest changes with an id. Only changes in total order alter it, so all copies are equal. What
+ * they do depends on `records` alone, and not on which of the two queues has them.
+ */
 export class ResultTable {
-  /** The number of results that were dropped, oldest first. */
+  /** The number of ids that were removed, oldest first. */
   forgotten: number
-  #size = 0
-  readonly #blocks: Block[] = []
-  /** The number of the first block, and the offset of the oldest record in it. */
-  #firstBlock = 0
-  #oldestAt = 0
-  #mask = 15
-  #slots = new Int32Array(SLOT_WORDS * (this.#mask + 1))
+  /** The oldest records, none of which has droppable bytes. */
+  readonly #stripped = new ResultQueue()
+  readonly #whole = new ResultQueue()
+  #droppableBytes = 0
 
   constructor(forgotten = 0) {
     this.forgotten = forgotten
@@ -35,119 +22,37 @@ export class ResultTable {
 
   /** The number of results that were ever added. */
   get recorded(): number {
-    return this.forgotten + this.#size
+    return this.forgotten + this.#stripped.size + this.#whole.size
   }
 
   /** From the oldest to the newest. Later changes do not affect these bytes. */
   get records(): Uint8Array[] {
-    return this.#blocks.map(({ bytes, used }, i) => bytes.subarray(i === 0 ? this.#oldestAt : 0, used))
+    return [...this.#stripped.records, ...this.#whole.records]
   }
 
   get(id: Uint8Array): Uint8Array | undefined {
-    const slots = this.#slots
-    const hash = hashOf(id, 0, id.length)
-    for (let slot = this.#homeOf(hash); slots[slot] !== 0; slot = this.#after(slot)) {
-      if (slots[slot] !== hash) continue
-      const { bytes } = this.#blocks[(slots[slot + 1] - this.#firstBlock) | 0]
-      const [found, result] = recordAt(bytes, slots[slot + 2])
-      if (Buffer.compare(found, id) === 0) return result
-    }
-    return undefined
+    return this.#whole.get(id) ?? (this.#stripped.size > 0 ? this.#stripped.get(id) : undefined)
   }
 
   /** Copies an id that the table lacks, with its result. @param sizeMax  at least 1 */
   add(id: Uint8Array, result: Uint8Array, sizeMax: number): void {
-    const length = HEADER_BYTES + id.length + result.length
-    const block = this.#blockWithRoom(length)
-    const { bytes, used } = block
-    writeU16(bytes, used, id.length)
-    writeU32(bytes, used + 2, result.length)
-    bytes.set(id, used + HEADER_BYTES)
-    bytes.set(result, used + HEADER_BYTES + id.length)
-    block.used += length
-    if (2 * ++this.#size > this.#mask) this.#grow()
-    this.#index(hashOf(id, 0, id.length), this.#firstBlock + this.#blocks.length - 1, used)
-    while (this.#size > sizeMax) this.#forgetOldest()
+    this.#whole.push(id, result)
+    this.#droppableBytes += droppableBytes(result.length)
+    for (; this.#stripped.size + this.#whole.size > sizeMax; this.forgotten++)
+      this.#droppableBytes -= droppableBytes((this.#stripped.size > 0 ? this.#stripped : this.#whole).shift())
+  }
+
+  /** Drops the oldest results until the others fit into that size. Their ids stay. */
+  fit(bytesMax: number): void {
+    while (this.#droppableBytes > bytesMax) {
+      const [id, result] = this.#whole.oldest
+      this.#stripped.push(id, droppableBytes(result.length) > 0 ? DROPPED : result)
+      this.#droppableBytes -= droppableBytes(this.#whole.shift())
+    }
   }
 
   /** Adds the complete records at the beginning of these bytes, and returns the rest. */
   addRecords(bytes: Uint8Array): Uint8Array {
-    let at = 0
-    for (; at + HEADER_BYTES <= bytes.length && endOf(bytes, at) <= bytes.length; at = endOf(bytes, at))
-      this.add(...recordAt(bytes, at), Number.POSITIVE_INFINITY)
-    return bytes.subarray(at)
+    return visitRecords(bytes, (id, result) => this.add(id, result, Number.POSITIVE_INFINITY))
   }
-
-  #blockWithRoom(length: number): Block {
-    const last = this.#blocks.at(-1)
-    if (last !== undefined && last.used + length <= last.bytes.length) return last
-    const block = { bytes: new Uint8Array(Math.max(length, BLOCK_BYTES)), used: 0 }
-    this.#blocks.push(block)
-    return block
-  }
-
-  #homeOf(hash: number): number {
-    return SLOT_WORDS * (hash & this.#mask)
-  }
-
-  #after(slot: number): number {
-    return slot === SLOT_WORDS * this.#mask ? 0 : slot + SLOT_WORDS
-  }
-
-  #index(hash: number, block: number, at: number): void {
-    const slots = this.#slots
-    let slot = this.#homeOf(hash)
-    while (slots[slot] !== 0) slot = this.#after(slot)
-    slots[slot] = hash
-    slots[slot + 1] = block
-    slots[slot + 2] = at
-  }
-
-  #grow(): void {
-    const former = this.#slots
-    this.#slots = new Int32Array(2 * former.length)
-    this.#mask = 2 * this.#mask + 1
-    for (let slot = 0; slot < former.length; slot += SLOT_WORDS)
-      if (former[slot] !== 0) this.#index(former[slot], former[slot + 1], former[slot + 2])
-  }
-
-  #forgetOldest(): void {
-    const slots = this.#slots
-    const { bytes, used } = this.#blocks[0]
-    const at = this.#oldestAt
-    let slot = this.#homeOf(hashOf(bytes, at + HEADER_BYTES, readU16(bytes, at)))
-    while (slots[slot + 1] !== this.#firstBlock || slots[slot + 2] !== at) slot = this.#after(slot)
-    slots[slot] = 0
-    // A search ends at a free slot, so the rest of the cluster is indexed again.
-    for (slot = this.#after(slot); slots[slot] !== 0; slot = this.#after(slot)) {
-      const hash = slots[slot]
-      slots[slot] = 0
-      this.#index(hash, slots[slot + 1], slots[slot + 2])
-    }
-    this.#size--
-    this.forgotten++
-    this.#oldestAt = endOf(bytes, at)
-    if (this.#oldestAt < used) return
-    this.#blocks.shift()
-    this.#firstBlock = (this.#firstBlock + 1) | 0
-    this.#oldestAt = 0
-  }
-}
-
-const endOf = (bytes: Uint8Array, at: number): number => at + HEADER_BYTES + readU16(bytes, at) + readU32(bytes, at + 2)
-
-function recordAt(bytes: Uint8Array, at: number): [id: Uint8Array, result: Uint8Array] {
-  const resultAt = at + HEADER_BYTES + readU16(bytes, at)
-  return [bytes.subarray(at + HEADER_BYTES, resultAt), bytes.subarray(resultAt, endOf(bytes, at))]
-}
-
-/** Never 0. */
-function hashOf(bytes: Uint8Array, from: number, length: number): number {
-  const end = from + length
-  let hash = SEED ^ length
-  for (let at = from; at < end; at += 2) {
-    hash = Math.imul(hash ^ bytes[at] ^ (at + 1 < end ? bytes[at + 1] << 8 : 0), 0x9e3779b1)
-    hash ^= hash >>> 15
-  }
-  return hash || 1
 }

@@ -1,7 +1,8 @@
-// An encoded result is the packed value of `reply`, or empty if there was none. If the value was not data, it is the
+// An encoded result is the packed value of `reply`, or empty if there was none. If there is no value to give, it is the
 // reserved byte and the packed reason.
+
 import { messageOf, TuttiError } from '../../errors.js'
-import { STATE, unpackState } from '../msgpack/index.js'
+import { packState, STATE, unpackState } from '../msgpack/index.js'
 import { RESERVED } from '../msgpack/types.js'
 import type { Writer } from '../msgpack/writer.js'
 
@@ -12,6 +13,11 @@ export interface ChangeResult {
 }
 
 export const NO_RESULT: Uint8Array = Buffer.alloc(0)
+/** The error is not recorded, because its text may differ from member to member. */
+export const FAILED: Buffer = Buffer.from([RESERVED, ...packState('failed')])
+export const DROPPED: Buffer = Buffer.from([RESERVED, ...packState('dropped')])
+/** Part of the protocol: every copy and every replay must drop the same results. */
+export const RESULT_BYTES_MAX = 64 << 20
 const NO_VALUE: ChangeResult = { value: undefined }
 
 /**
@@ -33,9 +39,17 @@ export function encodeResult(writer: Writer, value: unknown): Uint8Array {
 export function decodeResult(bytes: Uint8Array): ChangeResult {
   if (bytes.length === 0) return NO_VALUE
   if (bytes[0] !== RESERVED) return { value: unpackState(bytes) }
-  const problem = `the change was applied, but its reply is not data: ${unpackState(bytes.subarray(1))}`
-  return { error: new TuttiError('ERR_TUTTI_STATE', problem) }
+  if (FAILED.equals(bytes))
+    return { error: new TuttiError('ERR_TUTTI_LISTENER', '`apply` threw for the first change with this id') }
+  const problem = DROPPED.equals(bytes)
+    ? `is gone, because a state keeps only the last ${RESULT_BYTES_MAX >> 20} MiB of replies`
+    : `is not data: ${unpackState(bytes.subarray(1))}`
+  return { error: new TuttiError('ERR_TUTTI_STATE', `the change was applied, but its reply ${problem}`) }
 }
+
+export const failedResult = (cause: unknown): ChangeResult => ({
+  error: new TuttiError('ERR_TUTTI_LISTENER', `\`apply\` threw for this change: ${messageOf(cause)}`, { cause }),
+})
 
 /** The result of a retry that was skipped, because the first attempt may have been applied and then forgotten. */
 export const forgottenResult = (): ChangeResult => ({

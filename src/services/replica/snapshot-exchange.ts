@@ -4,13 +4,12 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import type { Member } from '../../types.js'
-import { hasFeature, MACHINES } from '../../wire/features.js'
-import { chunksOf } from '../chunks.js'
+import { hasFeature } from '../../wire/features.js'
+import { CHUNK_BYTES_MAX, chunksOf } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import { Inbox } from '../transfer/inbox.js'
 import { type TransferFormat, TransferSender } from '../transfer/sender.js'
 import type { ToOne } from './messages.js'
-import type { Machine } from './options.js'
 import type { StateSnapshot } from './snapshot.js'
 
 /**
@@ -57,10 +56,15 @@ export class IncomingSnapshot implements AsyncIterable<Uint8Array> {
 /** See `Copy`. */
 interface SnapshotProvider {
   readonly name: string
-  readonly machine: Machine
-  readonly state: unknown
-  snapshot(isReaderUpgraded: boolean): StateSnapshot & { readonly index: number }
+  snapshot(readerFeatures: number): Promise<StateSnapshot & { readonly index: number }>
 }
+
+/** An upper bound for the envelope of a part in any transfer, apart from the name of its state. */
+const ENVELOPE_BYTES = 40
+
+/** The size of the largest part of that state which neither a transfer nor a log splits. */
+export const wholeBytesMax = ({ payloadBytesMax }: ServiceChannel, name: string): number =>
+  Math.min(CHUNK_BYTES_MAX, payloadBytesMax - ENVELOPE_BYTES - Buffer.byteLength(name))
 
 /** Sends snapshots, and the other direct messages of replicated states. */
 export class SnapshotSender {
@@ -80,9 +84,9 @@ export class SnapshotSender {
     return this.#transfers.size > 0
   }
 
-  /** Sends the copy as it is now. @param features  those of the receiver */
+  /** Sends the copy after the changes so far. @param features  those of the receiver */
   async send(to: string, copy: SnapshotProvider, transfer: number, features: number): Promise<void> {
-    const { name, machine, state } = copy
+    const { name } = copy
     const key = `${to} ${name}`
     const isWanted = (): boolean => this.#transfers.get(key) === transfer
     let index = 0
@@ -95,8 +99,8 @@ export class SnapshotSender {
     const fail = (cause: unknown): void => void sender.fail(cause).catch(this.#warn)
     this.#transfers.set(key, transfer)
     try {
-      const snapshot = copy.snapshot(hasFeature({ features }, MACHINES))
-      if (!hasFeature({ features }, snapshot.isExtended ? MACHINES : (machine.extension?.neededByState(state) ?? 0)))
+      const snapshot = await copy.snapshot(features)
+      if (!hasFeature({ features }, snapshot.features))
         return fail('the state needs a later release of tutti: upgrade this member')
       index = snapshot.index
       const pacing = { nextTurn: () => this.#step(this.#context.nextTurn()) }

@@ -1,54 +1,62 @@
 import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
-import type { TurnBudget } from '../../runtime/turn-budget.js'
-import { applyChange, type ChangeFaults, type EncodedChange, type IndexedState, replaying } from './machine.js'
+import { readSaved } from './carried-state.js'
+import type { LoggedEvent } from './machine.js'
+import { applyChange, type ChangeFaults, type EncodedChange, type IndexedState, stepsOf } from './machine.js'
 import type { Machine } from './options.js'
+import type { Pace } from './pauses.js'
 import { restore } from './snapshot.js'
 
-/** What a message does to a state. */
-export type LoggedEvent = { readonly name: string; readonly index: number } & (
-  | { readonly kind: 'change'; readonly change: EncodedChange }
-  | { readonly kind: 'drop' }
-  | { readonly kind: 'initial'; readonly parts: readonly Uint8Array[] }
-)
-
 export interface LoggedState extends IndexedState {
-  /** The log has no trace of it, so it is the result of `initial`. */
-  readonly isNew?: true
+  /** `unrecorded`: the log has only changes, which were applied to the result of `initial`. `new`: not even those. */
+  readonly basis: 'snapshot' | 'unrecorded' | 'new'
 }
 
 /** Computes one state from its snapshot in a checkpoint, and from its events in the log. */
 export class StateBuilder {
   readonly machine: Machine
   readonly #faults: ChangeFaults
-  readonly #budget: TurnBudget
+  readonly #pace: Pace
   readonly #applied: (change: unknown) => void
-  #loaded: IndexedState | undefined
+  #loaded: LoggedState | undefined
   #dropIndex = 0
 
-  constructor(machine: Machine, faults: ChangeFaults, budget: TurnBudget, applied: (change: unknown) => void) {
-    this.machine = replaying(machine)
+  constructor(machine: Machine, faults: ChangeFaults, pace: Pace, applied: (change: unknown) => void) {
+    this.machine = machine
     this.#faults = faults
-    this.#budget = budget
+    this.#pace = pace
     this.#applied = applied
   }
 
   /** Begins with a snapshot, unless the state has begun already. */
-  async begin({ index, chunks }: Omit<ReplicaSnapshot, 'name'>): Promise<void> {
-    this.#loaded ??= { index, ...(await restore(this.machine, chunks, this.#budget)) }
+  async begin(saved: Omit<ReplicaSnapshot, 'name'>): Promise<void> {
+    if (this.#loaded !== undefined) return
+    const { budget } = this.#pace
+    const { snapshot, changes } = await readSaved(saved)
+    if (snapshot !== undefined) {
+      const content = await restore(this.machine, snapshot.chunks, this.#pace)
+      this.#loaded = { ...content, index: snapshot.index, basis: 'snapshot' }
+    }
+    for await (const change of changes) {
+      this.#apply(change)
+      if (budget.spend(stepsOf(change.bytes))) await budget.renewed()
+    }
   }
 
   take(event: LoggedEvent): Promise<void> | void {
     if (event.kind === 'initial') return this.begin({ index: this.#dropIndex, chunks: event.parts })
-    if (event.kind === 'change') {
-      this.#loaded ??= { state: this.machine.initial(), index: this.#dropIndex }
-      this.#applied(applyChange(this.machine, this.#loaded, event.change, this.#faults))
-    } else if (event.index > (this.#loaded?.index ?? 0)) {
+    if (event.kind === 'change') this.#apply(event.change)
+    else if (event.index > (this.#loaded?.index ?? 0)) {
       this.#loaded = undefined
       this.#dropIndex = event.index
     }
   }
 
   end(): LoggedState {
-    return this.#loaded ?? { state: this.machine.initial(), index: this.#dropIndex, isNew: true }
+    return this.#loaded ?? { state: this.machine.initial(), index: this.#dropIndex, basis: 'new' }
+  }
+
+  #apply(change: EncodedChange): void {
+    this.#loaded ??= { state: this.machine.initial(), index: this.#dropIndex, basis: 'unrecorded' }
+    this.#applied(applyChange(this.machine, this.#loaded, change, this.#faults))
   }
 }

@@ -138,13 +138,13 @@ test('a checkpoint waits for a reader that begins late and applies each message 
 })
 
 test.runIf(FULL).each(['automatic', 'manual'])(
-  'a state that nobody has open pins the log, and is named once, with %s checkpoints',
+  'an export that nobody runs pins the log, and is named once, with %s checkpoints',
   async mode => {
     const world = new SmallLogs()
     const a = await world.spawn('a', { ...stateless, log: { dir: 'log' } })
     const b = await world.spawn('b', stateless)
     const sum = { initial: (): number[] => [], apply: (terms: number[], n: number) => void terms.push(n) }
-    const replica = await world.until(a.group.replicate('sum', sum))
+    const replica = await world.until(a.group.replicate('export sum', sum))
     await world.until(replica.send(1))
     replica.close()
     const [other] = await world.until(Promise.all([a, b].map(({ group }) => group.replicate('other', sum))))
@@ -152,7 +152,7 @@ test.runIf(FULL).each(['automatic', 'manual'])(
       await world.until(other.send(1))
       if (mode === 'manual') await world.until(b.group.checkpoint())
     }
-    expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_PINNED.*dropState\("sum"\)/)])
+    expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_PINNED.*dropState\("export sum"\)/)])
   },
 )
 

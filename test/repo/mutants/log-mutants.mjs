@@ -389,7 +389,7 @@ export const logMutants = [
   mutant(
     'keeps a map with orphans',
     'services/replica/copy.ts',
-    ' && log.has(since.view, since.index)',
+    ' || !this.#log!.has(since.view, Math.max(since.index, this.#data.index))',
     '',
     'protocol/recovery/orphans',
   ),

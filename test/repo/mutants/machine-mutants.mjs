@@ -30,8 +30,8 @@ export const machineMutants = [
   {
     name: 'machines: leaves the results out of a snapshot',
     file: 'src/services/replica/snapshot.ts',
-    find: '!isGraph && results === undefined',
-    replace: '!isGraph',
+    find: '!isFramed && results === undefined',
+    replace: '!isFramed',
     tests: ['test/services/replica/results.test.ts'],
   },
   {
@@ -44,8 +44,8 @@ export const machineMutants = [
   {
     name: 'machines: keeps its own initial state although another came first',
     file: 'src/services/replica/copy.ts',
-    find: 'recordIndex === undefined || backlog',
-    replace: 'true || backlog',
+    find: 'recordIndex === undefined || !isWanted',
+    replace: 'true || !isWanted',
     tests: ['test/services/replica/divergence.test.ts'],
   },
   {
@@ -65,15 +65,15 @@ export const machineMutants = [
   {
     name: 'machines: sends an extended snapshot to an older member',
     file: 'src/services/replica/snapshot-exchange.ts',
-    find: 'isExtended ? MACHINES',
-    replace: 'false ? MACHINES',
+    find: 'snapshot.features',
+    replace: '0',
     tests: ['test/compat/machines.test.ts'],
   },
   {
     name: 'machines: admits an older member to a log with a graph',
     file: 'src/services/replica/replica-log.ts',
-    find: 'if (isExtended(head))',
-    replace: 'if (false)',
+    find: 'this.require(featuresNeededBy(head))',
+    replace: 'void head',
     tests: ['test/compat/machines.test.ts'],
   },
   {

@@ -24,8 +24,8 @@ export const mapMutants = [
   {
     name: 'maps: keeps ephemeral entries in a replay',
     file: 'src/services/replica/machine.ts',
-    find: '  enterView(machine, target, members)\n',
-    replace: '  void members\n',
+    find: '  enterView(machine, target, view.members)\n',
+    replace: '  void view\n',
     tests: ['test/recipes/map-lifetimes.test.ts'],
   },
   {
@@ -136,7 +136,7 @@ export const mapMutants = [
   {
     name: 'maps: lets an older release open a log with new changes',
     file: 'src/services/replica/replica-log.ts',
-    find: 'this.#journal.port.raiseVersion?.((features & MACHINES) === 0 ? SEATS_LOG_VERSION : MACHINES_LOG_VERSION)',
+    find: 'this.#journal.port.raiseVersion?.((features & LARGE_STATES) === 0 ? older : FRAMES_LOG_VERSION)',
     replace: '',
     tests: ['test/compat/map-entries.test.ts'],
   },

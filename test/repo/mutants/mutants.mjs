@@ -24,6 +24,7 @@ import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
 import { shortPathMutants } from './short-path-mutants.mjs'
+import { sizeMutants } from './size-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
 import { storageMutants } from './storage-mutants.mjs'
 import { streamMutants } from './stream-mutants.mjs'
@@ -55,6 +56,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...stateMutants,
+  ...sizeMutants,
   ...machineMutants,
   ...majorityMutants,
   ...mapMutants,

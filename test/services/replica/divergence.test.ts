@@ -94,13 +94,17 @@ describe('apply', () => {
   async function applying(apply) {
     const { sim, start, reports } = servers({ servers: 1 })
     const shop = await start('a', { ...SHOP, apply })
-    await sim.until(shop.send(1))
+    await sim.until(shop.send(1)).catch(({ code }) => reports.push(code))
     await sim.run(10)
     return [shop.state, ...reports]
   }
 
   test('that returns a promise is an error, and keeps the state', async () => {
-    expect(await applying(() => Promise.resolve())).toEqual([{ free: 100 }, expect.stringContaining('a promise')])
+    expect(await applying(() => Promise.resolve())).toEqual([
+      { free: 100 },
+      expect.stringContaining('a promise'),
+      'ERR_TUTTI_LISTENER',
+    ])
   })
 
   test.each([false, 3])('that returns %s for an object gets a warning', async value => {

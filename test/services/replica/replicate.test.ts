@@ -154,7 +154,8 @@ describe('a replicated state', () => {
     replicas[2].on('change', change => {
       if (change === 2) throw new Error('no paper')
     })
-    for (const change of [1, 6, 2, 3]) await sim.until(replicas[0].send(change))
+    const outcomes = await sim.until(Promise.allSettled([1, 6, 2, 3].map(change => replicas[0].send(change))))
+    expect(outcomes.map(({ reason }) => reason?.cause.message)).toEqual([undefined, 'too many', undefined, undefined])
     await sim.runUntil(() => replicas.every(({ state }) => state === 6))
     const why = 'ERR_TUTTI_LISTENER a listener of the group threw:'
     const failure = '`apply` of the replicated state count failed: too many. To refuse a change, use `return reply(…)`'

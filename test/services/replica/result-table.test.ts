@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { ResultTable } from '../../../src/services/replica/result-table.js'
+import { DROPPED } from '../../../src/services/replica/results.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { byTier } from '../../tier.js'
 
@@ -34,4 +35,24 @@ test('ids with the same hash stay apart, and records outlast later changes', () 
     table.add(id(i), id(i), 250_000)
   }
   expect([found, first]).toEqual([0, copy])
+})
+
+test('a bound in bytes drops the same results, however often the table was restored', () => {
+  const random = new SeededRandom(1)
+  const model: [string, Buffer][] = []
+  let table = new ResultTable()
+  for (let step = 0; step < 1_000; step++) {
+    const result = Buffer.alloc(random.pick([0, DROPPED.length, DROPPED.length + 1, 100, 600]), step)
+    table.add(Buffer.from(`${step}`), result, 20)
+    table.fit(500)
+    if (model.push([`${step}`, result]) > 20) model.shift()
+    const long = model.filter(([, { length }]) => length > DROPPED.length)
+    while (long.reduce((sum, [, { length }]) => sum + length, 0) > 500) long.shift()[1] = DROPPED
+    expect(model.filter(([id, kept]) => !kept.equals(table.get(Buffer.from(id))))).toEqual([])
+    if (random.chance(0.9)) continue
+    const { records, forgotten } = table
+    table = new ResultTable(forgotten)
+    table.addRecords(Buffer.concat(records))
+  }
+  expect([table.recorded, table.forgotten]).toEqual([1_000, 980])
 })

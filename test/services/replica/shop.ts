@@ -45,3 +45,17 @@ export function servers(options: JoinOptions = {}) {
   const checkpoint = (names = 'abc') => sim.until(Promise.all([...names].map(name => groups[name].checkpoint())))
   return { sim, reports, groups, join, open, start, startAll, cutPower, checkpoint }
 }
+
+/** Its state is the parts of its snapshot. A change adds a part of that length. */
+export const PARTS = {
+  initial: () => [],
+  apply: (parts, length) => void parts.push('x'.repeat(length)),
+  snapshot: parts => parts.map(part => Buffer.from(part)),
+  restore: parts => parts.map(part => Buffer.from(part).toString()),
+}
+
+/** Its state has all that `apply` gets. */
+export const JOURNAL = {
+  initial: () => [],
+  apply: (entries, change, origin) => origin.reply(entries.push({ change, ...origin })),
+}

@@ -1,9 +1,11 @@
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { unpackGraph } from '../../../src/services/msgpack/graph-reader.js'
+import { GraphDecoder } from '../../../src/services/msgpack/graph-reader.js'
+import { HashSummary, summarizeGraph } from '../../../src/services/msgpack/graph-summary.js'
 import { packGraph } from '../../../src/services/msgpack/graph-writer.js'
-import { packState } from '../../../src/services/msgpack/index.js'
+import { packState, unpackState } from '../../../src/services/msgpack/index.js'
+import { atOnce } from '../../../src/services/msgpack/slices.js'
 import { CustomMachine } from '../../../src/services/replica/custom-machine.js'
 import { ResultTable } from '../../../src/services/replica/result-table.js'
 import { ContentDecoder, snapshotOf } from '../../../src/services/replica/snapshot.js'
@@ -18,7 +20,9 @@ function decode(bytes: Uint8Array, step = 50_000, machine = machineWith()) {
   return decoder.end()
 }
 
-const encode = (content, machine = machineWith()) => Buffer.concat([...snapshotOf(machine, content).chunks])
+const encode = (content, machine = machineWith()) => Buffer.concat([...atOnce(snapshotOf(machine, content)).chunks])
+
+const summaryOf = state => atOnce(summarizeGraph(state, HashSummary, true))
 
 const partsOf = node => {
   if (node instanceof Date) return [node.getTime()]
@@ -68,6 +72,7 @@ test('a restored graph behaves like the original under further changes', () => {
     for (const change of before) apply(state, change)
     const restored = decode(encode({ state }), step).state
     expect(shapeOf(restored)).toEqual(shapeOf(state))
+    expect(summaryOf(restored)).toBe(summaryOf(state))
     for (const change of after) for (const each of [state, restored]) apply(each, change)
     expect(shapeOf(restored)).toEqual(shapeOf(state))
   })
@@ -81,6 +86,40 @@ test('a tree has the bytes that earlier releases read', () => {
     expect(encode({ state }).equals(packState(state))).toBe(true)
   })
   fc.assert(property, { seed: 1 })
+})
+
+test('a large tree is encoded and summarized in slices, and earlier releases read it', () => {
+  const state = new Map(Array.from({ length: 20_000 }, (_, i) => [`key ${i}`, new Set([i, new Map([[i, 'value']])])]))
+  for (const slices of [packGraph(state), summarizeGraph(state, HashSummary, true)])
+    expect([...slices].length).toBeGreaterThan(10)
+  const bytes = encode({ state })
+  for (const restored of [unpackState(bytes), decode(bytes).state])
+    expect(Buffer.compare(packState(restored), packState(state))).toBe(0)
+})
+
+test('a snapshot that ends early is refused', () => {
+  const shared = Object.assign(Object.create(null), { a: undefined })
+  const bytes = encode({ state: [new Map([[shared, shared]]), Array(2)] })
+  for (let length = 0; length < bytes.length; length++) expect(() => decode(bytes.subarray(0, length), 1)).toThrow()
+})
+
+test('different values have different summaries', () => {
+  const primitives = [0, 1, 1n, '1', 0.5, '', 'ab', 'ba', 'a\0', 'a', null, 'null', undefined, true, Number.NaN]
+  const values = [...primitives, [], {}, [[]], [1, [2]], [[1], 2], new Date(1), new Date(2), Buffer.from('a')]
+  const states = values.flatMap(value => [
+    { a: value },
+    { b: value },
+    ['a', value],
+    new Map([['a', value]]),
+    new Set([value]),
+  ])
+  expect(new Set(states.map(summaryOf)).size).toBe(states.length)
+})
+
+test('a summary does not visit a large shared object again', () => {
+  let state = []
+  for (let depth = 0; depth < 20; depth++) state = [state, state]
+  expect([...summarizeGraph(state, HashSummary, true)]).toHaveLength(0)
 })
 
 test('a chain may be longer than the stack', () => {
@@ -114,7 +153,7 @@ test('a generator sees the state as of the snapshot', () => {
     },
   })
   const state = [1, 2]
-  const { chunks } = snapshotOf(machine, { state })
+  const { chunks } = atOnce(snapshotOf(machine, { state }))
   state.push(3)
   expect([...Buffer.concat([...chunks])]).toEqual([1, 2])
 })
@@ -136,9 +175,9 @@ test.each([
   [[new Uint8Array(memory), new Int32Array(memory)], 'state.x[1] shares its memory with another typed array'],
   [runInNewContext('({ a: [new Map(), new Set(), new Date(), new Int8Array(1)] })'), undefined],
 ])('what is lost is named (%#)', (x, loss) => {
-  expect(packGraph({ x }).loss).toBe(loss)
+  expect(atOnce(packGraph({ x })).loss).toBe(loss)
 })
 
 test('a reference to an unknown object is malformed', () => {
-  expect(() => unpackGraph(Buffer.from('9181d40405c40400000001', 'hex'))).toThrow('unknown object')
+  expect(() => new GraphDecoder('graph').write(Buffer.from('9181d40405c40400000001', 'hex'))).toThrow('unknown object')
 })

@@ -513,7 +513,7 @@ describe('a state in a log', () => {
     const a = await start('a', logged)
     a.on('error', () => {})
     const replica = await sim.until(a.replicate('list', { ...list, apply }))
-    await sim.until(Promise.all([replica.send('bad'), replica.send('good')]))
+    await sim.until(Promise.all([expect(replica.send('bad')).rejects.toThrow('no good'), replica.send('good')]))
     const again = await sim.until((await restart()).replicate('list', { ...list, apply }))
     expect([again.state, warnings]).toEqual([['bad', 'good'], ['a TUTTI_BAD_CHANGE']])
   })

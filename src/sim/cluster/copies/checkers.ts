@@ -1,5 +1,7 @@
 import { messageOf } from '../../../errors.js'
+import { CHUNK_BYTES_MAX, splitPart } from '../../../services/chunks.js'
 import { packGraph } from '../../../services/msgpack/graph-writer.js'
+import { atOnce } from '../../../services/msgpack/slices.js'
 import { CustomMachine } from '../../../services/replica/custom-machine.js'
 import type { Inspection, Replica } from '../../../services/replica/replica.js'
 import { ContentDecoder, snapshotOf } from '../../../services/replica/snapshot.js'
@@ -51,14 +53,17 @@ function snapshotFault(copy: CheckedCopy, machine: CustomMachine, { tree }: Insp
   const { state } = copy
   try {
     if (machine.isPacked) {
-      const { loss, beyondTree } = packGraph(state, true)
+      const { loss, beyondTree } = atOnce(packGraph(state, true))
       const fault = loss ?? (tree && beyondTree)
       if (fault !== undefined) return fault
     }
-    const parts = Array.from(snapshotOf(machine, { state }, tree).chunks, part => Buffer.from(part))
+    // A Byzantine group stores a list of the parts, and so splits none.
+    const partBytesMax = tree === undefined ? CHUNK_BYTES_MAX : undefined
+    const { chunks } = atOnce(snapshotOf(machine, { state }, { tree, partBytesMax }))
+    const parts = Array.from(chunks, part => Buffer.from(part))
     if (machine.snapshot !== undefined) copy.bytes = Buffer.concat(parts)
     const decoder = new ContentDecoder(machine)
-    for (const part of parts) if (part.length > 0) decoder.write(part)
+    for (const part of parts) for (const chunk of splitPart(part, partBytesMax ?? part.length)) decoder.write(chunk)
     return differenceOf(decoder.end().state, state)
   } catch (error) {
     return messageOf(error)
