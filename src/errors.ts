@@ -41,6 +41,8 @@ export const ERROR_CODES = [
   'ERR_TUTTI_ABORTED',
   /** A bounded queue is full: too many messages or commands are waiting. */
   'ERR_TUTTI_OVERFLOW',
+  /** A voter's memory is nearly full, so a write that would enlarge a map or the retained values was not sent. */
+  'ERR_TUTTI_MEMORY',
   /** A send waits for this member's own reader, which has not read its messages. */
   'ERR_TUTTI_UNREAD',
   /** The state of the application could not be given to a joiner, or received; `cause` has the application's error. */

@@ -13,6 +13,7 @@ import { checkSignals, leaveOn } from './node/leave-on.js'
 import { openMovingNetwork } from './node/moving-network.js'
 import { loadCipher } from './node/native-cipher.js'
 import { NodeClock } from './node/node-clock.js'
+import { NodeMemory } from './node/node-memory.js'
 import { NodeRandom } from './node/node-random.js'
 import { openSignatures } from './node/signatures.js'
 import type { NetworkPort } from './ports.js'
@@ -54,7 +55,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   })
   return openChecked(
     checked,
-    { network, clock, random, log, signatures, cipher },
+    { network, clock, random, log, signatures, cipher, memory: new NodeMemory() },
     group => leaveOn(signals, group),
     visited,
   )
@@ -122,7 +123,16 @@ export { Observer } from './group/observer.js'
 export { openGroup } from './group/open-group.js'
 export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'
 export { verifyProof } from './node/signatures.js'
-export type { CipherPort, ClockPort, NetworkHandler, NetworkPort, Ports, RandomPort, SignaturePort } from './ports.js'
+export type {
+  CipherPort,
+  ClockPort,
+  MemoryPort,
+  NetworkHandler,
+  NetworkPort,
+  Ports,
+  RandomPort,
+  SignaturePort,
+} from './ports.js'
 export type { ByzantineOptions, ReconfigureOptions } from './runtime/byzantine-options.js'
 export type { JoinOptions, Limits, LogOptions, PeerList, PeersFunction } from './runtime/join-options.js'
 export type { Logger } from './runtime/logger.js'
@@ -174,6 +184,7 @@ export type {
   MemberHealth,
   MemberMeta,
   MemberReport,
+  MemoryUse,
   MergedEvent,
   Order,
   Plaintext,

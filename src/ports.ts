@@ -16,6 +16,8 @@ export interface Ports {
   readonly signatures?: SignaturePort
   /** Used with a `secret`. Default: `node:crypto`. */
   readonly cipher?: CipherPort
+  /** Without it, this member has no memory quota of its own. */
+  readonly memory?: MemoryPort
 }
 
 /**
@@ -162,6 +164,15 @@ export interface ClockPort {
   /** Calls `fire` at `atMs` or up to 2 ms later. Replaces the timer that was armed before. */
   arm(atMs: number, fire: () => void): void
   disarm(): void
+}
+
+export interface MemoryPort {
+  /** The memory in use, garbage included, as a share of the amount at which the process would die. */
+  usedShare(): number
+  /** Calls `collected` after garbage collections, until the returned function is called. */
+  watch(collected: (isMajor: boolean) => void): () => void
+  /** Resolves after a major collection. */
+  collect(): Promise<void>
 }
 
 export interface RandomPort {

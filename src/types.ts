@@ -57,6 +57,14 @@ export interface ViewEvent {
  */
 export type ExclusionReason = 'silent' | 'no-progress' | 'slow' | 'paused' | 'disk'
 
+/** The memory of a member's process after its last major garbage collection. */
+export interface MemoryUse {
+  /** Of the amount at which the process would die. */
+  readonly share: number
+  /** `high`: it nears `limits.memoryShareMax`. `full`: maps and retained values cannot grow. */
+  readonly level: 'normal' | 'high' | 'full'
+}
+
 /** The disk of a log has not completed an operation within `log.timeoutMs`, or is out of space. */
 export type DiskFault = 'hung' | 'full' | 'damaged'
 
@@ -174,6 +182,8 @@ export interface MemberReport {
   readonly plaintext?: Plaintext
   /** Present if the disk of the member's log hangs or is full. */
   readonly diskFault?: DiskFault
+  /** Absent before release 0.5, and in a Byzantine group. */
+  readonly memory?: MemoryUse
   /** Time of the member's own clock, in milliseconds. Two reports give the rates of the counters between them. */
   readonly atMs: number
   /** The member's place in its view, or null if it has no view. */

@@ -1,6 +1,6 @@
 import type { DiskHealth } from '../membership/failure/disk-reports.js'
 import type { LoggedKnowledge } from '../membership/restart/group-restart.js'
-import type { DiskFault, Endpoint, Sealing } from '../types.js'
+import type { DiskFault, Endpoint, MemoryUse, Sealing } from '../types.js'
 import type { Profile } from '../wire/profile.js'
 import type { GroupRules } from '../wire/view-codec.js'
 
@@ -55,4 +55,5 @@ export interface EngineConfig {
   readonly waitedMs?: (packet: number) => number
   /** For this member's reports. */
   readonly sealing?: () => Sealing | undefined
+  readonly memoryUse?: () => MemoryUse | undefined
 }

@@ -17,7 +17,16 @@ import { Membership } from '../membership/membership.js'
 import { highestBallot } from '../membership/restart/restart-rules.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { Slab } from '../slab.js'
-import type { DiskFault, Endpoint, ExclusionReason, MemberReport, Sealing, Sending, Standing } from '../types.js'
+import type {
+  DiskFault,
+  Endpoint,
+  ExclusionReason,
+  MemberReport,
+  MemoryUse,
+  Sealing,
+  Sending,
+  Standing,
+} from '../types.js'
 import { environmentOf } from '../view/environment.js'
 import type { EventLoopWatch } from '../view/event-loop-watch.js'
 import { ParkedBytes } from '../view/parked-bytes.js'
@@ -366,6 +375,10 @@ export class Engine {
 
   get sealing(): Sealing | undefined {
     return this.#config.sealing?.()
+  }
+
+  get memoryUse(): MemoryUse | undefined {
+    return this.#config.memoryUse?.()
   }
 
   get diskFault(): DiskFault | null {

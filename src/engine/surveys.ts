@@ -1,6 +1,6 @@
 import type { Counters } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
-import type { DiskFault, MemberReport, Sealing, Sending, Standing } from '../types.js'
+import type { DiskFault, MemberReport, MemoryUse, Sealing, Sending, Standing } from '../types.js'
 import { PACKAGE_VERSION, reportedCounters } from '../wire/survey.js'
 import { type AgreedView, headcount, type Peer } from '../wire/view-codec.js'
 import type { BlockWatch } from './block-watch.js'
@@ -21,6 +21,7 @@ interface SurveyedEngine {
   readonly sealing: Sealing | undefined
   readonly slowReaders: readonly string[]
   readonly diskFault: DiskFault | null
+  readonly memoryUse: MemoryUse | undefined
   readonly standing: Standing
   readonly seats: Pick<MemberReport, 'seat' | 'seats'>
   sending(nowMs: number): Sending
@@ -47,7 +48,7 @@ export class Surveys extends SurveyProtocol {
   }
 
   report(nowMs: number): MemberReport {
-    const { self, counters, diskFault } = this.#engine
+    const { self, counters, diskFault, memoryUse } = this.#engine
     const { name, incarnation, endpoint } = self
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
     const { voter = false, meta } = (place && this.#engine.view.members[place.rank]) ?? {}
@@ -63,6 +64,7 @@ export class Surveys extends SurveyProtocol {
       voter,
       ...this.#engine.sealing,
       ...(diskFault && { diskFault }),
+      ...(memoryUse && { memory: memoryUse }),
       atMs: nowMs,
       place,
       waiting,

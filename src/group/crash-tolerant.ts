@@ -14,6 +14,7 @@ import { Calls } from '../services/calls/service.js'
 import { CHECKPOINTS_CHANNEL } from '../services/checkpoint/exchange-messages.js'
 import { DURABILITY_CHANNEL, Durability } from '../services/durability.js'
 import { isHealable, LogHealer } from '../services/log-healer.js'
+import { MEMORY_CHANNEL, MemoryQuota } from '../services/memory/quota.js'
 import { ReplicaManager } from '../services/replica/manager.js'
 import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
 import { REQUESTS_CHANNEL, Requests } from '../services/requests.js'
@@ -63,6 +64,7 @@ export class CrashTolerantMode implements Mode {
     const config: EngineConfig = {
       ...common,
       memory: this.persisted,
+      memoryUse: () => this.#replicas.quota.use,
       mayVote: incarnation => this.#replicas.directory.mayVote(incarnation),
       patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
       hasChanges: () => this.#replicas.directory.changeCount > 0,
@@ -77,7 +79,14 @@ export class CrashTolerantMode implements Mode {
   start(host: ModeHost): ModeServices {
     const { context, registry, releases, events, diagnostics, transferListener, request, stream } = host
     const durability = registry.register(DURABILITY_CHANNEL, channel => new Durability(channel, context))
-    const replicas = registry.register(REPLICAS_CHANNEL, channel => new ReplicaManager(channel, context, durability))
+    const quota: MemoryQuota = registry.register(
+      MEMORY_CHANNEL,
+      channel => new MemoryQuota(channel, context, host.memory, () => replicas.heldNames),
+    )
+    const replicas = registry.register(
+      REPLICAS_CHANNEL,
+      channel => new ReplicaManager(channel, context, durability, quota),
+    )
     this.#replicas = replicas
     const requests = registry.register(REQUESTS_CHANNEL, channel => new Requests(channel, context, request))
     const hasState = (): boolean => transfer.provider === undefined && replicas.isCurrent

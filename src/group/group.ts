@@ -191,6 +191,7 @@ export class Group extends Messenger<GroupEvents> {
       events: this.events,
       diagnostics: this.#diagnostics,
       disk: this.#disk,
+      memory: ports.memory,
       transferListener: this.#transferListener(),
       request: (tag, request) => this.#messenger(tag)?.outlet.emitRequest(request) ?? false,
       stream: (tag, stream) => this.#messenger(tag)?.outlet.emitStream(stream) ?? false,
@@ -366,6 +367,11 @@ export class Group extends Messenger<GroupEvents> {
   /** @internal For exports: undefined unless a crash can undo a message that the logs do not have yet. */
   get durability(): Pick<Durability, 'confirm'> | undefined {
     return this.#context.engine.isLogged ? this.#services.trusting?.durability : undefined
+  }
+
+  /** @internal For recipes. */
+  get isShortOfMemory(): boolean {
+    return (this.#services.trusting?.replicas.quota.use?.level ?? 'normal') !== 'normal'
   }
 
   /** @internal For recipes: false in a Byzantine group. */

@@ -3,6 +3,7 @@ import type { EngineConfig } from '../contract/config.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import type { TuttiError } from '../errors.js'
 import type { PersistentState } from '../log/persistent-state.js'
+import type { MemoryPort } from '../ports.js'
 import { untrusted } from '../runtime/byzantine-options.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { DiskWatch } from '../runtime/disk-watch.js'
@@ -48,6 +49,7 @@ export interface ModeHost {
   readonly events: EventQueue
   readonly diagnostics: Diagnostics
   readonly disk: DiskWatch
+  readonly memory: MemoryPort | undefined
   readonly transferListener: TransferListener
   /** Passes a request to the group or channel with that tag. Returns false if nothing listens there. */
   request(tag: number, request: Request): boolean

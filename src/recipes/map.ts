@@ -124,7 +124,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 
   get(key: string): V | undefined {
     const entry = this.#replica.state.get(key)
-    return entry && expose<V>(entry)
+    return entry && this.#expose(entry)
   }
 
   has(key: string): boolean {
@@ -136,11 +136,11 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   *values(): Generator<V, undefined> {
-    for (const entry of this.#replica.state.values()) yield expose<V>(entry)
+    for (const entry of this.#replica.state.values()) yield this.#expose(entry)
   }
 
   *entries(): Generator<[string, V], undefined> {
-    for (const [key, entry] of this.#replica.state) yield [key, expose<V>(entry)]
+    for (const [key, entry] of this.#replica.state) yield [key, this.#expose(entry)]
   }
 
   [Symbol.iterator](): Generator<[string, V], undefined> {
@@ -316,6 +316,11 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     super.removeAllListeners(...event)
     if (event.length === 0) this.#watchListeners()
     return this
+  }
+
+  /** The application must be able to search a full map for what it can delete. */
+  #expose(entry: MapEntry): V {
+    return expose<V>(entry, !this.#group.isShortOfMemory)
   }
 
   /** The replica warns of a discarded copy unless it has a listener, so it has one only while the map does. */

@@ -20,6 +20,11 @@ export interface Limits {
    * that the senders wait. A joiner with a log keeps at most 16 MiB, and requests the others again. Default 64 MiB.
    */
   heldBytesMax?: number | undefined
+  /**
+   * While this voter uses more than this share of its memory, writes that would enlarge a map or the retained values
+   * reject with ERR_TUTTI_MEMORY at all members. 1 turns that off, and the warning before it. Default 0.75.
+   */
+  memoryShareMax?: number | undefined
 }
 
 /** Where and how a member keeps its message log. */

@@ -71,6 +71,7 @@ export interface CheckedOptions {
   readonly windowBytesMax: number
   readonly waitingSendsMax: number
   readonly heldBytesMax: number
+  readonly memoryShareMax: number
   readonly state: GroupState | undefined
   readonly log: CheckedLogOptions | undefined
   readonly byzantine: CheckedByzantineOptions | undefined
@@ -107,7 +108,7 @@ const KNOWN = new Set([
   ],
   ...['bytesPerSecondMax', 'payloadChecksum', 'trains', 'faults', 'seed', 'limits', 'logger', 'signal'],
 ])
-const KNOWN_LIMITS = new Set(['messageBytesMax', 'windowBytesMax', 'waitingSendsMax', 'heldBytesMax'])
+const KNOWN_LIMITS = new Set(['messageBytesMax', 'windowBytesMax', 'waitingSendsMax', 'heldBytesMax', 'memoryShareMax'])
 const KNOWN_OF_LOG = new Set(['dir', 'sync', 'checkpointBytes', 'timeoutMs'])
 
 /**
@@ -176,6 +177,7 @@ export function checkOptions(
     windowBytesMax: whole('limits.windowBytesMax', limits.windowBytesMax ?? 4 * MIB, 16_384, 256 * MIB),
     waitingSendsMax: whole('limits.waitingSendsMax', limits.waitingSendsMax ?? 10_000, 1, 10_000_000),
     heldBytesMax: whole('limits.heldBytesMax', limits.heldBytesMax ?? 64 * MIB, 0, 1_048_576 * MIB),
+    memoryShareMax: share('limits.memoryShareMax', limits.memoryShareMax ?? 0.75),
     state: stateOf(options),
     log: logOf(options),
     byzantine: byzantineOf(options),
@@ -185,6 +187,11 @@ export function checkOptions(
     logger: logger(options.logger),
     signal: signal(options.signal),
   }
+}
+
+function share(name: string, value: unknown): number {
+  if (typeof value === 'number' && value > 0 && value <= 1) return value
+  throw optionError(`${name} is a number above 0 and at most 1, not ${show(value)}`)
 }
 
 /** @throws TuttiError if the overhead of encryption would leave less than the smallest packet */

@@ -23,6 +23,7 @@ import { decodeSeatId, encodeSeatId } from './seats.js'
 /** By number on the wire. */
 const STARTS: readonly ViewCause['start'][] = [null, 'founded', 'continued']
 const CHANGES: readonly MemberChange[] = ['unknown', 'graceful', 'excluded', 'joined', 'promoted', 'removed']
+const MEMORY_LEVELS = [undefined, 'normal', 'high', 'full'] as const
 
 /** Leaves out those that are malformed. A kind of change from a later release counts as omitted. */
 const decodeChanges = (all: readonly tutti.ReportedChange.$Properties[]): ReportedChange[] =>
@@ -117,6 +118,10 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
   if (report.plaintext) surveyed.plaintext = report.plaintext
   if (report.standing !== null) surveyed.standing = encodeStanding(report.standing)
   if (report.diskFault) surveyed.diskFault = report.diskFault
+  if (report.memory) {
+    surveyed.memoryPermille = Math.round(1_000 * report.memory.share)
+    surveyed.memoryLevel = MEMORY_LEVELS.indexOf(report.memory.level)
+  }
   if (waiting !== null) surveyed.reason = waiting.reason
   if (place !== null) {
     const { lineage, view, size, rank, leader } = place
@@ -167,6 +172,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
   if (place === undefined) return undefined
   const meta = decodeMeta(surveyed.meta)
   const changes = decodeChanges(surveyed.changes ?? [])
+  const level = MEMORY_LEVELS[surveyed.memoryLevel ?? 0]
   return {
     name,
     incarnation: toHex(incarnation),
@@ -177,6 +183,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     ...(surveyed.sealed && { sealed: true }),
     ...((plaintext === 'send' || plaintext === 'accept') && { plaintext }),
     ...((diskFault === 'hung' || diskFault === 'full' || diskFault === 'damaged') && { diskFault }),
+    ...(level && { memory: { share: (surveyed.memoryPermille ?? 0) / 1_000, level } }),
     atMs: now ?? 0,
     place,
     waiting: reason ? { reason, members: waiting ?? [] } : null,

@@ -34,9 +34,14 @@ const SENDING: readonly Column[] = [
   sendingColumn('limited by', ({ limitedBy }) => limitedBy ?? '-'),
 ]
 const LAG: Column = { heading: 'lag', cell: ({ lagMs }) => `${thousands(lagMs ?? 0)} ms` }
+const MEMORY: Column = {
+  heading: 'memory',
+  cell: ({ report }) => (report?.memory === undefined ? '-' : `${Math.round(100 * report.memory.share)}%`),
+}
 /** A terminal of this width has room for RATES and SENDING in one table. */
 const WIDE_CHARS = 116
-const LAG_CHARS = 10
+/** The room for each further column. */
+const COLUMN_CHARS = 10
 /** The rest of the line is for the rates. */
 const NAME_CHARS_MAX = 34
 const VERSION_CHARS_MAX = 16
@@ -100,8 +105,10 @@ function noticeOf({ members, waiting, problem, remedy }: Wait): string[] {
 
 function ratesOf(members: readonly MemberOverview[], lineChars: number): string[] {
   const hasLags = members.some(({ lagMs }) => lagMs !== undefined)
-  const sending = hasLags ? [...SENDING, LAG] : SENDING
-  const parts = lineChars >= WIDE_CHARS + (hasLags ? LAG_CHARS : 0) ? [[...RATES, ...sending]] : [RATES, sending]
+  const hasMemory = members.some(({ report }) => report?.memory !== undefined)
+  const further = [...(hasLags ? [LAG] : []), ...(hasMemory ? [MEMORY] : [])]
+  const sending = [...SENDING, ...further]
+  const parts = lineChars >= WIDE_CHARS + further.length * COLUMN_CHARS ? [[...RATES, ...sending]] : [RATES, sending]
   return parts.flatMap(part => ['', ...tableOf(members, part, lineChars)])
 }
 

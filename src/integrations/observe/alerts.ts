@@ -3,7 +3,15 @@ import { hasQuorum, seatsIn } from '../../reports.js'
 
 /** Something that a group lacks, whether or not anybody waits for it. */
 export interface Alert {
-  readonly reason: 'no-answer' | 'no-view' | 'no-quorum' | 'absent-seat' | 'missing-servers' | 'excluded'
+  readonly reason:
+    | 'no-answer'
+    | 'no-view'
+    | 'no-quorum'
+    | 'absent-seat'
+    | 'missing-servers'
+    | 'excluded'
+    | 'memory-high'
+    | 'memory-full'
   /** Names of the members that it is about. Empty if it is about the whole group. */
   readonly members: readonly string[]
   /** The reason as a sentence. */
@@ -40,6 +48,7 @@ export function alertsOf(reports: readonly MemberReport[], expected: readonly st
     ...about('absent-seat', absent, seatsText, `${CHECK} Restart no other server.`),
     ...missingServers(reports, absent.length),
     ...about('excluded', excluded, names => `Excluded in the last minute, and not back: ${names}.`, CHECK),
+    ...lackOfMemory(reports),
   ]
 }
 
@@ -49,6 +58,16 @@ function about(reason: Alert['reason'], names: string[], textOf: (names: string)
   const members = [...new Set(names)].sort()
   const rest = members.length > NAMES_MAX ? ` and ${members.length - NAMES_MAX} more` : ''
   return [{ reason, members, text: textOf(members.slice(0, NAMES_MAX).join(', ') + rest), remedy }]
+}
+
+function lackOfMemory(reports: readonly MemberReport[]): Alert[] {
+  const at = (level: string): string[] => reports.flatMap(({ name, memory }) => (memory?.level === level ? name : []))
+  const remedy = 'Delete data, or provide more memory (--max-old-space-size).'
+  const fullText = (names: string) => `The memory of ${names} is nearly full. Maps and retained values cannot grow.`
+  return [
+    ...about('memory-full', at('full'), fullText, remedy),
+    ...about('memory-high', at('high'), names => `The memory of ${names} is filling up.`, remedy),
+  ]
 }
 
 function standstill(reports: readonly MemberReport[]): Alert[] {

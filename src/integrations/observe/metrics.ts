@@ -176,6 +176,10 @@ export const METRICS: readonly Metric[] = [
     stateSet('fault', DISK_FAULTS, group.stats().diskFault),
   ),
   gauge('awaited_disks', 'max', 'Failed disks for which the group waits', group => group.stats().awaitedDisks.length),
+  gauge('memory_used_ratio', 'max', 'Live memory as a share of its limit', ({ ownReport }) => ownReport.memory?.share),
+  gauge('memory_level', 'max', "1 while this member's memory nears its quota, or has reached it", ({ ownReport }) =>
+    stateSet('level', ['high', 'full'], ownReport.memory?.level ?? null),
+  ),
   gauge(
     'faults_left',
     'min',

@@ -1,4 +1,5 @@
 import { hasFeature, OUTCOMES, PRESENCE, TOPICS } from '../../wire/features.js'
+import { growsMap, growsTopics } from '../machines/growth.js'
 import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
 import { MAP_MACHINE, MAP_PREFIX, mapMachine } from '../machines/map.js'
 import type { MapClock } from '../machines/map-entries.js'
@@ -23,6 +24,8 @@ export interface StateTraits {
   readonly trailsOtherWrites?: true
   /** Holders announce whether their application has it open, so that it can be dropped although voters keep it. */
   readonly announcesUse?: true
+  /** Whether the change would enlarge it. Only such changes are refused while a voter's memory is full. */
+  grows?(state: unknown, change: unknown): boolean
   /** Instead of reporting a discarded copy, the member sends the changes that restore `what` it held. */
   readonly salvage?: { readonly what: string; changes(discarded: unknown, current: unknown): unknown[] }
 }
@@ -45,8 +48,8 @@ const BY_NAME = new Map<string, StateTraits>([
 ])
 
 const BY_PREFIX: readonly (StateTraits & { readonly prefix: string })[] = [
-  { prefix: MAP_PREFIX, machine: MAP_MACHINE as Machine },
-  { prefix: TOPICS_PREFIX, machine: TOPICS_MACHINE as Machine, keptByCoreWith: TOPICS },
+  { prefix: MAP_PREFIX, machine: MAP_MACHINE as Machine, grows: growsMap },
+  { prefix: TOPICS_PREFIX, machine: TOPICS_MACHINE as Machine, keptByCoreWith: TOPICS, grows: growsTopics },
   { prefix: TRANSACTIONS_PREFIX, machine: TRANSACTIONS_MACHINE as Machine, tableWith: OUTCOMES, announcesUse: true },
 ]
 

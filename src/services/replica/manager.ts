@@ -13,6 +13,7 @@ import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/checkpointer.js'
 import type { Durability } from '../durability.js'
+import type { MemoryQuota } from '../memory/quota.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
 import { BorrowedSnapshots } from './borrowed-snapshots.js'
@@ -52,6 +53,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly context: MemberContext
   readonly channel: ServiceChannel
   readonly durability: Durability
+  readonly quota: MemoryQuota
   readonly sender: SnapshotSender
   readonly loads: Loads
   readonly log: ReplicaLog | undefined
@@ -75,7 +77,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   /** The envelope of the last change. The next change is probably for the same state. */
   #envelope: ChangeEnvelope | undefined
 
-  constructor(channel: ServiceChannel, context: MemberContext, durability: Durability) {
+  constructor(channel: ServiceChannel, context: MemberContext, durability: Durability, quota: MemoryQuota) {
+    this.quota = quota
     this.durability = durability
     this.channel = channel
     this.context = context
@@ -123,6 +126,10 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
       else done()
     }
     poll()
+  }
+
+  get heldNames(): string[] {
+    return [...this.#open.keys()]
   }
 
   /** Whether every state that the application holds is up to date. */

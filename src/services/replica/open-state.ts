@@ -4,6 +4,7 @@ import { isGone, messageOf, TuttiError } from '../../errors.js'
 import { checkFlag } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
+import type { MemoryQuota } from '../memory/quota.js'
 import { pack } from '../msgpack/index.js'
 import { ChangeEnvelope } from './change-envelope.js'
 import { Copy, type CopyListener } from './copy.js'
@@ -20,6 +21,7 @@ const NEEDS_RESULTS: Need = { feature: MACHINES, use: 'a change with an id' }
 
 /** The manager of the open states. */
 export interface StateRegistry extends LocalStates {
+  readonly quota: MemoryQuota
   /** Whether this member holds the copy even if the application does not use it. */
   keeps(copy: Copy): boolean
   remove(state: OpenState, isBroken: boolean): void
@@ -187,7 +189,7 @@ export class OpenState implements CopyListener {
   }
 
   #send(change: unknown, options: ChangeOptions): Promise<unknown> {
-    const { context, position, channel } = this.#registry
+    const { context, position, channel, quota } = this.#registry
     context.lifecycle.check(options.signal)
     checkFlag('safe', options.safe ?? true)
     checkSignal(options.signal)
@@ -208,6 +210,9 @@ export class OpenState implements CopyListener {
     const isBarrier = change !== undefined && change === machine.barrier && hasFeature(position.view, MACHINES)
     const message = isBarrier ? pack(['barrier', name] satisfies ToAll) : this.envelope.wrap(change, { forOldMembers })
     if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
+    // What may not fail is tutti's own, such as the return of an ephemeral entry.
+    if (quota.isExceeded && options.traffic?.mayFail !== false && this.copy.traits.grows?.(this.copy.state, change))
+      throw quota.refusal(name)
     return this.writes.add(message, options)
   }
 
