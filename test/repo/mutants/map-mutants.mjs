@@ -1,6 +1,20 @@
 /** Edits that break the lifetimes and the calls of map entries; see mutants.mjs. */
 export const mapMutants = [
   {
+    name: 'maps: refuses to restore an ephemeral entry while the memory is full',
+    file: 'src/services/replica/open-state.ts',
+    find: 'options.traffic?.mayFail !== false',
+    replace: 'true',
+    tests: ['test/services/memory-quota.test.ts'],
+  },
+  {
+    name: 'maps: waits for V8 to end a refusal',
+    file: 'src/services/memory/gauge.ts',
+    find: 'if (isFull) driver.after',
+    replace: 'if (false) driver.after',
+    tests: ['test/services/memory-quota.test.ts'],
+  },
+  {
     name: 'maps: lets an expiry remove a renewal',
     file: 'src/services/machines/map-entries.ts',
     find: 'if (previous?.timer) this.timers.delete(previous.timer)',

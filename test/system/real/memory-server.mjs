@@ -1,0 +1,48 @@
+// A server of memory.test.ts. It answers each command with the command's result.
+import { isDeepStrictEqual } from 'node:util'
+import { join } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
+
+const { kind, ...options } = JSON.parse(process.argv[2])
+const { batch, valueAt } = {
+  'large values': { batch: 100, valueAt: i => String(i).padEnd(10_000, 'x') },
+  'small objects': { batch: 2_000, valueAt: i => ({ number: i, guest: `guest-${i}`, seats: 2 }) },
+}[kind]
+let map
+
+const inBatch = (first, call) => Promise.all(Array.from({ length: batch }, (_, i) => call(first + i)))
+
+const commands = {
+  async open() {
+    const group = await join('memory', { ...options, servers: 3, confirm: 'majority', failureTimeoutMs: 10_000 })
+    map = await ReplicatedMap.open(group, 'data')
+    await map.sync()
+    return map.size
+  },
+  /** Returns how many entries were confirmed. A batch is sent in one turn, so it is refused as a whole. */
+  async fill([first, end]) {
+    let next = first
+    try {
+      for (; next < end; next += batch) await inBatch(next, i => map.set(`k${i}`, valueAt(i)))
+    } catch (error) {
+      if (error.code !== 'ERR_TUTTI_MEMORY') throw error
+    }
+    return next - first
+  },
+  async delete([first, end]) {
+    for (let next = first; next < end; next += batch) await inBatch(next, i => i < end && map.delete(`k${i}`))
+    return map.size
+  },
+  async countIntact([first, end]) {
+    await map.sync()
+    let count = 0
+    for (let next = first; next < end; next += batch) {
+      await inBatch(next, i => (count += Number(i < end && isDeepStrictEqual(map.get(`k${i}`), valueAt(i)))))
+      await new Promise(setImmediate)
+    }
+    return count
+  },
+}
+
+process.on('message', async ([command, ...range]) => process.send(await commands[command](range)))
+process.on('disconnect', () => process.exit())

@@ -1,0 +1,49 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { Forked } from '../../../bench/harness/forked.js'
+import { temporaryDirectory } from '../../compat/loopback.js'
+import { freePort } from '../../ports.js'
+import { byTier, FULL } from '../../tier.js'
+
+const SERVER = new URL('./memory-server.mjs', import.meta.url)
+const HEAP_MIB = byTier(64, 64, 256)
+
+test.runIf(FULL).each([
+  ['large values', 10_000],
+  ['small objects', 250],
+])(
+  'a map that is full of %s refuses, survives a restart, and grows again after deletes',
+  { timeout: 300_000 },
+  async (kind, entryBytes) => {
+    const [dir, port] = [temporaryDirectory(), freePort()]
+    const launcher = ['env', `NODE_OPTIONS=--max-old-space-size=${HEAP_MIB} --no-warnings`]
+    const start = () =>
+      [...'abc'].map(
+        name =>
+          new Forked<number>(
+            SERVER,
+            { kind, name, port, interface: '127.0.0.1', log: { dir: `${dir}/${name}` } },
+            launcher,
+          ),
+      )
+    let servers = start()
+    const all = (...command: (string | number)[]) => Promise.all(servers.map(server => server.ask(command)))
+    const stop = async () => void (await Promise.all(servers.map(server => server.stop())))
+    onTestFinished(stop)
+
+    await all('open')
+    const count = await servers[0].ask(['fill', 0, 1e9])
+    console.log(kind, count) // TMP
+    expect(count * entryBytes).toBeGreaterThan(0.4 * HEAP_MIB * 2 ** 20)
+    expect(await all('countIntact', count - 1, count)).toEqual([1, 1, 1])
+    await stop()
+    servers = start()
+    expect(await all('open')).toEqual([count, count, count])
+    console.log('restarted') // TMP
+    expect(await all('countIntact', 0, count)).toEqual([count, count, count])
+
+    const half = count / 2
+    expect(await servers[1].ask(['delete', 0, half])).toBe(half)
+    await expect.poll(() => servers[2].ask(['fill', count, count + 1]), { timeout: 60_000 }).toBeGreaterThan(0)
+    expect(await all('countIntact', 0, count + 1)).toEqual([half + 1, half + 1, half + 1])
+  },
+)
