@@ -5,7 +5,7 @@ import { freePort } from '../../ports.js'
 import { byTier, FULL } from '../../tier.js'
 
 const SERVER = new URL('./memory-server.mjs', import.meta.url)
-const HEAP_MIB = byTier(64, 64, 256)
+const HEAP_MIB = byTier(48, 48, 256)
 
 test.runIf(FULL).each([
   ['large values', 10_000],
@@ -32,13 +32,11 @@ test.runIf(FULL).each([
 
     await all('open')
     const count = await servers[0].ask(['fill', 0, 1e9])
-    console.log(kind, count) // TMP
     expect(count * entryBytes).toBeGreaterThan(0.4 * HEAP_MIB * 2 ** 20)
     expect(await all('countIntact', count - 1, count)).toEqual([1, 1, 1])
     await stop()
     servers = start()
     expect(await all('open')).toEqual([count, count, count])
-    console.log('restarted') // TMP
     expect(await all('countIntact', 0, count)).toEqual([count, count, count])
 
     const half = count / 2
