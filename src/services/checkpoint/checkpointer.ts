@@ -37,6 +37,8 @@ export interface CollectedStates {
 }
 
 export interface SnapshotSource {
+  /** A state that can be large is open but not current, so `collect` would build a second copy of it. */
+  readonly isLoading: boolean
   /**
    * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
    * delivered at the call.
@@ -287,6 +289,7 @@ export class Checkpointer {
   }
 
   async #writeIfUseful(draft: Draft, before: LoadedState | undefined): Promise<CheckpointOutcome> {
+    if (this.#replicas.isLoading || !this.#context.lifecycle.hasJoined) return 'later'
     const { isIncomplete, persisted } = this.#journal
     const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'

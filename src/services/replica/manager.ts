@@ -162,6 +162,10 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.#refreshed = undefined
   }
 
+  get isLoading(): boolean {
+    return this.copies().some(({ isCurrent, traits }) => !isCurrent && traits.grows !== undefined)
+  }
+
   collect(): Promise<CollectedStates> {
     return this.log!.collect(
       () => this.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])),
