@@ -38,14 +38,14 @@ export interface CollectedStates {
 }
 
 export interface SnapshotSource {
+  /** A state that can be large is open but not current, so `collect` would build a second copy of it. */
+  readonly isLoading: boolean
   /**
    * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
    * delivered at the call.
    * @param isPatient  gives up, with only `pinning`, rather than carry a state that may be about to be opened
    */
   collect(isPatient: boolean): Promise<CollectedStates>
-  /** A copy is on its way. Until it is current, a checkpoint would have to compute a second one. */
-  readonly isLoading: boolean
   /** See `ReplicaLog.fitting`. */
   fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
 }
@@ -296,11 +296,12 @@ export class Checkpointer {
   }
 
   async #writeIfUseful(draft: Draft, before: LoadedState | undefined, isPatient: boolean): Promise<CheckpointOutcome> {
+    if (this.#replicas.isLoading || !this.#context.lifecycle.hasJoined) return 'later'
     const { isIncomplete, persisted } = this.#journal
     const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
     // The application's state can come from a checkpoint that is ahead of the replicated ones.
-    if (draft.index > this.#deliveredIndex || this.#replicas.isLoading) return 'later'
+    if (draft.index > this.#deliveredIndex) return 'later'
     const replicas = await this.#replicas.collect(isPatient)
     if (replicas.pinning.length > 0) return replicas
     return (await this.#write(draft, replicas, before)) ? 'saved' : 'later'

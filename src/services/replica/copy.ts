@@ -167,10 +167,14 @@ export class Copy {
     return this.#state.incoming
   }
 
+  /** Whether it has the application's data, rather than a table of tutti or of an integration. */
+  get mayBeLarge(): boolean {
+    return this.machine instanceof CustomMachine || this.traits.grows !== undefined
+  }
+
   /** Whether `catchUp` is worth a try. */
   get mayCatchUp(): boolean {
-    const isData = this.machine instanceof CustomMachine || this.traits.isData === true
-    if (!isData || this.#needsHolder || this.#log === undefined || !this.#position.view.logged) return false
+    if (!this.mayBeLarge || this.#needsHolder || this.#log === undefined || !this.#position.view.logged) return false
     return this.#suspendedAt === undefined ? this.#log.isContinued : this.#resumableAt !== undefined
   }
 
