@@ -15,9 +15,9 @@ const CHANGE_BYTES = 256
 type Task = Iterator<number | Promise<void>, void>
 
 /**
- * Holds changes back while a snapshot or a digest reads a state over several turns. One queue serves all states that
- * the application reads, and the tables that grant it rights. So it sees them in the total order, only later: a lock is
- * not granted before the last holder's writes are applied. Nothing in the queue waits for another member.
+ * Holds changes back while a snapshot or a digest reads a state over several turns. One queue serves all custom states,
+ * and the tables that grant rights. So the application sees them in the total order, only later: a lock is not granted
+ * before the last holder's writes are applied. Nothing in the queue waits for another member.
  */
 export class ChangeHold {
   readonly #pace: Pace

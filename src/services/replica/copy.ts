@@ -9,7 +9,7 @@ import type { Slices } from '../msgpack/slices.js'
 import { atOnce } from '../msgpack/slices.js'
 import { type StateTraits, traitsOf } from './built-in.js'
 import type { ChangeHold } from './change-hold.js'
-import { CustomMachine, isComparable } from './custom-machine.js'
+import { CustomMachine } from './custom-machine.js'
 import {
   applyChange,
   type ChangeFaults,
@@ -102,7 +102,7 @@ export class Copy {
   /** Rises whenever the state continues without changes that may have been confirmed. */
   losses = 0
   readonly #host: CopyHost
-  /** Undefined for the states of protocols and integrations, which must keep in step with views and messages. */
+  /** Undefined for the states that must keep in step with views or messages, as maps with ephemeral entries do. */
   readonly #hold: ChangeHold | undefined
   readonly #context: MemberContext
   readonly #log: ReplicaLog | undefined
@@ -134,7 +134,7 @@ export class Copy {
     this.machine = machine
     this.traits = traitsOf(name)
     this.#host = host
-    this.#hold = isComparable(this) || this.traits.isArbiter ? hold : undefined
+    this.#hold = machine instanceof CustomMachine || this.traits.isArbiter ? hold : undefined
     this.#position = position
     this.#log = log
     this.#context = context
@@ -449,8 +449,6 @@ export class Copy {
     if (isReplaced) this.#listener.onReplaced()
     // A listener may close the copy.
     for (const change of changes) if (this.isCurrent) this.#apply(change, this.#liveFaults)
-    // The application gets the state now, even if the changes of other ones are held back.
-    if (this.isInStep) this.#enterView(view.members)
     this.followView()
     reportLoss?.()
     if (this.isCurrent) this.#listener.onCurrent()

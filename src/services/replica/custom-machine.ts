@@ -1,7 +1,6 @@
 import { types } from 'node:util'
 import { TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
-import { MAP_MACHINE } from '../machines/map.js'
 import { type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
 import type { Slices } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
@@ -117,7 +116,3 @@ export class CustomMachine implements Machine {
 }
 
 export const mayReply = (machine: Machine): boolean => machine instanceof CustomMachine && machine.mayReply
-
-/** Whether it is a map or a custom state. The others are tutti's own, and have parts that differ between members. */
-export const isComparable = ({ machine }: { readonly machine: Machine }): boolean =>
-  machine instanceof CustomMachine || machine.apply === MAP_MACHINE.apply

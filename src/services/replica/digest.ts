@@ -4,6 +4,7 @@ import type { TurnBudget } from '../../runtime/turn-budget.js'
 import { hasFeature, LARGE_STATES } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { MapEntries } from '../machines/map.js'
+import { MAP_MACHINE } from '../machines/map.js'
 import type { MapCapture } from '../machines/map-entries.js'
 import { HashSummary, summarizeGraph } from '../msgpack/graph-summary.js'
 import { packState } from '../msgpack/index.js'
@@ -16,6 +17,10 @@ import type { Machine } from './options.js'
 import { snapshotOf } from './snapshot.js'
 
 const DIGEST_DIGITS = 16
+
+/** The other states are tutti's own, and have parts that differ from member to member. */
+export const isComparable = ({ machine }: Copy): boolean =>
+  machine instanceof CustomMachine || machine.apply === MAP_MACHINE.apply
 
 /** The digest of the copy after the changes so far. @param view  all its members compute it in the same way */
 export async function digestOf(copy: Copy, view: AgreedView, budget: TurnBudget): Promise<string> {

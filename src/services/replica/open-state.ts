@@ -195,7 +195,7 @@ export class OpenState implements CopyListener {
   }
 
   #send(change: unknown, options: ChangeOptions): Promise<unknown> {
-    const { context, position, channel, quota } = this.#registry
+    const { context, position, hold, channel, quota } = this.#registry
     context.lifecycle.check(options.signal)
     checkFlag('safe', options.safe ?? true)
     checkSignal(options.signal)
@@ -213,13 +213,16 @@ export class OpenState implements CopyListener {
         needs: NEEDS_RESULTS,
       })
     }
-    const isBarrier = change !== undefined && change === machine.barrier && hasFeature(position.view, MACHINES)
+    const isSync = change !== undefined && change === machine.barrier
+    const isBarrier = isSync && hasFeature(position.view, MACHINES)
     const message = isBarrier ? pack(['barrier', name] satisfies ToAll) : this.envelope.wrap(change, { forOldMembers })
     if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
     // What may not fail is tutti's own, such as the return of an ephemeral entry.
     if (quota.isExceeded && options.traffic?.mayFail !== false && this.copy.traits.grows?.(this.copy.state, change))
       throw quota.refusal(name)
-    return this.writes.add(message, options)
+    const written = this.writes.add(message, options)
+    // After `sync`, the application may read any state.
+    return isSync ? written.then(() => new Promise<void>(resolve => hold.inOrder(resolve))) : written
   }
 
   #salvage(what: string, changes: readonly unknown[]): void {

@@ -109,3 +109,13 @@ test("the application's long snapshot is announced, and the patience ends with i
   await sim.run(3_000)
   expect(groups.d.stats().exclusions).toBe(1)
 })
+
+test('maps go on during a hold, so an ephemeral entry goes with its owner', async () => {
+  const { sim, groups, hold } = await running()
+  const [b, c] = await sim.until(Promise.all([...'bc'].map(name => ReplicatedMap.open(groups[name], 'present'))))
+  await sim.until(c.set('c', 1, { ephemeral: true }).then(() => b.sync()))
+  hold()
+  void groups.c.leave()
+  await sim.runUntil(() => groups.b.view.members.length === 2)
+  expect(b.size).toBe(0)
+})
