@@ -91,7 +91,7 @@ test('only what enlarges a map or the retained values is refused', async () => {
     () => bus.clear('t'),
     () => bus.publish('u', 'not retained'),
     () => custom.send(1),
-    () => runOnce(group, 'job', () => {}),
+    () => runOnce(group, 'job'),
   ])
     expect(await outcome(call()), String(call)).toBe('done')
 })

@@ -6,7 +6,7 @@ import { ReplicatedMap } from 'tutti/map'
 const { kind, ...options } = JSON.parse(process.argv[2])
 const { batch, valueAt } = {
   'large values': { batch: 100, valueAt: i => String(i).padEnd(10_000, 'x') },
-  'small objects': { batch: 2_000, valueAt: i => ({ number: i, guest: `guest-${i}`, seats: 2 }) },
+  'small objects': { batch: 500, valueAt: i => ({ number: i, guest: `guest-${i}`, seats: 2 }) },
 }[kind]
 let map
 

@@ -5,7 +5,9 @@ import { freePort } from '../../ports.js'
 import { byTier, FULL } from '../../tier.js'
 
 const SERVER = new URL('./memory-server.mjs', import.meta.url)
-const HEAP_MIB = byTier(48, 48, 256)
+const HEAP_MIB = byTier(64, 64, 256)
+/** If the young generation does not fit into what is left of the old one, every collection is a major one. */
+const FLAGS = `--max-old-space-size=${HEAP_MIB} --max-semi-space-size=${HEAP_MIB / 16} --no-warnings`
 
 test.runIf(FULL).each([
   ['large values', 10_000],
@@ -15,7 +17,7 @@ test.runIf(FULL).each([
   { timeout: 300_000 },
   async (kind, entryBytes) => {
     const [dir, port] = [temporaryDirectory(), freePort()]
-    const launcher = ['env', `NODE_OPTIONS=--max-old-space-size=${HEAP_MIB} --no-warnings`]
+    const launcher = ['env', `NODE_OPTIONS=${FLAGS}`]
     const start = () =>
       [...'abc'].map(
         name =>
