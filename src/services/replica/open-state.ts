@@ -51,7 +51,7 @@ export class OpenState implements CopyListener {
   constructor(name: string, machine: Machine, registry: StateRegistry) {
     this.#registry = registry
     this.envelope = new ChangeEnvelope(name)
-    this.copy = new Copy(name, registry.nextId(), machine, registry.position, registry.log, registry.context, this)
+    this.copy = new Copy(name, registry.nextId(), machine, registry, this)
     this.writes = new WriteQueue(this.copy, registry)
   }
 
@@ -76,7 +76,9 @@ export class OpenState implements CopyListener {
       inspect: () => {
         const { machine, version, isCurrent } = this.copy
         const place = `${this.#registry.position.view.tag} ${version?.count}`
-        return isCurrent && handle.closed === undefined ? { machine, place } : undefined
+        return isCurrent && !this.#registry.hold.isActive && handle.closed === undefined
+          ? { machine, place }
+          : undefined
       },
     })
     const opening = this.copy.isCurrent ? undefined : deferred<Replica<unknown, unknown>>()
@@ -101,7 +103,7 @@ export class OpenState implements CopyListener {
     this.#detach(error)
     this.#unblockTrailing()
     this.writes.close(error)
-    this.copy.suspend()
+    this.copy.close()
     this.#registry.remove(this, isBroken)
   }
 
@@ -154,6 +156,10 @@ export class OpenState implements CopyListener {
     this.#registry.locator?.reconcile(this.copy.name)
     this.#registry.flush(this)
     this.#registry.reviewStaleness()
+  }
+
+  onNeedsHolder(): void {
+    this.#registry.locator?.reconcile(this.copy.name)
   }
 
   onSuspended(): void {
