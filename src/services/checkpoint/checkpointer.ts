@@ -44,8 +44,9 @@ export interface SnapshotSource {
    * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
    * delivered at the call.
    * @param isPatient  gives up, with only `pinning`, rather than carry a state that may be about to be opened
+   * @param mayPostpone  gives up likewise if `isLoading` has become true meanwhile
    */
-  collect(isPatient: boolean): Promise<CollectedStates>
+  collect(isPatient: boolean, mayPostpone?: boolean): Promise<CollectedStates>
   /** See `ReplicaLog.fitting`. */
   fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
 }
@@ -302,8 +303,8 @@ export class Checkpointer {
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
     // The application's state can come from a checkpoint that is ahead of the replicated ones.
     if (draft.index > this.#deliveredIndex) return 'later'
-    const replicas = await this.#replicas.collect(isPatient)
-    if (replicas.pinning.length > 0) return replicas
+    const replicas = await this.#replicas.collect(isPatient, true)
+    if (replicas.pinning.length > 0) return this.#replicas.isLoading ? 'later' : replicas
     return (await this.#write(draft, replicas, before)) ? 'saved' : 'later'
   }
 

@@ -175,14 +175,14 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     return this.copies().some(({ isCurrent, mayBeLarge }) => !isCurrent && mayBeLarge)
   }
 
-  async collect(isPatient: boolean): Promise<CollectedStates> {
+  async collect(isPatient: boolean, mayPostpone = false): Promise<CollectedStates> {
     let features = FEATURES
     const own = (): Promise<ReplicaSnapshot[]> => {
       features = featuresIn(this.position.view)
       return Promise.all(this.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])))
     }
     const holders: Holders = { own, borrow: name => this.#borrow(name), mayCarry: name => this.#mayCarry(name) }
-    return { ...(await this.log!.collect(holders, isPatient)), features }
+    return { ...(await this.log!.collect(holders, isPatient, () => mayPostpone && this.isLoading)), features }
   }
 
   fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {

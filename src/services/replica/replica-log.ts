@@ -266,7 +266,11 @@ export class ReplicaLog {
   }
 
   /** See SnapshotSource. */
-  async collect(holders: Holders, isPatient: boolean): Promise<Omit<CollectedStates, 'features'>> {
+  async collect(
+    holders: Holders,
+    isPatient: boolean,
+    isPostponed: () => boolean,
+  ): Promise<Omit<CollectedStates, 'features'>> {
     const { port, persisted } = this.#journal
     const stored = await this.list()
     const checkpoint = await lastState(port, persisted)
@@ -284,6 +288,8 @@ export class ReplicaLog {
     const open = new Set(snapshots.map(({ name }) => name))
     const closed = stored.filter(([name]) => !open.has(name))
     const outdated = new Map(closed.filter(isOutdated))
+    // A load that has begun since this call does not wait for the compaction.
+    if (outdated.size > 0 && isPostponed()) return { snapshots: [], pinning: [...outdated.keys()] }
     const carriers = new Map<string, StateCarrier>()
     for (const name of [...carried, ...[...outdated.keys()].filter(isUnchanged)])
       carriers.set(name, new StateCarrier(name, saved.get(name)))

@@ -1,4 +1,5 @@
 // A server of memory.test.ts. It answers each command with the command's result.
+import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
@@ -15,6 +16,8 @@ const inBatch = (first, call) => Promise.all(Array.from({ length: batch }, (_, i
 const commands = {
   async open() {
     const group = await join('memory', { ...options, servers: 3, confirm: 'majority', failureTimeoutMs: 10_000 })
+    // Meanwhile an automatic checkpoint begins, for which the map is closed.
+    await delay(300)
     map = await ReplicatedMap.open(group, 'data')
     await map.sync()
     return map.size
