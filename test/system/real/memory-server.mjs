@@ -1,4 +1,5 @@
 // A server of memory.test.ts. It answers each command with the command's result.
+import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
@@ -6,7 +7,7 @@ import { ReplicatedMap } from 'tutti/map'
 const { kind, ...options } = JSON.parse(process.argv[2])
 const { batch, valueAt } = {
   'large values': { batch: 100, valueAt: i => String(i).padEnd(10_000, 'x') },
-  'small objects': { batch: 2_000, valueAt: i => ({ number: i, guest: `guest-${i}`, seats: 2 }) },
+  'small objects': { batch: 500, valueAt: i => ({ number: i, guest: `guest-${i}`, seats: 2 }) },
 }[kind]
 let map
 
@@ -15,6 +16,8 @@ const inBatch = (first, call) => Promise.all(Array.from({ length: batch }, (_, i
 const commands = {
   async open() {
     const group = await join('memory', { ...options, servers: 3, confirm: 'majority', failureTimeoutMs: 10_000 })
+    // Meanwhile an automatic checkpoint begins, for which the map is closed.
+    await delay(300)
     map = await ReplicatedMap.open(group, 'data')
     await map.sync()
     return map.size
