@@ -65,11 +65,14 @@ export class Ephemerals {
   }
 
   changed({ key, entry }: Pick<MapEffect, 'key' | 'entry'>): void {
+    // Only the outcome of a separation decides which entries return.
+    if (this.#replica.isCatchingUp) return
     if (entry !== undefined && this.#isOwn(entry)) this.#own.set(key, entry)
     else this.#own.delete(key)
   }
 
   removed({ cause, entries }: Removal): void {
+    if (this.#replica.isCatchingUp) return
     if (cause === 'write') this.#own.clear()
     else if (this.#isOwn(entries[0])) this.replaced()
   }

@@ -227,7 +227,7 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
 
 test.each([
   [10, 2],
-  [3, 7],
+  [3, 3],
 ])('an ephemeral entry that goes before its owner has caught up is not confirmed (%i, %i)', async (delayMs, ms) => {
   const { sim, exclude, a, c } = await mapWorld(LOGS)
   await exclude('c')

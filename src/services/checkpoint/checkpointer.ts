@@ -38,15 +38,14 @@ export interface CollectedStates {
 }
 
 export interface SnapshotSource {
-  /** A state that can be large is open but not current, so `collect` would build a second copy of it. */
+  /** A state that can be large is open but not current, so it would be `pinning`. */
   readonly isLoading: boolean
   /**
    * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
    * delivered at the call.
    * @param isPatient  gives up, with only `pinning`, rather than carry a state that may be about to be opened
-   * @param mayPostpone  gives up likewise if `isLoading` has become true meanwhile
    */
-  collect(isPatient: boolean, mayPostpone?: boolean): Promise<CollectedStates>
+  collect(isPatient: boolean): Promise<CollectedStates>
   /** See `ReplicaLog.fitting`. */
   fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
 }
@@ -183,7 +182,7 @@ export class Checkpointer {
       if (index > this.#deliveredIndex || persisted !== this.#journal.persisted)
         return { index: before?.states.index ?? 0 }
       const replicas = await this.#replicas.collect(false)
-      for (const name of replicas.pinning) this.#warnings.pinned(name)
+      if (!this.#replicas.isLoading) for (const name of replicas.pinning) this.#warnings.pinned(name)
       return { index: (await this.#write(draft, replicas, before)) ? index : (before?.states.index ?? 0) }
     })
   }
@@ -303,7 +302,7 @@ export class Checkpointer {
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
     // The application's state can come from a checkpoint that is ahead of the replicated ones.
     if (draft.index > this.#deliveredIndex) return 'later'
-    const replicas = await this.#replicas.collect(isPatient, true)
+    const replicas = await this.#replicas.collect(isPatient)
     if (replicas.pinning.length > 0) return this.#replicas.isLoading ? 'later' : replicas
     return (await this.#write(draft, replicas, before)) ? 'saved' : 'later'
   }

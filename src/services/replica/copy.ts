@@ -81,12 +81,18 @@ interface Backlog {
   version: Version
 }
 
+type Source = 'snapshot' | 'log' | 'log beside a holder'
+
 type CopyState =
   | { readonly is: 'empty' | 'current' | 'suspended'; readonly incoming?: undefined; readonly backlog?: undefined }
   /** It has asked for the state. The backlog begins at the place of that request in the total order. */
   | { readonly is: 'fetching'; readonly incoming: IncomingSnapshot | undefined; readonly backlog: Backlog | undefined }
-  /** It reads a snapshot, or the log if none is `incoming`. */
-  | { readonly is: 'loading'; readonly incoming: IncomingSnapshot | undefined; readonly backlog: Backlog }
+  | {
+      readonly is: 'loading'
+      readonly source: Source
+      readonly incoming: IncomingSnapshot | undefined
+      readonly backlog: Backlog
+    }
 
 /**
  * The data of one replicated state at this member. A *current* copy applies each change as it is delivered. A suspended
@@ -157,6 +163,11 @@ export class Copy {
 
   get isLoading(): boolean {
     return this.#state.is === 'loading'
+  }
+
+  /** The others have gone on without this copy. It will count as replaced, even if it catches up in place. */
+  get isCatchingUp(): boolean {
+    return this.#state.is === 'loading' && this.#state.source === 'log beside a holder'
   }
 
   get isCurrent(): boolean {
@@ -315,7 +326,7 @@ export class Copy {
   loadSnapshot(): void {
     const incoming = this.incoming!
     const failed = (error: unknown): void => this.fail('restore failed', error)
-    void this.#load(failed, async () => {
+    void this.#load('snapshot', failed, async () => {
       const content = await restore(this.machine, incoming, this.#host.pace)
       return { ...content, index: incoming.index! }
     })
@@ -345,7 +356,7 @@ export class Copy {
     const log = this.#log!
     const machine = replaying(this.machine)
     const failed = (error: unknown): void => this.fail('initial failed, or the log cannot be read', error)
-    void this.#load(failed, async isWanted => {
+    void this.#load('log', failed, async isWanted => {
       await log.whenComplete(upTo)
       if (await this.#replay(machine, upTo, isWanted)) return this.#data
       const loaded = await log.load(this.name, machine, upTo, this.#replayFaults)
@@ -370,13 +381,12 @@ export class Copy {
       this.suspend()
       this.#listener.onNeedsHolder()
     }
-    const read = async (isWanted: () => boolean): Promise<IndexedState> => {
+    void this.#load('log beside a holder', failed, async isWanted => {
       await log.whenComplete(upTo)
       if (since === undefined) return log.loadBesideHolder(this.name, this.machine, upTo, this.#replayFaults)
       if (log.isExactAfter(since.index) && (await this.#replay(this.machine, upTo, isWanted))) return this.#data
       throw new NeedsHolder()
-    }
-    void this.#load(failed, read, true)
+    })
   }
 
   fail(what: string, cause: unknown): void {
@@ -397,18 +407,17 @@ export class Copy {
     this.#apply(change, faults, machine)
   }
 
-  /** @param wasSeparated  see `#install` */
   async #load(
+    source: Source,
     failed: (error: unknown) => void,
     read: (isWanted: () => boolean) => Promise<IndexedState>,
-    wasSeparated = false,
   ): Promise<void> {
     const { is, incoming, backlog } = this.#state
     invariant(is === 'fetching' && backlog !== undefined, 'a load follows the beginning of its backlog')
     const { budget, clock, journal } = this.#context
     const beginMs = clock.now()
     const isWanted = (): boolean => backlog === this.#state.backlog
-    this.#state = { is: 'loading', incoming, backlog }
+    this.#state = { is: 'loading', source, incoming, backlog }
     let data: IndexedState
     try {
       data = await read(isWanted)
@@ -429,15 +438,14 @@ export class Copy {
     }
     if (!isWanted()) return
     if (data !== this.#data) this.#readMs = clock.now() - beginMs
-    this.#install(data, wasSeparated)
+    this.#install(data)
   }
 
-  /** @param wasSeparated  the others have gone on without this copy, which counts as replaced even if it is the same */
-  #install(data: IndexedState, wasSeparated = false): void {
+  #install(data: IndexedState): void {
     const { changes, version } = this.#state.backlog!
     const { view } = this.#position
     const former = this.#data
-    const isReplaced = (data !== former || wasSeparated) && this.#suspendedAt !== undefined
+    const isReplaced = (data !== former || this.isCatchingUp) && this.#suspendedAt !== undefined
     const reportLoss = isReplaced && data !== former ? this.#lossReport(former, version) : undefined
     this.#data = data
     this.version = view.logged

@@ -172,17 +172,27 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   }
 
   get isLoading(): boolean {
-    return this.copies().some(({ isCurrent, mayBeLarge }) => !isCurrent && mayBeLarge)
+    return [...this.#open.keys()].some(this.#isLoading)
   }
 
-  async collect(isPatient: boolean, mayPostpone = false): Promise<CollectedStates> {
+  readonly #isLoading = (name: string): boolean => {
+    const copy = this.copy(name)
+    return copy?.isCurrent === false && copy.mayBeLarge
+  }
+
+  async collect(isPatient: boolean): Promise<CollectedStates> {
     let features = FEATURES
     const own = (): Promise<ReplicaSnapshot[]> => {
       features = featuresIn(this.position.view)
       return Promise.all(this.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])))
     }
-    const holders: Holders = { own, borrow: name => this.#borrow(name), mayCarry: name => this.#mayCarry(name) }
-    return { ...(await this.log!.collect(holders, isPatient, () => mayPostpone && this.isLoading)), features }
+    const holders: Holders = {
+      own,
+      isLoading: this.#isLoading,
+      borrow: name => this.#borrow(name),
+      mayCarry: name => this.#mayCarry(name),
+    }
+    return { ...(await this.log!.collect(holders, isPatient)), features }
   }
 
   fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {

@@ -73,6 +73,7 @@ export class OpenState implements CopyListener {
       close: () =>
         this.#release(handle, new TuttiError('ERR_TUTTI_LEFT', `this member has closed the replicated state ${name}`)),
       isSeniorHolder: () => this.#registry.locator?.isSeniorHolder(name) === true,
+      isCatchingUp: () => this.copy.isCatchingUp,
       inspect: () => {
         const { machine, version, isCurrent } = this.copy
         const place = `${this.#registry.position.view.tag} ${version?.count}`

@@ -50,6 +50,8 @@ export interface Holders {
   own(): Promise<ReplicaSnapshot[]>
   /** Fetches a state that another member holds. */
   borrow(name: string): Promise<ReplicaSnapshot | undefined>
+  /** Whether this member is loading a large state. It pins the log meanwhile, to avoid a second copy. */
+  isLoading(name: string): boolean
   /** Whether no member has the state open, and all could read a checkpoint that carries it. */
   mayCarry(name: string): boolean
 }
@@ -266,11 +268,7 @@ export class ReplicaLog {
   }
 
   /** See SnapshotSource. */
-  async collect(
-    holders: Holders,
-    isPatient: boolean,
-    isPostponed: () => boolean,
-  ): Promise<Omit<CollectedStates, 'features'>> {
+  async collect(holders: Holders, isPatient: boolean): Promise<Omit<CollectedStates, 'features'>> {
     const { port, persisted } = this.#journal
     const stored = await this.list()
     const checkpoint = await lastState(port, persisted)
@@ -287,9 +285,8 @@ export class ReplicaLog {
     const snapshots = (await holders.own()).filter(({ index }) => index <= persisted.index)
     const open = new Set(snapshots.map(({ name }) => name))
     const closed = stored.filter(([name]) => !open.has(name))
-    const outdated = new Map(closed.filter(isOutdated))
-    // A load that has begun since this call does not wait for the compaction.
-    if (outdated.size > 0 && isPostponed()) return { snapshots: [], pinning: [...outdated.keys()] }
+    const isDue = ([name]: StoredState): boolean => !holders.isLoading(name) || mayHaveSkipped(checkpoint, name)
+    const outdated = new Map(closed.filter(isOutdated).filter(isDue))
     const carriers = new Map<string, StateCarrier>()
     for (const name of [...carried, ...[...outdated.keys()].filter(isUnchanged)])
       carriers.set(name, new StateCarrier(name, saved.get(name)))

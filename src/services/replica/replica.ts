@@ -32,6 +32,7 @@ export interface ReplicaBackend<State, Change> {
   send(change: Change, options: ChangeOptions): Promise<unknown>
   close(): void
   isSeniorHolder?(): boolean
+  isCatchingUp?(): boolean
   inspect(): Inspection | undefined
 }
 
@@ -55,6 +56,11 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
   /** @internal See `Locator.isSeniorHolder`. */
   get isSeniorHolder(): boolean {
     return this.#backend.isSeniorHolder?.() ?? false
+  }
+
+  /** @internal Whether the events are about what this member has missed. `replaced` follows them. */
+  get isCatchingUp(): boolean {
+    return this.#backend.isCatchingUp?.() ?? false
   }
 
   /** @internal Undefined unless the copy is open and current. */
