@@ -109,7 +109,7 @@ export class CrashTolerantMode implements Mode {
         context,
         events,
         transferListener,
-        replicas,
+        replicas.collector!,
         durability,
         registry.channel(CHECKPOINTS_CHANNEL),
       )

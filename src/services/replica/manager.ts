@@ -2,16 +2,14 @@ import { type Deferred, deferred } from '../../async.js'
 import { SearchLocator } from '../../compat/search-locator.js'
 import type { Message } from '../../delivery.js'
 import { optionError, TuttiError } from '../../errors.js'
-import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import type { ViewEvent } from '../../types.js'
-import { FEATURES, hasFeature, LARGE_STATES, MACHINES, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
-import type { CollectedStates, SnapshotSource } from '../checkpoint/checkpointer.js'
 import type { Durability } from '../durability.js'
 import type { MemoryQuota } from '../memory/quota.js'
 import { pack } from '../msgpack/index.js'
@@ -30,15 +28,13 @@ import { NoticeStream } from './notice-stream.js'
 import { OpenState, type StateRegistry } from './open-state.js'
 import { checkReplicaOptions } from './option-checks.js'
 import type { ChangeOptions, Machine, StateMachine } from './options.js'
-import { FOLLOWS } from './options.js'
 import type { Pace } from './pauses.js'
 import { Pauses } from './pauses.js'
 import type { Replica } from './replica.js'
-import type { Holders } from './replica-log.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
-import { featuresIn } from './snapshot.js'
 import { SnapshotSender } from './snapshot-exchange.js'
+import { StateCollector } from './state-collector.js'
 import type { WriteQueue } from './write-queue.js'
 
 const HANDOVER_POLL_MS = 5
@@ -54,7 +50,7 @@ export interface StateTap {
 }
 
 /** The replicated states of one member. Every member runs this service, whether it opens a state or not. */
-export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
+export class ReplicaManager implements Service, StateRegistry {
   readonly context: MemberContext
   readonly channel: ServiceChannel
   readonly durability: Durability
@@ -65,6 +61,8 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   readonly hold: ChangeHold
   readonly log: ReplicaLog | undefined
   readonly directory: DirectoryLocator
+  /** Undefined without a log. */
+  readonly collector: StateCollector | undefined
   readonly administration: StateAdministration
   /** No state is open before the first view. */
   readonly position = { view: undefined as unknown as AgreedView, index: 0 }
@@ -96,6 +94,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     this.log = context.journal && new ReplicaLog(context.journal, context, this.pace)
     this.#notices = new NoticeStream(channel, error => this.close(error))
     this.directory = new DirectoryLocator(this, this.#notices)
+    this.collector = this.log && new StateCollector(this, this.log, this.directory, this.#borrowed)
     this.administration = new StateAdministration(this, this.directory, this.#notices)
   }
 
@@ -169,62 +168,6 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
     if (this.#refreshed === undefined || this.#hasStaleState) return
     this.#refreshed.resolve()
     this.#refreshed = undefined
-  }
-
-  get isLoading(): boolean {
-    return [...this.#open.keys()].some(this.#isLoading)
-  }
-
-  readonly #isLoading = (name: string): boolean => {
-    const copy = this.copy(name)
-    return copy?.isCurrent === false && copy.mayBeLarge
-  }
-
-  async collect(isPatient: boolean): Promise<CollectedStates> {
-    let features = FEATURES
-    const own = (): Promise<ReplicaSnapshot[]> => {
-      features = featuresIn(this.position.view)
-      return Promise.all(this.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])))
-    }
-    const holders: Holders = {
-      own,
-      isLoading: this.#isLoading,
-      borrow: name => this.#borrow(name),
-      mayCarry: name => this.#mayCarry(name),
-    }
-    return { ...(await this.log!.collect(holders, isPatient)), features }
-  }
-
-  fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-    return this.log!.fitting(chunks)
-  }
-
-  /** The index covers all messages in the state, so that the checkpoint is void if one of them is an orphan. */
-  async #snapshotOf(copy: Copy): Promise<ReplicaSnapshot> {
-    const { deliveredIndex } = this.context
-    const { name, index, chunks, features } = await copy.snapshot(this.position.view.features)
-    // An older member must not join while the checkpoint is written.
-    this.log!.require(features & LARGE_STATES)
-    return { name, index: copy.machine[FOLLOWS] ? Math.max(index, deliveredIndex) : index, chunks }
-  }
-
-  #mayCarry(name: string): boolean {
-    const { machine, followsLog } = traitsOf(name)
-    const { round } = this.directory
-    if (machine !== undefined || followsLog || round === undefined || this.#open.has(name)) return false
-    // Nobody reports in a view without open states.
-    const isClosed = round.directory === undefined ? !round.hasReported : !round.directory.entries.has(name)
-    return isClosed && hasFeature(this.position.view, LARGE_STATES)
-  }
-
-  /** A witness fetches whole checkpoints instead. */
-  async #borrow(name: string): Promise<ReplicaSnapshot | undefined> {
-    const { options, lifecycle } = this.context
-    const holders = this.directory.round?.directory?.holdersOf(name) ?? []
-    const holder = holders.find(({ incarnation }) => incarnation !== this.#incarnation)
-    if (holder === undefined || options.witness || lifecycle.isClosed || this.#open.has(name)) return undefined
-    // Before 0.4: the snapshot could be lossy, or in a format that locks that member out.
-    return hasFeature(this.position.view, MACHINES) ? this.#borrowed.fetch(name, holder) : undefined
   }
 
   get pending(): Pending | null {

@@ -1,5 +1,5 @@
 import { NOTHING } from '../../async.js'
-import { attempt, messageOf, type TuttiError } from '../../errors.js'
+import { attempt, messageOf } from '../../errors.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { channelMessages } from '../../log/channel-messages.js'
 import {
@@ -10,7 +10,6 @@ import {
   replicaHeads,
   savedReplicas,
 } from '../../log/checkpoint-state.js'
-import { isDamage } from '../../log/disk.js'
 import type { PersistentState } from '../../log/persistent-state.js'
 import { FRAMES_LOG_VERSION, MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../../log/segment.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -20,21 +19,17 @@ import { publishedMembers } from '../../view/published.js'
 import { channelTag } from '../../wire/channel-tags.js'
 import { hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import type { CollectedStates } from '../checkpoint/checkpointer.js'
-import { chunksOf } from '../chunks.js'
 import { unpackState } from '../msgpack/index.js'
-import { atOnce } from '../msgpack/slices.js'
 import { builtInMachine } from './built-in.js'
-import { StateCarrier } from './carried-state.js'
 import { CustomMachine } from './custom-machine.js'
 import type { LoggedEvent } from './machine.js'
-import { type ChangeFaults, type EncodedChange, replaying, stepsOf } from './machine.js'
+import { type ChangeFaults, type EncodedChange, stepsOf } from './machine.js'
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
 import type { Machine } from './options.js'
 import { FOLLOWS, NeedsHolder } from './options.js'
 import type { Pace } from './pauses.js'
 import { isRequest } from './request.js'
-import { featuresNeededBy, snapshotOf } from './snapshot.js'
+import { featuresNeededBy } from './snapshot.js'
 import type { LoggedState } from './state-builder.js'
 import { StateBuilder } from './state-builder.js'
 
@@ -44,16 +39,9 @@ const SEARCH_VALID_MS = 2_000
 /** Each state costs a pass through the log, so a member with more of them fetches the others. */
 const CONTINUED_STATES_MAX = 16
 
-/** The members from which a checkpoint can get states. */
-export interface Holders {
-  /** The snapshots of this member's current copies. */
-  own(): Promise<ReplicaSnapshot[]>
-  /** Fetches a state that another member holds. */
-  borrow(name: string): Promise<ReplicaSnapshot | undefined>
-  /** Whether this member is loading a large state. It pins the log meanwhile, to avoid a second copy. */
-  isLoading(name: string): boolean
-  /** Whether no member has the state open, and all could read a checkpoint that carries it. */
-  mayCarry(name: string): boolean
+interface LogVisitor {
+  onSaved(saved: ReplicaSnapshot): Promise<void> | undefined
+  onEvent(event: LoggedEvent): Promise<void> | undefined
 }
 
 /** The last event of a state. An initial state is no change, so it has the index of the drop before it, or 0. */
@@ -75,7 +63,6 @@ export class ReplicaLog {
   /** The log as this process has found it. Undefined if it was empty. */
   readonly #found: { readonly persisted: PersistentState; readonly lastCut: number } | undefined
   #continuedStates = 0
-  /** Settles when no closed state is in memory for a checkpoint. Opening it meanwhile would make a second copy. */
   #compaction: Promise<unknown> | undefined
 
   constructor(journal: Journal, context: MemberContext, pace: Pace) {
@@ -183,7 +170,7 @@ export class ReplicaLog {
   /** Computes a state. It has all changes up to that index, and may have later ones. */
   async load(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
     await this.#compaction
-    const builder = this.#builderOf(machine, faults)
+    const builder = this.builderOf(machine, faults)
     return this.#read(async last => {
       const checkpoint = await this.#baseOf([name], last)
       const saved = savedReplicas(checkpoint).get(name)
@@ -198,7 +185,7 @@ export class ReplicaLog {
     })
   }
 
-  #builderOf(machine: Machine, faults: ChangeFaults): StateBuilder {
+  builderOf(machine: Machine, faults: ChangeFaults): StateBuilder {
     return new StateBuilder(machine, faults, this.#pace, change => this.fitFormat(machine, change))
   }
 
@@ -267,40 +254,24 @@ export class ReplicaLog {
     })
   }
 
-  /** See SnapshotSource. */
-  async collect(holders: Holders, isPatient: boolean): Promise<Omit<CollectedStates, 'features'>> {
-    const { port, persisted } = this.#journal
-    const stored = await this.list()
-    const checkpoint = await lastState(port, persisted)
-    const saved = savedReplicas(checkpoint)
-    const isOutdated = ([name, index]: StoredState): boolean =>
-      saved.get(name)?.index !== index || mayHaveSkipped(checkpoint, name)
-    const isUnchanged = (name: string): boolean => this.#lastEvents.get(name)?.kind === 'initial'
-    const carried = stored
-      .filter(isOutdated)
-      .flatMap(([name]) => (holders.mayCarry(name) && !isUnchanged(name) ? name : []))
-    if (carried.length > 0 && isPatient) return { snapshots: [], pinning: carried }
-    if (carried.length > 0) this.require(LARGE_STATES)
-    // A state that has just come from another member can be ahead of this log.
-    const snapshots = (await holders.own()).filter(({ index }) => index <= persisted.index)
-    const open = new Set(snapshots.map(({ name }) => name))
-    const closed = stored.filter(([name]) => !open.has(name))
-    const isDue = ([name]: StoredState): boolean => !holders.isLoading(name) || mayHaveSkipped(checkpoint, name)
-    const outdated = new Map(closed.filter(isOutdated).filter(isDue))
-    const carriers = new Map<string, StateCarrier>()
-    for (const name of [...carried, ...[...outdated.keys()].filter(isUnchanged)])
-      carriers.set(name, new StateCarrier(name, saved.get(name)))
-    const compaction = this.#compact(outdated, carriers)
+  /** Whether a state of `list` has had no change since the record of its initial value. */
+  isInitial(name: string): boolean {
+    return this.#lastEvents.get(name)?.kind === 'initial'
+  }
+
+  /** Visits all states in the checkpoint from which those with these names are computed, and then the later events. */
+  visit(names: readonly string[], { onSaved, onEvent }: LogVisitor): Promise<void> {
+    return this.#read(async last => {
+      const checkpoint = await this.#baseOf(names, last)
+      for (const saved of savedReplicas(checkpoint).values()) await onSaved(saved)
+      await this.#survey(checkpoint, onEvent)
+    })
+  }
+
+  /** Makes `load` wait while closed states are in memory for a checkpoint, so that none has two copies. */
+  beforeLoads<T>(compaction: Promise<T>): Promise<T> {
     this.#compaction = compaction.then(NOTHING, NOTHING)
-    const computed = await compaction
-    const pinning: string[] = []
-    for (const [name, index] of closed) {
-      const snapshot =
-        computed.get(name) ?? (outdated.has(name) ? await holders.borrow(name) : undefined) ?? saved.get(name)
-      if (snapshot !== undefined) snapshots.push(snapshot)
-      if (snapshot === undefined || snapshot.index < index) pinning.push(name)
-    }
-    return { snapshots, pinning }
+    return compaction
   }
 
   /** Yields the chunks of a checkpoint, and raises the log's format as far as its snapshots need. */
@@ -337,51 +308,6 @@ export class ReplicaLog {
       this.#isSearching = false
       release()
     }
-  }
-
-  /**
-   * The snapshots of states that are not open here, from one pass through the log. A custom state needs a carrier.
-   * @param indexes  by name: the index of the last change or drop
-   */
-  async #compact(
-    indexes: ReadonlyMap<string, number>,
-    carriers: ReadonlyMap<string, StateCarrier>,
-  ): Promise<Map<string, ReplicaSnapshot | undefined>> {
-    const snapshots = new Map<string, ReplicaSnapshot | undefined>()
-    const builders = new Map<string, StateBuilder>()
-    // An application has given its own state the name of a map. The caller reports that it pins the log.
-    const giveUp =
-      (name: string) =>
-      (error: unknown): void => {
-        if (hasLogFailed(error)) throw error
-        builders.delete(name)
-      }
-    for (const name of indexes.keys()) {
-      const machine = carriers.has(name) ? undefined : builtInMachine(name, this.#context.clock)
-      // The members that had the state open have reported a change that cannot be decoded.
-      if (machine !== undefined)
-        builders.set(name, this.#builderOf(replaying(machine), { onUndecodable() {}, onThrow: giveUp(name) }))
-    }
-    if (builders.size + carriers.size === 0) return snapshots
-    await this.#read(async last => {
-      const checkpoint = await this.#baseOf([...builders.keys()], last)
-      for (const [name, saved] of savedReplicas(checkpoint)) await builders.get(name)?.begin(saved).catch(giveUp(name))
-      await this.#survey(checkpoint, event => {
-        const { name } = event
-        const index = indexes.get(name) ?? 0
-        if (event.index <= index || event.kind === 'initial') carriers.get(name)?.take(event)
-        return event.index <= index ? builders.get(name)?.take(event)?.catch(giveUp(name)) : undefined
-      })
-    })
-    for (const [name, carrier] of carriers) snapshots.set(name, carrier.end())
-    for (const [name, builder] of builders) {
-      const { state, index } = builder.end()
-      const chunks: Uint8Array[] = []
-      for await (const chunk of chunksOf(atOnce(snapshotOf(builder.machine, { state })).chunks, this.#context))
-        chunks.push(chunk)
-      snapshots.set(name, { name, index, chunks })
-    }
-    return snapshots
   }
 
   async #read<T>(read: (checkpoint: LoadedState | undefined) => Promise<T>): Promise<T> {
@@ -430,14 +356,11 @@ function noteEvent(events: Map<string, LastEvent>, name: string, event: LastEven
 }
 
 /** Whether an earlier release, which may not know all changes of that state, has written the checkpoint. */
-const mayHaveSkipped = (checkpoint: LoadedState | undefined, name: string): boolean =>
+export const mayHaveSkipped = (checkpoint: LoadedState | undefined, name: string): boolean =>
   checkpoint !== undefined && !checkpoint.states.features && builtInMachine(name)?.extension !== undefined
 
 /** Undefined for a change that every release skips. The members that had the state open have reported it. */
 const decoded = ({ bytes }: EncodedChange): unknown => attempt(() => unpackState(bytes))
-
-const hasLogFailed = (error: unknown): boolean =>
-  isDamage(error) || (error as Partial<TuttiError>)?.code === 'ERR_TUTTI_LOG'
 
 /** A checkpoint with a lag lacks changes of the records that it covers. */
 const firstRecordAfter = (checkpoint: LoadedState | undefined): number =>

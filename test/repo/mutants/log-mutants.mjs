@@ -391,7 +391,7 @@ export const logMutants = [
     'services/replica/copy.ts',
     ' || !this.#log!.has(since.view, Math.max(since.index, this.#data.index))',
     '',
-    'protocol/recovery/orphans',
+    'protocol/recovery/reforms',
   ),
   mutant(
     'confirms the messages of its log, not those that it has delivered',
