@@ -1,17 +1,18 @@
 // `createCipheriv` spends most of its time on the objects that it creates for each packet. This cipher calls the
 // OpenSSL inside Node.js directly, and reuses two contexts.
+
 import { endianness } from 'node:os'
 import { invariant } from '../errors.js'
 import type { CipherPort } from '../ports.js'
 import { portableCipher } from '../seal/cipher.js'
 import { HEADER_BYTES } from '../wire/header.js'
 import { SEAL_BYTES, TAG_BYTES } from '../wire/sealed.js'
+import { type Koffi, loadKoffi } from './koffi.js'
 
 const OCTET_STRING = 5
 /** The offset of the key's text, after two OSSL_PARAM entries of five words each. */
 const NAME_AT = 80
 
-type Koffi = typeof import('koffi').default
 type Call = (...args: number[]) => number
 
 /** One context of OpenSSL, which exists from the first `run` until `release`. */
@@ -32,10 +33,10 @@ async function load(): Promise<CipherPort> {
   if (process.platform !== 'linux') return portableCipher
   let cipher: CipherPort | undefined
   try {
-    cipher = nativeCipher((await import('koffi')).default)
+    cipher = nativeCipher(await loadKoffi())
     return agrees(cipher) ? cipher : portableCipher
   } catch {
-    // koffi is not installed, this build of Node.js does not export OpenSSL 3, or the CPU is big-endian.
+    // koffi is unavailable, this build of Node.js does not export OpenSSL 3, or the CPU is big-endian.
     return portableCipher
   } finally {
     cipher?.release?.()

@@ -1,6 +1,7 @@
 import { getSystemErrorName } from 'node:util'
 import { attempt } from '../errors.js'
 import type { Family } from './interfaces.js'
+import { loadKoffi } from './koffi.js'
 
 /*
  * Node has no calls for some socket options, so the socket is created and configured by FFI. dgram then takes over its
@@ -81,7 +82,7 @@ export interface NativeAddress {
 
 let loading: Promise<Libc | undefined> | undefined
 
-/** Loads the C library; undefined if koffi is not installed, or if this system's constants differ from those above. */
+/** Loads the C library; undefined if koffi is unavailable, or if this system's constants differ from those above. */
 export function loadNative(): Promise<Libc | undefined> {
   loading ??= load()
   return loading
@@ -91,7 +92,7 @@ async function load(): Promise<Libc | undefined> {
   // The constants above are the same on all other architectures of Linux.
   if (process.platform !== 'linux' || /mips|ppc|sparc/.test(process.arch)) return undefined
   try {
-    const koffi = (await import('koffi')).default
+    const koffi = await loadKoffi()
     const lib = koffi.load(null)
     return {
       socket: lib.func('int socket(int, int, int)'),
@@ -114,7 +115,7 @@ async function load(): Promise<Libc | undefined> {
       addressOf: bytes => Number(koffi.address(bytes)),
     }
   } catch {
-    return undefined // koffi is not installed, or has no binary for this machine; tutti works without it, but slower
+    return undefined // tutti works without koffi, but slower
   }
 }
 

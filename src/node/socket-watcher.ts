@@ -1,5 +1,4 @@
 import type { Socket } from 'node:dgram'
-import { isMainThread } from 'node:worker_threads'
 import type { Libc, PollHandle } from './native-socket.js'
 
 /** The part of dgram's handle that Node has no public call for. */
@@ -15,8 +14,6 @@ const POLL_MS = 1
 export function handleOf(socket: Socket): DgramHandle | undefined {
   // Bun imitates Node's handle, but ends the process when an addon asks libuv to watch a descriptor.
   if (process.versions.bun !== undefined) return undefined
-  // koffi aborts the process if a worker thread is terminated just before or during a watcher's callback.
-  if (!isMainThread) return undefined
   const state = Object.getOwnPropertySymbols(socket).find(({ description }) => description === 'state symbol')
   const handle = state && (socket as never as Record<symbol, { handle?: DgramHandle }>)[state]?.handle
   return typeof handle?.recvStop === 'function' && typeof handle.recvStart === 'function' ? handle : undefined
@@ -64,17 +61,16 @@ export class SocketWatcher {
     this.#timer = this.#handle = undefined
   }
 
-  /** koffi calls this outside Node's scope for callbacks. Microtasks run before this turn of the event loop ends. */
-  readonly #ready = (status: number): void => {
-    try {
-      // libuv stops watching a socket that has an error pending. The next read clears that error.
-      if (status < 0) this.#handle?.start(READABLE, this.#ready)
-      this.#read()
-    } catch (error) {
-      // koffi would leave the exception pending, and not report it.
-      process.nextTick(() => {
-        throw error
-      })
-    }
+  /**
+   * koffi calls this outside Node's scope for callbacks, where some of Node's own functions abort the process. A tick
+   * runs inside one, and still before the immediates of this turn, which rely on the sockets having been read.
+   */
+  readonly #ready = (status: number): void => process.nextTick(this.#onReady, status)
+
+  readonly #onReady = (status: number): void => {
+    if (this.#handle === undefined) return
+    // libuv stops watching a socket that has an error pending. The next read clears that error.
+    if (status < 0) this.#handle.start(READABLE, this.#ready)
+    this.#read()
   }
 }

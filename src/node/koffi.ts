@@ -1,0 +1,10 @@
+import { isMainThread } from 'node:worker_threads'
+
+export type Koffi = typeof import('koffi').default
+
+/** Rejects if koffi is not installed, has no binary for this machine, or would endanger the process. */
+export async function loadKoffi(): Promise<Koffi> {
+  // koffi aborts the process if its thread is terminated while it loads, or during one of its callbacks.
+  if (!isMainThread) throw new Error('koffi is not safe in a worker thread')
+  return (await import('koffi')).default
+}
