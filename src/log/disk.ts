@@ -7,6 +7,8 @@ import { messageOf, TuttiError } from '../errors.js'
 export interface Disk {
   /** The path, for messages. */
   readonly path: string
+  /** Whether it makes one call at a time, so that a write cannot pass a sync. */
+  readonly isSerial?: boolean | undefined
   list(): Promise<readonly DiskEntry[]>
   /** Reads `length` bytes at offset `at`, or fewer at the end of the file. The memory is not used again. */
   read(name: string, at: number, length: number): Promise<Uint8Array>
@@ -27,8 +29,11 @@ export interface DiskEntry {
 }
 
 export interface DiskFile {
-  /** Writes all pieces at offset `at`. They must not change meanwhile. */
-  write(pieces: readonly Uint8Array[], at: number): Promise<void>
+  /**
+   * Writes all pieces at offset `at`. They must not change meanwhile.
+   * @param willSync  a call of `sync` follows. The file may do its work now, but only that call tells the outcome
+   */
+  write(pieces: readonly Uint8Array[], at: number, willSync?: boolean): Promise<void>
   /** Makes the content survive a power cut. */
   sync(): Promise<void>
   /**

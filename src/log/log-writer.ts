@@ -154,6 +154,10 @@ export class LogWriter {
   }
 
   async #writeBlock(): Promise<void> {
+    // The block would wait for that sync anyway. Even without one, the turn ends first, and may ask for a sync, which
+    // then shares the block's trip to the disk.
+    if (this.#disk.isSerial) await this.#syncing
+    if (this.#failure !== undefined) return
     const { entries, sync } = this.#take()
     // A request for a sync needs no block of its own.
     if (entries.length === 0 && !this.#isMarkDue) return this.#sync()
@@ -161,7 +165,7 @@ export class LogWriter {
     const marked = this.#synced
     const block = encodeBlock(entries, first, marked, this.#salt)
     this.#isMarkDue = false
-    await this.room.fit(() => this.#files.write(block, first))
+    await this.room.fit(() => this.#files.write(block, first, sync))
     this.#marked = marked
     this.#written += entries.length
     if (entries.length > 0) this.#handler?.written(this.#written)

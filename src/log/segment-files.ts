@@ -65,8 +65,9 @@ export class SegmentFiles {
   /**
    * Writes a block that begins with record `first`. If the disk is full, it rejects with the error of the system, and
    * the caller may try the same block again.
+   * @param willSync  see `DiskFile.write`
    */
-  async write(block: EncodedBlock, first: number): Promise<void> {
+  async write(block: EncodedBlock, first: number, willSync: boolean): Promise<void> {
     const { bytes, first: begin } = this.segments.at(-1)!
     const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
     const isOutdated = this.#isOutdated && block.bytes > BLOCK_HEADER_BYTES
@@ -74,7 +75,7 @@ export class SegmentFiles {
     else if (isOutdated) await this.#rewriteHeader(first)
     const segment = this.segments.at(-1)!
     try {
-      await this.#current.file.write(block.pieces, segment.bytes)
+      await this.#current.file.write(block.pieces, segment.bytes, willSync)
     } catch (error) {
       throw isFullError(error) ? error : logError(this.#disk, segment.name, error)
     }

@@ -26,6 +26,10 @@ export class TimedDisk implements Disk {
     return this.#disk.path
   }
 
+  get isSerial(): boolean | undefined {
+    return this.#disk.isSerial
+  }
+
   list(): Promise<readonly DiskEntry[]> {
     return this.time(this.#disk.list())
   }
@@ -37,7 +41,7 @@ export class TimedDisk implements Disk {
   async open(name: string, bytes: number): Promise<DiskFile> {
     const file = await this.time(this.#disk.open(name, bytes))
     return {
-      write: (pieces, at) => this.time(file.write(pieces, at)),
+      write: (pieces, at, willSync) => this.time(file.write(pieces, at, willSync)),
       sync: () => this.time(file.sync()),
       close: () => this.time(file.close()),
     }

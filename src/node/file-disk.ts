@@ -1,18 +1,25 @@
 import { constants } from 'node:fs'
-import { type FileHandle, lstat, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises'
+import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { type Disk, type DiskEntry, type DiskFile, logError } from '../log/disk.js'
 import { isLogFile } from '../log/segment.js'
 import { lockDirectory } from './directory-lock.js'
+import { type FileCalls, POOL_CALLS } from './file-calls.js'
+import { FileThread } from './file-thread.js'
+import { OpenFile } from './open-file.js'
 
-/** Opens a directory for one log, creates it if necessary, and locks it until `release`. */
-export async function openDirectory(dir: string): Promise<FileDisk> {
+/**
+ * Opens a directory for one log, creates it if necessary, and locks it until `release`.
+ * @param wantsThread  whether to use a thread of its own, if there is one to be had, instead of Node's pool
+ */
+export async function openDirectory(dir: string, wantsThread = false): Promise<FileDisk> {
   // Absolute, because the process may change its working directory.
   const path = resolve(dir)
   await mkdir(path, { recursive: true })
   const directory = await open(path, constants.O_DIRECTORY)
   try {
-    return new FileDisk(path, directory, await lockDirectory(path, directory.fd))
+    const unlock = await lockDirectory(path, directory.fd)
+    return new FileDisk(path, directory, unlock, wantsThread ? await FileThread.start() : undefined)
   } catch (error) {
     await directory.close()
     throw error
@@ -29,16 +36,22 @@ class FileDisk implements Disk {
   readonly path: string
   readonly #directory: FileHandle
   readonly #unlock: () => Promise<void>
+  readonly #calls: FileCalls
   #isReleased = false
 
-  constructor(path: string, directory: FileHandle, unlock: () => Promise<void>) {
+  constructor(path: string, directory: FileHandle, unlock: () => Promise<void>, calls = POOL_CALLS) {
     this.path = path
     this.#directory = directory
     this.#unlock = unlock
+    this.#calls = calls
+  }
+
+  get isSerial(): boolean {
+    return this.#calls instanceof FileThread
   }
 
   async list(): Promise<DiskEntry[]> {
-    const names = await readdir(this.path)
+    const names = await this.#calls.call('readdir', this.path)
     return (await Promise.all(names.map(name => this.#examine(name)))).flat()
   }
 
@@ -49,96 +62,82 @@ class FileDisk implements Disk {
   async #examine(name: string): Promise<DiskEntry[]> {
     const path = join(this.path, name)
     try {
-      const stats = await stat(path)
-      if (!stats.isFile()) throw new Error('it is not a regular file')
+      const stats = await this.#calls.call('stat', path)
+      if ((stats.mode & constants.S_IFMT) !== constants.S_IFREG) throw new Error('it is not a regular file')
       return [{ name, bytes: stats.size }]
     } catch (error) {
       if (!isLogFile(name)) return []
       if (!isMissing(error)) throw logError(this, name, error)
-      if (await isLink(path)) throw logError(this, name, 'it is a link to a file that does not exist')
+      if (await this.#isLink(path)) throw logError(this, name, 'it is a link to a file that does not exist')
       // The owner of the log has deleted the file meanwhile.
       return []
     }
   }
 
   async read(name: string, at: number, length: number): Promise<Uint8Array> {
-    const file = await open(join(this.path, name))
+    const fd = await this.#calls.call('open', join(this.path, name), constants.O_RDONLY)
     try {
       const bytes = Buffer.allocUnsafeSlow(length)
       let filled = 0
       while (filled < length) {
-        const { bytesRead } = await file.read(bytes, filled, length - filled, at + filled)
+        const bytesRead = await this.#calls.read(fd, bytes.subarray(filled), at + filled)
         if (bytesRead === 0) break
         filled += bytesRead
       }
       return bytes.subarray(0, filled)
     } finally {
-      await file.close()
+      await this.#calls.call('close', fd)
     }
   }
 
   async open(name: string, bytes: number): Promise<DiskFile> {
     const path = join(this.path, name)
     // A new file replaces a link, not the file that the link points to.
-    if (bytes === 0 && (await isLink(path))) await unlink(path)
-    const file = await open(path, constants.O_RDWR | constants.O_CREAT)
-    if ((await file.stat()).size > bytes) await file.truncate(bytes)
-    return { write: (pieces, at) => writeAll(file, pieces, at), sync: () => file.datasync(), close: () => file.close() }
+    if (bytes === 0 && (await this.#isLink(path))) await this.remove(name)
+    const fd = await this.#calls.call('open', path, constants.O_RDWR | constants.O_CREAT)
+    const file = new OpenFile(this.#calls, fd)
+    try {
+      if ((await this.#calls.call('fstat', fd)).size > bytes) await this.#calls.call('ftruncate', fd, bytes)
+      return file
+    } catch (error) {
+      await file.close()
+      throw error
+    }
   }
 
   async rename(from: string, to: string): Promise<void> {
-    if (dirname(to) !== '.') await mkdir(join(this.path, dirname(to)), { recursive: true })
-    return rename(join(this.path, from), join(this.path, to))
+    if (dirname(to) !== '.') await this.#calls.call('mkdir', join(this.path, dirname(to)), { recursive: true })
+    return this.#calls.call('rename', join(this.path, from), join(this.path, to))
   }
 
   remove(name: string): Promise<void> {
-    return unlink(join(this.path, name))
+    return this.#calls.call('unlink', join(this.path, name))
   }
 
   async sync(): Promise<void> {
     // Windows cannot sync a directory, and needs no such call.
-    if (process.platform !== 'win32') await this.#directory.sync()
+    if (process.platform !== 'win32') await this.#calls.call('fsync', this.#directory.fd)
   }
 
   async release(): Promise<void> {
     if (this.#isReleased) return
     this.#isReleased = true
+    await this.#calls.end()
     await this.#unlock()
     await this.#directory.close()
+  }
+
+  async #isLink(path: string): Promise<boolean> {
+    try {
+      return ((await this.#calls.call('lstat', path)).mode & constants.S_IFMT) === constants.S_IFLNK
+    } catch (error) {
+      if (isMissing(error)) return false
+      throw error
+    }
   }
 }
 
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT'
-
-async function isLink(path: string): Promise<boolean> {
-  try {
-    return (await lstat(path)).isSymbolicLink()
-  } catch (error) {
-    if (isMissing(error)) return false
-    throw error
-  }
-}
-
-async function writeAll(file: FileHandle, pieces: readonly Uint8Array[], at: number): Promise<void> {
-  // If the disk becomes full in the middle, the system writes a part and reports no error. The attempt to write the
-  // rest does.
-  let rest = pieces
-  for (let offset = at; rest.length > 0; ) {
-    const { bytesWritten } = await file.writev(rest, offset)
-    offset += bytesWritten
-    rest = behind(rest, bytesWritten)
-  }
-}
-
-/** The pieces without their first `bytes` bytes. */
-function behind(pieces: readonly Uint8Array[], bytes: number): readonly Uint8Array[] {
-  let left = bytes
-  let i = 0
-  while (i < pieces.length && left >= pieces[i].length) left -= pieces[i++].length
-  const rest = pieces.slice(i)
-  if (left > 0) rest[0] = rest[0].subarray(left)
-  return rest
-}
 
 /** The time of day, as a part of a file's name. */
 export const fileStamp = (): string => new Date().toISOString().replaceAll(/[:.]/g, '-')

@@ -29,7 +29,7 @@ export interface FileLogOptions extends Pick<LogSettings, 'segmentBytes' | 'visi
 export async function openFileLog(options: FileLogOptions): Promise<LogPort> {
   warnOfUnknownOptions('openFileLog', options, OPTIONS)
   const { dir, sync = 'interval', ...settings } = options
-  const disk = await naming({ path: dir }, '', () => openDirectory(dir))
+  const disk = await naming({ path: dir }, '', () => openDirectory(dir, true))
   try {
     return await openLog(disk, timer, { ...settings, sync, salt: randomBytes(4).readUInt32BE() })
   } catch (error) {
