@@ -67,6 +67,7 @@ export async function bundle() {
     bundle: true,
     splitting: true,
     packages: 'external',
+    inject: ['scripts/real-timers.mjs'],
     sourcemap: true,
     // Stack traces need only the positions. With the sources, the package would be half as large again.
     sourcesContent: false,

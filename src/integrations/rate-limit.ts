@@ -151,7 +151,7 @@ export class TuttiStore {
    * servers agree.
    */
   #endOf(window: Window): number {
-    const monotonicMs = performance.now()
+    const monotonicMs = monotonicNow()
     if (!this.#seenAtMs.has(window)) this.#seenAtMs.set(window, monotonicMs)
     const seenMs = Date.now() - Math.floor(monotonicMs - this.#seenAtMs.get(window)!)
     return (window.startMs > seenMs + this.#windowMs ? seenMs : window.startMs) + this.#windowMs
@@ -184,7 +184,7 @@ export class TuttiStore {
       windows.delete(old)
     }
     const next = { startMs, hits }
-    this.#seenAtMs.set(next, performance.now())
+    this.#seenAtMs.set(next, monotonicNow())
     windows.delete(key)
     windows.set(key, next)
   }
@@ -251,3 +251,6 @@ function keyOf(key: unknown): Key {
   if (text.length <= KEY_CHARS_MAX && !/^\ufeff|\p{Surrogate}/u.test(text)) return text
   return `\0${createHash('sha256').update(text, 'utf16le').digest('base64')}`
 }
+
+/** Under the fake timers of a test, this clock must move with `Date`. */
+const monotonicNow = (): number => globalThis.performance.now()

@@ -279,7 +279,7 @@ export const HTML: string = `<!doctype html>
       document.body.className = 'stale'
       at('summary').textContent = 'no connection, trying again'
       // The browser does not repeat a request that was answered with an error.
-      if (events.readyState === EventSource.CLOSED) setTimeout(connect, 2000)
+      if (events.readyState === EventSource.CLOSED) globalThis.setTimeout(connect, 2000)
     }
   }
   connect()
