@@ -2,7 +2,7 @@
 import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
 
 const BASICS = ['types', 'health', 'errors', 'inspect', 'slab', 'delivery', 'wire']
-const BELOW_RUNTIME = [...BASICS, 'async', 'unknown-options', 'ports', 'log', 'contract', 'view']
+const BELOW_RUNTIME = [...BASICS, 'async', 'async-scope', 'unknown-options', 'ports', 'log', 'contract', 'view']
 
 /**
  * A layer is a folder of src/, or a file beside the folders. Besides its own files it may import:
@@ -17,6 +17,7 @@ const LAYERS = {
   'package-files': { node: true },
   copies: { node: true },
   async: { layers: ['errors'], node: true },
+  'async-scope': { node: true },
   'unknown-options': { layers: ['errors'], node: true },
   slab: { layers: ['errors'] },
   types: { layers: ['wire'] },
@@ -144,6 +145,8 @@ const LAYERS = {
       'errors',
       'async',
       'unknown-options',
+      'async-scope',
+      'inspect',
       'runtime/traffic',
       'runtime/fifo',
       'runtime/turn-budget',
@@ -161,6 +164,7 @@ const LAYERS = {
       'reports',
       'view-cause',
       'async',
+      'async-scope',
       'unknown-options',
       'runtime/fifo',
       'runtime/turn-budget',

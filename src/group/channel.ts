@@ -60,6 +60,10 @@ export class Channel extends Messenger<ChannelEvents> {
     this.events.close()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   /** @internal For `tutti/bus`: counts a message that was dropped as malformed. */
   countMalformed(): void {
     countDrop(this.messaging.context.engine.counters, 'message')

@@ -1,4 +1,5 @@
 import type { Deferred } from '../async.js'
+import type { AsyncScope } from '../async-scope.js'
 import { MetaSupport } from '../compat/meta-support.js'
 import { ReleaseSurvey } from '../compat/release-survey.js'
 import type { EngineConfig } from '../contract/config.js'
@@ -36,7 +37,6 @@ import { ReadAhead } from '../runtime/unread/read-ahead.js'
 import { checkKeyring } from '../seal/keyring.js'
 import { SealedNetwork } from '../seal/sealed-network.js'
 import type { Secret } from '../seal/secrets.js'
-import { outsideHandlers } from '../services/calls/nesting.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
 import type { Durability } from '../services/durability.js'
 import { DurableGate } from '../services/durable-gate.js'
@@ -386,6 +386,11 @@ export class Group extends Messenger<GroupEvents> {
     return this.#context.reporter
   }
 
+  /** @internal For recipes: the context of all listeners. */
+  get scope(): AsyncScope {
+    return this.#driver.scope
+  }
+
   /** @internal For recipes. */
   get budget(): TurnBudget {
     return this.#context.budget
@@ -447,13 +452,14 @@ export class Group extends Messenger<GroupEvents> {
    * close. If that takes more than 5 s, the member closes anyway, and the promise rejects with ERR_TUTTI_LEAVE_TIMEOUT.
    */
   leave(): Promise<void> {
-    if (!this.#lifecycle.isLeaving) {
+    this.scope.run(() => {
+      if (this.#lifecycle.isLeaving) return
       if (this.#windDown.hasWork) this.#lifecycle.stop()
       this.#windDown.run(
         (ms, fire) => this.#driver.after(ms, fire),
         () => this.#handOver(),
       )
-    }
+    })
     return this.#lifecycle.left
   }
 
@@ -519,10 +525,9 @@ export class Group extends Messenger<GroupEvents> {
 
   #driverSink(options: CheckedOptions): DriverSink {
     return {
-      deliver: (batch, hasView) =>
-        outsideHandlers(() => (this.#gate ? this.#gate.push(batch, hasView) : this.#deliver(batch, hasView))),
-      release: () => outsideHandlers(() => this.#gate!.release()),
-      onEvent: event => outsideHandlers(() => this.#handle(event)),
+      deliver: (batch, hasView) => (this.#gate ? this.#gate.push(batch, hasView) : this.#deliver(batch, hasView)),
+      release: () => this.#gate!.release(),
+      onEvent: event => this.#handle(event),
       onNetworkError: error => this.#diagnostics.networkFailed(error),
       onResize: () => this.#driver.resize(packetBytesOf(options, this.#ports.network)),
       disk: this.#disk,

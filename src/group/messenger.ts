@@ -203,6 +203,7 @@ export abstract class Messenger<
   protected connect(messaging: Messaging): void {
     const { order, safe } = messaging.context.options
     this.#messaging = messaging
+    messaging.context.driver.scope.adopt(this.#emitter)
     this.#class = classOf(order, safe)
   }
 

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events'
+import { AsyncScope } from '../async-scope.js'
 import { Mismatches } from '../mismatches.js'
 import type { ClockPort, NetworkPort, Ports, RandomPort } from '../ports.js'
 import type { Keyring } from '../seal/keyring.js'
@@ -50,6 +51,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
   /** @internal Use `openObserver`. */
   constructor(group: string, { network, clock, random, cipher }: Ports, keyring?: Keyring) {
     super()
+    new AsyncScope().adopt(this)
     this.name = group
     this.#clock = clock
     this.#random = random

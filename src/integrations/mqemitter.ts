@@ -1,5 +1,6 @@
 import mqemitter, { type Message, type MQEmitter } from 'mqemitter'
 import { type Channel, type Message as Delivered, type Group, pack, TuttiError, unpack } from 'tutti'
+import { bound } from '../async-scope.js'
 import { Persistence } from './mqtt/persistence.js'
 import { type ReportFailure, reporter } from './reporter.js'
 
@@ -54,7 +55,7 @@ export class MQEmitterTutti extends LocalEmitter {
   ): void {
     if (this.closed) return super.emit(message, done)
     const id = ++lastId
-    this.#callbacks.set(id, done)
+    this.#callbacks.set(id, bound(done))
     // If the message has been delivered, `#deliver` has already taken the callback.
     const settle = (error?: Error): void => this.#take(id)?.(error)
     this.#send([id, message]).then(() => settle(), settle)

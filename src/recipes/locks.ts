@@ -1,5 +1,6 @@
 import { type Group, type Replica, TuttiError } from 'tutti'
 import { abortable, onAbort } from '../async.js'
+import { bound } from '../async-scope.js'
 import { hasCode } from '../errors.js'
 import { CONTROL, IN_ORDER, type Traffic } from '../runtime/traffic.js'
 import {
@@ -65,7 +66,7 @@ export class Locks {
   readonly #replica: Replica<LockQueues, LockChange>
   /** By id of the claim. */
   readonly #waiting = new Map<string, Waiting>()
-  readonly #held = new Map<string, { readonly name: string; readonly lease: AbortController }>()
+  readonly #held = new Map<string, { readonly name: string; readonly lease: Pick<AbortController, 'abort'> }>()
   readonly #releasing = new Set<string>()
   readonly #reaper: Reaper
   readonly #monitor: LockMonitor
@@ -160,7 +161,7 @@ export class Locks {
         forget()
         resolve(abortable(this.#release(name, id, CONTROL), signal).then(otherwise))
       }
-      const waiting = { name, primaryOnly, start, fail, turnAway: otherwise && turnAway }
+      const waiting = { name, primaryOnly, start: bound(start), fail, turnAway: otherwise && bound(turnAway) }
       this.#waiting.set(id, waiting)
       void this.#claim(id, waiting)
     })
@@ -175,11 +176,12 @@ export class Locks {
   ): Promise<T> {
     // Not AbortSignal.any: its result lives as long as its sources if it has a listener, and it lets a timeout be
     // collected.
-    const lease = new AbortController()
+    const controller = new AbortController()
+    const lease = { abort: bound((reason?: unknown) => controller.abort(reason)) }
     const forget = onAbort(signal, () => lease.abort(signal?.reason))
     this.#held.set(id, { name, lease })
     try {
-      return await work({ token, signal: lease.signal })
+      return await work({ token, signal: controller.signal })
     } finally {
       forget()
       this.#held.delete(id)

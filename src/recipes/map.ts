@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events'
 import { type ChangeOptions, type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
 import { abortable, checkSignal, throwIfAborted } from '../async.js'
 import { hasCode, optionError } from '../errors.js'
+import { INSPECT, type Inspect } from '../inspect.js'
 import {
   BARRIER,
   type KeyUpdate,
@@ -33,7 +34,7 @@ import {
   WRITE_OPTIONS,
   type WriteOptions,
 } from './map-options.js'
-import { expose } from './map-values.js'
+import { checkReturned, expose, printEntries } from './map-values.js'
 import type { MapWatcher } from './map-watcher.js'
 import { MapWatchers } from './map-watchers.js'
 import { isConfirmed } from './shared-state.js'
@@ -100,6 +101,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 
   private constructor(group: Group, replica: Replica<MapEntries, MapChange>) {
     super()
+    group.scope.adopt(this)
     this.#group = group
     this.#replica = replica
     this.#turns = new UpdateTurns(group, replica.name)
@@ -189,6 +191,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
    * @param change  gets a copy of the current value, or undefined, and may be called several times. Other updates of
    *   the key wait for it, so it must not wait for them. If it throws, the call rejects, unless it got a stale value.
    * @returns the value that was written
+   * @throws ERR_TUTTI_OPTION if `change` has changed its argument and returns undefined
    */
   async update(
     key: string,
@@ -202,9 +205,16 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     // Each attempt restarts the time to live, but invalid options fail before the first attempt.
     const lifetime = () => lifetimeOf(this.#group, { ttl, ephemeral }, true)
     lifetime()
-    const write = async (value: V, [entry]: Versions): Promise<boolean> =>
-      (await this.#setIf(key, value, entry?.index ?? 0, lifetime(), signal)) === 'written'
-    return this.#readAndWrite([key], ([value]) => change(value), write, signal)
+    let argument: V | undefined
+    const compute = ([value]: (V | undefined)[]) => {
+      argument = value
+      return change(value)
+    }
+    const write = async (value: V, [entry]: Versions): Promise<boolean> => {
+      checkReturned(key, value, argument, entry)
+      return (await this.#setIf(key, value, entry?.index ?? 0, lifetime(), signal)) === 'written'
+    }
+    return this.#readAndWrite([key], compute, write, signal)
   }
 
   /**
@@ -310,6 +320,15 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   close(): void {
     this.#replica.close()
     this.#closed(new TuttiError('ERR_TUTTI_LEFT', `this member has closed the ${this.#replica.name}`))
+  }
+
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
+  /** @internal */
+  [INSPECT](...how: [depth: number | null, options: object, inspect: Inspect]): string {
+    return printEntries(this, ...how)
   }
 
   override removeAllListeners(...event: [event?: unknown]): this {

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import type { Group } from 'tutti'
 import { abortable, deferred, onAbort } from '../async.js'
+import { AsyncScope } from '../async-scope.js'
 import { lockOf, SHARD_LOCK_PREFIX, type ShardList, shardAt } from '../services/machines/shards.js'
 import { campaign } from './candidacy.js'
 import { type Lease, locksOf } from './locks.js'
@@ -27,6 +28,7 @@ export class ShardWorker implements Worker {
   /** Includes the terms of shards that this member is giving up. They never reject. */
   readonly #terms = new Set<Promise<void>>()
   readonly #running = new AbortController()
+  readonly #scope = new AsyncScope()
   readonly #errors: unknown[] = []
 
   constructor(group: Group, call: ShardCall) {
@@ -104,7 +106,8 @@ export class ShardWorker implements Worker {
     const subject = `the work on shard ${shard} of ${name}`
     const work = (lease: Lease) => this.#work(shard, subject, lease)
     const candidacy = { name: lockOf(name, shard), subject, signal: claim.signal, primaryOnly, work }
-    const term: Promise<void> = campaign(this.#group, candidacy)
+    const term: Promise<void> = this.#scope
+      .run(() => campaign(this.#group, candidacy))
       .catch(error => this.fail(error))
       .then(() => void this.#terms.delete(term))
     this.#terms.add(term)

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../async.js'
+import { AsyncScope } from '../async-scope.js'
 import { type Outcome, PROTOCOLS } from '../commit/decision.js'
 import { describe, type PendingTransaction } from '../commit/entry.js'
 import { optionError } from '../errors.js'
@@ -58,7 +59,7 @@ export async function transactions<Part = unknown>(
   const member = await abortable(group, signal)
   if (member?.commitService === undefined) throw wrong('transactions need a group from join()', member)
   const scope = JSON.stringify([member.name, name, member.self.name])
-  const settings = { name, scope, participant: participant ?? undefined, protocol, prepareMsMax }
+  const settings = { name, scope, participant: participant ? scoped(participant) : undefined, protocol, prepareMsMax }
   return new Transactions(await member.commitService.open(settings, signal))
 }
 
@@ -138,6 +139,14 @@ export class Transactions {
     return this.close()
   }
 }
+
+/** The participant, with handlers that run in the context of this call. */
+const scoped = <Part>(participant: Participant<Part>): Participant<Part> => ({
+  get resource() {
+    return participant.resource
+  },
+  ...new AsyncScope().methodsOf(participant, 'prepare', 'commit', 'abort', 'recover'),
+})
 
 const wrong = (rule: string, value: unknown): TuttiError =>
   optionError(`${rule}, not ${inspect(value, { depth: 0, maxStringLength: 60 })}`)

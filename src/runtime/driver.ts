@@ -1,3 +1,4 @@
+import { AsyncScope } from '../async-scope.js'
 import { countDrop, noteSource } from '../contract/counters.js'
 import type { EngineEvent } from '../contract/events.js'
 import type { Outbox } from '../contract/outbox.js'
@@ -55,6 +56,8 @@ export interface DriverSink {
  * A turn whose only inputs were packets, sends and reads may take the engine's short path.
  */
 export class Driver {
+  /** The context of `join`, in which every turn runs. */
+  readonly scope = new AsyncScope()
   #engine: MemberEngine
   readonly #ports: Ports
   readonly #journal: Journal | undefined
@@ -345,7 +348,10 @@ export class Driver {
   }
 
   #endTurn(nowMs = this.#ports.clock.now()): void {
-    if (this.#isClosed) return
+    if (!this.#isClosed) this.scope.run(() => this.#takeTurn(nowMs))
+  }
+
+  #takeTurn(nowMs: number): void {
     const { outbox } = this.#engine
     this.#noteSuspension(nowMs)
     if (this.#alarms.length > 0) this.#fireAlarms(nowMs)

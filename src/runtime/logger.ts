@@ -1,3 +1,5 @@
+import { bound } from '../async-scope.js'
+
 /** What tutti needs of a logger. `console` and the loggers of pino and bunyan have it. */
 export interface Logger {
   info(fields: object, message?: string): void
@@ -16,7 +18,7 @@ export function withoutControls(logger: Logger): Logger {
         logger,
         parts.map(part => (typeof part === 'string' ? part.replace(/\p{Cc}/gu, '') : part)),
       )
-  return { info: method('info'), warn: method('warn') }
+  return { info: bound(method('info')), warn: bound(method('warn')) }
 }
 
 /** Passes a warning for the operator to the logger. Without a logger, the process prints it. */

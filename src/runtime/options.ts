@@ -1,4 +1,5 @@
 import { isIPv6 } from 'node:net'
+import { AsyncScope, bound } from '../async-scope.js'
 import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../byzantine/roster.js'
 import type { EngineConfig } from '../contract/config.js'
 import type { LoggedKnowledge } from '../engine/engine.js'
@@ -357,7 +358,7 @@ export function checkName(what: string, name: unknown): void {
 
 function peersOf(peers: unknown, defaultPort: number): CheckedOptions['peers'] {
   if (peers === undefined) return undefined
-  if (typeof peers === 'function') return signal => callPeers(peers as PeersFunction, signal, defaultPort)
+  if (typeof peers === 'function') return bound(signal => callPeers(peers as PeersFunction, signal, defaultPort))
   const list = typeof peers === 'string' ? [peers] : peers
   if (!Array.isArray(list)) throw optionError(`peers must be a string, an array or a function, not ${show(peers)}`)
   const endpoints = endpointsOf(list, defaultPort)
@@ -504,7 +505,9 @@ function stateOf({ state, receive }: JoinOptions): GroupState | undefined {
     throw optionError(`state must be an object with the functions snapshot and restore, not ${show(state)}`)
   if (receive === false) throw optionError('a member with receive: false cannot have the state of the group')
   warnOfMisspeltOptions('state', state, ['manualCheckpoints'])
-  return state
+  const scope = new AsyncScope()
+  const { snapshot, restore } = scope.methodsOf(state, 'snapshot', 'restore')
+  return { snapshot: () => scope.generating(snapshot()), restore, manualCheckpoints: state.manualCheckpoints }
 }
 
 function logger(value: Logger | undefined): Logger | undefined {
@@ -513,8 +516,8 @@ function logger(value: Logger | undefined): Logger | undefined {
   throw optionError(`logger must have the methods info and warn, like console or a pino logger, not ${show(value)}`)
 }
 
-function listener<T>(what: string, value: T): T {
-  if (value === undefined || typeof value === 'function') return value
+function listener<T>(what: string, value: ((event: T) => void) | undefined): typeof value {
+  if (value === undefined || typeof value === 'function') return value && bound(value)
   throw optionError(`${what} must be a function, not ${show(value)}`)
 }
 

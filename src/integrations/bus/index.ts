@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
 import { type Group, pack, TuttiError } from 'tutti'
+import { bound } from '../../async-scope.js'
 import { packPair } from '../../services/msgpack/index.js'
 import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { type ReportFailure, reporter } from '../reporter.js'
@@ -160,8 +161,11 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     if (typeof how !== 'function') return this.#subscribe(pattern, how)
     warnOfUnknownOptions('bus.subscribe with a callback', ignored, NO_OPTIONS)
     if (hasWildcard(pattern)) this.#warnOfWildcard(pattern)
-    // Wrap the subscriber, so that subscribing the same function twice gives two subscriptions.
-    return this.#routes.addSubscriber(pattern, data => how(data as never))
+    // With the wrapper, subscribing the same function twice gives two subscriptions.
+    return this.#routes.addSubscriber(
+      pattern,
+      bound(data => how(data as never)),
+    )
   }
 
   /** Returns an adapter for `cacheable`: `new Cacheable({ sync: { qified: bus.cacheable() } })`. */
@@ -188,7 +192,12 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     if (receiver !== undefined) this.#publisher.close(() => receiver.leave(this.#audience))
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   #open(group: Group, name: string): void {
+    group.scope.adopt(this)
     this.#receiver = Receiver.of(group.channel(name))
     this.#receiver.join(this.#audience)
     this.#publisher.joined(this.#receiver)
@@ -208,7 +217,8 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
 
   #publish(topic: string, data: unknown, options: PublishOptions): Promise<void> {
     const delivery = checkPublishOptions(options)
-    const { retain, queue = this.#queues, lost, signal } = options
+    const { retain, queue = this.#queues, signal } = options
+    const lost = options.lost && bound(options.lost)
     this.#receiver?.requests.published()
     if (retain) {
       checkRetainedTopic(topic)

@@ -1,5 +1,6 @@
 import type { Channel } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
+import { bound } from '../../async-scope.js'
 import { Fifo } from '../../runtime/fifo.js'
 import { unpackAsMessage, unpackInPlace } from '../../services/msgpack/index.js'
 import { type Publication, SubscriptionBacklog } from './backlog.js'
@@ -85,7 +86,7 @@ export class TopicSubscription implements Subscription {
     this.pattern = pattern
     this.#overflow = overflow
     this.#highWaterMark = highWaterMark
-    this.#missed = missed
+    this.#missed = missed && bound(missed)
     this.#feed = feed
     this.#earlier = this.#newBacklog()
     this.#backlog = this.#newBacklog()

@@ -133,6 +133,7 @@ export class Export extends EventEmitter<ExportEvents> {
     }
     const close = () => this.close()
     this.#group = group
+    group.scope.adopt(this)
     group.on('left', close)
     source.on('message', receive)
     group.on('leader', lead)

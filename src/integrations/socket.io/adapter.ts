@@ -1,4 +1,5 @@
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
+import { bound } from '../../async-scope.js'
 import type { NamespaceAdapter, Received, ServerCluster } from './cluster.js'
 import { type ClusterCommand, decodeCommand, type Target } from './command.js'
 import { corkFlushes } from './cork.js'
@@ -108,7 +109,8 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
     const request = this.#cluster.nextRequest()
     packet.id = this.#nsp._ids++
     this.#publish(packet, to, sockets, to.flags.local === true, request)
-    for (const { acks } of sockets) acks.set(packet.id, ack)
+    const acknowledge = bound(ack)
+    for (const { acks } of sockets) acks.set(packet.id, acknowledge)
     clientCountCallback(sockets.length)
     if (to.flags.local) {
       // Socket.IO waits for a count from every server, even for a local broadcast.
@@ -126,7 +128,7 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
       clientCountCallback(Number(value ?? 0))
     }
     // Socket.IO reports the timeout to the application.
-    this.#cluster.collect(request, to.flags.timeout ?? TIMEOUT_MS, answered).catch(() => {})
+    this.#cluster.collect(request, to.flags.timeout ?? TIMEOUT_MS, bound(answered)).catch(() => {})
   }
 
   override addSockets(opts: BroadcastOptions, rooms: string[]): void {

@@ -111,6 +111,7 @@ export class ByzantineReplicas {
         !lifecycle.isClosed && (this.table.get(name)?.target === version || this.keeper.lacks(name, version)),
       snapshotted: snapshot => this.#snapshotted(copy, snapshot),
     })
+    this.#context.driver.scope.adopt(copy.replica)
     this.#open.set(name, copy)
     try {
       await abortable(copy.load(this.keeper.sourceOf(name)), options.signal)

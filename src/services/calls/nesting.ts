@@ -12,10 +12,6 @@ const frames = new AsyncLocalStorage<HandlerFrame | undefined>()
 
 export const inFrame = <T>(frame: HandlerFrame, run: () => T): T => frames.run(frame, run)
 
-/** A handler that sends something schedules the member's next turn. The listeners of that turn are not part of it. */
-export const outsideHandlers = (run: () => void): void =>
-  frames.getStore() === undefined ? run() : frames.run(undefined, run)
-
 /** The channels of that member whose handlers wait for the running code. */
 export function waitingChannels(member: object): readonly number[] {
   const frame = frames.getStore()

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import { deferred } from '../../async.js'
+import { AsyncScope } from '../../async-scope.js'
 import { optionError, TuttiError } from '../../errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
@@ -42,6 +43,7 @@ export class Responder {
   /** Resolves when this member is in the electorate. */
   readonly opened = deferred<void>()
   readonly #handler: CallHandler
+  readonly #scope = new AsyncScope()
   readonly #events: EventQueue
   readonly #host: ResponderHost
   readonly #jobs: Job[] = []
@@ -120,7 +122,7 @@ export class Responder {
     this.#running = job
     this.#stalledMs = 0
     try {
-      const value = inFrame(frame, () => this.#handler(job.request))
+      const value = this.#scope.run(() => inFrame(frame, () => this.#handler(job.request)))
       if (isData(value)) return returned(value)
       Promise.resolve(value)
         .then(returned)

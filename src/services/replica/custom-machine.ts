@@ -6,6 +6,7 @@ import { Writer } from '../msgpack/writer.js'
 import { builtInMachine } from './built-in.js'
 import { APPROXIMATE, type ChangeContext, type ChangeOrigin, type Machine, type StateMachine } from './options.js'
 import { encodeResult, NO_RESULT } from './results.js'
+import { scopedMachine } from './scoped-machine.js'
 
 const RESULTS_MAX = 100_000
 
@@ -39,7 +40,7 @@ export class CustomMachine implements Machine {
     this.name = name
     this.expendable = options.expendable
     this.resultsMax = options.resultsMax ?? RESULTS_MAX
-    this.#options = options
+    this.#options = scopedMachine(options)
     this.#reporter = reporter
   }
 

@@ -77,6 +77,7 @@ export class OpenState implements CopyListener {
         return isCurrent && handle.closed === undefined ? { machine, place } : undefined
       },
     })
+    this.#registry.context.driver.scope.adopt(replica)
     const opening = this.copy.isCurrent ? undefined : deferred<Replica<unknown, unknown>>()
     const handle: Handle = { replica, opening, closed: undefined }
     this.#handle = handle

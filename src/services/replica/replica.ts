@@ -82,4 +82,8 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
   close(): void {
     this.#backend.close()
   }
+
+  [Symbol.dispose](): void {
+    this.close()
+  }
 }

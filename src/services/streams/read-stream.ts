@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import { AsyncScope } from '../../async-scope.js'
 import { messageOf, optionError, TuttiError } from '../../errors.js'
 import type { Member } from '../../types.js'
 import { REPORTS_PER_WINDOW, type StreamReport } from './messages.js'
@@ -42,6 +43,7 @@ export class GroupReadStream extends Readable {
     this.from = from
     this.meta = meta
     this.#link = link
+    new AsyncScope().adopt(this)
     // A listener for 'end' may still call `waitUntil`.
     this.once('end', () => queueMicrotask(() => this.#reportIfDone()))
   }

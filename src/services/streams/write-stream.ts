@@ -1,5 +1,6 @@
 import { Writable } from 'node:stream'
 import { aborted, onAbort } from '../../async.js'
+import { AsyncScope } from '../../async-scope.js'
 import { messageOf } from '../../errors.js'
 import type { Member } from '../../types.js'
 import { REPORTS_PER_WINDOW, type StreamPart, type StreamReport } from './messages.js'
@@ -55,6 +56,7 @@ export class GroupWriteStream extends Writable {
     super({ highWaterMark: 2 * CHUNK_BYTES_MAX })
     this.meta = meta
     this.#link = link
+    new AsyncScope().adopt(this)
     this.#detach = onAbort(signal, () => this.destroy(aborted(signal!)))
   }
 

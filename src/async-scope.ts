@@ -1,0 +1,61 @@
+import { AsyncResource, executionAsyncId } from 'node:async_hooks'
+import type { EventEmitter } from 'node:events'
+import { types } from 'node:util'
+
+type Callback = (...args: never[]) => unknown
+
+/**
+ * The asynchronous context in which it was created, that is, the values of every `AsyncLocalStorage`. Whoever calls a
+ * member first schedules its next turn. Without a scope, all callbacks in that turn would see that caller's values.
+ */
+export class AsyncScope {
+  readonly #origin = new AsyncResource('tutti')
+  #runningId = -1
+
+  run<Result>(act: () => Result): Result {
+    if (this.#isRunning) return act()
+    // Before Node.js 24, `enterWith` changes the running resource. With a copy, that ends with this run.
+    const copy = this.#origin.runInAsyncScope(newResource)
+    this.#runningId = copy.asyncId()
+    return copy.runInAsyncScope(act)
+  }
+
+  /** Makes the listeners of that emitter run in this scope. */
+  adopt(emitter: Pick<EventEmitter, 'eventNames'>): void {
+    const { emit } = emitter as EventEmitter
+    const enter = (...args: Parameters<typeof emit>) => this.run(() => emit.apply(emitter, args))
+    const value = (...args: Parameters<typeof emit>) => (this.#isRunning ? emit.apply(emitter, args) : enter(...args))
+    Object.defineProperty(emitter, 'emit', { value, writable: true, configurable: true })
+  }
+
+  /** These methods of the object, as far as it has them, made to run in this scope. */
+  methodsOf<T extends object, Name extends keyof T>(object: T, ...names: Name[]): Pick<T, Name> {
+    const methods = names.flatMap(name => {
+      if (typeof object[name] !== 'function') return []
+      const method = (...args: never[]) => this.run(() => (object[name] as Callback)(...args))
+      return [[name, Object.defineProperty(method, 'length', { value: object[name].length })]]
+    })
+    return Object.fromEntries(methods)
+  }
+
+  /** If the value is a generator, or the promise of one, makes its body run in this scope and not in its reader's. */
+  generating<T>(value: T): T {
+    if (types.isPromise(value)) return value.then(result => this.generating(result)) as T
+    if (!types.isGeneratorObject(value)) return value
+    const steps = { next: value.next.bind(value), return: value.return.bind(value) }
+    return Object.assign(value, this.methodsOf(steps, 'next', 'return'))
+  }
+
+  get #isRunning(): boolean {
+    // Bun has no ids, and always returns 0.
+    return this.#runningId > 0 && executionAsyncId() === this.#runningId
+  }
+}
+
+const newResource = (): AsyncResource => new AsyncResource('tutti')
+
+/** Makes a function run in the current context, whoever calls it. `AsyncResource.bind` is far slower. */
+export function bound<Args extends unknown[], Result>(callback: (...args: Args) => Result): (...args: Args) => Result {
+  const scope = new AsyncScope()
+  return (...args) => scope.run(() => callback(...args))
+}
