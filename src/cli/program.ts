@@ -20,6 +20,7 @@ const GROUPS: Record<string, Record<string, () => Promise<Command>>> = {
   'Deploy:': {
     probe: async () => (await import('./probe.js')).probeCommand(),
     key: async () => (await import('./key.js')).keyCommand(),
+    serve: async () => (await import('./serve.js')).serveCommand(),
     witness: async () => (await import('./witness.js')).witnessCommand(),
   },
   'Inspect:': {

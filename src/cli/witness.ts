@@ -1,10 +1,10 @@
 import { Command } from 'commander'
-import { join, type Waiting } from 'tutti'
+import { type Group, type JoinOptions, join, type Waiting } from 'tutti'
 import { FAILED } from './exit.js'
 import { addMemberOptions, joinOptionsOf, type MemberFlags } from './member-options.js'
 import { printable } from './terminal.js'
 
-interface WitnessFlags extends MemberFlags {
+export interface WitnessFlags extends MemberFlags {
   readonly log?: string
 }
 
@@ -16,22 +16,29 @@ export function witnessCommand(): Command {
     .addHelpText(
       'after',
       `
-A witness never leads and never founds a group, so it may start first. It runs
+A witness never leads, and waits for the servers if it starts first. It runs
 until Ctrl-C or SIGTERM.
 
 Example:
   tutti witness orders --name witness --servers 3 --secret-file secret`,
     )
-  return addMemberOptions(command).action(runWitness)
+  return addMemberOptions(command).action((name: string, flags: WitnessFlags) => runWitness(name, flags))
 }
 
-async function runWitness(name: string, flags: WitnessFlags): Promise<void> {
+/** Resolves when the witness has left. @param options  those that `flags` do not cover */
+export async function runWitness(
+  name: string,
+  flags: WitnessFlags,
+  options?: JoinOptions,
+  onJoining?: (group: Promise<Group>) => void,
+): Promise<void> {
   // The group depends on this member, so it keeps running if nobody reads its output.
   process.stdout.on('error', () => {})
   const print = (line: string): void => void process.stdout.write(`${printable(line)}\n`)
   const stop = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())
-  const group = await join(name, {
+  const joining = join(name, {
+    ...options,
     ...joinOptionsOf(flags),
     witness: true,
     // With a log, the witness has to store the group's messages too.
@@ -39,7 +46,9 @@ async function runWitness(name: string, flags: WitnessFlags): Promise<void> {
     log: flags.log === undefined ? undefined : { dir: flags.log },
     signal: stop.signal,
     waiting: ({ remedy }: Waiting) => print(`waiting: ${remedy}`),
-  }).catch(error => (stop.signal.aborted ? undefined : Promise.reject(error)))
+  })
+  onJoining?.(joining)
+  const group = await joining.catch(error => (stop.signal.aborted ? undefined : Promise.reject(error)))
   if (group === undefined) return
   group.on('view', ({ id, members }) => print(`view ${id}: ${members.map(member => member.name).join(', ')}`))
   group.on('excluded', (_incarnation, reason) => print(`excluded (${reason}), rejoining`))

@@ -571,7 +571,7 @@ export class Engine {
   #tryLeave(nowMs: number): void {
     const membership = this.#membership
     const step = this.#departure.due(membership.isLeaving, isGiving => this.#isHeld(isGiving), nowMs)
-    if (step === 'leave') membership.leave(nowMs)
+    if (step === 'leave') membership.leave(nowMs, this.#departure.ballotByMs)
     else if (step === 'give up') {
       const reason = `the other members did not agree to a view without this one in ${LEAVE_MS_MAX} ms; it has left anyway`
       this.#close('ERR_TUTTI_LEAVE_TIMEOUT', reason)

@@ -13,6 +13,7 @@ import {
   type InstructionOutcome,
 } from '../wire/instruction.js'
 import { absentSeats } from '../wire/seats.js'
+import { isServed } from '../wire/served.js'
 import { isEnrolled } from '../wire/topology.js'
 import type { Peer } from '../wire/view-codec.js'
 import type { ControlSender } from './control-sender.js'
@@ -131,10 +132,11 @@ export class Instructions {
   }
 }
 
-/** Whether the group could not write without this member: too few voters would be left, or only witnesses. */
+/** Whether the group could not write without this member: too few voters would be left, or it is the last to lead. */
 function isNeeded({ view, rank: self, detector }: ViewWatch): boolean {
   const others = view.members.filter(
     (_, rank) => rank !== self && isEnrolled(view, rank) && !detector.suspects.has(rank),
   )
-  return view.members[self].voter && (others.length < view.quorumMin || others.every(({ role }) => role === 'witness'))
+  const leavesWitnesses = !isServed(view) && others.every(({ role }) => role === 'witness')
+  return view.members[self].voter && (others.length < view.quorumMin || leavesWitnesses)
 }

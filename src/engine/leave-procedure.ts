@@ -2,6 +2,8 @@
 export const LEAVE_MS_MAX = 5_000
 /** How long a leaver waits for messages that a closed window holds back. */
 const DRAIN_MS_MAX = 2_500
+/** The part of LEAVE_MS_MAX that is reserved for the view change itself. */
+const BALLOT_MS = 1_500
 /** The message of the error that follows when that time is up. */
 export const UNSENT_ON_LEAVE = `left, but messages that waited for the closed window for ${DRAIN_MS_MAX} ms were not sent`
 /** A timer that is this late shows that the process has paused. */
@@ -23,6 +25,11 @@ export class LeaveProcedure {
   /** @param isUnderWay  the view change has been requested */
   deadlineMs(isUnderWay: boolean): number {
     return this.#atMs + (isUnderWay ? LEAVE_MS_MAX : DRAIN_MS_MAX)
+  }
+
+  /** By when the view change must begin, even if a member is silent. */
+  get ballotByMs(): number {
+    return this.#atMs + LEAVE_MS_MAX - BALLOT_MS
   }
 
   get hasBegun(): boolean {

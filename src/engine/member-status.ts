@@ -33,6 +33,7 @@ export class MemberStatus {
   #updateAtMs = 0
   #leader: Member | undefined
   #hadQuorum = false
+  #isComplete = false
   #hadLocks = false
   #pledgedUntilMs = Number.NEGATIVE_INFINITY
   /** When to re-evaluate, because the lease may have ended or a leader may have emerged. */
@@ -124,9 +125,9 @@ export class MemberStatus {
     return this.#membership.watch?.leadership.former.allMs ?? Number.POSITIVE_INFINITY
   }
 
-  /** Whether the last evaluation found a quorum and a leader in the current view. */
+  /** Whether the last evaluation found a quorum in the current view, and a leader if there can be one. */
   get isSettled(): boolean {
-    return this.#hadQuorum && this.#leader !== undefined && this.#view === this.#views.current?.view
+    return this.#isComplete && this.#view === this.#views.current?.view
   }
 
   /** Records that the engine ran, without re-evaluating leader and quorum. */
@@ -148,8 +149,9 @@ export class MemberStatus {
     const hasLocks = nowMs < untilMs
     this.deadlineMs = hasLocks ? untilMs : Number.POSITIVE_INFINITY
     this.#updateAtMs = Math.min(nowMs + UPDATE_MS, this.deadlineMs)
+    this.#isComplete = hasQuorum && (leader !== undefined || !watch!.leadership.hasCandidate)
     // Time alone can bring a leader or a lease, and the turns of an idle member are too far apart to notice that.
-    const isAwaiting = (leader === undefined || !hasQuorum) && this.#receivesQuorum(nowMs) && view!.members.length > 1
+    const isAwaiting = !this.#isComplete && this.#receivesQuorum(nowMs) && view!.members.length > 1
     if (isAwaiting) this.deadlineMs = this.#updateAtMs
     const events: EngineEvent[] = []
     if (this.#hadLocks && !hasLocks) events.push({ type: 'lapsed' })

@@ -109,7 +109,11 @@ function blocked(
   if (blocker === null) return null
   if (blocker.reason === 'search' && (options.witness || !options.voter)) {
     const who = options.witness ? 'a witness' : 'a member without a vote'
-    const remedy = `no group has answered, and ${who} does not found one: start another member, or check the network with \`tutti probe\``
+    const mayServe = options.witness && options.log !== undefined && options.servers !== undefined
+    const advice = mayServe
+      ? `a new one needs all ${options.servers} servers: start the others, each with its own name`
+      : `${who} does not found one: start another member`
+    const remedy = `no group has answered, and ${advice}, or check the network with \`tutti probe\``
     return { call, ...blocker, remedy }
   }
   if (blocker.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {

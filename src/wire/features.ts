@@ -88,6 +88,9 @@ export const MOVES = 1 << 25
  */
 export const STORAGE = 1 << 26
 
+/** A view records that all its seats belong to witnesses (served.ts). */
+export const SERVED = 1 << 29
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -110,6 +113,7 @@ export const FEATURES =
   MAJORITY |
   TENURE |
   PLEDGES |
+  SERVED |
   MOVES |
   STORAGE |
   MAP_ENTRIES

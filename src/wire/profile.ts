@@ -12,8 +12,8 @@ import { decodeMeta, encodeMeta } from './meta.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 
 /**
- * A witness votes, but neither founds a group nor leads. A non-voter does none of the three. Ordinary members have no
- * role.
+ * A witness votes, but does not lead, and founds only a served group (served.ts). A non-voter does none of the three.
+ * Ordinary members have no role.
  */
 export type Role = 'witness' | 'non-voter'
 

@@ -83,6 +83,8 @@ export interface AgreedView extends View, GroupRules, Seating {
   readonly hasMessages?: true | undefined
   /** A member has parked more than its limit, so the window of a new stream is closed until its receivers report. */
   readonly isBacklogged?: true | undefined
+  /** See `isServed`. Known in views with the feature SERVED. */
+  readonly served?: true | undefined
 }
 
 /** The number of members that count for `expect`. */
@@ -198,6 +200,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     reformedAt: view.reformedAt,
     hasMessages: view.hasMessages,
     backlogged: view.isBacklogged,
+    served: view.served,
   }
 }
 
@@ -252,6 +255,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     reformedAt,
     hasMessages: view?.hasMessages || undefined,
     isBacklogged: view?.backlogged || undefined,
+    served: view?.served || undefined,
   }
 }
 

@@ -6,6 +6,7 @@ import { metaBytes, totalMetaBytes, withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
 import { type Reforms, reformsOf } from '../../wire/reforms.js'
 import { allSeats, holdsSeat } from '../../wire/seats.js'
+import { withServed } from '../../wire/served.js'
 import { type AgreedView, lacksSeats, type Peer, type ViewDecision } from '../../wire/view-codec.js'
 import type { ClosableStreams, MembershipOptions } from '../effects.js'
 import { weightOf } from '../quorum/precedence.js'
@@ -168,7 +169,7 @@ function successor(
   }
   const profileOf = ({ incarnation }: Peer): Profile | undefined =>
     profiles.get(incarnation) ?? joining.find(({ peer }) => peer.incarnation === incarnation)?.profile
-  return { next: withConfirm(view, next, profileOf), merged: [...merged] }
+  return { next: withConfirm(view, withServed(view, next), profileOf), merged: [...merged] }
 }
 
 /**

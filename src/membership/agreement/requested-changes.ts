@@ -27,6 +27,8 @@ const HOLD_MS_PER_MEMBER = 1
 const HOLD_MS_MAX = 500
 /** How long an invitation into another lineage is valid. That lineage may be gone later. */
 const MERGE_MS = 1_000
+/** Before 0.5: a leaver does not say how long it can wait, and may have used half of its time for its last messages. */
+const LEAVER_PATIENCE_MS = 1_500
 
 export interface Joiners {
   /** Whether some invited joiners are about to answer. */
@@ -69,6 +71,7 @@ export class RequestedChanges {
   /** Until when a change waits for invited joiners. */
   #collectUntilMs = 0
   readonly #heldUntilMs: number
+  #latestMs = Number.POSITIVE_INFINITY
 
   constructor(view: AgreedView, joiners: Joiners, options: RequestedChangesOptions, nowMs: number) {
     const { hasFollowers, size } = new Topology(view)
@@ -85,13 +88,20 @@ export class RequestedChanges {
     return this.#atMs
   }
 
+  /** Until when a change that is due may wait for silent members. That helps only while writes go on without them. */
+  get latestMs(): number {
+    return this.#view.confirm === undefined || lacksVoters(this.#view) ? Number.NEGATIVE_INFINITY : this.#latestMs
+  }
+
   /** A joiner may enter the next view. */
   onJoinerReady(nowMs: number): void {
     if (this.#collectUntilMs < nowMs) this.#collectUntilMs = nowMs + COLLECT_MS_MAX
     this.#request(nowMs + COLLECT_MS)
   }
 
-  onLeaveRequest(rank: number, nowMs: number): void {
+  /** @param patienceMs  how long the leaver can wait for the ballot to begin */
+  onLeaveRequest(rank: number, nowMs: number, patienceMs = LEAVER_PATIENCE_MS): void {
+    this.#latestMs = Math.min(this.#latestMs, nowMs + patienceMs)
     this.#leaving.add(rank)
     const staying = this.#view.members.filter((_, rank) => !this.#leaving.has(rank))
     // A view change now would have to keep the leaver. The member that receives the log triggers one later, by
@@ -117,13 +127,13 @@ export class RequestedChanges {
 
   /** A member has another endpoint than the view says. */
   onRelocated(nowMs: number): void {
-    this.#request(nowMs + COLLECT_MS)
+    this.#demand(nowMs + COLLECT_MS)
   }
 
   /** The member cannot send its log. */
   onDamaged(rank: number, nowMs: number): void {
     const { members } = this.#view
-    if (members.some(({ provider }) => provider === members[rank].incarnation)) this.#request(nowMs)
+    if (members.some(({ provider }) => provider === members[rank].incarnation)) this.#demand(nowMs)
   }
 
   giveUpSeat(id: string): void {
@@ -161,7 +171,7 @@ export class RequestedChanges {
     const view = this.#view
     this.#profiles.set(view.members[rank].incarnation, profile)
     if (profile.isLeaving) this.#leaving.add(rank)
-    if (isResized(view.members[rank], profile)) this.#request(nowMs + COLLECT_MS)
+    if (isResized(view.members[rank], profile)) this.#demand(nowMs + COLLECT_MS)
     const waitsForExpect = view.expect > 0 && !(view.logged && view.servers !== undefined)
     if (waitsForExpect && nextTerms(view, view.members, this.#profiles, []).expect === 0) this.#request(nowMs)
     if (this.#profiles.size < view.members.length) return
@@ -172,7 +182,7 @@ export class RequestedChanges {
   giveWay(merge: Merge, nowMs: number): void {
     this.#merge = merge
     this.#mergeUntilMs = nowMs + MERGE_MS
-    this.#request(nowMs)
+    this.#demand(nowMs)
   }
 
   isGivingWay(nowMs: number): boolean {
@@ -211,5 +221,12 @@ export class RequestedChanges {
 
   #request(atMs: number): void {
     this.#atMs = Math.min(this.#atMs, Math.max(atMs, this.#heldUntilMs))
+    this.#latestMs = Math.min(this.#latestMs, atMs + this.#view.failureTimeoutMs)
+  }
+
+  /** Requests a change that repairs a fault, and so does not wait for silent members. */
+  #demand(atMs: number): void {
+    this.#request(atMs)
+    this.#latestMs = Number.NEGATIVE_INFINITY
   }
 }

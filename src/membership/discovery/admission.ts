@@ -40,8 +40,8 @@ const NAMES_BYTES_MAX = 512
 const SKIPS_CHANGES = "the group's log has changes that this release of tutti would skip: upgrade this member"
 
 /**
- * Sent in place of a lineage by a joiner that never founds a group. In every release, a joiner defers only to those
- * that name no lineage.
+ * Sent in place of a lineage by a joiner that never founds a group alone. In every release, a joiner defers only to
+ * those that name no lineage.
  */
 const NEVER_FOUNDS = new Uint8Array(1)
 

@@ -14,6 +14,7 @@ import { GroupRestart, originIn } from '../restart/group-restart.js'
 import { isBlank, missing } from '../restart/restart-rules.js'
 import { joinRequest } from './admission.js'
 import { type JoinBlocker, joinBlockerOf, REACHED, type Signs } from './join-blockers.js'
+import { WitnessFounding } from './witness-founding.js'
 
 /** How long a sign of an established group, or of a joiner with precedence, delays founding. */
 const DEFER_MS = 1_000
@@ -73,6 +74,8 @@ export class Discovery {
   readonly #lineage: string | null
   readonly #effects: MembershipEffects
   readonly #groupRestart: GroupRestart | undefined
+  /** Only a witness with a log and `servers` has one. */
+  readonly #witnesses: WitnessFounding | undefined
   /** Others that try to restart the group, if this member has no log that could help them. */
   readonly #returned = new AnnouncedLogs()
   #deadlineMs: number
@@ -139,7 +142,10 @@ export class Discovery {
       'given up': (memory?.index ?? 0) > 0 ? Number.POSITIVE_INFINITY : GIVEN_UP_MS,
       excluded: mayStartOver && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
     }
-    this.#foundAtMs = profile.role === undefined ? fromMs + foundAfterMs[past] : Number.POSITIVE_INFINITY
+    if (profile.role === 'witness' && self.hasLog && profile.servers !== undefined)
+      this.#witnesses = new WitnessFounding(self.incarnation, profile.servers)
+    const mayFound = profile.role === undefined || this.#witnesses !== undefined
+    this.#foundAtMs = mayFound ? fromMs + foundAfterMs[past] : Number.POSITIVE_INFINITY
     // A blank log takes part in restarts too: it keeps its promises, and a later view may need it for a quorum.
     if (memory?.last === undefined) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
@@ -295,7 +301,9 @@ export class Discovery {
   }
 
   /** Another process requests to join. */
-  onJoin(incarnation: string, { lineage, origin }: tutti.Join.$Properties, nowMs: number): void {
+  onJoin(incarnation: string, join: tutti.Join.$Properties, nowMs: number): void {
+    const { lineage, origin } = join
+    this.#witnesses?.onJoin(incarnation, join, nowMs)
     if (incarnation !== this.#options.self.incarnation) this.#heardAtMs.set(incarnation, nowMs)
     // A joiner that knows a lineage founds a group late or never, so this member must not wait for it.
     if (lineage?.length) {
@@ -334,7 +342,7 @@ export class Discovery {
     // While this process paused, others may have founded the group. Their packets are still to be read.
     if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#foundAtMs = Math.max(this.#foundAtMs, nowMs + SEARCH_MS)
     if (this.#options.disk.isDamaged) this.#defer(nowMs)
-    if (nowMs >= this.#foundAtMs) return true
+    if (nowMs >= this.#foundAtMs && (this.#witnesses?.due(nowMs) ?? true)) return true
     this.#deadlineMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
     this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)
     if (this.#deadlineMs > this.#foundAtMs && nowMs < this.#foundAtMs) this.#deadlineMs = this.#foundAtMs

@@ -161,8 +161,12 @@ export class FailureDetector {
 
   /** Whether the member has been heard since this process last paused, not counting packets buffered meanwhile. */
   isHeardSincePause(rank: number): boolean {
-    const signAtMs = Math.max(this.#signs.receivedAtMs[rank], this.#answeredAtMs[rank])
-    return rank === this.#self || signAtMs > this.#freshFromMs
+    return rank === this.#self || this.heardAtMs(rank) > this.#freshFromMs
+  }
+
+  /** When the member's last packet or answer to a probe arrived, or NEVER. */
+  heardAtMs(rank: number): number {
+    return Math.max(this.#signs.receivedAtMs[rank], this.#answeredAtMs[rank])
   }
 
   /** How long a stall of that member, from `fromMs` on, must not cost it its place in the view. */

@@ -96,6 +96,11 @@ export class Leadership {
     this.former = former
   }
 
+  /** False if all voters are witnesses. */
+  get hasCandidate(): boolean {
+    return this.#leader >= 0
+  }
+
   /** Rank of the leader; undefined if there is none, as far as this member knows. */
   at(nowMs: number, hasQuorum: boolean): number | undefined {
     const { self, voters } = this.#support

@@ -6,6 +6,7 @@ import { hasFeature, PRESENCE } from '../../wire/features.js'
 import { withMeta } from '../../wire/meta.js'
 import type { Profile } from '../../wire/profile.js'
 import { absentSeats, allSeats, holdsSeat, isSeatMajority } from '../../wire/seats.js'
+import { withServed } from '../../wire/served.js'
 import { type AgreedView, compareViews, compareVotes, type Peer } from '../../wire/view-codec.js'
 import { soleTerms, withConfirm } from '../agreement/negotiation.js'
 import { votersOf } from '../quorum/voters.js'
@@ -145,7 +146,7 @@ export function foundingView(
     packetBytes: Math.min(...members.map(({ packetBytes }) => packetBytes)),
     replaced: replaced.filter(each => !hasSeats(each)),
   }
-  return withConfirm(view, next, peer => [founder, ...others][members.indexOf(peer)].profile)
+  return withConfirm(view, withServed(view, next), peer => [founder, ...others][members.indexOf(peer)].profile)
 }
 
 /** The other promisers with seats. If a process has restarted during the ballot, only its last incarnation counts. */

@@ -18,6 +18,7 @@ import { fromHex } from '../../wire/bytes.js'
 import { FEATURES } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { encodeSeatId } from '../../wire/seats.js'
+import { isServed } from '../../wire/served.js'
 import { encodeView } from '../../wire/view-codec.js'
 import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import type { LogWarnings } from './warnings.js'
@@ -75,6 +76,8 @@ interface Draft {
    */
   readonly data?: Snapshot | undefined
   readonly fromSnapshot?: boolean
+  /** No state replaces the application's messages, and the one in the last checkpoint is outdated. */
+  readonly dropsMessages?: boolean
 }
 
 /** Writes the application's state, and the replicated states, to the log. */
@@ -194,8 +197,9 @@ export class Checkpointer {
       const before = await this.#last()
       const wasExplicit = before !== undefined && !before.states.stateless && !before.states.fromSnapshot
       if (this.#isExplicit || (hasState && wasExplicit)) return 'explicit'
-      if (persisted.applicationIndex > (before?.states.index ?? 0)) return hasState ? undefined : 'stateless'
-      return this.#writeIfUseful({ index: this.#deliveredIndex }, before)
+      const dropsMessages = persisted.applicationIndex > (before?.states.index ?? 0)
+      if (dropsMessages && (hasState || !this.#isServing)) return hasState ? undefined : 'stateless'
+      return this.#writeIfUseful({ index: this.#deliveredIndex, dropsMessages }, before)
     })
     if (outcome !== undefined) return outcome
     // Outside the queue: an application that does not read must not hold up `checkpoint`, `leave` or a transfer.
@@ -241,6 +245,12 @@ export class Checkpointer {
       this.#trimTo(before)
       return true
     })
+  }
+
+  /** Whether no server of the group has an application that could replay messages. */
+  get #isServing(): boolean {
+    const { viewTag, engine } = this.#context
+    return this.#options.witness && viewTag !== undefined && isServed(engine.view)
   }
 
   get #deliveredIndex(): number {
@@ -308,7 +318,7 @@ export class Checkpointer {
   ): Promise<boolean> {
     const { persisted } = this.#journal
     const { index } = draft
-    const isCarriedOver = draft.data === undefined && before?.states.stateless === false
+    const isCarriedOver = draft.data === undefined && !draft.dropsMessages && before?.states.stateless === false
     const { data, fromSnapshot = false } = isCarriedOver ? { ...before.states, data: applicationChunks(before) } : draft
     const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
     const { nextTurn } = this.#context

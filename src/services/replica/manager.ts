@@ -32,6 +32,7 @@ import { FOLLOWS } from './options.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
+import { checkServable } from './servable.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import type { WriteQueue } from './write-queue.js'
 
@@ -91,6 +92,7 @@ export class ReplicaManager implements Service, SnapshotSource, StateRegistry {
   async open<State, Change>(name: string, options: StateMachine<State, Change>): Promise<Replica<State, Change>> {
     checkReplicaOptions(name, options as Machine)
     this.context.lifecycle.check(options.signal)
+    if (this.log === undefined) checkServable(name, this.position.view)
     const kept = this.#open.get(name)
     if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))
       throw optionError(`this member replicates ${name} already`)

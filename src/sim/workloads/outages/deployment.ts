@@ -56,7 +56,11 @@ export class Deployment {
       network: { latencyMs, reusesPorts },
     })
     this.sim = this.cluster.sim
-    for (let i = 1; i <= servers; i++) this.add(hasWitness && i === servers ? 'witness' : 'server')
+    for (let i = 1; i <= servers; i++) this.add(hasWitness && i === servers ? 'witness' : this.serverRole)
+  }
+
+  get serverRole(): HostRole {
+    return this.plan.isServed ? 'witness' : 'server'
   }
 
   get history(): OutageHistory {

@@ -10,6 +10,8 @@ export interface OutagePlan extends OutageScope {
   readonly hasUpgrade: boolean
   /** The last of the servers is a witness. */
   readonly hasWitness: boolean
+  /** All servers are witnesses, as with `tutti serve`, and there are two clients. */
+  readonly isServed: boolean
   /** A member with `voter: false` and without a log uses the map and the lock too. */
   readonly hasClient: boolean
   /** Hosts beyond `servers`, which start after the founding. */
@@ -32,13 +34,14 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
   // Without a stated size, each empty log may found a history of its own.
   const otherSize = hasLogs ? 'quorumMin' : random.pick(['quorumMin', 'none', 'none'] as const)
   const size = options.servers !== undefined || random.chance(hasLogs ? 0.8 : 0.6) ? 'servers' : otherSize
-  return {
+  const plan: OutagePlan = {
     servers,
     size,
     hasLogs,
     isMixed: lacks(release, 'recovery') && upgrade,
     hasUpgrade: release !== undefined && upgrade,
     hasWitness: servers > 2 && random.chance(0.25),
+    isServed: false,
     hasClient: random.chance(0.25),
     extraPods: votersMax === undefined ? Number(random.chance(0.2)) : votersMax - servers + 1 + random.below(3),
     hasNewNames: random.chance(0.3),
@@ -53,4 +56,6 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     outages: random.pick([2, 3, 4]),
     failureTimeoutMs: hasLogs && size === 'servers' && random.chance(0.3) ? 2_500 : undefined,
   }
+  const mayBeServed = plan.hasWitness && hasLogs && size === 'servers' && release === undefined
+  return mayBeServed && random.chance(0.5) ? { ...plan, isServed: true, hasClient: true } : plan
 }

@@ -62,11 +62,12 @@ class OutagesRun {
 
   async #outages(): Promise<void> {
     const site = this.#site
-    const { extraPods, hasClient, outages } = site.plan
+    const { extraPods, hasClient, isServed, outages } = site.plan
     await this.#schedule.found()
+    if (isServed) site.start(site.add('client'))
     if (!(await this.#recover(true))) return
     if (hasClient) site.start(site.add('client'))
-    for (let i = 0; i < extraPods; i++) site.start(site.add('server'))
+    for (let i = 0; i < extraPods; i++) site.start(site.add(site.serverRole))
     if (extraPods > 0 && !(await this.#observe())) return
     for (let i = 1; i <= outages; i++) {
       await this.#schedule.outage()
@@ -161,6 +162,7 @@ function figuresOf(plan: OutagePlan, history: OutageHistory): Record<string, num
     'runs with servers': Number(plan.size === 'servers'),
     'runs without a stated size': Number(plan.size === 'none'),
     'runs with a witness': Number(plan.hasWitness),
+    'runs with only witnesses as servers': Number(plan.isServed),
     'runs with a client': Number(plan.hasClient),
     'runs with extra pods': Number(plan.extraPods > 0),
     'runs that switch seats off': Number(

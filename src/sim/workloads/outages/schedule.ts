@@ -195,7 +195,7 @@ export class OutageSchedule {
       case 'replacement':
         return this.#replace(voter)
       case 'scaling up':
-        return site.start(site.add('server'))
+        return site.start(site.add(site.serverRole))
       case 'older joiner':
         return site.start(site.add('server'), site.cluster.options.release)
       case 'scaling down':
@@ -317,7 +317,7 @@ export class OutageSchedule {
   }
 
   get #servers(): OutageHost[] {
-    return this.#site.hosts.filter(({ role }) => role === 'server')
+    return this.#site.hosts.filter(({ role }) => role === this.#site.serverRole)
   }
 
   /** At least one host, and not all unless there is only one. It is more often a majority than a minority. */

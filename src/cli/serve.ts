@@ -1,0 +1,55 @@
+import { hostname } from 'node:os'
+import { Command, Option } from 'commander'
+import { addNetworkOptions, wholeNumber } from './member-options.js'
+import { type HttpAddress, httpAddress, StatusServer } from './status-server.js'
+import { runWitness, type WitnessFlags } from './witness.js'
+
+interface ServeFlags extends WitnessFlags {
+  readonly name: string
+  readonly http?: HttpAddress
+  readonly failureTimeoutMs: number
+}
+
+const NO_SECRET = 'tutti: without --secret-file or $TUTTI_SECRET, anyone on the network can read and join the group\n'
+
+export function serveCommand(): Command {
+  const name = new Option('--name <name>', "this server's name, unique in the group")
+  const confirm = new Option('--confirm <members>', 'whom a write waits for').choices(['all', 'majority'])
+  const command = new Command('serve')
+    .description('run a server for applications that join with voter: false')
+    .argument('<group>', 'name of the group')
+    .addOption(name.default(hostname(), 'the host name'))
+    .option('--log <dir>', 'directory of the message log (default: data/NAME)')
+    .option('--servers <voters>', 'number of servers in the deployment', wholeNumber, 3)
+    .addOption(confirm.default('majority'))
+    .option('--failure-timeout-ms <ms>', 'how long a server or client may be silent', wholeNumber, 3_000)
+    .option('--voters-max <voters>', 'for more than 30 members: the number of servers', wholeNumber)
+    .option(
+      '--http <[host:]port>',
+      'serve /healthz, /livez, /metrics and a status page (default host: 127.0.0.1)',
+      httpAddress,
+    )
+    .addHelpText(
+      'after',
+      `
+The servers keep maps, locks, shards, run-once keys and retained values on disk.
+The first start waits for all of them. Each runs until Ctrl-C or SIGTERM.
+
+Example:
+  tutti serve orders --peers 10.0.0.1,10.0.0.2,10.0.0.3 --secret-file secret`,
+    )
+  return addNetworkOptions(command).action(serve)
+}
+
+async function serve(group: string, flags: ServeFlags): Promise<void> {
+  const { name, log = `data/${name}`, http, failureTimeoutMs, secretFile } = flags
+  if (secretFile === undefined && process.env.TUTTI_SECRET === undefined) process.stderr.write(NO_SECRET)
+  const status = http && (await StatusServer.listen(http))
+  if (status) process.stdout.write(`status: ${status.url}\n`)
+  try {
+    const options = { failureTimeoutMs }
+    await runWitness(group, { ...flags, log }, options, joining => status?.show(joining))
+  } finally {
+    status?.close()
+  }
+}
