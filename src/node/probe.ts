@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { isMainThread } from 'node:worker_threads'
 import { optionError, TuttiError } from '../errors.js'
 import type { Endpoint } from '../types.js'
 import { unknownOption } from '../unknown-options.js'
@@ -285,7 +286,7 @@ function adviceFor(
   }
   if (process.platform === 'linux' && !native) {
     advice.push(
-      'Install the optional package koffi: without it each packet needs its own system call, at a tenth of the rate.',
+      `${isMainThread ? 'Install' : 'Only the main thread can use'} the optional package koffi: without it each packet needs its own system call, at a tenth of the rate.`,
     )
   } else if (native && !seen.trainsCut) {
     advice.push(

@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { promisify } from 'node:util'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../ports.js'
 
 test("receiving leaves the application's V8 flags and its collector alone", async () => {
@@ -19,4 +21,120 @@ test("receiving leaves the application's V8 flags and its collector alone", asyn
     console.log(calls, runInNewContext('typeof gc'))`
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])
   expect(stdout).toBe('0 function\n')
+})
+
+const isLinux = process.platform === 'linux'
+
+/** Runs a program that has `join`, its `options` and an empty `dir`. Returns what it has printed. */
+async function run(program: string): Promise<string> {
+  const dir = mkdtempSync(`${tmpdir()}/tutti-host-`)
+  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const prelude = `
+    import { join } from 'tutti'
+    const options = { interface: '127.0.0.1', port: ${freePort()}, failureTimeoutMs: 30_000 }
+    const dir = ${JSON.stringify(dir)}`
+  const args = ['--input-type=module', '-e', prelude + program]
+  const limits = { timeout: 60_000, killSignal: 'SIGKILL' } as const
+  const env = { ...process.env, UV_THREADPOOL_SIZE: '1' }
+  return (await promisify(execFile)(process.execPath, args, { env, ...limits })).stdout.trim()
+}
+
+test('a listener may close an HTTP/2 stream in an asynchronous context', async () => {
+  const program = `
+    import { AsyncLocalStorage } from 'node:async_hooks'
+    import { once } from 'node:events'
+    import http2 from 'node:http2'
+    const [a, b] = [await join('runtime', options), await join('runtime', { ...options, receive: false })]
+    const streams = []
+    const web = http2.createServer().on('stream', stream => streams.push(stream) && stream.respond())
+    await once(web.listen(0, '127.0.0.1'), 'listening')
+    const session = http2.connect('http://127.0.0.1:' + web.address().port)
+    await Promise.all(Array.from({ length: 20 }, () => once(session.request().resume(), 'response')))
+    new AsyncLocalStorage().run(1, () => a.on('message', AsyncLocalStorage.bind(() => streams.pop().close())))
+    while (streams.length > 0) await Promise.all([once(a, 'message'), b.send('close')])
+    console.log('closed')
+    process.exit()`
+  expect(await run(program)).toBe('closed')
+})
+
+test.runIf(isLinux)('a member in a worker thread loads no koffi, and may keep a log', async () => {
+  const program = `
+    import { once } from 'node:events'
+    import { readFileSync } from 'node:fs'
+    import { Worker } from 'node:worker_threads'
+    async function member() {
+      const { parentPort, workerData } = require('node:worker_threads')
+      const group = await (await import('tutti')).join('runtime', workerData)
+      await group.send('hello', { durable: true })
+      await group.leave()
+      parentPort.once('message', () => {}).postMessage('done')
+    }
+    const workerData = { ...options, secret: 'a secret for this test alone', log: { dir } }
+    const worker = new Worker('(' + member + ')()', { eval: true, execArgv: [], workerData })
+    console.log(...(await once(worker, 'message')), readFileSync('/proc/self/maps', 'utf8').includes('koffi'))
+    await worker.terminate()`
+  expect(await run(program)).toBe('done false')
+})
+
+test('members and the simulator run under fake timers', async () => {
+  const program = `
+    import timers from 'node:timers'
+    import { ReplicatedMap } from 'tutti/map'
+    import { Simulation } from 'tutti/sim'
+    const never = () => ({ unref: never })
+    const fakes = { setTimeout: never, setInterval: never, setImmediate: never, queueMicrotask: never }
+    Object.assign(timers, fakes)
+    Object.assign(globalThis, fakes, { performance: { now: () => 0 }, process: Object.create(process, { nextTick: { value: never } }) })
+    Date.now = () => 1e12
+    const count = async group => (await ReplicatedMap.open(group, 'map')).increment('key')
+    const group = await join('runtime', { ...options, log: { dir } })
+    const sim = new Simulation()
+    const simulated = await Promise.all(['a', 'b'].map(name => sim.join('runtime', { name })))
+    await sim.run(10_000)
+    console.log(await count(group), await sim.until(count(simulated[0])))
+    await group.leave()`
+  expect(await run(program)).toBe('1 1')
+})
+
+test.runIf(isLinux)('a log writes, changes segments and takes checkpoints while the pool is blocked', async () => {
+  const program = `
+    import { execFileSync } from 'node:child_process'
+    import { open, openSync, readdirSync } from 'node:fs'
+    const state = { snapshot: () => 'state', restore() {} }
+    const group = (await join('runtime', { ...options, state, log: { dir } })).on('message', () => {})
+    execFileSync('mkfifo', [dir + '/fifo'])
+    open(dir + '/fifo', 'r', () => {})
+    const segments = new Set()
+    for (let i = 0; i < 3; i++) {
+      await group.send(new Uint8Array(300_000), { durable: true })
+      for (const name of readdirSync(dir)) if (name.endsWith('.log')) segments.add(name)
+      await group.checkpoint()
+    }
+    console.log(segments.size)
+    openSync(dir + '/fifo', 'w')
+    await group.leave()`
+  expect(await run(program)).toBe('3')
+})
+
+test.each([
+  ['is refused', "throw new Error('refused')"],
+  ['fails to start', "super('throw 1', { eval: true })"],
+])('only a log asks for a thread, and works if that %s', async (_, construct) => {
+  const program = `
+    import { syncBuiltinESMExports } from 'node:module'
+    import threads from 'node:worker_threads'
+    threads.Worker = class extends threads.Worker {
+      constructor() {
+        console.log('thread')
+        ${construct}
+      }
+    }
+    syncBuiltinESMExports()
+    for (const log of [undefined, { dir }]) {
+      const group = await join('runtime', { ...options, log })
+      await group.send('hello', { durable: group.hasLog })
+      console.log('sent')
+      await group.leave()
+    }`
+  expect(await run(program)).toBe('sent\nthread\nsent')
 })

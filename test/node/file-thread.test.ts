@@ -1,0 +1,76 @@
+import { randomBytes } from 'node:crypto'
+import { mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { openDirectory } from '../../src/node/file-disk.js'
+import { openFileLog } from '../../src/node/file-log.js'
+import { FileThread } from '../../src/node/file-thread.js'
+import { OpenFile } from '../../src/node/open-file.js'
+
+let dir: string
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'tutti-thread-'))
+})
+afterEach(() => {
+  vi.restoreAllMocks()
+  rmSync(dir, { recursive: true })
+})
+
+test.each([true, false])('long writes and reads that overlap keep their bytes (thread: %s)', async wantsThread => {
+  const disk = await openDirectory(dir, wantsThread)
+  expect(disk.isSerial).toBe(wantsThread)
+  const roundTrip = async (name: string) => {
+    const pieces = [7, 2_500_000, 0, 900_000].map(bytes => randomBytes(bytes))
+    const file = await disk.open(name, 0)
+    await file.write(pieces, 3)
+    await file.close()
+    return Buffer.concat(pieces).equals(await disk.read(name, 3, 4_000_000))
+  }
+  expect(await Promise.all(['a', 'b', 'c'].map(roundTrip))).toEqual([true, true, true])
+  await expect(disk.read('absent', 0, 1)).rejects.toMatchObject({ code: 'ENOENT', syscall: 'open' })
+  writeFileSync(join(dir, 'large'), '')
+  truncateSync(join(dir, 'large'), 20 << 20)
+  for (const name of ['a', 'large']) await disk.remove(name)
+  await disk.release()
+  expect(readdirSync(dir)).toEqual(['b', 'c'])
+})
+
+test('an append and a request for a sync in the same turn take one trip', async () => {
+  const log = await openFileLog({ dir, group: 'shop', sync: 'never' })
+  const call = vi.spyOn(FileThread.prototype, 'call')
+  await new Promise((synced, failed) => {
+    log.start({ written() {}, full() {}, synced, failed })
+    log.append([{ type: 1, body: [Buffer.from('record')] }], false)
+    log.append([], true)
+  })
+  const syncs = call.mock.calls.filter(args => args[0] === 'fdatasync' || args.at(-1) === true)
+  expect(syncs.map(([name]) => name)).toEqual(['write'])
+  await log.close()
+})
+
+/** A file that takes every write and refuses every sync. */
+async function unsyncable(): Promise<OpenFile> {
+  const thread = (await FileThread.start())!
+  onTestFinished(() => thread.end())
+  return new OpenFile(thread, await thread.call('open', '/dev/null', 'w'))
+}
+
+test.runIf(process.platform === 'linux')('a sync that fails with its write is reported by sync alone', async () => {
+  const file = await unsyncable()
+  await file.write([Buffer.from('record')], 0, true)
+  await expect(file.sync()).rejects.toMatchObject({ code: 'EINVAL', syscall: 'fdatasync' })
+})
+
+test('a sync that came with a write does not stand for a later write', async () => {
+  const disk = await openDirectory(dir, true)
+  const file = await disk.open('file', 0)
+  await file.write([Buffer.from('a')], 0, true)
+  await file.write([Buffer.from('b')], 1)
+  const call = vi.spyOn(FileThread.prototype, 'call')
+  await file.sync()
+  expect(call).toHaveBeenCalledWith('fdatasync', expect.any(Number))
+  await file.close()
+  await disk.release()
+  await expect(disk.list()).rejects.toThrow('the log is closed')
+})
