@@ -1,7 +1,8 @@
-import fs from 'node:fs'
+import type { Stats } from 'node:fs'
+import fs, { type FileHandle } from 'node:fs/promises'
 
 /** The part of `fs.Stats` that can pass between threads. */
-type Status = Pick<fs.Stats, 'mode' | 'size'>
+type Status = Pick<Stats, 'mode' | 'size'>
 
 /** Functions of `node:fs` whose arguments and results are small. */
 export interface PlainCalls {
@@ -38,16 +39,36 @@ export interface FileCalls {
   end(): Promise<void>
 }
 
-const inPool = <Result>(name: keyof PlainCalls | 'read' | 'writev', ...args: unknown[]): Promise<Result> =>
-  new Promise((resolve, reject) => {
-    const done = (error: Error | null, result: Result) => (error ? reject(error) : resolve(result))
-    Reflect.apply(fs[name], fs, [...args, done])
-  })
+/** Node's permission model, which also refuses threads, lets a program sync only through a handle. */
+const handles = new Map<number, FileHandle>()
+
+function handleOf(fd: number): FileHandle {
+  const handle = handles.get(fd)
+  if (handle === undefined) throw new Error('the file is closed')
+  return handle
+}
+
+const HANDLE_CALLS = {
+  async open(path: string, flags: number): Promise<number> {
+    const handle = await fs.open(path, flags)
+    handles.set(handle.fd, handle)
+    return handle.fd
+  },
+  close(fd: number): Promise<void> {
+    const handle = handleOf(fd)
+    handles.delete(fd)
+    return handle.close()
+  },
+  ftruncate: (fd: number, bytes: number) => handleOf(fd).truncate(bytes),
+  fdatasync: (fd: number) => handleOf(fd).datasync(),
+  fsync: (fd: number) => handleOf(fd).sync(),
+  fstat: (fd: number) => handleOf(fd).stat(),
+}
 
 /** Uses Node's thread pool, where calls wait behind the application's jobs. */
 export const POOL_CALLS: FileCalls = {
-  call: inPool,
-  read: (fd, into, at) => inPool('read', fd, into, 0, into.length, at),
-  write: async (fd, pieces, at) => ({ bytes: await inPool('writev', fd, pieces, at) }),
+  call: async (name, ...args) => Reflect.get(name in HANDLE_CALLS ? HANDLE_CALLS : fs, name as string)(...args),
+  read: async (fd, into, at) => (await handleOf(fd).read(into, 0, into.length, at)).bytesRead,
+  write: async (fd, pieces, at) => ({ bytes: (await handleOf(fd).writev(pieces, at)).bytesWritten }),
   end: async () => {},
 }

@@ -1,5 +1,5 @@
 import { constants } from 'node:fs'
-import { type FileHandle, mkdir, open } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { type Disk, type DiskEntry, type DiskFile, logError } from '../log/disk.js'
 import { isLogFile } from '../log/segment.js'
@@ -15,13 +15,15 @@ import { OpenFile } from './open-file.js'
 export async function openDirectory(dir: string, wantsThread = false): Promise<FileDisk> {
   // Absolute, because the process may change its working directory.
   const path = resolve(dir)
-  await mkdir(path, { recursive: true })
-  const directory = await open(path, constants.O_DIRECTORY)
+  const calls = (wantsThread && (await FileThread.start())) || POOL_CALLS
+  let fd: number | undefined
   try {
-    const unlock = await lockDirectory(path, directory.fd)
-    return new FileDisk(path, directory, unlock, wantsThread ? await FileThread.start() : undefined)
+    await mkdir(path, { recursive: true })
+    fd = await calls.call('open', path, constants.O_DIRECTORY)
+    return new FileDisk(path, fd, await lockDirectory(path, fd), calls)
   } catch (error) {
-    await directory.close()
+    if (fd !== undefined) await calls.call('close', fd)
+    await calls.end()
     throw error
   }
 }
@@ -29,19 +31,19 @@ export async function openDirectory(dir: string, wantsThread = false): Promise<F
 /** Opens a directory to read the log in it, which another process may be writing. */
 export async function readDirectory(dir: string): Promise<FileDisk> {
   const path = resolve(dir)
-  return new FileDisk(path, await open(path, constants.O_DIRECTORY), async () => {})
+  return new FileDisk(path, await POOL_CALLS.call('open', path, constants.O_DIRECTORY), async () => {}, POOL_CALLS)
 }
 
 class FileDisk implements Disk {
   readonly path: string
-  readonly #directory: FileHandle
+  readonly #fd: number
   readonly #unlock: () => Promise<void>
   readonly #calls: FileCalls
   #isReleased = false
 
-  constructor(path: string, directory: FileHandle, unlock: () => Promise<void>, calls = POOL_CALLS) {
+  constructor(path: string, fd: number, unlock: () => Promise<void>, calls: FileCalls) {
     this.path = path
-    this.#directory = directory
+    this.#fd = fd
     this.#unlock = unlock
     this.#calls = calls
   }
@@ -116,15 +118,18 @@ class FileDisk implements Disk {
 
   async sync(): Promise<void> {
     // Windows cannot sync a directory, and needs no such call.
-    if (process.platform !== 'win32') await this.#calls.call('fsync', this.#directory.fd)
+    if (process.platform !== 'win32') await this.#calls.call('fsync', this.#fd)
   }
 
   async release(): Promise<void> {
     if (this.#isReleased) return
     this.#isReleased = true
-    await this.#calls.end()
-    await this.#unlock()
-    await this.#directory.close()
+    try {
+      await this.#unlock()
+      await this.#calls.call('close', this.#fd)
+    } finally {
+      await this.#calls.end()
+    }
   }
 
   async #isLink(path: string): Promise<boolean> {

@@ -10,7 +10,7 @@ import { MQEmitterTutti } from 'tutti/mqemitter'
 import { shards } from 'tutti/shards'
 import { transactions } from 'tutti/transactions'
 import { afterAll, expect, test } from 'vitest'
-import { freePort } from '../ports.js'
+import { freeRange } from '../ports.js'
 
 const storage = new AsyncLocalStorage<string>()
 /** The call that passes the callback. All other code of a scene runs as a 'stranger'. */
@@ -198,7 +198,7 @@ afterAll(() => storage.disable())
 
 test.concurrent.for(Object.entries(SCENES))('the context of %s', async ([, scene], { expect, onTestFinished }) => {
   const seen: Record<string, Set<string | undefined>> = {}
-  const port = freePort()
+  const port = freeRange()
   const stage: Stage = {
     port,
     async member(name, options) {

@@ -26,14 +26,14 @@ test("receiving leaves the application's V8 flags and its collector alone", asyn
 const isLinux = process.platform === 'linux'
 
 /** Runs a program that has `join`, its `options` and an empty `dir`. Returns what it has printed. */
-async function run(program: string): Promise<string> {
+async function run(program: string, ...flags: string[]): Promise<string> {
   const dir = mkdtempSync(`${tmpdir()}/tutti-host-`)
   onTestFinished(() => rmSync(dir, { recursive: true }))
   const prelude = `
     import { join } from 'tutti'
     const options = { interface: '127.0.0.1', port: ${freePort()}, failureTimeoutMs: 30_000 }
     const dir = ${JSON.stringify(dir)}`
-  const args = ['--input-type=module', '-e', prelude + program]
+  const args = [...flags, '--input-type=module', '-e', prelude + program]
   const limits = { timeout: 60_000, killSignal: 'SIGKILL' } as const
   const env = { ...process.env, UV_THREADPOOL_SIZE: '1' }
   return (await promisify(execFile)(process.execPath, args, { env, ...limits })).stdout.trim()
@@ -116,17 +116,25 @@ test.runIf(isLinux)('a log writes, changes segments and takes checkpoints while 
   expect(await run(program)).toBe('3')
 })
 
-test.each([
-  ['is refused', "throw new Error('refused')"],
-  ['fails to start', "super('throw 1', { eval: true })"],
-])('only a log asks for a thread, and works if that %s', async (_, construct) => {
+test("a log works under Node's permission model, which refuses threads", async () => {
+  const known = (...flags: string[]) => flags.filter(flag => process.allowedNodeEnvironmentFlags.has(flag))
+  const [model] = known('--permission', '--experimental-permission')
+  const program = `
+    const group = await join('runtime', { ...options, log: { dir } })
+    await group.send('hello', { durable: true })
+    await group.leave()
+    console.log(process.permission.has('worker'))`
+  expect(await run(program, model, '--allow-fs-read=*', '--allow-fs-write=*', ...known('--allow-net'))).toBe('false')
+})
+
+test('only a log asks for a thread, and works if that fails to start', async () => {
   const program = `
     import { syncBuiltinESMExports } from 'node:module'
     import threads from 'node:worker_threads'
     threads.Worker = class extends threads.Worker {
       constructor() {
         console.log('thread')
-        ${construct}
+        super('throw 1', { eval: true })
       }
     }
     syncBuiltinESMExports()
