@@ -30,11 +30,9 @@ export class AsyncScope {
 
   /** These methods of the object, as far as it has them, made to run in this scope. */
   methodsOf<T extends object, Name extends keyof T>(object: T, ...names: Name[]): Pick<T, Name> {
-    const methods = names.flatMap(name => {
-      if (typeof object[name] !== 'function') return []
-      const method = (...args: never[]) => this.run(() => (object[name] as Callback)(...args))
-      return [[name, Object.defineProperty(method, 'length', { value: object[name].length })]]
-    })
+    const methods = names
+      .filter(name => typeof object[name] === 'function')
+      .map(name => [name, (...args: never[]) => this.run(() => (object[name] as Callback)(...args))])
     return Object.fromEntries(methods)
   }
 

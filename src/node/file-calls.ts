@@ -20,7 +20,7 @@ export interface PlainCalls {
   unlink(path: string): void
 }
 
-export interface Written {
+export interface WriteOutcome {
   readonly bytes: number
   /** Present if the file was synced after the write. */
   readonly sync?: { readonly error: Error | undefined }
@@ -34,7 +34,7 @@ export interface FileCalls {
   ): Promise<ReturnType<PlainCalls[Name]>>
   read(fd: number, into: Uint8Array, at: number): Promise<number>
   /** @param maySync  sync the file too, if all pieces were written and that saves a trip */
-  write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<Written>
+  write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<WriteOutcome>
   /** No call may follow. */
   end(): Promise<void>
 }

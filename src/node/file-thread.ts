@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads'
 import { type Deferred, deferred, NOTHING } from '../async.js'
-import type { FileCalls, PlainCalls, Written } from './file-calls.js'
+import type { FileCalls, PlainCalls, WriteOutcome } from './file-calls.js'
 
 /** Holds the largest block of small records. Longer reads and writes take several trips, and others can go between. */
 const SHARED_BYTES = 1_179_648
@@ -103,7 +103,7 @@ export class FileThread implements FileCalls {
     })
   }
 
-  write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<Written> {
+  write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<WriteOutcome> {
     return this.#withMemory(async () => {
       let length = 0
       const isWhole = pieces.every(piece => {

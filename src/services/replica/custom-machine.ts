@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { AsyncScope } from '../../async-scope.js'
 import { TuttiError } from '../../errors.js'
 import type { Reporter } from '../../runtime/context.js'
 import { type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
@@ -6,7 +7,6 @@ import { Writer } from '../msgpack/writer.js'
 import { builtInMachine } from './built-in.js'
 import { APPROXIMATE, type ChangeContext, type ChangeOrigin, type Machine, type StateMachine } from './options.js'
 import { encodeResult, NO_RESULT } from './results.js'
-import { scopedMachine } from './scoped-machine.js'
 
 const RESULTS_MAX = 100_000
 
@@ -30,6 +30,7 @@ export class CustomMachine implements Machine {
   hasReplied = false
   readonly #options: Options
   readonly #reporter: Reporter
+  readonly #scope = new AsyncScope()
   readonly #writer = new Writer()
   readonly #warned = new Set<string>()
   /** Not enumerable, because a program may keep the origin of a change in its state. */
@@ -40,20 +41,22 @@ export class CustomMachine implements Machine {
     this.name = name
     this.expendable = options.expendable
     this.resultsMax = options.resultsMax ?? RESULTS_MAX
-    this.#options = scopedMachine(options)
+    this.#options = options
     this.#reporter = reporter
   }
 
   get snapshot(): Machine['snapshot'] {
-    return this.#options.snapshot
+    const { snapshot } = this.#scope.methodsOf(this.#options, 'snapshot')
+    return snapshot && (state => this.#scope.generating(snapshot(state)))
   }
 
   get restore(): Machine['restore'] {
-    return this.#options.restore
+    return this.#scope.methodsOf(this.#options, 'restore').restore
   }
 
   get decoder(): Machine['decoder'] {
-    return this.#options.decoder?.bind(this.#options)
+    const { decoder } = this.#scope.methodsOf(this.#options, 'decoder')
+    return decoder && (() => this.#scope.methodsOf(decoder(), 'write', 'end'))
   }
 
   /** Whether a change that this member has not applied itself may have had a result. */
@@ -67,7 +70,7 @@ export class CustomMachine implements Machine {
   }
 
   initial(): unknown {
-    return this.#options.initial()
+    return this.#scope.run(() => this.#options.initial())
   }
 
   apply(state: unknown, change: unknown, origin: ChangeOrigin): unknown {
@@ -75,7 +78,7 @@ export class CustomMachine implements Machine {
     this.result = NO_RESULT
     this.#isApplying = true
     try {
-      const next = this.#options.apply(state, change, context)
+      const next = this.#scope.run(() => this.#options.apply(state, change, context))
       if (next !== undefined) this.#checkReturned(next, state)
       return next
     } finally {
