@@ -75,6 +75,9 @@ export function wholeNumber(text: string): number {
   return Number(text)
 }
 
+export const slowMemberPolicy = (text: string): JoinOptions['slowMember'] =>
+  text === 'wait' ? text : { afterMs: wholeNumber(text), then: 'exclude' }
+
 export function positiveNumber(text: string): number {
   const value = Number(text)
   if (text.trim() === '' || !(value > 0 && value < Number.POSITIVE_INFINITY)) {

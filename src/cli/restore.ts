@@ -3,16 +3,15 @@ import { TuttiError } from 'tutti'
 import { type BackupSummary, inspectBackup, type Restored, type RestoreOptions, restoreLog } from 'tutti/log'
 import { thousands, wrapped } from './columns.js'
 import { readPublicKeys } from './key-files.js'
-import { wholeNumber } from './member-options.js'
+import { slowMemberPolicy, wholeNumber } from './member-options.js'
 import { print, printable } from './terminal.js'
 
-interface RestoreFlags extends Omit<RestoreOptions, 'slowMember' | 'byzantine'> {
+interface RestoreFlags extends Omit<RestoreOptions, 'byzantine'> {
   readonly members?: string
   readonly oldMembers?: string
   readonly name?: string
   readonly label?: string
   readonly trustCheckpoint?: string
-  readonly slowMember?: number | 'wait'
   readonly verify?: boolean
   readonly json?: boolean
 }
@@ -27,7 +26,7 @@ export function restoreCommand(): Command {
     .option('--quorum-min <voters>', 'minimum number of voters for confirmed writes', wholeNumber)
     .option('--voters-max <voters>', 'maximum number of voters', wholeNumber)
     .option('--failure-timeout-ms <ms>', 'silence after which a member is suspected', wholeNumber)
-    .option('--slow-member <ms>', 'exclude a slow reader after this time, or `wait`', waitOrMs)
+    .option('--slow-member <ms>', 'exclude a slow reader after this time, or `wait`', slowMemberPolicy)
     .option('--message-bytes-max <bytes>', 'size of the largest message', wholeNumber)
     .option('--members <dir>', 'Byzantine mode: a directory with NAME.pub for each new member')
     .option('--name <member>', 'with --members: the member whose log this will be')
@@ -52,10 +51,8 @@ Examples:
     .action(runRestore)
 }
 
-const waitOrMs = (text: string): number | 'wait' => (text === 'wait' ? text : wholeNumber(text))
-
 async function runRestore(file: string, dir: string | undefined, flags: RestoreFlags): Promise<void> {
-  const { verify, json, slowMember, members, oldMembers, name, label, trustCheckpoint, ...options } = flags
+  const { verify, json, members, oldMembers, name, label, trustCheckpoint, ...options } = flags
   if ((dir === undefined) !== (verify === true))
     throw new TuttiError('ERR_TUTTI_OPTION', 'pass either the directory of the new log, or --verify')
   if (members === undefined && (oldMembers ?? name ?? label ?? trustCheckpoint) !== undefined)
@@ -67,9 +64,8 @@ async function runRestore(file: string, dir: string | undefined, flags: RestoreF
     const summary = await inspectBackup(file, oldKeys && { members: oldKeys, trustCheckpoint })
     return show(summary, `The backup is intact. It has ${summary.group} ${extentOf(summary)}.`)
   }
-  const slow = typeof slowMember === 'number' ? ({ afterMs: slowMember, then: 'exclude' } as const) : slowMember
   const byzantine = keys && { name: name ?? '', members: keys, oldMembers: oldKeys, label, trustCheckpoint }
-  const restored = await restoreLog(file, dir, { ...options, slowMember: slow, byzantine })
+  const restored = await restoreLog(file, dir, { ...options, byzantine })
   show(restored, restoredText(restored, dir))
 }
 

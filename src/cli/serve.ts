@@ -1,13 +1,15 @@
 import { hostname } from 'node:os'
 import { Command, Option } from 'commander'
-import { addNetworkOptions, wholeNumber } from './member-options.js'
+import type { JoinOptions } from 'tutti'
+import { addNetworkOptions, slowMemberPolicy, wholeNumber } from './member-options.js'
 import { type HttpAddress, httpAddress, StatusServer } from './status-server.js'
 import { runWitness, type WitnessFlags } from './witness.js'
 
-interface ServeFlags extends WitnessFlags {
+interface ServeFlags extends WitnessFlags, Pick<JoinOptions, 'slowMember'> {
   readonly name: string
   readonly http?: HttpAddress
   readonly failureTimeoutMs: number
+  readonly messageBytesMax?: number
 }
 
 const NO_SECRET = 'tutti: without --secret-file or $TUTTI_SECRET, anyone on the network can read and join the group\n'
@@ -23,6 +25,8 @@ export function serveCommand(): Command {
     .option('--servers <voters>', 'number of servers in the deployment', wholeNumber, 3)
     .addOption(confirm.default('majority'))
     .option('--failure-timeout-ms <ms>', 'how long a server or client may be silent', wholeNumber, 3_000)
+    .option('--slow-member <ms>', 'at the first start: exclude a slow reader after this time', slowMemberPolicy)
+    .option('--message-bytes-max <bytes>', 'at the first start: size of the largest message', wholeNumber)
     .option('--voters-max <voters>', 'for more than 30 members: the number of servers', wholeNumber)
     .option(
       '--http <[host:]port>',
@@ -42,12 +46,12 @@ Example:
 }
 
 async function serve(group: string, flags: ServeFlags): Promise<void> {
-  const { name, log = `data/${name}`, http, failureTimeoutMs, secretFile } = flags
+  const { name, log = `data/${name}`, http, failureTimeoutMs, slowMember, messageBytesMax, secretFile } = flags
   if (secretFile === undefined && process.env.TUTTI_SECRET === undefined) process.stderr.write(NO_SECRET)
   const status = http && (await StatusServer.listen(http))
   if (status) process.stdout.write(`status: ${status.url}\n`)
   try {
-    const options = { failureTimeoutMs }
+    const options = { failureTimeoutMs, slowMember, limits: { messageBytesMax } }
     await runWitness(group, { ...flags, log }, options, joining => status?.show(joining))
   } finally {
     status?.close()

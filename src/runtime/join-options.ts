@@ -119,8 +119,8 @@ export interface JoinOptions {
    */
   votersMax?: number | undefined
   /**
-   * If true, this member votes and keeps the shared states, but never founds a fresh group and never leads. Default
-   * false.
+   * If true, this member votes and keeps the shared states, but never leads. It founds a group only if witnesses with
+   * logs fill all its seats. Default false.
    */
   witness?: boolean | undefined
   /**

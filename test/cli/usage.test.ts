@@ -9,7 +9,7 @@ import { commandsIn, runHere } from './run-here.js'
 const GROUPS = {
   'Try it': ['demo', 'draw', 'chat'],
   'Send and receive': ['send', 'receive', 'pipe'],
-  Deploy: ['probe', 'key', 'witness'],
+  Deploy: ['probe', 'key', 'serve', 'witness'],
   Inspect: ['top', 'state', 'log'],
   'Maintain and recover': ['remove', 'reconfigure', 'backup', 'restore', 'reform'],
   'Measure and test': ['bench', 'sim'],

@@ -14,11 +14,11 @@ export class RollCall {
   /** When the next probes are due. */
   deadlineMs = Number.NEGATIVE_INFINITY
   readonly #others: readonly number[]
-  readonly #detector: Pick<FailureDetector, 'heardAtMs'>
+  readonly #detector: Pick<FailureDetector, 'heardAtMs' | 'watch'>
   readonly #probe: (rank: number) => void
   #roundFromMs = Number.NEGATIVE_INFINITY
 
-  constructor(others: readonly number[], detector: Pick<FailureDetector, 'heardAtMs'>, probe: (rank: number) => void) {
+  constructor(others: readonly number[], detector: Pick<FailureDetector, 'heardAtMs' | 'watch'>, probe: (rank: number) => void) {
     this.#others = others
     this.#detector = detector
     this.#probe = probe
@@ -33,7 +33,11 @@ export class RollCall {
     }
     if (nowMs >= this.deadlineMs) {
       this.deadlineMs = nowMs + PROBE_MS
-      for (const rank of this.missing) this.#probe(rank)
+      for (const rank of this.missing) {
+        this.#probe(rank)
+        // A dead follower should be suspected by the time that the change can wait no longer.
+        if (nowMs > this.#roundFromMs + ROUND_MS_MAX) this.#detector.watch(rank, nowMs, this.#roundFromMs)
+      }
     }
     return this.missing.length === 0
   }

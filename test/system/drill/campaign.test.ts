@@ -10,7 +10,8 @@ import { whyNoSite } from './site.js'
 
 /** These schedules are written out, because any change of the generator changes what a seed does. */
 function scheduleWith(program: Program, traits: Partial<Layout>, faults: Fault[]): Schedule {
-  const members = HOSTS.map(host => ({ name: 'abc'[host], host, hasKoffi: host !== 2 }))
+  const hosts = program === 'served' ? [...HOSTS, 1, 2] : HOSTS
+  const members = hosts.map((host, i) => ({ name: 'abcde'[i], host, hasKoffi: host !== 2 }))
   const plain = { absentHosts: 0, roamingHosts: HOSTS, isSnooping: false, hasContainers: false, limitsIcmp: false }
   const episodes = faults.map(fault => [{ fault, afterMs: 0, forMs: 2_000 }])
   return { seed: 0, seconds: 0, layout: { program, members, ...plain, ...traits }, episodes }
@@ -28,6 +29,10 @@ const SCHEDULES = [
     { kind: 'address-changed', host: 1 },
     { kind: 'pause', members: ['a'] },
     { kind: 'firewall', host: 2, incoming: 'accept', outgoing: 'drop' },
+  ]),
+  scheduleWith('served', {}, [
+    { kind: 'kill', members: ['a', 'b', 'c'] },
+    { kind: 'reboot', host: 1 },
   ]),
 ]
 

@@ -1,9 +1,11 @@
 import type { SeededRandom } from '../../../src/sim/random.js'
 
-export const PROGRAMS = ['production', 'lan'] as const
+export const PROGRAMS = ['production', 'lan', 'served'] as const
 export type Program = (typeof PROGRAMS)[number]
 
 export const HOSTS = [0, 1, 2]
+
+const SECOND_MEMBERS = { production: [0, 0, 1], lan: [0, 1, 2, 3], served: [2, 3] }
 
 export interface Placement {
   readonly name: string
@@ -30,7 +32,7 @@ export interface Layout {
 
 export function drawLayout(random: SeededRandom, program: Program): Layout {
   const isLan = program === 'lan'
-  const hosts = [...HOSTS, ...HOSTS.slice(0, random.pick(isLan ? [0, 1, 2, 3] : [0, 0, 1]))]
+  const hosts = [...HOSTS, ...HOSTS.slice(0, random.pick(SECOND_MEMBERS[program]))]
   return {
     program,
     members: hosts.map((host, i) => ({ name: 'abcdef'[i], host, hasKoffi: random.chance(0.7) })),
@@ -41,6 +43,14 @@ export function drawLayout(random: SeededRandom, program: Program): Layout {
     limitsIcmp: random.chance(0.5),
   }
 }
+
+/** The names of the members that can vote. In the program `served`, the second member of a host is a client. */
+export const serversOf = (layout: Layout): string[] =>
+  membersOn(layout).slice(0, layout.program === 'served' ? HOSTS.length : undefined)
+
+/** Whether the member runs `tutti serve`. */
+export const isDedicated = (layout: Layout, name: string): boolean =>
+  layout.program === 'served' && serversOf(layout).includes(name)
 
 /** The names of the members on these hosts. */
 export const membersOn = ({ members }: Layout, hosts: readonly number[] = HOSTS): string[] =>

@@ -47,7 +47,7 @@ async function start(site: Site, { layout, lateLinks }: Schedule): Promise<void>
 
 /** Lets the first fault hit the holder of the lock, which chance would do in only a third of a seed's runs. */
 async function awaitLock({ layout, journal, members }: Site, [{ fault }]: Episode): Promise<void> {
-  if (layout.program !== 'production') return
+  if (layout.program === 'lan') return
   const [troubled] = troubledBy(fault, layout)
   await within(TURN_MS_MAX, () => troubled.some(name => members[name].has('grant', journal.nowMs - FRESH_GRANT_MS)), 20)
 }

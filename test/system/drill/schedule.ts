@@ -1,6 +1,6 @@
 import { SeededRandom, shuffled } from '../../../src/sim/random.js'
 import { type Fault, type Verdict, victimsOf } from './fault.js'
-import { drawLayout, HOSTS, type Layout, membersOn, type Program } from './layout.js'
+import { drawLayout, HOSTS, type Layout, membersOn, type Program, serversOf } from './layout.js'
 
 export interface TimedFault {
   readonly fault: Fault
@@ -65,7 +65,7 @@ function drawEpisode(random: SeededRandom, layout: Layout, leftMs: number): Epis
 function drawFault(random: SeededRandom, layout: Layout): Fault {
   const [host, peer] = shuffled(random, HOSTS)
   const names = shuffled(random, membersOn(layout))
-  const killsMax = layout.program === 'production' ? names.length : Math.floor((names.length - 1) / 2)
+  const killsMax = layout.program !== 'lan' ? names.length : Math.floor((names.length - 1) / 2)
   const some = (max: number) => names.slice(0, random.chance(0.6) ? 1 : 1 + random.below(max))
   const firewall = (choices: (typeof FIREWALLS)[number]): Fault => {
     const [incoming, outgoing] = random.pick(choices)
@@ -84,9 +84,10 @@ function drawFault(random: SeededRandom, layout: Layout): Fault {
     { kind: 'rolling-restart', members: names },
   ]
   if (membersOn(layout, [host]).length <= killsMax) faults.push({ kind: 'reboot', host })
-  if (layout.program === 'production')
+  const server = names.find(name => serversOf(layout).includes(name))!
+  if (layout.program !== 'lan')
     for (const damage of ['corrupted', random.pick(['deleted', 'emptied', 'truncated'] as const)] as const)
-      faults.push({ kind: 'damage', members: [names[0]], damage, share: random.fraction() })
+      faults.push({ kind: 'damage', members: [server], damage, share: random.fraction() })
   if (layout.isSnooping) for (const hosts of [[host], HOSTS]) faults.push({ kind: 'forgetful-switch', hosts })
   return random.pick(faults)
 }

@@ -6,7 +6,7 @@ import type { Lab } from '../field/lab.js'
 import { WITHOUT_KOFFI } from '../field/member.js'
 import { DrillHistory } from './history.js'
 import { Journal } from './journal.js'
-import { HOSTS, type Layout } from './layout.js'
+import { HOSTS, isDedicated, type Layout } from './layout.js'
 import { Network } from './network.js'
 import { Supervisor } from './supervisor.js'
 
@@ -35,8 +35,9 @@ export class Site {
     for (const path of [lab.folder, secret]) chownSync(path, NOBODY, NOBODY)
 
     const peers = Array.from({ length: HOSTS.length + layout.absentHosts }, (_, i) => lan.address(i)).join()
-    const program = ['--import', join(project, 'small-buffers.mjs'), join(project, `${layout.program}.mjs`)]
     for (const { name, host, hasKoffi } of layout.members) {
+      const file = `${isDedicated(layout, name) ? 'serve' : layout.program}.mjs`
+      const program = ['--import', join(project, 'small-buffers.mjs'), join(project, file)]
       const node = [
         ...lan.launcher(host),
 

@@ -40,6 +40,11 @@ export const SESSIONS: Record<string, (shell: UserShell) => Promise<void>> = {
     expect(await shell.json('remove shop ben')).toMatchObject({ removed: 'ben' })
   },
 
+  serve: async shell => {
+    await shell.start('serve depot --name ann --servers 1').prints(/view \d+: ann/)
+    expect(await shell.json('state depot')).toHaveProperty('states')
+  },
+
   reform: async shell => {
     const [ann, ...others] = ['ann', 'ben', 'cem'].map(name => shell.start(`pipe trio --name ${name} --expect 3`))
     await ann.prints(/("voter":true.*){3}/)

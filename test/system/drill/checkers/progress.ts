@@ -1,10 +1,10 @@
 import { at, type Finding } from '../../../../src/sim/cluster/checker.js'
 import { troubledBy } from '../fault.js'
 import { type DrillHistory, memberOf } from '../history.js'
-import { membersOn } from '../layout.js'
+import { isDedicated, membersOn, serversOf } from '../layout.js'
 
 export const RECOVERY_MS = 10_000
-const FAILURE_TIMEOUT_MS = { production: 3_000, lan: 600 }
+const FAILURE_TIMEOUT_MS = { production: 3_000, lan: 600, served: 3_000 }
 const STEP_MS = 250
 /** A write or a message takes milliseconds, also on a busy machine. */
 const STALL_MS = 1_000
@@ -37,12 +37,13 @@ export function unrecovered(history: DrillHistory, healedMs: number, nowMs: numb
 export function majorityWorks(history: DrillHistory): Finding[] {
   const { layout, endMs } = history
   const boundMs = FAILURE_TIMEOUT_MS[layout.program] + RECOVERY_MS
+  const servers = serversOf(layout)
   // The first start of a group with logs waits for all servers.
   for (let fromMs = history.all('healed').at(0)?.atMs ?? endMs; fromMs + boundMs <= endMs; fromMs += STEP_MS) {
     let sides = [membersOn(layout)]
     for (const fault of history.faultsDuring(fromMs, fromMs + boundMs))
       sides = troubledBy(fault, layout).flatMap(out => sides.map(side => side.filter(name => !out.includes(name))))
-    const majority = sides.find(side => 2 * side.length > layout.members.length)
+    const majority = sides.find(side => 2 * servers.filter(name => side.includes(name)).length > servers.length)
     const idleOf = (side: string[]) => idle(history, side, fromMs, fromMs + boundMs)
     if (majority !== undefined && !sides.some(side => side.length > 0 && idleOf(side).length === 0))
       return idleOf(majority)
@@ -53,13 +54,12 @@ export function majorityWorks(history: DrillHistory): Finding[] {
 /** Without a fault, everybody works, and nobody stands still for most of the time. Absent `peers` are no fault. */
 export function* steadiness(history: DrillHistory): Generator<Finding> {
   const names = membersOn(history.layout)
-  // The members take turns at the lock.
-  const tasks = tasksOf(history, names).filter(task => task !== 'lock')
   for (const calm of history.all('calm')) {
     const endMs = calm.atMs + calm.ms
     const done = history.all('done').filter(({ atMs }) => atMs > calm.atMs && atMs < endMs)
     for (const name of names) {
-      for (const task of tasks) {
+      // The members take turns at the lock.
+      for (const task of tasksOf(history, name, names).filter(task => task !== 'lock')) {
         const times = done.filter(each => each.task === task && memberOf(each.process) === name).map(({ atMs }) => atMs)
         const gaps = [...times, endMs].map((atMs, i) => atMs - (times[i - 1] ?? calm.atMs))
         const stalledMs = Math.round(gaps.filter(ms => ms > STALL_MS).reduce((sum, ms) => sum + ms, 0))
@@ -70,15 +70,17 @@ export function* steadiness(history: DrillHistory): Generator<Finding> {
   }
 }
 
-const tasksOf = ({ layout }: DrillHistory, names: readonly string[]): string[] =>
-  layout.program === 'production' ? ['write', 'read', 'lock'] : names.map(name => `message from ${name}`)
+function tasksOf({ layout }: DrillHistory, name: string, names: readonly string[]): string[] {
+  if (layout.program === 'lan') return names.map(sender => `message from ${sender}`)
+  return isDedicated(layout, name) ? ['health check'] : ['write', 'read', 'lock']
+}
 
 /** Those of the members that have not both begun and completed each of their tasks in that time. */
 function idle(history: DrillHistory, names: readonly string[], fromMs: number, toMs: number): Finding[] {
   const done = history.all('done').filter(({ sinceMs, atMs }) => sinceMs >= fromMs && atMs <= toMs)
   return names.flatMap(name => {
     const lacks = (task: string) => !done.some(each => each.task === task && memberOf(each.process) === name)
-    const missing = tasksOf(history, names).filter(lacks)
+    const missing = tasksOf(history, name, names).filter(lacks)
     const what = `completed no ${missing.join(', no ')} between ${Math.round(fromMs)} and ${Math.round(toMs)} ms`
     return missing.length > 0 ? { process: name, what } : []
   })

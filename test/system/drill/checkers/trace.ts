@@ -4,7 +4,7 @@ import type { Finding } from '../../../../src/sim/cluster/checker.js'
 import type { TraceLine } from '../../../../src/sim/trace.js'
 import type { DrillHistory } from '../history.js'
 
-const SEATS = { production: 3, lan: 0 }
+const SEATS = { production: 3, lan: 0, served: 3 }
 
 /** The guarantees for messages and views, by the simulator's checkers. */
 export const safeTrace = (history: DrillHistory): Finding[] => check(history, 'safety')

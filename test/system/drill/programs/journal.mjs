@@ -21,9 +21,9 @@ export function record(type, fields) {
 export const note = text => record('note', { text })
 
 /** Records the calls and events of a group. The process fails if the group ends with an error. */
-export function watch(group) {
+export function watch(group, options) {
   const write = line => record('trace', { line: { ...line, t: nowMs(), data: shortened(line.data) } })
-  new Recorder(self, write, { nowMs: 0 }).attach(group)
+  new Recorder(self, write, { nowMs: 0 }, options).attach(group)
   group.on('view', ({ id, lineage, members }) => note(`view ${id} of ${lineage.slice(0, 8)}: ${members.map(placeOf)}`))
   for (const event of ['rejoining', 'excluded', 'merged', 'blocked', 'unblocked', 'quorum', 'disk'])
     group.on(event, (...args) => note(`${event} ${args.join(' ')}`))

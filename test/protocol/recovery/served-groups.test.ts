@@ -1,0 +1,169 @@
+import type { JoinOptions } from 'tutti'
+import { TopicBus } from 'tutti/bus'
+import { type ExportStream, exportTo } from 'tutti/export'
+import { leader } from 'tutti/leader'
+import { lock } from 'tutti/lock'
+import { runOnce } from 'tutti/run-once'
+import { shards } from 'tutti/shards'
+import { expect, test } from 'vitest'
+import { removeMember } from '../../../src/cli/operator/removal.js'
+import { loadRelease } from '../../../src/sim/release.js'
+import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
+import { type Application, votersIn } from '../../setup/logged-world.js'
+import { OperatedWorld } from '../../setup/operated-world.js'
+import { FULL } from '../../tier.js'
+
+const SERVER = { servers: 3, confirm: 'majority', log: { dir: 'log', checkpointBytes: 3_000 } } as const
+const WITNESS = { ...SERVER, witness: true, state: undefined }
+const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
+const REFUSAL = { code: 'ERR_TUTTI_UNSUPPORTED', message: expect.stringContaining('application code at a server') }
+
+class ServedWorld extends OperatedWorld {
+  serve(names = 'abc', options: JoinOptions = {}): Promise<Application[]> {
+    return Promise.all([...names].map(name => this.spawn(name, { ...WITNESS, ...options })))
+  }
+
+  client(name: string): Promise<Application> {
+    return this.spawn(name, { voter: false, log: undefined, state: undefined })
+  }
+
+  /** Sends 60 kB of plain messages, and returns whether the logs of these servers have stayed far smaller. */
+  async trims(sender: Application, names: string): Promise<boolean[]> {
+    for (let i = 0; i < 60; i++) await this.confirm(sender, `${i}`.padEnd(1_000))
+    const bytesOf = (name: string) =>
+      [...this.disk(name, 'log').files].reduce((sum, [file, { length }]) => sum + (file.endsWith('.log') ? length : 0), 0)
+    return [...names].map(name => bytesOf(name) < 30_000)
+  }
+}
+
+test('witnesses found a group only once they fill all seats', async () => {
+  const world = new ServedWorld()
+  const early = [world.serve('ab'), world.client('x')]
+  await world.run(4_000)
+  expect(world.waits.a.remedy).toContain('needs all 3 servers')
+  const [c] = await world.serve('c')
+  await Promise.all(early)
+  expect(votersIn(c)).toEqual(['a', 'b', 'c'])
+})
+
+test('an ordinary server that starts last is the founder', async () => {
+  const world = new ServedWorld()
+  const early = world.serve('ab')
+  await world.run(4_000)
+  const { group } = await world.spawn('c', SERVER)
+  await early
+  expect(group.view.members[0].name).toBe('c')
+})
+
+test('maps, run-once keys and retained values outlive all clients, checkpoints and a power cut', async () => {
+  const world = new ServedWorld()
+  await world.serve()
+  const x = await world.client('x')
+  const map = await world.openMap(x)
+  await world.until(lock(x.group, 'stock', () => map.set('pears', 7)))
+  await world.until(map.set('offer', 1, { ttl: 3_000 }))
+  expect(await world.until(runOnce(x.group, 'invoice'))).toBe(true)
+  await world.until(new TopicBus(x.group).publish('price', 12, { retain: true }))
+  expect(await world.trims(x, 'abc')).toEqual([true, true, true])
+  await world.until(x.group.leave())
+  await world.run(3_500)
+  world.cutPower('a', 'b', 'c')
+
+  await world.serve('bc')
+  const y = await world.client('y')
+  expect([...(await world.openMap(y))]).toEqual([['pears', 7]])
+  expect(await world.until(runOnce(y.group, 'invoice'))).toBe(false)
+  const prices = new TopicBus(y.group).subscribe('price')[Symbol.asyncIterator]()
+  expect((await world.until(prices.next())).value.data).toBe(12)
+  expect(await world.trims(y, 'bc')).toEqual([true, true])
+  expect(world.warnings).toEqual([])
+})
+
+test('a leader and shards stay while the servers restart, and move when their client crashes', async () => {
+  const world = new ServedWorld()
+  const servers = await world.serve()
+  const leases: { name: string; signal: AbortSignal }[] = []
+  const holders = () => leases.flatMap(({ name, signal }) => (signal.aborted ? [] : name)).join('')
+  for (const name of 'xy') {
+    const { group } = await world.client(name)
+    void leader(group, 'mailer', ({ signal }) => leases.push({ name, signal }))
+    void shards(group, 'jobs', 2, (_, { signal }) => leases.push({ name, signal }))
+    await world.run(2_500)
+  }
+  const { length } = leases
+  for (const { group } of servers) await world.until(group.leave()).then(() => world.serve(group.self.name))
+  expect([holders(), leases.length]).toEqual(['xxy', length])
+  world.crash('x')
+  await world.run(3_000)
+  expect(holders()).toMatch(/yyy$/)
+})
+
+test('plain messages stay while an ordinary server has a seat, even an absent one', async () => {
+  const world = new ServedWorld()
+  const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
+  const x = await world.client('x')
+  await world.until(c.group.leave())
+  expect(await world.trims(x, 'ab')).toEqual([false, false])
+  const back = await world.spawn('c', SERVER)
+  await world.run(500)
+  expect(back.texts).toHaveLength(60)
+})
+
+test('once witnesses have all seats, they discard the state that the messages have outdated', async () => {
+  const world = new ServedWorld()
+  const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
+  const x = await world.client('x')
+  await world.fill(x, 50)
+  await world.until(c.group.leave())
+  await world.serve('d')
+  expect(await world.trims(x, 'abd')).toEqual([true, true, true])
+  const { texts } = await world.spawn('e', SERVER)
+  await world.run(500)
+  expect(c.texts).toHaveLength(50)
+  expect(texts).not.toContain(c.texts[0])
+})
+
+test('a custom state and an export are refused at once, also while a server is absent', async () => {
+  const world = new ServedWorld()
+  const [a] = await world.serve()
+  await world.until(a.group.leave())
+  const { group } = await world.client('x')
+  await expect(world.until(group.replicate('visits', COUNTER), 1)).rejects.toMatchObject(REFUSAL)
+  const { ready } = exportTo(group, { name: 'audit' } as ExportStream).on('error', () => {})
+  await expect(world.until(ready, 1)).rejects.toMatchObject(REFUSAL)
+})
+
+test('an operator can remove one server of three, but not a second', async () => {
+  const world = new ServedWorld()
+  await world.serve()
+  await world.client('x')
+  const operator = await world.operator()
+  expect(await world.until(removeMember(operator, 'a', 10_000))).toEqual({ removed: 'a', how: 'left' })
+  await expect(world.until(removeMember(operator, 'b', 10_000))).rejects.toThrow('could not write without b')
+})
+
+test.runIf(FULL && hasRelease(V0_4)).each([1, 2, 3])(
+  'witnesses and a client of 0.4 take part (seed %i)',
+  async seed => {
+    const world = new ServedWorld({ seed, loss: 0.02 })
+    const { openGroup, ReplicatedMap } = await loadRelease(buildRelease(V0_4))
+    const startOld = async (name: string, options: JoinOptions) =>
+      (await world.start('orders', world.optionsOf(name, options), openGroup)).on('message', () => {})
+    const starts = [startOld('old', { voter: false }), startOld('a', WITNESS), startOld('b', WITNESS)]
+    await world.serve('c')
+    const [old, ...witnesses] = await world.until(Promise.all(starts))
+    const map = await world.until(ReplicatedMap.open<number>(old, 'stock'))
+    const x = await world.client('x')
+    for (const witness of witnesses) {
+      await world.until(witness.leave())
+      await world.until(map.increment('pears', 1))
+      await world.serve(witness.self.name)
+    }
+    expect(await world.trims(x, 'abc')).toEqual([true, true, true])
+    await world.until(old.leave())
+    await world.run(2_000)
+    world.crash('a')
+    expect(await world.trims(x, 'bc')).toEqual([true, true])
+    expect((await world.openMap(x)).get('pears')).toBe(2)
+  },
+)

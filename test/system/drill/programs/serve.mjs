@@ -1,0 +1,19 @@
+// The installed `tutti serve` with its defaults. Its only task is to pass its health check.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { note, record, watch } from './journal.mjs'
+import { repeat } from './tasks.mjs'
+
+const [name, peers] = process.argv.splice(2)
+process.argv.push('serve', 'orders', '--name', name, '--peers', peers, '--secret-file', 'secret', '--http', '7476')
+process.stdout.write = line => note(line.trim())
+
+subscribe('tutti:view', function attach({ group }) {
+  unsubscribe('tutti:view', attach)
+  watch(group, { witness: true })
+  repeat('health check', 250, async (signal, sinceMs) => {
+    const response = await fetch('http://127.0.0.1:7476/healthz', { signal })
+    if ((await response.text()) === 'ok\n') record('done', { task: 'health check', sinceMs })
+  })
+})
+
+await import('./node_modules/.bin/tutti')
