@@ -40,6 +40,17 @@ async function groupsOf(sim: Simulation, names: string, options = {}): Promise<G
   return groups
 }
 
+test('a served group takes the short path, although it has no leader', async () => {
+  const { short } = await compare(async () => {
+    const sim = new Simulation({ seed: 1 })
+    await groupsOf(sim, 'a', { witness: true, servers: 1, log: { dir: 'log' }, confirm: 'majority' })
+    const [x] = await groupsOf(sim, 'xy', { voter: false })
+    for (let i = 0; i < 20; i++) await sim.until(x.send('tick'))
+    return sim.hash
+  })
+  expect(short).toBeGreaterThan(20)
+})
+
 const seeds = (count: number) => Array.from({ length: count }, (_, i) => i + 1)
 
 describe('the short path gives the history of the long one', () => {

@@ -18,7 +18,11 @@ export class RollCall {
   readonly #probe: (rank: number) => void
   #roundFromMs = Number.NEGATIVE_INFINITY
 
-  constructor(others: readonly number[], detector: Pick<FailureDetector, 'heardAtMs' | 'watch'>, probe: (rank: number) => void) {
+  constructor(
+    others: readonly number[],
+    detector: Pick<FailureDetector, 'heardAtMs' | 'watch'>,
+    probe: (rank: number) => void,
+  ) {
     this.#others = others
     this.#detector = detector
     this.#probe = probe

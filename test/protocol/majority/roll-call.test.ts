@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
 import { type Application, namesIn } from '../../setup/logged-world.js'
-import { casesByTier, FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 /** Three servers and the clients x, y and z. */
@@ -66,7 +66,7 @@ const STALLS = [
   { stalled: 'z', ms: 8_000, changed: 'y', votersMax: 3 },
 ]
 
-test.each(casesByTier(STALLS, [0, 1]))('a join or leave in a stall stops nothing: %o (M7)', async stall => {
+test.each(SLOW ? STALLS : STALLS.slice(0, 1))('a join or leave in a stall stops nothing: %o (M7)', async stall => {
   const { stalled, ms, changed, votersMax } = stall
   const world = await Deployment.start({ votersMax })
   await world.expectUndisturbed(() => {
@@ -76,15 +76,18 @@ test.each(casesByTier(STALLS, [0, 1]))('a join or leave in a stall stops nothing
   expect(namesIn(world.apps.b).includes(changed)).toBe(changed === 'new')
 })
 
-test('an early answer does not count after another stall, and the joiner learns whom it waits for (M7)', async () => {
-  const world = await Deployment.start()
-  await world.expectUndisturbed(() => {
-    world.pause('x', 600)
-    world.at(world.nowMs + 300, () => world.pause('y', 2_300))
-    return world.spawn('new', GUEST)
-  })
-  expect(world.waits.new).toMatchObject({ reason: 'view-change', members: ['y'] })
-})
+test.runIf(SLOW)(
+  'an early answer does not count after another stall, and the joiner learns whom it waits for (M7)',
+  async () => {
+    const world = await Deployment.start()
+    await world.expectUndisturbed(() => {
+      world.pause('x', 600)
+      world.at(world.nowMs + 300, () => world.pause('y', 2_300))
+      return world.spawn('new', GUEST)
+    })
+    expect(world.waits.new).toMatchObject({ reason: 'view-change', members: ['y'] })
+  },
+)
 
 test('a distant member does not keep a joiner waiting (M7)', async () => {
   const world = await Deployment.start()

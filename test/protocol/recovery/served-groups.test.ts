@@ -31,7 +31,10 @@ class ServedWorld extends OperatedWorld {
   async trims(sender: Application, names: string): Promise<boolean[]> {
     for (let i = 0; i < 60; i++) await this.confirm(sender, `${i}`.padEnd(1_000))
     const bytesOf = (name: string) =>
-      [...this.disk(name, 'log').files].reduce((sum, [file, { length }]) => sum + (file.endsWith('.log') ? length : 0), 0)
+      [...this.disk(name, 'log').files].reduce(
+        (sum, [file, { length }]) => sum + (file.endsWith('.log') ? length : 0),
+        0,
+      )
     return [...names].map(name => bytesOf(name) < 30_000)
   }
 }

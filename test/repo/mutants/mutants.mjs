@@ -22,6 +22,7 @@ import { restoreMutants } from './restore-mutants.mjs'
 import { scalingMutants } from './scaling-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
+import { serveMutants } from './serve-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
 import { shortPathMutants } from './short-path-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
@@ -58,6 +59,7 @@ export const mutants = [
   ...machineMutants,
   ...majorityMutants,
   ...mapMutants,
+  ...serveMutants,
   ...shardMutants,
   ...callMutants,
   ...channelMutants,

@@ -9,7 +9,9 @@ process.stdout.write = line => note(line.trim())
 
 subscribe('tutti:view', function attach({ group }) {
   unsubscribe('tutti:view', attach)
-  watch(group, { witness: true })
+  // The record must begin when `join` has resolved, which is when the command adds this listener.
+  group.on('newListener', event => event === 'reset' && watch(group, { witness: true }))
+  group.on('left', () => setTimeout(process.exit, 100)) // the health checks would keep the process alive
   repeat('health check', 250, async (signal, sinceMs) => {
     const response = await fetch('http://127.0.0.1:7476/healthz', { signal })
     if ((await response.text()) === 'ok\n') record('done', { task: 'health check', sinceMs })

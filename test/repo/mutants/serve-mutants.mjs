@@ -1,0 +1,37 @@
+const SERVED = ['test/protocol/recovery/served-groups.test.ts']
+const STALLS = ['test/protocol/majority/roll-call.test.ts']
+const CHANGES = 'src/membership/agreement/requested-changes.ts'
+const ROLL_CALL = 'src/membership/agreement/roll-call.ts'
+
+const mutant = (name, tests, file, find, replace) => ({ name: `serve: ${name}`, file, find, replace, tests })
+
+/** Mistakes with dedicated servers, and with their stalled clients. */
+export const serveMutants = [
+  mutant(
+    'founds a group with too few witnesses',
+    SERVED,
+    'src/membership/discovery/witness-founding.ts',
+    'others.length + 1',
+    'others.length + 2',
+  ),
+  mutant('takes any absent seat for a witness', SERVED, 'src/wire/served.ts', '? areAbsentOnes', '? true'),
+  mutant('forgets that an absent seat is a witness', SERVED, 'src/wire/served.ts', 'isServed(before)', 'false'),
+  mutant('keeps an outdated state', SERVED, 'src/services/checkpoint/checkpointer.ts', '!draft.dropsMessages', 'true'),
+  mutant(
+    'begins a ballot without a roll call (M7)',
+    STALLS,
+    ROLL_CALL,
+    'return this.missing.length === 0',
+    'return true',
+  ),
+  mutant(
+    'counts old answers (M7)',
+    STALLS,
+    ROLL_CALL,
+    'nowMs - this.#roundFromMs > ROUND_MS_MAX',
+    'this.#roundFromMs < 0',
+  ),
+  mutant('lets a joiner wait without end (M7)', STALLS, CHANGES, 'atMs + this.#view.failureTimeoutMs', 'Infinity'),
+  mutant('lets a leave time out (M7)', STALLS, CHANGES, 'nowMs + patienceMs', 'Infinity'),
+  mutant('delays a needed voter (M7)', STALLS, CHANGES, ' || lacksVoters(this.#view)', ''),
+]
