@@ -16,6 +16,20 @@ export const logMutants = [
     tests: ['test/sim/logged-groups.test.ts'],
   },
   mutant(
+    'forgets a sync that has failed together with its write',
+    'node/open-file.ts',
+    'this.#syncError ??= sync?.error',
+    '',
+    'node/file-thread',
+  ),
+  mutant(
+    'lets the sync of one write stand for the next',
+    'node/open-file.ts',
+    'this.#isSynced = sync',
+    'this.#isSynced ||= sync',
+    'node/file-thread',
+  ),
+  mutant(
     "takes a view of a restored group for the joiner's, because their ids are equal",
     'services/transfer/log-sender.ts',
     ' && view.tag === (tag ?? view.tag)',
