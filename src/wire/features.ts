@@ -94,6 +94,9 @@ export const STORAGE = 1 << 26
  */
 export const LARGE_STATES = 1 << 27
 
+/** A view records that all its seats belong to witnesses (served.ts). */
+export const SERVED = 1 << 29
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -116,6 +119,7 @@ export const FEATURES =
   MAJORITY |
   TENURE |
   PLEDGES |
+  SERVED |
   MOVES |
   STORAGE |
   LARGE_STATES |

@@ -17,6 +17,7 @@ import type { Snapshot } from '../../types.js'
 import { fromHex } from '../../wire/bytes.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { encodeSeatId } from '../../wire/seats.js'
+import { isServed } from '../../wire/served.js'
 import { encodeView } from '../../wire/view-codec.js'
 import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import type { LogWarnings } from './warnings.js'
@@ -81,6 +82,8 @@ interface Draft {
    */
   readonly data?: Snapshot | undefined
   readonly fromSnapshot?: boolean
+  /** No state replaces the application's messages, and the one in the last checkpoint is outdated. */
+  readonly dropsMessages?: boolean
 }
 
 /** Writes the application's state, and the replicated states, to the log. */
@@ -203,8 +206,9 @@ export class Checkpointer {
       const before = await this.#last()
       const wasExplicit = before !== undefined && !before.states.stateless && !before.states.fromSnapshot
       if (this.#isExplicit || (hasState && wasExplicit)) return 'explicit'
-      if (persisted.applicationIndex > (before?.states.index ?? 0)) return hasState ? undefined : 'stateless'
-      return this.#writeIfUseful({ index: this.#deliveredIndex }, before, isPatient)
+      const dropsMessages = persisted.applicationIndex > (before?.states.index ?? 0)
+      if (dropsMessages && (hasState || !this.#isServing)) return hasState ? undefined : 'stateless'
+      return this.#writeIfUseful({ index: this.#deliveredIndex, dropsMessages }, before, isPatient)
     })
     if (outcome !== undefined) return outcome
     // Outside the queue: an application that does not read must not hold up `checkpoint`, `leave` or a transfer.
@@ -250,6 +254,12 @@ export class Checkpointer {
       this.#trimTo(before)
       return true
     })
+  }
+
+  /** Whether no server of the group has an application that could replay messages. */
+  get #isServing(): boolean {
+    const { viewTag, engine } = this.#context
+    return this.#options.witness && viewTag !== undefined && isServed(engine.view)
   }
 
   get #deliveredIndex(): number {
@@ -318,7 +328,7 @@ export class Checkpointer {
   ): Promise<boolean> {
     const { persisted } = this.#journal
     const { index } = draft
-    const isCarriedOver = draft.data === undefined && before?.states.stateless === false
+    const isCarriedOver = draft.data === undefined && !draft.dropsMessages && before?.states.stateless === false
     const { data, fromSnapshot = false } = isCarriedOver ? { ...before.states, data: applicationChunks(before) } : draft
     const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
     const { nextTurn } = this.#context

@@ -33,6 +33,7 @@ import { Pauses } from './pauses.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
+import { checkServable } from './servable.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import { StateCollector } from './state-collector.js'
 import type { WriteQueue } from './write-queue.js'
@@ -102,6 +103,7 @@ export class ReplicaManager implements Service, StateRegistry {
   async open<State, Change>(name: string, options: StateMachine<State, Change>): Promise<Replica<State, Change>> {
     checkReplicaOptions(name, options as Machine)
     this.context.lifecycle.check(options.signal)
+    if (this.log === undefined) checkServable(name, this.position.view)
     const kept = this.#open.get(name)
     if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))
       throw optionError(`this member replicates ${name} already`)

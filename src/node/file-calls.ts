@@ -1,0 +1,74 @@
+import type { Stats } from 'node:fs'
+import fs, { type FileHandle } from 'node:fs/promises'
+
+/** The part of `fs.Stats` that can pass between threads. */
+type Status = Pick<Stats, 'mode' | 'size'>
+
+/** Functions of `node:fs` whose arguments and results are small. */
+export interface PlainCalls {
+  open(path: string, flags: number): number
+  close(fd: number): void
+  ftruncate(fd: number, bytes: number): void
+  fdatasync(fd: number): void
+  fsync(fd: number): void
+  fstat(fd: number): Status
+  stat(path: string): Status
+  lstat(path: string): Status
+  readdir(path: string): string[]
+  mkdir(path: string, options: { recursive: true }): void
+  rename(from: string, to: string): void
+  unlink(path: string): void
+}
+
+export interface WriteOutcome {
+  readonly bytes: number
+  /** Present if the file was synced after the write. */
+  readonly sync?: { readonly error: Error | undefined }
+}
+
+/** Makes system calls on files outside the event loop. Like those, `read` and `write` may do only a part. */
+export interface FileCalls {
+  call<Name extends keyof PlainCalls>(
+    name: Name,
+    ...args: Parameters<PlainCalls[Name]>
+  ): Promise<ReturnType<PlainCalls[Name]>>
+  read(fd: number, into: Uint8Array, at: number): Promise<number>
+  /** @param maySync  sync the file too, if all pieces were written and that saves a trip */
+  write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<WriteOutcome>
+  /** No call may follow. */
+  end(): Promise<void>
+}
+
+/** Node's permission model, which also refuses threads, lets a program sync only through a handle. */
+const handles = new Map<number, FileHandle>()
+
+function handleOf(fd: number): FileHandle {
+  const handle = handles.get(fd)
+  if (handle === undefined) throw new Error('the file is closed')
+  return handle
+}
+
+const HANDLE_CALLS = {
+  async open(path: string, flags: number): Promise<number> {
+    const handle = await fs.open(path, flags)
+    handles.set(handle.fd, handle)
+    return handle.fd
+  },
+  close(fd: number): Promise<void> {
+    const handle = handleOf(fd)
+    handles.delete(fd)
+    return handle.close()
+  },
+  ftruncate: (fd: number, bytes: number) => handleOf(fd).truncate(bytes),
+  fdatasync: (fd: number) => handleOf(fd).datasync(),
+  fsync: (fd: number) => handleOf(fd).sync(),
+  fstat: (fd: number) => handleOf(fd).stat(),
+}
+
+/** Uses Node's thread pool, where calls wait behind the application's jobs. */
+export const POOL_CALLS: FileCalls = {
+  call: async (name, ...args) => Reflect.get(name in HANDLE_CALLS ? HANDLE_CALLS : fs, name as string)(...args),
+  read: async (fd, into, at) => (await handleOf(fd).read(into, 0, into.length, at)).bytesRead,
+  write: async (fd, pieces, at) => ({ bytes: (await handleOf(fd).writev(pieces, at)).bytesWritten }),
+  end: async () => {},
+}
