@@ -13,6 +13,8 @@ const ENVELOPE_BYTES = 4
 const GRACE_MS = 80
 /** How long an endpoint counts as alive after its last packet. */
 const HEARD_MS = 3_000
+/** The process at a listed port may be a client without a view. So a member that stays alone looks behind it this often. */
+const BEHIND_MS = 1_000
 const SEARCHES_PER_SECOND_MAX = 16
 /** Between two full searches, an observer asks only the endpoints that have answered. */
 const OBSERVER_SEARCH_MS = 10_000
@@ -47,6 +49,7 @@ export class PeerSearch {
   #startMs: number | undefined
   #periodEndMs = 0
   #searches = 0
+  #behindAtMs: number | undefined
   /** For the copies to other hosts, which may be switched off. They take turns, beginning with `#turn`. */
   readonly #ration = new Ration()
   #turn = 0
@@ -62,6 +65,7 @@ export class PeerSearch {
     const before = this.#candidates
     this.#candidates = new Map()
     this.#members = members
+    if (!this.isAlone) this.#behindAtMs = undefined
     this.#ranges = peers.map(({ address, port: first }) =>
       portRange(first).map(port => {
         const key = keyOf({ address, port })
@@ -87,16 +91,17 @@ export class PeerSearch {
     writeU16(envelope, 0, ENVELOPE_MAGIC)
     envelope.set(packet, ENVELOPE_BYTES)
     const first = this.#turn
+    const looksBehind = this.#looksBehind(nowMs)
+    const isHeard = ({ heardAtMs }: Candidate): boolean => this.isAlone && nowMs - heardAtMs < HEARD_MS
     for (let i = 0; i < this.#ranges.length; i++) {
       const turn = (first + i) % this.#ranges.length
       const [peer, ...rest] = this.#ranges[turn]
-      if (!isSurvey && !this.#isSought(peer, nowMs)) continue
-      if (!isSurvey && hostOf(peer.address) !== hostOf(this.#own.address) && !isLoopback(peer.address)) {
-        if (!this.#ration.admit(rest.length, envelope.length, nowMs)) continue
-        this.#turn = turn + 1
-      }
+      const isWhole =
+        isSurvey ||
+        (looksBehind && isHeard(peer)) ||
+        (this.#isSought(peer, nowMs) && this.#admit(turn, envelope.length, nowMs))
       writeU16(envelope, 2, peer.port)
-      for (const to of rest) {
+      for (const to of isWhole ? rest : rest.filter(isHeard)) {
         if (isSurvey && this.#searches > 1 && nowMs - to.heardAtMs > OBSERVER_SEARCH_MS) continue
         if (!isSame(to, this.#own) && !this.#isMember(to)) send(to, envelope)
       }
@@ -105,13 +110,31 @@ export class PeerSearch {
 
   /** Returns the datagram without its envelope, or undefined if it is meant for a member with another `port`. */
   receive(datagram: Uint8Array, from: Endpoint, now: () => number, handler?: NetworkHandler): Uint8Array | undefined {
-    if (datagram.length >= ENVELOPE_BYTES + HEADER_BYTES && readU16(datagram, 0) === ENVELOPE_MAGIC)
-      return readU16(datagram, 2) === this.#listedPort ? datagram.subarray(ENVELOPE_BYTES) : undefined
-    if (this.isAlone && groupTagOf(datagram, 0) === this.#groupTag) {
+    const isEnvelope = datagram.length >= ENVELOPE_BYTES + HEADER_BYTES && readU16(datagram, 0) === ENVELOPE_MAGIC
+    if (isEnvelope && readU16(datagram, 2) !== this.#listedPort) return undefined
+    const packets = isEnvelope ? datagram.subarray(ENVELOPE_BYTES) : datagram
+    if (this.isAlone && groupTagOf(packets, 0) === this.#groupTag) {
       const candidate = this.#candidates.get(keyOf(from))
-      if (candidate !== undefined && handler?.isAuthentic?.(datagram) !== false) candidate.heardAtMs = now()
+      if (candidate !== undefined && handler?.isAuthentic?.(packets) !== false) candidate.heardAtMs = now()
     }
-    return datagram
+    return packets
+  }
+
+  #looksBehind(nowMs: number): boolean {
+    if (!this.isAlone) return false
+    this.#behindAtMs ??= nowMs + BEHIND_MS
+    if (nowMs < this.#behindAtMs) return false
+    this.#behindAtMs = nowMs + BEHIND_MS
+    return true
+  }
+
+  /** Whether the ration allows copies to the whole of that range. */
+  #admit(turn: number, bytes: number, nowMs: number): boolean {
+    const [{ address }, ...rest] = this.#ranges[turn]
+    if (hostOf(address) === hostOf(this.#own.address) || isLoopback(address)) return true
+    if (!this.#ration.admit(rest.length, bytes, nowMs)) return false
+    this.#turn = turn + 1
+    return true
   }
 
   #isSought(peer: Candidate, nowMs: number): boolean {

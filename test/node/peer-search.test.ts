@@ -80,13 +80,22 @@ describe('the search of another host', () => {
     return { search, portsAt }
   }
 
-  test('runs only while the listed port is silent', () => {
+  test('pauses when the listed port answers', () => {
     const { search, portsAt } = open('any')
     expect(portsAt(0)).toEqual([])
     expect(portsAt(100)).toEqual(Array.from({ length: 15 }, (_, i) => 7476 + i))
     search.receive(packet, peer, () => 100)
     expect(portsAt(200)).toEqual([])
     expect(portsAt(4_000)).toHaveLength(15)
+  })
+
+  test('finds a server behind a client that has the listed port, and stays in touch with it', () => {
+    const { search, portsAt } = open('any')
+    portsAt(0)
+    search.receive(packet, peer, () => 50)
+    expect([900, 1_000, 1_100].map(nowMs => portsAt(nowMs).length)).toEqual([0, 15, 0])
+    search.search(packet, 2_000, (to, envelope) => to.port === 7477 && search.receive(envelope, to, () => 2_000))
+    expect(portsAt(2_100)).toEqual([7477])
   })
 
   test('spares a host with a member of the view', () => {
