@@ -13,7 +13,7 @@ const ENVELOPE_BYTES = 4
 const GRACE_MS = 80
 /** How long an endpoint counts as alive after its last packet. */
 const HEARD_MS = 3_000
-/** The process at a listed port may be a client without a view. So a member that stays alone looks behind it this often. */
+/** A client without a view may have a listed port. So a member that stays alone looks behind it this often. */
 const BEHIND_MS = 1_000
 const SEARCHES_PER_SECOND_MAX = 16
 /** Between two full searches, an observer asks only the endpoints that have answered. */

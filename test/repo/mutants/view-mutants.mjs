@@ -488,7 +488,7 @@ export const viewMutants = [
   {
     name: 'lets a witness found a group',
     file: 'src/membership/discovery/discovery.ts',
-    find: 'profile.role === undefined ?',
+    find: 'mayFound ?',
     replace: 'profile ?',
     tests: ['test/protocol/scenarios/roles.test.ts'],
   },
