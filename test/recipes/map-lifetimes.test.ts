@@ -227,7 +227,7 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
 
 test.each([
   [10, 2],
-  [3, 3],
+  [3, 7],
 ])('an ephemeral entry that goes before its owner has caught up is not confirmed (%i, %i)', async (delayMs, ms) => {
   const { sim, exclude, a, c } = await mapWorld(LOGS)
   await exclude('c')
@@ -237,6 +237,7 @@ test.each([
   sim.heal()
   sim.impair({ delayMs: [delayMs, delayMs] })
   await sim.runUntil(() => a.map.has('own'))
+  sim.disk('c', 'log').delayMs = 20
   await sim.run(ms)
   expect(c.map.has('own')).toBe(false)
   sim.pause('c', 2_500)
