@@ -116,7 +116,7 @@ test('once witnesses have all seats, they discard the state that the messages ha
   const world = new ServedWorld()
   const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
   const x = await world.client('x')
-  await world.fill(x, 50)
+  for (let i = 0; i < 50; i++) await world.confirm(x, `early ${i}`.padEnd(200))
   await world.until(c.group.leave())
   await world.serve('d')
   expect(await world.trims(x, 'abd')).toEqual([true, true, true])
