@@ -15,6 +15,17 @@ test.runIf(SLOW).each(casesByTier([true, false], [1]))(
   },
 )
 
+test.runIf(FULL)('served groups recover', { timeout: SEEDS * 600_000 }, async () => {
+  const workload = outagesWorkload({ logs: true, servers: 3, confirm: 'majority', congested: false })
+  let served = 0
+  for (let seed = 1; seed <= 40 * SEEDS && served < SEEDS; seed++) {
+    const { violations, figures } = await workload.run(seed)
+    expect(violations).toEqual([])
+    served += figures['runs with only witnesses as servers']
+  }
+  expect(served).toBe(SEEDS)
+})
+
 describe.runIf(FULL && hasRelease(V0_2))('with members of 0.2', () => {
   test('groups recover during an upgrade, and when an older joiner switches seats off', {
     timeout: 600_000,
