@@ -237,7 +237,7 @@ test.each([
   sim.heal()
   sim.impair({ delayMs: [delayMs, delayMs] })
   await sim.runUntil(() => a.map.has('own'))
-  sim.disk('c', 'log').delayMs = 20
+  sim.disk('c', 'log').delayMs = 3_000
   await sim.run(ms)
   expect(c.map.has('own')).toBe(false)
   sim.pause('c', 2_500)
