@@ -78,6 +78,17 @@ export class Surveys extends SurveyProtocol {
     }
   }
 
+  /** A damaged log is replaced only once a majority has answered. */
+  protected override get wantsVoters(): boolean {
+    return this.#engine.diskFault === 'damaged'
+  }
+
+  protected override get otherVoters(): readonly Peer[] {
+    const { status, self } = this.#engine
+    const members = status.hasView ? this.#engine.view.members : []
+    return members.filter(({ voter, incarnation }) => voter && incarnation !== self.incarnation)
+  }
+
   #place(nowMs: number): MemberReport['place'] {
     const { status, self } = this.#engine
     if (!status.hasView) return null

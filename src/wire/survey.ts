@@ -19,6 +19,8 @@ import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
+import type { Peer } from './view-codec.js'
+import { identityOf } from './view-codec.js'
 
 /** By number on the wire. */
 const STARTS: readonly ViewCause['start'][] = [null, 'founded', 'continued']
@@ -56,6 +58,7 @@ const COUNTERS: readonly ReportedCounter[] = [
 const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
 /** Header, nonce, and the tags and lengths of the message and its padding. */
 const REQUEST_BYTES = HEADER_BYTES + 15
+const FLAG_BYTES = 2
 /** Tag and length of the message. */
 const WRAPPER_BYTES = 5
 /** Tag and length of a name. */
@@ -83,10 +86,12 @@ export class Surveyor {
   }
 
   /** @param packetBytes  the size of the request, and so of the longest answer */
-  request(packetBytes = CONTROL_BYTES_MAX): ControlBody {
+  request(packetBytes = CONTROL_BYTES_MAX, wantsVoters = false): ControlBody {
     this.#nonce = this.#random()
-    const padding = new Uint8Array(Math.min(packetBytes, CONTROL_BYTES_MAX) - REQUEST_BYTES)
-    return { survey: { nonce: this.#nonce, padding } }
+    const padding = new Uint8Array(
+      Math.min(packetBytes, CONTROL_BYTES_MAX) - REQUEST_BYTES - (wantsVoters ? FLAG_BYTES : 0),
+    )
+    return { survey: { nonce: this.#nonce, padding, ...(wantsVoters && { wantsVoters }) } }
   }
 
   /** Returns undefined if the answer is malformed, or does not answer the last request. */
@@ -102,7 +107,12 @@ export function reportedCounters(counters: { readonly [name in ReportedCounter]?
 }
 
 /** @param bytesMax  size of the longest packet. The report has as many names as fit into it */
-export function encodeReport(report: MemberReport, nonce: number, bytesMax: number): ControlBody {
+export function encodeReport(
+  report: MemberReport,
+  nonce: number,
+  bytesMax: number,
+  voters: readonly Peer[] = [],
+): ControlBody {
   const { name, incarnation, version, voter, atMs, place, waiting, sending, laggards, counters } = report
   const surveyed: tutti.Surveyed.$Properties = {
     nonce,
@@ -144,6 +154,12 @@ export function encodeReport(report: MemberReport, nonce: number, bytesMax: numb
     room -= SEAT_OVERHEAD_BYTES + tutti.ReportedSeat.encode(seat).finish().length
     return room >= 0
   })
+  surveyed.voters = voters
+    .map(voter => ({ ...identityOf(voter), meta: undefined }))
+    .filter(voter => {
+      room -= SEAT_OVERHEAD_BYTES + tutti.Identity.encode(voter).finish().length
+      return room >= 0
+    })
   surveyed.members = fitting(place?.next.slice(0, NAMES_BEFORE_META))
   const needed = META_OVERHEAD_BYTES + metaBytes(report.meta)
   if (report.meta !== undefined && needed <= room) {

@@ -1,12 +1,12 @@
 // The snapshot of a replicated state is a packed list of the parts that its machine has returned.
 
 import { createHash } from 'node:crypto'
-import { types } from 'node:util'
 import { allocate } from '../../byzantine/block.js'
 import { packState, STATE } from '../msgpack/index.js'
 import { ValueReader } from '../msgpack/reader.js'
 import { atOnce } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
+import { CustomMachine } from '../replica/custom-machine.js'
 import type { Machine } from '../replica/options.js'
 import { decoderOf, snapshotOf, type TreeEncoding } from '../replica/snapshot.js'
 import type { Steps } from './scheduler.js'
@@ -24,7 +24,7 @@ export const BYZANTINE_ENCODING: TreeEncoding = { readers: 'a Byzantine group', 
 export function partsOf(machine: Machine, state: unknown): Iterable<Uint8Array> {
   const parts = atOnce(snapshotOf(machine, { state }, { tree: BYZANTINE_ENCODING })).chunks
   // These parts may read the state itself, or share memory with it.
-  const isVolatile = Array.isArray(parts) || types.isGeneratorFunction(machine.snapshot)
+  const isVolatile = Array.isArray(parts) || (machine instanceof CustomMachine && machine.hasGenerator)
   return isVolatile ? Array.from(parts, part => new Uint8Array(part)) : parts
 }
 

@@ -51,6 +51,11 @@ export class CustomMachine implements Machine {
     return snapshot && (state => this.#scope.generating(snapshot(state)))
   }
 
+  /** Whether the application's `snapshot` is a generator function. */
+  get hasGenerator(): boolean {
+    return types.isGeneratorFunction(this.#options.snapshot)
+  }
+
   get restore(): Machine['restore'] {
     return this.#scope.methodsOf(this.#options, 'restore').restore
   }

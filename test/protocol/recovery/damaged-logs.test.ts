@@ -232,6 +232,16 @@ describe('in a running server', () => {
   })
 })
 
+test('a damaged log is replaced although its server knows the address of only one other', async () => {
+  const world = worldWith([{ name: 'a', file: lastCheckpointOf('a'), how: Object.keys(DAMAGES)[0] }])
+  await Promise.all([...'bc'].map(name => world.spawn(name)))
+  const mend = world.cut('a', 'c', { multicastOnly: true })
+  const joining = world.spawn('a')
+  await world.runUntil(() => codesOf(world).some(code => code.includes('TUTTI_LOG_REPLACED')), 5_000)
+  mend()
+  expect((await world.openMap(await joining)).size).toBe(WRITES)
+})
+
 describe('a copy of a log', () => {
   async function copied() {
     const world = new MajorityWorld()
