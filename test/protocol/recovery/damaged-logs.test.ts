@@ -233,7 +233,7 @@ describe('in a running server', () => {
 })
 
 test('a damaged log is replaced although its server knows the address of only one other', async () => {
-  const world = worldWith([{ name: 'a', file: lastCheckpointOf('a'), how: Object.keys(DAMAGES)[0] }])
+  const world = worldWith([{ name: 'a', file: lastCheckpointOf('a'), how: 'corrupted' }])
   await Promise.all([...'bc'].map(name => world.spawn(name)))
   const mend = world.cut('a', 'c', { multicastOnly: true })
   const joining = world.spawn('a')
