@@ -228,10 +228,13 @@ export class ReplicaLog {
 
   /** Visits the changes of a state after index `after`. Returns false if they do not bring such a copy up to date. */
   replay(name: string, after: number, upTo: number, apply: (change: EncodedChange) => void): Promise<boolean> {
-    return this.#read(async () => {
-      if (after < this.#journal.persisted.trimmedIndex) return false
+    return this.#read(async checkpoint => {
+      const { trimmedIndex } = this.#journal.persisted
+      const savedIndex = savedReplicas(checkpoint).get(name)?.index ?? Number.POSITIVE_INFINITY
+      // The trimmed records matter only if they had changes of this state.
+      if (after < trimmedIndex && after < savedIndex) return false
       let isRestarted = false
-      await this.#scan(this.#journal.recordOf(after) + 1, upTo, event => {
+      await this.#scan(this.#journal.recordOf(Math.max(after, trimmedIndex)) + 1, upTo, event => {
         if (event.name !== name || event.index <= after || isRestarted) return
         if (event.kind === 'change') apply(event.change)
         else isRestarted = true

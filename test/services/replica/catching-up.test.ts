@@ -52,6 +52,15 @@ describe('after an exclusion', () => {
     expect([c.state, counts.snapshots]).toEqual([a.state, 1])
   })
 
+  test('a copy stays if the trimmed records had no changes of it', async () => {
+    const { sim, a, c, groups, counts, exclude, checkpoint } = await running()
+    const channel = groups.a.channel('news', { receive: false })
+    for (const text of 'xyz')
+      await sim.until(channel.send(text, { safe: true }).then(() => sim.sleep(100))).then(() => checkpoint())
+    await exclude(() => sim.until(a.send(2)))
+    expect([c.state, counts.snapshots]).toEqual([a.state, 0])
+  })
+
   test('a map reports each missed write once, and its ephemeral entries return', async () => {
     const { sim, exclude, mapAt } = await running()
     const [a, c] = [await mapAt('a'), await mapAt('c')]
