@@ -4,7 +4,7 @@ import { Fifo } from '../../runtime/fifo.js'
 import { TURN_STEPS } from '../../runtime/turn-budget.js'
 import type { Slices } from '../msgpack/slices.js'
 import { stepsOf } from './machine.js'
-import type { Pace } from './pauses.js'
+import type { Pace } from './pause-announcer.js'
 
 /** The share of a turn's budget that one slice takes. */
 const SLICE_STEPS = TURN_STEPS / 8

@@ -22,7 +22,7 @@ import {
 } from './machine.js'
 import type { ChangeOrigin, Machine } from './options.js'
 import { FOLLOWS, NeedsHolder } from './options.js'
-import type { Pace } from './pauses.js'
+import type { Pace } from './pause-announcer.js'
 import type { ReplicaLog } from './replica-log.js'
 import { restore, type StateSnapshot, snapshotOf } from './snapshot.js'
 import { IncomingSnapshot, wholeBytesMax } from './snapshot-exchange.js'
@@ -58,7 +58,7 @@ export interface SequencePosition {
 }
 
 /** What all copies of a member share. */
-export interface CopyHost {
+export interface CopySetting {
   readonly context: MemberContext
   readonly channel: ServiceChannel
   readonly log: ReplicaLog | undefined
@@ -107,7 +107,7 @@ export class Copy {
   version: Version | null = null
   /** Rises whenever the state continues without changes that may have been confirmed. */
   losses = 0
-  readonly #host: CopyHost
+  readonly #host: CopySetting
   /** Undefined for the states that must keep in step with views or messages, as maps with ephemeral entries do. */
   readonly #hold: ChangeHold | undefined
   readonly #context: MemberContext
@@ -133,7 +133,7 @@ export class Copy {
   /** About how long reading all of a custom state takes: as long as the last time, plus its changes since then. */
   #readMs = 0
 
-  constructor(name: string, id: number, machine: Machine, host: CopyHost, listener: CopyListener) {
+  constructor(name: string, id: number, machine: Machine, host: CopySetting, listener: CopyListener) {
     const { context, position, log, hold } = host
     this.name = name
     this.id = id

@@ -26,7 +26,7 @@ export class Loads {
   readonly #clock: ClockPort
   /** By incarnation. */
   readonly #loads = new Map<string, Load>()
-  /** By incarnation: the patience for which a member has asked in this view. See `Pauses`. */
+  /** By incarnation: the patience for which a member has asked in this view. See `PauseAnnouncer`. */
   readonly #pausesMs = new Map<string, number>()
   /** Incarnations of the members that keep the log of the group. */
   #loggers: ReadonlySet<string> = new Set()

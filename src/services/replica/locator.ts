@@ -1,6 +1,6 @@
 import type { Member } from '../../types.js'
 import type { Durability } from '../durability.js'
-import type { Copy, CopyHost } from './copy.js'
+import type { Copy, CopySetting } from './copy.js'
 import type { Loads } from './loads.js'
 import type { SnapshotSender } from './snapshot-exchange.js'
 import type { Version } from './version.js'
@@ -30,7 +30,7 @@ export interface Locator {
 }
 
 /** The replicated states of a member, as its locators and write queues see them. */
-export interface LocalStates extends CopyHost {
+export interface LocalStates extends CopySetting {
   readonly durability: Durability
   readonly loads: Loads
   readonly sender: SnapshotSender

@@ -28,8 +28,8 @@ import { NoticeStream } from './notice-stream.js'
 import { OpenState, type StateRegistry } from './open-state.js'
 import { checkReplicaOptions } from './option-checks.js'
 import type { ChangeOptions, Machine, StateMachine } from './options.js'
-import type { Pace } from './pauses.js'
-import { Pauses } from './pauses.js'
+import type { Pace } from './pause-announcer.js'
+import { PauseAnnouncer } from './pause-announcer.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
@@ -90,7 +90,7 @@ export class ReplicaManager implements Service, StateRegistry {
     this.context = context
     this.sender = new SnapshotSender(channel, context)
     this.loads = new Loads(context.clock)
-    this.pace = { budget: context.budget, pauses: new Pauses(channel, context) }
+    this.pace = { budget: context.budget, pauses: new PauseAnnouncer(channel, context) }
     this.hold = new ChangeHold(this.pace, context.options.heldBytesMax)
     this.log = context.journal && new ReplicaLog(context.journal, context, this.pace)
     this.#notices = new NoticeStream(channel, error => this.close(error))

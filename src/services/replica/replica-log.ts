@@ -27,7 +27,7 @@ import { type ChangeFaults, type EncodedChange, stepsOf } from './machine.js'
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
 import type { Machine } from './options.js'
 import { FOLLOWS, NeedsHolder } from './options.js'
-import type { Pace } from './pauses.js'
+import type { Pace } from './pause-announcer.js'
 import { isRequest } from './request.js'
 import { featuresNeededBy } from './snapshot.js'
 import type { LoggedState } from './state-builder.js'
@@ -136,7 +136,7 @@ export class ReplicaLog {
     return at < 0 ? undefined : index <= (views[at + 1]?.index ?? index)
   }
 
-  /** Whether `loadBesideHolder` is worth a try: this process continues an earlier one's log, and has removed nothing. */
+  /** Whether `loadBesideHolder` may work: this process continues an earlier one's log, and has removed nothing. */
   get isContinued(): boolean {
     const { persisted } = this.#journal
     const isWhole = persisted === this.#found?.persisted && persisted.lastCut === this.#found.lastCut

@@ -15,7 +15,7 @@ import type { Slices } from '../msgpack/slices.js'
 import { CustomMachine } from './custom-machine.js'
 import { type StateContent, stepsOf } from './machine.js'
 import type { Machine, SnapshotDecoder } from './options.js'
-import type { Pace } from './pauses.js'
+import type { Pace } from './pause-announcer.js'
 import { ResultTable } from './result-table.js'
 
 /** Neither MessagePack nor UTF-8 begins like this. */

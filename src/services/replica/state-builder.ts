@@ -3,7 +3,7 @@ import { readSaved } from './carried-state.js'
 import type { LoggedEvent } from './machine.js'
 import { applyChange, type ChangeFaults, type EncodedChange, type IndexedState, stepsOf } from './machine.js'
 import type { Machine } from './options.js'
-import type { Pace } from './pauses.js'
+import type { Pace } from './pause-announcer.js'
 import { restore } from './snapshot.js'
 
 export interface LoggedState extends IndexedState {

@@ -22,14 +22,14 @@ interface Pause {
 /** What keeps long work on a state from getting its member excluded. */
 export interface Pace {
   readonly budget: TurnBudget
-  readonly pauses: Pauses
+  readonly pauses: PauseAnnouncer
 }
 
 /**
  * Asks the others for patience during work with a step that cannot be divided, such as the application's `snapshot`, or
  * listing the keys of a huge object. `Loads` grants it.
  */
-export class Pauses {
+export class PauseAnnouncer {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #current = new Set<{ readonly patienceMs: number }>()

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { ObjectSummary, SummaryResult } from '../services/msgpack/graph-summary.js'
+import type { ObjectSummary, SummaryResult } from './graph-summary.js'
 
 /** A longer description of an object is replaced by its hash. */
 const TEXT_LENGTH_MAX = 256
