@@ -58,6 +58,7 @@ export class Journal {
   #waitingForDiskSpace: (() => void)[] | null = null
   /** By index of a message, in ascending order. */
   readonly #undelivered: Awaited[] = []
+  #lastVote: { readonly number: number; readonly entry: LogEntry } | undefined
   #state = COMPLETE
   readonly #heldBytesMax: number
   #failure: TuttiError | undefined
@@ -104,6 +105,7 @@ export class Journal {
   #open(port: LogPort, persisted: PersistentState): void {
     const host = this.#host
     this.#port = port
+    this.#lastVote = undefined
     this.#persisted = persisted
     this.#written = this.#synced = port.last
     persisted.records.mark()
@@ -230,11 +232,16 @@ export class Journal {
     this.#add(records)
     for (const { vote } of pendingVotes) this.#fitFormat(vote?.value)
     // Votes do not wait for the log of another member, which may never arrive.
-    this.append(
-      pendingVotes.map(vote => voteRecord(vote, own())),
-      true,
-    )
+    if (pendingVotes.length > 0) this.#appendVotes(pendingVotes.map(vote => voteRecord(vote, own())))
     for (const { act } of pendingVotes) this.whenSynced(act)
+  }
+
+  /** A proposer repeats its request while a slow disk syncs the vote. Writing each repetition would keep it busy. */
+  #appendVotes(votes: readonly LogEntry[]): void {
+    const last = this.#lastVote?.number === this.last ? this.#lastVote.entry : undefined
+    if (last !== undefined && votes.every(({ body }) => Buffer.compare(body[0], last.body[0]) === 0)) return
+    this.append(votes, true)
+    this.#lastVote = { number: this.last, entry: votes.at(-1)! }
   }
 
   #fitFormat(view: AgreedView | null | undefined): void {

@@ -57,3 +57,19 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     expect(members[1].texts).toEqual(['confirmed', 'unconfirmed', 'next'])
   })
 })
+
+test('a slow disk gets a vote once, however often the proposer asks for it', async () => {
+  const world = new SeatedWorld()
+  await world.found()
+  await world.run(2_000)
+  const disk = world.disk('b', 'log')
+  const bytes = () => [...disk.files.values()].reduce((sum, { length }) => sum + length, 0)
+  disk.syncDelayMs = 1_000
+  const joining = world.spawn('d')
+  await world.run(500)
+  const before = bytes()
+  await world.run(400)
+  expect(bytes()).toBe(before)
+  disk.syncDelayMs = 0
+  await joining
+})
