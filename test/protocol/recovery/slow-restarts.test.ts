@@ -62,14 +62,14 @@ test('a slow disk gets a vote once, however often the proposer asks for it', asy
   const world = new SeatedWorld()
   await world.found()
   await world.run(2_000)
-  const disk = world.disk('b', 'log')
-  const bytes = () => [...disk.files.values()].reduce((sum, { length }) => sum + length, 0)
-  disk.syncDelayMs = 1_000
+  const disks = NAMES.map(name => world.disk(name, 'log'))
+  const bytes = () => disks.flatMap(({ files }) => [...files.values()]).reduce((sum, { length }) => sum + length, 0)
+  for (const disk of disks) disk.syncDelayMs = 1_000
   const joining = world.spawn('d')
-  await world.run(500)
+  await world.run(100)
   const before = bytes()
   await world.run(400)
   expect(bytes()).toBe(before)
-  disk.syncDelayMs = 0
+  for (const disk of disks) disk.syncDelayMs = 0
   await joining
 })
