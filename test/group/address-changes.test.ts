@@ -1,4 +1,5 @@
 import { ReplicatedMap } from 'tutti/map'
+import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
 import { fromHex } from '../../src/wire/bytes.js'
@@ -107,4 +108,20 @@ test.runIf(FULL && hasRelease(V0_4))('beside a member of 0.4, one that moves rej
   await world.runUntil(() => world.logs.b.includes('excluded'), 100)
   await world.untilOne(...'abc')
   expect(world.check()).toEqual([])
+})
+
+test('with peers, a member that has moved learns of its exclusion without reaching the coordinator', async () => {
+  const sim = new Simulation({ seed: 1, multicast: false })
+  const groups = []
+  for (const name of 'abc') groups.push(await sim.join('moves', { name, peers: '10.0.0.1' }))
+  await sim.run(2_000)
+  const mend = sim.partition(['c'])
+  await sim.runUntil(() => groups[0].view.members.length === 2)
+  await sim.run(1_000)
+  sim.cut('c', 'a')
+  sim.cut('a', 'c')
+  sim.move('c')
+  mend()
+  await sim.run(1_000)
+  expect(groups[2].stats().exclusions).toBe(1)
 })

@@ -179,6 +179,9 @@ export class Beacons {
     if (theirs === ours) {
       const step = this.#rivals.onBeacon(leasedEra(watch, nowMs), beacon.era ?? undefined, nowMs)
       if (step !== undefined) return step === 'stop' ? step : this.#mayReport(nowMs) ? 'rival' : 'ignore'
+      // A log that has lost its end can restart the group's first view, whose id and quorum then mean nothing.
+      if (logged && isProvisional(watch) && beacon.forks !== PROVISIONAL_FORKS)
+        return this.#isLeftBehind(false, nowMs) ? 'excluded' : 'ignore'
       // Only a later view counts. In the same view another member may have a quorum that needs this one: 1. This member
       // gives up its incarnation. 2. The quorum of the view is gone.
       return (beacon.view ?? 0) > id && this.#isLeftBehind(watch.hasQuorum, nowMs) ? 'excluded' : 'ignore'

@@ -156,7 +156,7 @@ export class Discovery {
       nowMs,
     )
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
-    if (past === 'given up') this.#groupRestart.onGroupFound(nowMs)
+    if (past === 'given up' || (wasExcluded && this.hasBlankLog)) this.#groupRestart.onGroupFound(nowMs)
   }
 
   /** Whether this member's log has views, but counts as empty. */

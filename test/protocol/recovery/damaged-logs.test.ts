@@ -242,6 +242,25 @@ test('a damaged log is replaced although its server knows the address of only on
   expect((await world.openMap(await joining)).size).toBe(WRITES)
 })
 
+test('a founder whose log has lost all but its first start rejoins, although it has restarted alone', async () => {
+  const world = new MajorityWorld()
+  const founding = world.spawn('a')
+  await world.run(2_000)
+  const early = filesOf(world, 'a')
+  const [, b] = await Promise.all([founding, world.spawn('b'), world.spawn('c')])
+  await world.confirm(b, 'one')
+  world.crash('a')
+  for (const file of filesOf(world, 'a').keys()) replaceFile(world.disk('a', 'log'), file, early.get(file))
+  world.partition(['a'])
+  const joining = world.spawn('a')
+  await world.run(5_000)
+  world.heal()
+  await world.until(joining, 8_000)
+  await world.confirm(b, 'two')
+  world.cutPower('a', 'b', 'c')
+  for (const { texts } of await world.restart('a', 'b')) expect(texts).toEqual(['one', 'two'])
+})
+
 describe('a copy of a log', () => {
   async function copied() {
     const world = new MajorityWorld()

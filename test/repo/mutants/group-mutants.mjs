@@ -220,7 +220,7 @@ export const groupMutants = [
   {
     name: 'restarts the lineage that it has given up',
     file: 'src/membership/discovery/discovery.ts',
-    find: "if (past === 'given up') this.#groupRestart.onGroupFound(nowMs)",
+    find: "past === 'given up' || ",
     replace: '',
     tests: ['test/protocol/recovery/rules.test.ts'],
   },
