@@ -346,6 +346,11 @@ export class FaultInjector<Own extends string = never> {
     const dir = cluster.logOf(host)
     cluster.heal()
     if (dir === undefined || !(await settle()) || cluster.process(host)!.lacks('storage')) return
+    // A log heals only beside a majority with working disks, and a workload may have broken another one.
+    const disks = cluster.hosts.flatMap(each =>
+      cluster.logOf(each) ? cluster.sim.disk(each, cluster.logOf(each)!) : [],
+    )
+    if (disks.some(({ bytesMax, failing }) => bytesMax < Infinity || failing !== undefined)) return
     await this.#plan.work(2)
     cluster.crash([host])
     const disk = cluster.sim.disk(host, dir)
