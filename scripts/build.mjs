@@ -45,6 +45,8 @@ if (!existsSync(STAMP) || !existsSync('build') || readFileSync(STAMP, 'utf8') !=
     createRequire(import.meta.url).resolve('typescript/bin/tsc'),
     '-p',
     'tsconfig.build.json',
+    // Every `npm ci` builds, and checking would double its time. `npm run typecheck` does that.
+    '--noCheck',
   )
   rmSync('dist', { recursive: true, force: true })
   await (await import('./compile.mjs')).compile()
