@@ -5,7 +5,8 @@ const BASICS = ['types', 'health', 'errors', 'inspect', 'slab', 'delivery', 'wir
 const BELOW_RUNTIME = [...BASICS, 'async', 'async-scope', 'unknown-options', 'ports', 'log', 'contract', 'view']
 
 /**
- * A layer is a folder of src/, or a file beside the folders. Besides its own files it may import:
+ * A layer is a folder of src/ or src/protocol/, a file of src/base/, or an entry point. Besides its own files it may
+ * import:
  * - `layers`: these other layers
  * - `api`: the package's entry points, as its users do
  * - `node`: these modules of Node.js, or all of them
@@ -208,8 +209,17 @@ const LAYERS = {
   },
 }
 
+/** Layers whose files lie within the folder of another. */
+const NESTED = {
+  compat: 'services/compat',
+  services: 'services(?!/compat/)',
+  'byzantine-backups': 'log-directory/byzantine-backups',
+  'log-directory': 'log-directory(?!/)',
+}
+
 const exactly = path => `^${path.replaceAll('.', '\\.')}$`
-const inLayers = names => `^src/(${names.join('|')})(/|\\.ts$)`
+const folderOf = name => NESTED[name] ?? name
+const inLayers = names => `^src/(base/|protocol/|)(${names.map(folderOf).join('|')})(/|\\.ts$)`
 
 const [GROUP, CHANNEL] = ['src/group/group.ts', 'src/group/channel.ts'].map(exactly)
 
@@ -227,13 +237,16 @@ const layerRules = Object.entries(LAYERS).map(([name, { layers = [], api, node =
   },
 }))
 
-/** Each folder of src/membership imports only those before it. */
+/** Each folder of src/protocol/membership imports only those before it. */
 const MEMBERSHIP = ['failure', 'leases', 'quorum', 'agreement', 'restart', 'discovery']
 
 const membershipRules = MEMBERSHIP.map((name, i) => ({
   name: `membership-${name}`,
-  from: { path: `^src/membership/${name}/` },
-  to: { path: '^src/membership/[^/]+/', pathNot: `^src/membership/(${MEMBERSHIP.slice(0, i + 1).join('|')})/` },
+  from: { path: `^src/protocol/membership/${name}/` },
+  to: {
+    path: '^src/protocol/membership/[^/]+/',
+    pathNot: `^src/protocol/membership/(${MEMBERSHIP.slice(0, i + 1).join('|')})/`,
+  },
 }))
 
 const rules = [
@@ -247,8 +260,8 @@ const rules = [
   {
     name: 'multicast-sibling',
     comment: 'Only the view layer connects the parts of reliable multicast.',
-    from: { path: '^src/multicast/' },
-    to: { path: '^src/multicast/' },
+    from: { path: '^src/protocol/multicast/' },
+    to: { path: '^src/protocol/multicast/' },
   },
   {
     name: 'cycle',

@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import type { NetworkPort } from './base/ports.js'
+import { warnOfUnknownOptions } from './base/unknown-options.js'
 import { waitingToJoin } from './group/diagnostics.js'
 import type { Group } from './group/group.js'
 import { Observer } from './group/observer.js'
@@ -16,11 +18,9 @@ import { NodeClock } from './node/node-clock.js'
 import { NodeMemory } from './node/node-memory.js'
 import { NodeRandom } from './node/node-random.js'
 import { openSignatures } from './node/signatures.js'
-import type { NetworkPort } from './ports.js'
 import type { JoinOptions } from './runtime/join-options.js'
 import { warn } from './runtime/logger.js'
 import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runtime/options.js'
-import { warnOfUnknownOptions } from './unknown-options.js'
 
 /**
  * Joins the group with the name `group`, or founds it if there is none. Resolves when this member is in a view that has
@@ -113,16 +113,8 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())
 }
 
-export type { BlockReason } from './contract/events.js'
-export { Batch, Delivery, type GroupEvent, Message, type Safe } from './delivery.js'
-export { type ErrorCode, TuttiError } from './errors.js'
-export type { Channel, ChannelOptions } from './group/channel.js'
-export { Group } from './group/group.js'
-export type { ChannelEvents, GroupEvents } from './group/listeners.js'
-export { Observer } from './group/observer.js'
-export { openGroup } from './group/open-group.js'
-export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'
-export { verifyProof } from './node/signatures.js'
+export { Batch, Delivery, type GroupEvent, Message, type Safe } from './base/delivery.js'
+export { type ErrorCode, TuttiError } from './base/errors.js'
 export type {
   CipherPort,
   ClockPort,
@@ -132,41 +124,8 @@ export type {
   Ports,
   RandomPort,
   SignaturePort,
-} from './ports.js'
-export type { ByzantineOptions, ReconfigureOptions } from './runtime/byzantine-options.js'
-export type { JoinOptions, Limits, LogOptions, PeerList, PeersFunction } from './runtime/join-options.js'
-export type { Logger } from './runtime/logger.js'
-export type { SendOptions, TellOptions } from './runtime/send-options.js'
-export type { Sent } from './runtime/send-queue.js'
-export type { Waiting } from './runtime/wait-monitor.js'
-export type { Secret } from './seal/secrets.js'
-export {
-  type Answer,
-  type AnswerOptions,
-  CallError,
-  type CallHandler,
-  type CallOptions,
-  type CallReply,
-  type CallRequest,
-  type Tally,
-} from './services/calls/types.js'
-export { pack, unpack } from './services/msgpack/index.js'
-export type { StateCallOptions, StateInfo } from './services/replica/administration.js'
-export type {
-  ChangeContext,
-  ChangeOptions,
-  ChangeOrigin,
-  ReplicaOptions,
-  SnapshotDecoder,
-  StateMachine,
-} from './services/replica/options.js'
-export { Replica } from './services/replica/replica.js'
-export type { Reply, Request } from './services/request.js'
-export type { StreamMeta } from './services/streams/meta.js'
-export type { GroupReadStream } from './services/streams/read-stream.js'
-export type { StreamReceiver } from './services/streams/receivers.js'
-export type { GroupWriteStream, StreamOptions } from './services/streams/write-stream.js'
-export { Slab, SlabPool } from './slab.js'
+} from './base/ports.js'
+export { Slab, SlabPool } from './base/slab.js'
 export type {
   Departure,
   DepartureReason,
@@ -203,4 +162,45 @@ export type {
   ViewCause,
   ViewChange,
   ViewEvent,
-} from './types.js'
+} from './base/types.js'
+export type { Channel, ChannelOptions } from './group/channel.js'
+export { Group } from './group/group.js'
+export type { ChannelEvents, GroupEvents } from './group/listeners.js'
+export { Observer } from './group/observer.js'
+export { openGroup } from './group/open-group.js'
+export { type InterfaceReport, type ProbeReport, probe } from './node/probe.js'
+export { verifyProof } from './node/signatures.js'
+export type { BlockReason } from './protocol/contract/events.js'
+export type { Secret } from './protocol/seal/secrets.js'
+export type { ByzantineOptions, ReconfigureOptions } from './runtime/byzantine-options.js'
+export type { JoinOptions, Limits, LogOptions, PeerList, PeersFunction } from './runtime/join-options.js'
+export type { Logger } from './runtime/logger.js'
+export type { SendOptions, TellOptions } from './runtime/send-options.js'
+export type { Sent } from './runtime/send-queue.js'
+export type { Waiting } from './runtime/wait-monitor.js'
+export {
+  type Answer,
+  type AnswerOptions,
+  CallError,
+  type CallHandler,
+  type CallOptions,
+  type CallReply,
+  type CallRequest,
+  type Tally,
+} from './services/calls/types.js'
+export { pack, unpack } from './services/msgpack/index.js'
+export type { StateCallOptions, StateInfo } from './services/replica/administration.js'
+export type {
+  ChangeContext,
+  ChangeOptions,
+  ChangeOrigin,
+  ReplicaOptions,
+  SnapshotDecoder,
+  StateMachine,
+} from './services/replica/options.js'
+export { Replica } from './services/replica/replica.js'
+export type { Reply, Request } from './services/request.js'
+export type { StreamMeta } from './services/streams/meta.js'
+export type { GroupReadStream } from './services/streams/read-stream.js'
+export type { StreamReceiver } from './services/streams/receivers.js'
+export type { GroupWriteStream, StreamOptions } from './services/streams/write-stream.js'

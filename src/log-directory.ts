@@ -3,8 +3,7 @@
  * the files.
  */
 
-import { backupByzantineLog, inspectByzantineBackup, restoreByzantineLog } from './byzantine-backups.js'
-import { optionError } from './errors.js'
+import { optionError } from './base/errors.js'
 import { type BackupSummary, isByzantineBackup, openWholeBackup, verifyBackup } from './log/backup/reader.js'
 import { restore } from './log/backup/restore.js'
 import { copyStoppedLog } from './log/backup/stopped.js'
@@ -15,6 +14,7 @@ import { type Salvaged, salvage } from './log/salvage.js'
 import { isLogFile } from './log/segment.js'
 import { setAside } from './log/set-aside.js'
 import { type LogSummary, summarize } from './log/summary.js'
+import { backupByzantineLog, inspectByzantineBackup, restoreByzantineLog } from './log-directory/byzantine-backups.js'
 import { createLogDirectory, readBackupFile, writeBackupFile } from './node/backup-files.js'
 import { fileStamp, openDirectory, readDirectory } from './node/file-disk.js'
 import { openFileLog, timer } from './node/file-log.js'
@@ -160,6 +160,7 @@ async function openExisting(dir: string): Promise<Disk> {
   throw optionError(`${dir} is not a directory with a message log.`)
 }
 
+export type { LogEntry, LogHandler, LogPort, LogRecord } from './base/ports.js'
 export type { BackupSummary } from './log/backup/reader.js'
 export { type MessagesHead, messagesHead } from './log/messages-record.js'
 export { type DecodedRecord, decodeRecord, type RecordType, typeOf } from './log/record.js'
@@ -169,7 +170,6 @@ export type { Salvaged } from './log/salvage.js'
 export type { LogFault as Fault } from './log/scan.js'
 export type { LogSummary, SenderSummary, ViewSummary } from './log/summary.js'
 export { type FileLogOptions, openFileLog } from './node/file-log.js'
-export type { LogEntry, LogHandler, LogPort, LogRecord } from './ports.js'
 export type {
   ByzantineBackupOptions,
   ByzantineInspectOptions,

@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { distFile } from '../../src/package-files.js'
+import { distFile } from '../../src/base/package-files.js'
 import { freePort } from '../harness/ports.js'
 import type { CeilingSample, CeilingSettings, Layout } from './settings.js'
 

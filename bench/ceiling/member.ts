@@ -1,5 +1,5 @@
+import type { NetworkPort } from '../../src/base/ports.js'
 import { openUdpNetwork } from '../../src/node/udp-network.js'
-import type { NetworkPort } from '../../src/ports.js'
 import {
   CONTROL,
   DATA,

@@ -1,7 +1,7 @@
 // The ways in which an application can have a durable map. `start(dir, run)` starts any servers with
 // `run(command, env)`, and returns the options of the application's three processes, and of two further clients.
 import { freeGroup } from '../../build/bench/harness/ports.js'
-import { distFile } from '../../build/src/package-files.js'
+import { distFile } from '../../build/src/base/package-files.js'
 import { STORES } from '../stores/stores.mjs'
 
 const HOST = '127.0.0.1'

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { join } from 'tutti'
-import { distFile } from '../../src/package-files.js'
+import { distFile } from '../../src/base/package-files.js'
 
 /**
  * Imports `join` as an application does, so the caller runs on every release.

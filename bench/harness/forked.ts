@@ -1,7 +1,7 @@
 import { type ChildProcess, fork, type Serializable } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
-import { distFile } from '../../src/package-files.js'
+import { distFile } from '../../src/base/package-files.js'
 
 /** How long the benchmark waits for an answer before it fails. */
 const ANSWER_MS_MAX = 300_000

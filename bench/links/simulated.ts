@@ -1,10 +1,10 @@
 import { pino } from 'pino'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import type { Group } from '../../src/group/group.js'
 import { openGroup } from '../../src/group/open-group.js'
 import type { JoinOptions } from '../../src/runtime/join-options.js'
 import type { Release } from '../../src/sim/release.js'
 import { Simulation, type SimulationOptions } from '../../src/sim/simulation.js'
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
 import {
   asRival,
   joinOptionsOf,

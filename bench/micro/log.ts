@@ -1,11 +1,11 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { LogPort } from '../../src/base/ports.js'
 import { columns } from '../../src/cli/columns.js'
 import type { SyncLevel } from '../../src/log/log-writer.js'
 import { messagesRecord } from '../../src/log/messages-record.js'
 import { openFileLog } from '../../src/node/file-log.js'
-import type { LogPort } from '../../src/ports.js'
 import { HEADER_BYTES } from '../../src/wire/header.js'
 
 /**

@@ -1,6 +1,6 @@
-import type { NetworkHandler, Ports } from '../../src/ports.js'
+import type { NetworkHandler, Ports } from '../../src/base/ports.js'
+import type { Endpoint } from '../../src/base/types.js'
 import { SeededRandom } from '../../src/sim/random.js'
-import type { Endpoint } from '../../src/types.js'
 
 const PACKET_BYTES = 1400
 const RECEIVE_BUFFER_BYTES = 8 << 20

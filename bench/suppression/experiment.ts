@@ -1,9 +1,9 @@
-import { NackScheduler, type NackTiming } from '../../src/multicast/nack-scheduler.js'
-import { ReceiveWindow } from '../../src/multicast/receive-window.js'
-import { Repair } from '../../src/multicast/repair.js'
-import { nackRoundTrips, RoundTrip } from '../../src/multicast/round-trip.js'
+import { NOT_REUSED } from '../../src/base/slab.js'
+import { NackScheduler, type NackTiming } from '../../src/protocol/multicast/nack-scheduler.js'
+import { ReceiveWindow } from '../../src/protocol/multicast/receive-window.js'
+import { Repair } from '../../src/protocol/multicast/repair.js'
+import { nackRoundTrips, RoundTrip } from '../../src/protocol/multicast/round-trip.js'
 import { SeededRandom } from '../../src/sim/random.js'
-import { NOT_REUSED } from '../../src/slab.js'
 import { plus } from '../../src/wire/seqno.js'
 
 /**

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs'
-import { RoundTrip } from '../../src/multicast/round-trip.js'
+import { RoundTrip } from '../../src/protocol/multicast/round-trip.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import {
   expectedNacks,

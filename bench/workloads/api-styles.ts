@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import { mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import type { Program, Shape } from '../harness/settings.js'
 import { figuresOf, type Periods, runTutti } from '../harness/throughput.js'

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import type { ByzantineMemberSettings, ByzantineSample } from '../harness/byzantine-member.js'
 import { median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import { Ensemble } from '../harness/ensemble.js'
 import { type Spread, spreadOf } from '../harness/figures.js'
 import { freeGroup } from '../harness/ports.js'

@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import type { ApiOption, Way } from '../harness/settings.js'
 import { runInTurn, type ThroughputOptions, type WorkloadResult } from '../harness/throughput.js'
 

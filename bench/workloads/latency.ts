@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import { runEcho } from '../harness/echo.js'
 import { type Latency, latencyOf, median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'

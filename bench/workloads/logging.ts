@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { LogOptions } from 'tutti'
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import { mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import { figuresOf, type Periods, runTutti } from '../harness/throughput.js'
 

@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import { mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import { whyNoNamespaces } from '../harness/namespaces/availability.js'
 import { Lan } from '../harness/namespaces/lan.js'

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads'
-import { distFile } from '../../src/package-files.js'
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { distFile } from '../../src/base/package-files.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import type { ScaleOptions, ScalePoint, ScaleStep } from '../scale/experiment.js'
 
 export const SCALE_SIZES = [10, 30, 100, 300, 1_000] as const

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import { type Compared, Contest } from '../harness/contest.js'
 import { median, mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import { figuresOf, type Periods } from '../harness/throughput.js'

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { Protocol } from 'tutti/transactions'
-import { warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import { median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
 import type { TransactionSettings, Usage } from '../harness/transaction-member.js'

@@ -13,7 +13,7 @@ import {
   type ViewChange,
   type Waiting,
 } from 'tutti'
-import { abortable } from '../async.js'
+import { abortable } from '../base/async.js'
 import { ChatPrompt } from './chat-prompt.js'
 import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags } from './member-options.js'
 import { NAME_STYLES, printable, type Style, styler } from './terminal.js'

@@ -1,5 +1,5 @@
 import type { Health } from 'tutti'
-import { healthText } from '../health.js'
+import { healthText } from '../base/health.js'
 import { table, wrapped } from './columns.js'
 import { printable } from './terminal.js'
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { extname } from 'node:path'
-import { distFile } from '../package-files.js'
+import { distFile } from '../base/package-files.js'
 import { isAddress } from './host-header.js'
 
 const TYPES: Readonly<Record<string, string>> = {

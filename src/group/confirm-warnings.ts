@@ -1,6 +1,6 @@
-import type { ReleaseSurvey } from '../compat/release-survey.js'
-import { releaseOf } from '../compat/releases.js'
 import type { MemberContext } from '../runtime/context.js'
+import type { ReleaseSurvey } from '../services/compat/release-survey.js'
+import { releaseOf } from '../services/compat/releases.js'
 import { hasFeature, MAJORITY } from '../wire/features.js'
 import { holdsSeat } from '../wire/seats.js'
 import type { AgreedView } from '../wire/view-codec.js'

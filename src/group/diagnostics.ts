@@ -1,16 +1,25 @@
 import { channel } from 'node:diagnostics_channel'
 import type { EventEmitter } from 'node:events'
-import type { EngineEvent } from '../contract/events.js'
-import { TuttiError } from '../errors.js'
-import { healthText } from '../health.js'
-import type { ClockPort } from '../ports.js'
+import { TuttiError } from '../base/errors.js'
+import { healthText } from '../base/health.js'
+import type { ClockPort } from '../base/ports.js'
+import type {
+  DiskFault,
+  Endpoint,
+  ExclusionReason,
+  FaultyEvent,
+  Health,
+  Member,
+  View,
+  ViewChange,
+} from '../base/types.js'
+import type { EngineEvent } from '../protocol/contract/events.js'
 import type { Reporter } from '../runtime/context.js'
 import { isBlocking } from '../runtime/disk-watch.js'
 import type { Lost } from '../runtime/in-flight.js'
 import { warn } from '../runtime/logger.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
-import type { DiskFault, Endpoint, ExclusionReason, FaultyEvent, Health, Member, View, ViewChange } from '../types.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { type GroupEvents, type Listeners, listenerError } from './listeners.js'

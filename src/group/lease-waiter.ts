@@ -1,5 +1,5 @@
-import { type Deferred, deferred } from '../async.js'
-import type { TuttiError } from '../errors.js'
+import { type Deferred, deferred } from '../base/async.js'
+import type { TuttiError } from '../base/errors.js'
 import type { MemberContext } from '../runtime/context.js'
 
 /** Reports when members that are not in the view can no longer act for the group. */

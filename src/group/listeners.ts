@@ -1,14 +1,7 @@
 import type { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
-import type { BlockReason } from '../contract/events.js'
-import type { Batch, DeliveredEvent, Delivery, Message } from '../delivery.js'
-import { TuttiError } from '../errors.js'
-import type { EventQueueOutlet } from '../runtime/event-queue.js'
-import type { Sent } from '../runtime/send-queue.js'
-import type { Waiting } from '../runtime/wait-monitor.js'
-import type { Answer, CallReply } from '../services/calls/types.js'
-import type { Request } from '../services/request.js'
-import type { GroupReadStream } from '../services/streams/read-stream.js'
+import type { Batch, DeliveredEvent, Delivery, Message } from '../base/delivery.js'
+import { TuttiError } from '../base/errors.js'
 import type {
   DiskFault,
   ExclusionReason,
@@ -19,7 +12,14 @@ import type {
   RecoveredEvent,
   View,
   ViewChange,
-} from '../types.js'
+} from '../base/types.js'
+import type { BlockReason } from '../protocol/contract/events.js'
+import type { EventQueueOutlet } from '../runtime/event-queue.js'
+import type { Sent } from '../runtime/send-queue.js'
+import type { Waiting } from '../runtime/wait-monitor.js'
+import type { Answer, CallReply } from '../services/calls/types.js'
+import type { Request } from '../services/request.js'
+import type { GroupReadStream } from '../services/streams/read-stream.js'
 
 /** The events of a channel, with the arguments of their listeners. A group has them too. */
 export interface ChannelEvents {

@@ -1,6 +1,6 @@
-import { abortable, deferred } from '../async.js'
+import { abortable, deferred } from '../base/async.js'
+import type { LogPort } from '../base/ports.js'
 import type { StartTimer } from '../log/disk.js'
-import type { LogPort } from '../ports.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import { REPORT_AFTER_MS } from '../runtime/wait-monitor.js'
 import { waitingToJoin } from './diagnostics.js'

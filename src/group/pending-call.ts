@@ -1,5 +1,5 @@
-import type { Blocker } from '../engine/engine.js'
-import type { MemberEngine } from '../engine/member-engine.js'
+import type { Blocker } from '../protocol/engine/engine.js'
+import type { MemberEngine } from '../protocol/engine/member-engine.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { SendManager } from '../runtime/send-manager.js'

@@ -1,14 +1,15 @@
 // A replicated state whose changes are also messages of a channel. The channel's reader gets each change at its place
 // in the total order, whether this member has a copy of the state or not, and an unread change counts against its
 // sender's window like any message. The copy itself does not wait for the reader, so it may be ahead.
-import { needsUpgrade } from '../compat/releases.js'
-import { Delivery, type Message } from '../delivery.js'
-import { TuttiError } from '../errors.js'
+
+import { Delivery, type Message } from '../base/delivery.js'
+import { TuttiError } from '../base/errors.js'
+import { NOT_REUSED } from '../base/slab.js'
 import { MESSAGE } from '../runtime/traffic.js'
+import { needsUpgrade } from '../services/compat/releases.js'
 import type { ReplicaManager, StateTap } from '../services/replica/manager.js'
 import type { ReplicaOptions } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
-import { NOT_REUSED } from '../slab.js'
 import { channelTag } from '../wire/channel-tags.js'
 import { hasFeature, TOPICS } from '../wire/features.js'
 import type { Channel } from './channel.js'

@@ -1,6 +1,6 @@
 import mqemitter, { type Message, type MQEmitter } from 'mqemitter'
 import { type Channel, type Message as Delivered, type Group, pack, TuttiError, unpack } from 'tutti'
-import { bound } from '../async-scope.js'
+import { bound } from '../base/async-scope.js'
 import { Persistence } from './mqtt/persistence.js'
 import { type ReportFailure, reporter } from './reporter.js'
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
+import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import { APPROXIMATE } from '../services/replica/options.js'
-import { warnOfUnknownOptions } from '../unknown-options.js'
 import { hasCode, isLost, type ReportFailure, reporter } from './reporter.js'
 
 /** How long a server collects hits before it sends them to the others. */

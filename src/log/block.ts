@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import type { LogEntry, LogRecord } from '../ports.js'
+import type { LogEntry, LogRecord } from '../base/ports.js'
 import { readU16, readU32, writeU16, writeU32 } from '../wire/header.js'
 
 /*

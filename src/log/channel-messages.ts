@@ -1,5 +1,5 @@
-import type { LogPort } from '../ports.js'
-import type { Member } from '../types.js'
+import type { LogPort } from '../base/ports.js'
+import type { Member } from '../base/types.js'
 import { readU32 } from '../wire/header.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { history } from './history.js'

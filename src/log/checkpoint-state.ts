@@ -1,4 +1,4 @@
-import { invariant } from '../errors.js'
+import { invariant } from '../base/errors.js'
 import { tutti } from '../wire/generated/control.js'
 import { history } from './history.js'
 import type { LogReader } from './log-reader.js'

@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { TuttiError } from '../base/errors.js'
 import { type EncodedBlock, encodeBlock } from './block.js'
 import { blocksIn } from './block-reader.js'
 import { type Disk, type DiskFile, damageRemedy, logError, naming, writeStream } from './disk.js'

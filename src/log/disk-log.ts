@@ -1,5 +1,5 @@
-import { invariant, TuttiError } from '../errors.js'
-import type { LogEntry, LogHandler, LogPort, LogRecord } from '../ports.js'
+import { invariant, TuttiError } from '../base/errors.js'
+import type { LogEntry, LogHandler, LogPort, LogRecord } from '../base/ports.js'
 import { blocksIn } from './block-reader.js'
 import { type InRoom, loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import { type Disk, type DiskFile, damageRemedy, isDamage, naming, type StartTimer } from './disk.js'

@@ -1,4 +1,4 @@
-import { messageOf, TuttiError } from '../errors.js'
+import { messageOf, TuttiError } from '../base/errors.js'
 
 /**
  * The directory of one log. `src/node` has the real one, `src/sim` one that loses data in power cuts. A failure rejects

@@ -1,4 +1,4 @@
-import type { LogRecord } from '../ports.js'
+import type { LogRecord } from '../base/ports.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { LogReader } from './log-reader.js'
 import type { MessagesHead } from './messages-record.js'

@@ -1,4 +1,4 @@
-import type { LogPort, LogRecord } from '../ports.js'
+import type { LogPort, LogRecord } from '../base/ports.js'
 import { blocksIn } from './block-reader.js'
 import { loadCheckpoint } from './checkpoint.js'
 import type { Disk } from './disk.js'

@@ -1,4 +1,4 @@
-import type { LogEntry, LogHandler } from '../ports.js'
+import type { LogEntry, LogHandler } from '../base/ports.js'
 import { encodeBlock } from './block.js'
 import { logError, type StartTimer } from './disk.js'
 import { DiskReserve } from './disk-reserve.js'

@@ -1,5 +1,5 @@
-import type { LogEntry, LogRecord } from '../ports.js'
-import type { Member, View } from '../types.js'
+import type { LogEntry, LogRecord } from '../base/ports.js'
+import type { Member, View } from '../base/types.js'
 import { readU16, readU32, writeU16, writeU32 } from '../wire/header.js'
 import { RECORD_TYPES } from './record.js'
 

@@ -1,5 +1,5 @@
-import { invariant } from '../errors.js'
-import type { LogEntry, LogRecord } from '../ports.js'
+import { invariant } from '../base/errors.js'
+import type { LogEntry, LogRecord } from '../base/ports.js'
 import { toHex } from '../wire/bytes.js'
 import type { tutti } from '../wire/generated/control.js'
 import { decodeSeatId } from '../wire/seats.js'

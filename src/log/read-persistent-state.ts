@@ -1,4 +1,4 @@
-import { optionError, TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../base/errors.js'
 import { lastState } from './checkpoint-state.js'
 import { damageRemedy } from './disk.js'
 import type { LogReader } from './log-reader.js'

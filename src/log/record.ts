@@ -1,4 +1,4 @@
-import type { LogEntry, LogRecord } from '../ports.js'
+import type { LogEntry, LogRecord } from '../base/ports.js'
 import { tutti } from '../wire/generated/control.js'
 
 /** Types of records. `proto/log.proto` defines the bodies of `view`, `vote` and `cut`. */

@@ -1,4 +1,4 @@
-import { optionError } from '../errors.js'
+import { optionError } from '../base/errors.js'
 import { fromHex, randomId } from '../wire/bytes.js'
 import { reformedAfter } from '../wire/reforms.js'
 import { encodeView, type Peer } from '../wire/view-codec.js'

@@ -1,4 +1,4 @@
-import { optionError, TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../base/errors.js'
 import { validBlocks } from './block.js'
 import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import type { Disk, StartTimer } from './disk.js'

@@ -1,4 +1,4 @@
-import { optionError, TuttiError } from '../errors.js'
+import { optionError, TuttiError } from '../base/errors.js'
 import { type Block, validBlocks } from './block.js'
 import { blocksIn } from './block-reader.js'
 import type { Disk } from './disk.js'

@@ -1,5 +1,5 @@
-import { attempt } from '../errors.js'
-import type { LogRecord } from '../ports.js'
+import { attempt } from '../base/errors.js'
+import type { LogRecord } from '../base/ports.js'
 import { toHex } from '../wire/bytes.js'
 import { tutti } from '../wire/generated/control.js'
 import { loadCheckpoint } from './checkpoint.js'

@@ -1,4 +1,4 @@
-import type { LogEntry, LogPort } from '../ports.js'
+import type { LogEntry, LogPort } from '../base/ports.js'
 
 export interface ToolWriter {
   /** Resolves when the records are written. */

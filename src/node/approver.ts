@@ -1,5 +1,5 @@
-import { coordinatesOf, type Key, parseKey } from '../byzantine/keys.js'
-import { approvalText, checkSize, listDigest } from '../byzantine/succession.js'
+import { coordinatesOf, type Key, parseKey } from '../protocol/byzantine/keys.js'
+import { approvalText, checkSize, listDigest } from '../protocol/byzantine/succession.js'
 import type { ApprovalRequest } from '../wire/approval.js'
 import { signWith } from './signatures.js'
 

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:dgram'
 import { getSystemErrorName } from 'node:util'
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { textOf } from '../wire/endpoints.js'
 import { FanOut, type SocketAddress } from './fan-out.js'
 import type { InterfaceAddress } from './interfaces.js'

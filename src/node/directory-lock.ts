@@ -5,7 +5,7 @@ import { open, readdir, rename, symlink, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { TuttiError } from '../errors.js'
+import { TuttiError } from '../base/errors.js'
 
 /** The system's limit for the path of a socket, 104 on macOS and 108 on Linux, with a zero at the end. */
 const SOCKET_PATH_BYTES_MAX = 103

@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { TuttiError } from '../base/errors.js'
 import { remedies } from './remedies.js'
 
 const INTERVAL_MS = 1000

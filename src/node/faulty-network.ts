@@ -1,6 +1,6 @@
-import { optionError, type TuttiError } from '../errors.js'
-import { forwardingTo, NetworkDecorator } from '../network-decorator.js'
-import type { NetworkHandler, NetworkPort } from '../ports.js'
+import { optionError, type TuttiError } from '../base/errors.js'
+import { forwardingTo, NetworkDecorator } from '../base/network-decorator.js'
+import type { NetworkHandler, NetworkPort } from '../base/ports.js'
 import { HEADER_BYTES, lengthOf } from '../wire/header.js'
 
 /**

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
+import type { LogPort } from '../base/ports.js'
+import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import { naming } from '../log/disk.js'
 import { type LogSettings, openLog } from '../log/disk-log.js'
 import type { SyncLevel } from '../log/log-writer.js'
-import type { LogPort } from '../ports.js'
-import { warnOfUnknownOptions } from '../unknown-options.js'
 import { openDirectory } from './file-disk.js'
 
 const OPTIONS = new Set(['dir', 'group', 'isByzantine', 'sync', 'segmentBytes', 'visit', 'toleratesDamage'])

@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads'
-import { type Deferred, deferred, NOTHING } from '../async.js'
+import { type Deferred, deferred, NOTHING } from '../base/async.js'
 import type { FileCalls, PlainCalls, WriteOutcome } from './file-calls.js'
 
 /** Holds the largest block of small records. Longer reads and writes take several trips, and others can go between. */

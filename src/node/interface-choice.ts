@@ -1,6 +1,6 @@
 // Which address of its host a port uses: docs/internals/network.md, "Choosing an address".
-import { TuttiError } from '../errors.js'
-import type { Endpoint } from '../types.js'
+import { TuttiError } from '../base/errors.js'
+import type { Endpoint } from '../base/types.js'
 import {
   canonical,
   chooseInterface,

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { BlockList, isIP, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { attempt, TuttiError } from '../errors.js'
+import { attempt, TuttiError } from '../base/errors.js'
 
 export type Family = 4 | 6
 

@@ -1,7 +1,7 @@
 import { constants } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
-import { optionError } from '../errors.js'
-import { warnOfIgnoredOption } from '../unknown-options.js'
+import { optionError } from '../base/errors.js'
+import { warnOfIgnoredOption } from '../base/unknown-options.js'
 
 /** The part of a group that leaves. */
 interface Leaver {

@@ -1,4 +1,4 @@
-import { TuttiError } from '../errors.js'
+import { TuttiError } from '../base/errors.js'
 
 /**
  * How long a source must report no entry before its last answer is dropped. A resolver that restarts reports none for a

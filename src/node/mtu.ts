@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { attempt } from '../errors.js'
+import { attempt } from '../base/errors.js'
 import { deviceOf, type InterfaceAddress } from './interfaces.js'
 import { binary, type NativeSocket } from './native-socket.js'
 import { routeMtu } from './route-mtu.js'

@@ -2,9 +2,9 @@
 // OpenSSL inside Node.js directly, and reuses two contexts.
 
 import { endianness } from 'node:os'
-import { invariant } from '../errors.js'
-import type { CipherPort } from '../ports.js'
-import { portableCipher } from '../seal/cipher.js'
+import { invariant } from '../base/errors.js'
+import type { CipherPort } from '../base/ports.js'
+import { portableCipher } from '../protocol/seal/cipher.js'
 import { HEADER_BYTES } from '../wire/header.js'
 import { SEAL_BYTES, TAG_BYTES } from '../wire/sealed.js'
 import { type Koffi, loadKoffi } from './koffi.js'

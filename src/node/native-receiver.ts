@@ -1,5 +1,5 @@
-import { type Slab, SlabPool } from '../slab.js'
-import type { Endpoint } from '../types.js'
+import { type Slab, SlabPool } from '../base/slab.js'
+import type { Endpoint } from '../base/types.js'
 import { HEADER_BYTES, lengthOf } from '../wire/header.js'
 import { TRAIN_BYTES_MAX } from '../wire/limits.js'
 import { PREFIX_BYTES } from '../wire/packer.js'

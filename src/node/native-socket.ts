@@ -1,5 +1,5 @@
 import { getSystemErrorName } from 'node:util'
-import { attempt } from '../errors.js'
+import { attempt } from '../base/errors.js'
 import type { Family } from './interfaces.js'
 import { loadKoffi } from './koffi.js'
 

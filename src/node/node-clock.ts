@@ -1,4 +1,4 @@
-import type { ClockPort } from '../ports.js'
+import type { ClockPort } from '../base/ports.js'
 
 /** Shorter waits, such as those of pacing and tail probes, need the timer's full precision. */
 const LONG_WAIT_MS = 20

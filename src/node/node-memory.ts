@@ -2,7 +2,7 @@ import { totalmem } from 'node:os'
 import { constants, type NodeGCPerformanceDetail, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
 import { measureMemory } from 'node:vm'
 import { resourceLimits } from 'node:worker_threads'
-import type { MemoryPort } from '../ports.js'
+import type { MemoryPort } from '../base/ports.js'
 import { oldGenerationBytesMax } from './heap-limit.js'
 
 const isMajor = (entry: PerformanceEntry & { readonly detail?: NodeGCPerformanceDetail }): boolean =>

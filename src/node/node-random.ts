@@ -1,5 +1,5 @@
 import { randomFillSync } from 'node:crypto'
-import type { RandomPort } from '../ports.js'
+import type { RandomPort } from '../base/ports.js'
 
 const POOL_WORDS = 1024
 

@@ -1,4 +1,4 @@
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { PACKET_BYTES_MIN } from '../wire/limits.js'
 import { SEAL_BYTES } from '../wire/sealed.js'
 import { deviceOf, familyOf, type InterfaceAddress } from './interfaces.js'

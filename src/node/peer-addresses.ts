@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { optionError, TuttiError } from '../errors.js'
-import type { Endpoint } from '../types.js'
+import { optionError, TuttiError } from '../base/errors.js'
+import type { Endpoint } from '../base/types.js'
 import { type Family, familyOf, isLoopback } from './interfaces.js'
 import { NoEntry } from './lookup.js'
 

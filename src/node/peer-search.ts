@@ -1,5 +1,5 @@
-import type { NetworkHandler } from '../ports.js'
-import type { Endpoint } from '../types.js'
+import type { NetworkHandler } from '../base/ports.js'
+import type { Endpoint } from '../base/types.js'
 import { isSame } from '../wire/endpoints.js'
 import { groupTagOf, HEADER_BYTES, readU16, writeU16 } from '../wire/header.js'
 import { hostOf, isLoopback } from './interfaces.js'

@@ -1,5 +1,5 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { hostOf, type InterfaceAddress } from './interfaces.js'
 import { isFree } from './udp-socket.js'
 

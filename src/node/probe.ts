@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { isMainThread } from 'node:worker_threads'
-import { optionError, TuttiError } from '../errors.js'
-import type { Endpoint } from '../types.js'
-import { unknownOption } from '../unknown-options.js'
+import { optionError, TuttiError } from '../base/errors.js'
+import type { Endpoint } from '../base/types.js'
+import { unknownOption } from '../base/unknown-options.js'
 import {
   chooseInterface,
   defaultRouteInterface,

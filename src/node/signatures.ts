@@ -1,8 +1,15 @@
 import { type KeyObject, sign, verify } from 'node:crypto'
-import { contradict } from '../byzantine/equivocation.js'
-import { checkFingerprints, coordinatesOf, fingerprintOf, type Key, keyAt, parseKey } from '../byzantine/keys.js'
-import type { SignaturePort } from '../ports.js'
-import type { FaultProof } from '../types.js'
+import type { SignaturePort } from '../base/ports.js'
+import type { FaultProof } from '../base/types.js'
+import { contradict } from '../protocol/byzantine/equivocation.js'
+import {
+  checkFingerprints,
+  coordinatesOf,
+  fingerprintOf,
+  type Key,
+  keyAt,
+  parseKey,
+} from '../protocol/byzantine/keys.js'
 
 const dsaEncoding = 'ieee-p1363'
 

@@ -1,4 +1,4 @@
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { MEMBERS_MAX } from '../wire/limits.js'
 import { PRESENT_MS } from '../wire/timing.js'
 import { hostOf, isLoopback } from './interfaces.js'

@@ -1,4 +1,4 @@
-import { type ErrorCode, TuttiError } from '../errors.js'
+import { type ErrorCode, TuttiError } from '../base/errors.js'
 import type { InterfaceAddress } from './interfaces.js'
 import { remedies } from './remedies.js'
 

@@ -1,4 +1,4 @@
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { canonical, type InterfaceAddress, scoped } from './interfaces.js'
 
 const SOURCES_MAX = 1_024

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
-import { optionError } from '../errors.js'
-import type { Endpoint } from '../types.js'
+import { optionError } from '../base/errors.js'
+import type { Endpoint } from '../base/types.js'
 
 export interface UdpNetworkOptions {
   /** Name or address of a network interface. Default: the interface of the default route, else loopback. */

@@ -1,5 +1,5 @@
 import type { TuttiError } from 'tutti'
-import { optionError } from '../errors.js'
+import { optionError } from '../base/errors.js'
 import { isKey } from '../services/machines/map.js'
 
 export function checkKey(key: unknown, what: string): void {

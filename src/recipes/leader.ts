@@ -1,8 +1,8 @@
 import type { Group } from 'tutti'
-import { abortable, checkSignal, deferred } from '../async.js'
-import { warnOfUnknownOptions } from '../unknown-options.js'
+import { abortable, checkSignal, deferred } from '../base/async.js'
+import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import { checkFlag, checkFunction, checkKey } from './arguments.js'
-import { campaign } from './candidacy.js'
+import { campaign } from './lock/candidacy.js'
 import type { Lease, LockOptions } from './lock.js'
 import { warnOfBothSides } from './primary-side.js'
 

@@ -1,8 +1,8 @@
 import type { Group } from 'tutti'
-import { abortable, checkSignal } from '../async.js'
-import { warnOfUnknownOptions } from '../unknown-options.js'
+import { abortable, checkSignal } from '../base/async.js'
+import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import { checkFlag, checkFunction, checkKey } from './arguments.js'
-import { type Lease, locksOf } from './locks.js'
+import { type Lease, locksOf } from './lock/locks.js'
 import { type PartitionOptions, warnOfBothSides } from './primary-side.js'
 
 export type { Lease }

@@ -1,8 +1,9 @@
 import { EventEmitter } from 'node:events'
 import { type ChangeOptions, type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
-import { abortable, checkSignal, throwIfAborted } from '../async.js'
-import { hasCode, optionError } from '../errors.js'
-import { INSPECT, type Inspect } from '../inspect.js'
+import { abortable, checkSignal, throwIfAborted } from '../base/async.js'
+import { hasCode, optionError } from '../base/errors.js'
+import { INSPECT, type Inspect } from '../base/inspect.js'
+import { rejectUnknownOptions, warnOfUnknownOptions } from '../base/unknown-options.js'
 import {
   BARRIER,
   type KeyUpdate,
@@ -17,13 +18,12 @@ import {
   sumOf,
 } from '../services/machines/map.js'
 import { copyValue } from '../services/msgpack/index.js'
-import { rejectUnknownOptions, warnOfUnknownOptions } from '../unknown-options.js'
 import { MACHINES, MAP_ENTRIES } from '../wire/features.js'
 import { checkFunction, checkKey, wrongOption } from './arguments.js'
-import { Ephemerals } from './map-ephemerals.js'
-import { MapExpiry } from './map-expiry.js'
-import { checkKeys, checkValues, listOf, type ValuesOf } from './map-keys.js'
-import { type MapEvents, MapListeners } from './map-listeners.js'
+import { Ephemerals } from './map/ephemerals.js'
+import { MapExpiry } from './map/expiry.js'
+import { checkKeys, checkValues, listOf, type ValuesOf } from './map/keys.js'
+import { type MapEvents, MapListeners } from './map/listeners.js'
 import {
   DELETE_OPTIONS,
   type DeleteOptions,
@@ -33,17 +33,17 @@ import {
   type WatchOptions,
   WRITE_OPTIONS,
   type WriteOptions,
-} from './map-options.js'
-import { checkReturned, expose, printEntries } from './map-values.js'
-import type { MapWatcher } from './map-watcher.js'
-import { MapWatchers } from './map-watchers.js'
+} from './map/options.js'
+import { STRIDE } from './map/sliced-queue.js'
+import { UpdateTurns } from './map/update-turns.js'
+import { checkReturned, expose, printEntries } from './map/values.js'
+import type { MapWatcher } from './map/watcher.js'
+import { MapWatchers } from './map/watchers.js'
 import { isConfirmed } from './shared-state.js'
-import { STRIDE } from './sliced-queue.js'
-import { UpdateTurns } from './update-turns.js'
 
-export type { ValuesOf } from './map-keys.js'
-export type { DeleteOptions, MapOptions, WatchOptions, WriteOptions } from './map-options.js'
-export type { MapWatcher, WatchCause, WatchEvent } from './map-watcher.js'
+export type { ValuesOf } from './map/keys.js'
+export type { DeleteOptions, MapOptions, WatchOptions, WriteOptions } from './map/options.js'
+export type { MapWatcher, WatchCause, WatchEvent } from './map/watcher.js'
 
 /** What a change with an `id` has done; `void` if it had no effect. */
 type Outcome = MapEffect | 'void'

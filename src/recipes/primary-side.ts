@@ -1,5 +1,5 @@
 import type { Group } from 'tutti'
-import { onAbort } from '../async.js'
+import { onAbort } from '../base/async.js'
 
 export interface PartitionOptions {
   /**

@@ -1,13 +1,13 @@
 import { type Group, TuttiError } from 'tutti'
-import { abortable, checkSignal } from '../async.js'
-import { optionError } from '../errors.js'
+import { abortable, checkSignal } from '../base/async.js'
+import { optionError } from '../base/errors.js'
+import { rejectUnknownOptions } from '../base/unknown-options.js'
 import type { ShardList } from '../services/machines/shards.js'
-import { rejectUnknownOptions } from '../unknown-options.js'
 import { checkFlag, checkFunction } from './arguments.js'
-import type { Lease } from './locks.js'
+import type { Lease } from './lock/locks.js'
 import { type PartitionOptions, warnOfBothSides } from './primary-side.js'
-import { shardTableOf } from './shard-table.js'
-import { ShardWorker } from './shard-worker.js'
+import { shardTableOf } from './shards/table.js'
+import { ShardWorker } from './shards/worker.js'
 
 export type { Lease }
 

@@ -1,5 +1,5 @@
 import type { Group } from 'tutti'
-import { hasCode, stateError } from '../errors.js'
+import { hasCode, stateError } from '../base/errors.js'
 
 /** Opens a replicated state once for each group, because all callers in a process share their member's copy. */
 export function oncePerGroup<T>(open: (group: Group) => Promise<T>): (group: Group | Promise<Group>) => Promise<T> {

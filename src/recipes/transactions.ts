@@ -1,10 +1,11 @@
 import { inspect } from 'node:util'
 import { type Group, TuttiError } from 'tutti'
-import { abortable, checkSignal } from '../async.js'
-import { AsyncScope } from '../async-scope.js'
-import { type Outcome, PROTOCOLS } from '../commit/decision.js'
-import { describe, type PendingTransaction } from '../commit/entry.js'
-import { optionError } from '../errors.js'
+import { abortable, checkSignal } from '../base/async.js'
+import { AsyncScope } from '../base/async-scope.js'
+import { optionError } from '../base/errors.js'
+import { warnOfMisspeltOptions } from '../base/unknown-options.js'
+import { type Outcome, PROTOCOLS } from '../protocol/commit/decision.js'
+import { describe, type PendingTransaction } from '../protocol/commit/entry.js'
 import type { TransactionManager } from '../services/transactions/manager.js'
 import type {
   Committed,
@@ -13,11 +14,10 @@ import type {
   TransactionsOptions,
   WaitOptions,
 } from '../services/transactions/types.js'
-import { warnOfMisspeltOptions } from '../unknown-options.js'
 import { checkFunction } from './arguments.js'
 
-export type { AbortReason, Outcome, Protocol } from '../commit/decision.js'
-export type { Heuristic, PendingTransaction } from '../commit/entry.js'
+export type { AbortReason, Outcome, Protocol } from '../protocol/commit/decision.js'
+export type { Heuristic, PendingTransaction } from '../protocol/commit/entry.js'
 export {
   type Committed,
   HeuristicError,

@@ -1,5 +1,5 @@
-import type { Key } from '../byzantine/keys.js'
-import { optionError } from '../errors.js'
+import { optionError } from '../base/errors.js'
+import type { Key } from '../protocol/byzantine/keys.js'
 import { checkKeys, checkMemberList, checkOptions } from './options.js'
 
 type Members = Readonly<Record<string, Key>>

@@ -1,5 +1,5 @@
-import type { Key } from '../byzantine/keys.js'
-import { TuttiError } from '../errors.js'
+import { TuttiError } from '../base/errors.js'
+import type { Key } from '../protocol/byzantine/keys.js'
 
 /** Makes a group of 3k + 1 members tolerate k that behave arbitrarily. */
 export interface ByzantineOptions {

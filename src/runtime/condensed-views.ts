@@ -1,6 +1,6 @@
-import type { DeliveredEvent } from '../delivery.js'
-import type { ViewEvent } from '../types.js'
-import { changeOf, viewEvent } from '../view/published.js'
+import type { DeliveredEvent } from '../base/delivery.js'
+import type { ViewEvent } from '../base/types.js'
+import { changeOf, viewEvent } from '../protocol/view/published.js'
 
 /** How many of the latest views stay unchanged while they wait for a first reader. */
 const VIEWS_KEPT = 64

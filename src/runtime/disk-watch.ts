@@ -1,6 +1,6 @@
-import { deferred } from '../async.js'
-import type { DiskHealth } from '../engine/engine.js'
-import type { DiskFault } from '../types.js'
+import { deferred } from '../base/async.js'
+import type { DiskFault } from '../base/types.js'
+import type { DiskHealth } from '../protocol/engine/engine.js'
 
 /** A disk that takes this long for a call may be about to fail. */
 const LATE_MS = 500

@@ -1,4 +1,4 @@
-import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
+import { type DeliveredEvent, Delivery, type StateEvent } from '../base/delivery.js'
 import type { MemberContext } from './context.js'
 import type { EventQueue } from './event-queue.js'
 import type { ServiceRegistry } from './service-registry.js'

@@ -1,4 +1,4 @@
-import type { GroupEvent } from '../delivery.js'
+import type { GroupEvent } from '../base/delivery.js'
 
 /** The sequence of events over which an iterator runs. */
 export interface Iterated {

@@ -1,7 +1,14 @@
-import { Batch, type DeliveredEvent, Delivery, type GroupEvent, type Message, type MessageReader } from '../delivery.js'
-import { optionError } from '../errors.js'
-import type { ViewEvent } from '../types.js'
-import { viewEvent } from '../view/published.js'
+import {
+  Batch,
+  type DeliveredEvent,
+  Delivery,
+  type GroupEvent,
+  type Message,
+  type MessageReader,
+} from '../base/delivery.js'
+import { optionError } from '../base/errors.js'
+import type { ViewEvent } from '../base/types.js'
+import { viewEvent } from '../protocol/view/published.js'
 import { condense, type QueuedEvent } from './condensed-views.js'
 import { iterate } from './event-iterator.js'
 import type { Discarder } from './unread/discarder.js'

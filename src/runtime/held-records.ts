@@ -1,4 +1,4 @@
-import type { LogEntry } from '../ports.js'
+import type { LogEntry } from '../base/ports.js'
 import { CatchUpThrottle } from './catch-up-throttle.js'
 
 /** A joiner catches up only if it keeps the messages that come while it requests the last missing ones. */

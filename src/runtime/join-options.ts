@@ -1,5 +1,5 @@
-import type { Secret } from '../seal/secrets.js'
-import type { Endpoint, GroupState, Order, Plaintext } from '../types.js'
+import type { Endpoint, GroupState, Order, Plaintext } from '../base/types.js'
+import type { Secret } from '../protocol/seal/secrets.js'
 import type { ByzantineOptions } from './byzantine-options.js'
 import type { Logger } from './logger.js'
 import type { Waiting } from './wait-monitor.js'

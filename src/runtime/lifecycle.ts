@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
-import { aborted, deferred } from '../async.js'
-import { TuttiError } from '../errors.js'
-import type { ExclusionReason } from '../types.js'
+import { aborted, deferred } from '../base/async.js'
+import { TuttiError } from '../base/errors.js'
+import type { ExclusionReason } from '../base/types.js'
 
 /** 'stopping': the member has begun to leave, but accepts calls until the work of its leaders and shards has ended. */
 export type LifecyclePhase = 'joining' | 'joined' | 'stopping' | 'leaving' | 'closed'

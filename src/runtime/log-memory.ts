@@ -1,5 +1,5 @@
-import type { Delivery } from '../delivery.js'
-import { Slab, SlabPool } from '../slab.js'
+import type { Delivery } from '../base/delivery.js'
+import { Slab, SlabPool } from '../base/slab.js'
 
 const SLAB_BYTES = 262_144
 /** Free slabs that are kept: the messages of a few turns at full rate. */

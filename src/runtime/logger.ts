@@ -1,4 +1,4 @@
-import { bound } from '../async-scope.js'
+import { bound } from '../base/async-scope.js'
 
 /** What tutti needs of a logger. `console` and the loggers of pino and bunyan have it. */
 export interface Logger {

@@ -1,6 +1,6 @@
-import { optionError } from '../errors.js'
-import type { MemberMeta } from '../types.js'
-import { isPlain } from '../unknown-options.js'
+import { optionError } from '../base/errors.js'
+import type { MemberMeta } from '../base/types.js'
+import { isPlain } from '../base/unknown-options.js'
 import { META_BYTES_MAX } from '../wire/limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from '../wire/meta.js'
 

@@ -1,4 +1,4 @@
-import type { MemberEngine } from '../engine/member-engine.js'
+import type { MemberEngine } from '../protocol/engine/member-engine.js'
 import { LEASE_MS } from '../wire/timing.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 

@@ -1,5 +1,5 @@
-import { optionError, TuttiError } from '../errors.js'
-import type { Member, Order, View } from '../types.js'
+import { optionError, TuttiError } from '../base/errors.js'
+import type { Member, Order, View } from '../base/types.js'
 import { ORDERS, orderOfClass, SAFE_CLASS } from '../wire/order.js'
 import { untrusted } from './byzantine-options.js'
 import { checkFlag, checkOrder, checkSendOptions } from './options.js'

@@ -1,6 +1,6 @@
-import type { Message } from '../delivery.js'
-import type { TuttiError } from '../errors.js'
-import type { ViewEvent } from '../types.js'
+import type { Message } from '../base/delivery.js'
+import type { TuttiError } from '../base/errors.js'
+import type { ViewEvent } from '../base/types.js'
 import type { Pending } from './wait-monitor.js'
 
 /** A protocol on a reserved channel. It receives views and the channel's messages in their order of delivery. */

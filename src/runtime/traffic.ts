@@ -1,4 +1,4 @@
-import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
+import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../protocol/multicast/lane.js'
 
 /** How a send is queued. All but those in the lane PROTOCOL keep the order of the calls. */
 export interface Traffic {

@@ -1,6 +1,6 @@
-import type { DeliveredEvent, Delivery, StateEvent } from '../delivery.js'
-import type { TuttiError } from '../errors.js'
-import type { Member } from '../types.js'
+import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
+import type { TuttiError } from '../base/errors.js'
+import type { Member } from '../base/types.js'
 
 /** How a joiner receives what the group had before it: the application's state, or the message log. */
 export interface Transfer {

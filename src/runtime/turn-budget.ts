@@ -1,4 +1,4 @@
-import type { ClockPort } from '../ports.js'
+import type { ClockPort } from '../base/ports.js'
 import { Fifo } from './fifo.js'
 
 /** Far below any failure timeout, which leaves room for the protocol and the garbage collector. */

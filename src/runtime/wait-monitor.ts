@@ -1,4 +1,4 @@
-import type { Blocker } from '../engine/engine.js'
+import type { Blocker } from '../protocol/engine/engine.js'
 import type { Driver } from './driver.js'
 
 /** A call that has not finished after two seconds. */

@@ -1,4 +1,4 @@
-import { type DeliveredEvent, Delivery, type StateEvent } from '../delivery.js'
+import { type DeliveredEvent, Delivery, type StateEvent } from '../base/delivery.js'
 import type { MemberContext } from '../runtime/context.js'
 import { Fifo } from '../runtime/fifo.js'
 import { channelTag } from '../wire/channel-tags.js'

@@ -1,5 +1,5 @@
-import { proposerOf } from '../paxos/ballot.js'
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
+import { proposerOf } from '../protocol/paxos/ballot.js'
 import { toHex } from '../wire/bytes.js'
 import { hash32 } from '../wire/checksum.js'
 import { type Control, ControlReader } from '../wire/control-codec.js'

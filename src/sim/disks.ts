@@ -1,4 +1,4 @@
-import type { LogPort } from '../ports.js'
+import type { LogPort } from '../base/ports.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { SeededRandom } from './random.js'
 import { SimDisk } from './sim-disk.js'

@@ -1,4 +1,4 @@
-import type { Order } from '../types.js'
+import type { Order } from '../base/types.js'
 import { ORDERS } from '../wire/order.js'
 import type { SeededRandom } from './random.js'
 

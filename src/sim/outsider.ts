@@ -1,4 +1,4 @@
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { finishPacket, HEADER_BYTES, lengthOf, readU32, writeU32 } from '../wire/header.js'
 import { isSealed } from '../wire/sealed.js'
 import type { SeededRandom } from './random.js'

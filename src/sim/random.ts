@@ -1,4 +1,4 @@
-import type { RandomPort } from '../ports.js'
+import type { RandomPort } from '../base/ports.js'
 
 const WORD = 2 ** 32
 

@@ -1,5 +1,5 @@
-import { type Slab, SlabPool } from '../slab.js'
-import type { Endpoint } from '../types.js'
+import { type Slab, SlabPool } from '../base/slab.js'
+import type { Endpoint } from '../base/types.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../wire/limits.js'
 
 /**

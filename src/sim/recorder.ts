@@ -1,9 +1,9 @@
-import type { Batch, GroupEvent, Message } from '../delivery.js'
-import type { TuttiError } from '../errors.js'
+import type { Batch, GroupEvent, Message } from '../base/delivery.js'
+import type { TuttiError } from '../base/errors.js'
+import type { Order, View, ViewChange } from '../base/types.js'
 import type { Group } from '../group/group.js'
 import type { SendOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
-import type { Order, View, ViewChange } from '../types.js'
 import type { AgreementEvent, Payload, TraceCommand, TraceEvent, TraceLine } from './trace.js'
 
 type Body<T> = T extends unknown ? Omit<T, 'process' | 't'> : never

@@ -1,8 +1,8 @@
+import { Mismatches } from '../base/mismatches.js'
+import type { NetworkPort, Ports } from '../base/ports.js'
 import type { openGroup } from '../group/open-group.js'
-import { Mismatches } from '../mismatches.js'
-import type { NetworkPort, Ports } from '../ports.js'
-import { checkKeyring } from '../seal/keyring.js'
-import { SealedNetwork } from '../seal/sealed-network.js'
+import { checkKeyring } from '../protocol/seal/keyring.js'
+import { SealedNetwork } from '../protocol/seal/sealed-network.js'
 import type { Release } from './release.js'
 import type { Simulation } from './simulation.js'
 

@@ -1,5 +1,5 @@
-import type { CipherPort } from '../ports.js'
-import { portableCipher } from '../seal/cipher.js'
+import type { CipherPort } from '../base/ports.js'
+import { portableCipher } from '../protocol/seal/cipher.js'
 import { kindOf } from '../wire/header.js'
 import { isSealed, PROBE } from '../wire/sealed.js'
 import type { SeededRandom } from './random.js'

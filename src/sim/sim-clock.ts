@@ -1,4 +1,4 @@
-import type { ClockPort } from '../ports.js'
+import type { ClockPort } from '../base/ports.js'
 
 const TICK_MS = 1
 

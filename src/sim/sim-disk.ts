@@ -1,8 +1,8 @@
-import { TuttiError } from '../errors.js'
+import { TuttiError } from '../base/errors.js'
+import type { LogPort } from '../base/ports.js'
+import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import type { Disk, DiskEntry, DiskFile, StartTimer } from '../log/disk.js'
 import { type LogSettings, openLog } from '../log/disk-log.js'
-import type { LogPort } from '../ports.js'
-import { warnOfUnknownOptions } from '../unknown-options.js'
 import type { SeededRandom } from './random.js'
 import { SimFile } from './sim-file.js'
 

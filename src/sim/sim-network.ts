@@ -1,5 +1,5 @@
-import type { NetworkHandler, NetworkPort } from '../ports.js'
-import type { Endpoint } from '../types.js'
+import type { NetworkHandler, NetworkPort } from '../base/ports.js'
+import type { Endpoint } from '../base/types.js'
 import { Happening } from './agenda.js'
 import type { Conditions, PathFaults } from './conditions.js'
 import type { SeededRandom } from './random.js'

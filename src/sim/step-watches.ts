@@ -1,4 +1,4 @@
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { ControlReader } from '../wire/control-codec.js'
 import {
   CONTROL,

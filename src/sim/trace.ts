@@ -1,4 +1,4 @@
-import type { Order } from '../types.js'
+import type { Order } from '../base/types.js'
 
 /**
  * One line of a trace. A trace holds the commands and events of all processes of a run, in the format of `tutti pipe`.

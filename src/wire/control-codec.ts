@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import protobuf from 'protobufjs/minimal.js'
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { hash32 } from './checksum.js'
 import { tutti } from './generated/control.js'
 import { BODY_CHECKED, CONTROL, finishPacket, HEADER_BYTES, lengthOf, seqOf, stableOf, writeHeader } from './header.js'

@@ -1,4 +1,4 @@
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 
 export function isSame(a: Endpoint, b: Endpoint): boolean {
   // The zone of a link-local address (`%eth0`) means something on its own host only.

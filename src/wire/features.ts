@@ -16,7 +16,7 @@ export const SYNC_ON_DELIVERY = 1 << 2
 /** `votersMax`, and views with followers (topology.ts). */
 export const FOLLOWERS = 1 << 3
 
-/** Members report the arrival of packets, and senders keep a congestion window (src/congestion). */
+/** Members report the arrival of packets, and senders keep a congestion window (src/protocol/congestion). */
 export const CONGESTION = 1 << 4
 
 /** Messages of different channels share a packet (channel-tags.ts). */

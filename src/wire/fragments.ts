@@ -1,4 +1,4 @@
-import { NOT_REUSED, Slab, type SlabPool } from '../slab.js'
+import { NOT_REUSED, Slab, type SlabPool } from '../base/slab.js'
 import { SWITCH, SWITCH_BYTES } from './channel-tags.js'
 import { firstOf, lengthOf, NO_FIRST, readI32, readU32, writeU32 } from './header.js'
 import { PADDING, PREFIX_BYTES } from './packer.js'

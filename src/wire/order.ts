@@ -1,6 +1,6 @@
 /**
  * The order classes. The place of a name in this list is its code on the wire, so the list only grows at its end. The
- * class that implements an order is in src/ordering, and `OrderedDelivery` has an entry for each name.
+ * class that implements an order is in src/protocol/ordering, and `OrderedDelivery` has an entry for each name.
  */
 export const ORDERS = ['fifo', 'causal', 'total'] as const
 

@@ -1,4 +1,4 @@
-import { NOT_REUSED, type Slab, SlabPool } from '../slab.js'
+import { NOT_REUSED, type Slab, SlabPool } from '../base/slab.js'
 import { SWITCH, SWITCH_BYTES, writeTag } from './channel-tags.js'
 import {
   BODY_CHECKED,

@@ -1,4 +1,4 @@
-import type { Slab } from '../slab.js'
+import type { Slab } from '../base/slab.js'
 import { distance, plus } from './seqno.js'
 
 /**

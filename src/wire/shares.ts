@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache'
-import type { Endpoint } from '../types.js'
+import type { Endpoint } from '../base/types.js'
 import { keyOf } from './endpoints.js'
 
 const ENDPOINTS_MAX = 64

@@ -1,4 +1,4 @@
-import { healthOf } from '../health.js'
+import { healthOf } from '../base/health.js'
 import type {
   Endpoint,
   Health,
@@ -11,7 +11,7 @@ import type {
   SendLimit,
   Standing,
   ViewCause,
-} from '../types.js'
+} from '../base/types.js'
 import { fromHex, toHex } from './bytes.js'
 import type { ControlBody } from './control-codec.js'
 import { tutti } from './generated/control.js'

@@ -1,4 +1,4 @@
-import { NOT_REUSED, type Slab } from '../slab.js'
+import { NOT_REUSED, type Slab } from '../base/slab.js'
 import {
   ARRIVAL_REQUEST,
   BODY_CHECKED,

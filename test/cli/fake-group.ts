@@ -13,7 +13,7 @@ import {
   TuttiError,
   type View,
 } from 'tutti'
-import { viewOf } from '../membership/views.js'
+import { viewOf } from '../protocol/membership/views.js'
 
 const encoder = new TextEncoder()
 

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import type { Order } from '../../src/base/types.js'
 // From the build, because it starts the command that lies beside it.
 import { PipeChild } from '../../src/cli/demo/pipe-child.js'
 import { parseTrace, type TraceLine } from '../../src/sim/trace.js'
-import type { Order } from '../../src/types.js'
 import { freePort } from '../ports.js'
 
 const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))

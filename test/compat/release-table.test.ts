@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
-import { releaseOf, supports } from '../../src/compat/releases.js'
+import { releaseOf, supports } from '../../src/services/compat/releases.js'
 import { FEATURES, MACHINES, MAP_ENTRIES, SHARED_STATE } from '../../src/wire/features.js'
 import { FULL } from '../tier.js'
 import { hasRelease, importModule, V0_2, V0_3, V0_4 } from './release.js'

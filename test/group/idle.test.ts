@@ -1,6 +1,6 @@
 import { Simulation } from 'tutti/sim'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { Engine } from '../../src/engine/engine.js'
+import { Engine } from '../../src/protocol/engine/engine.js'
 import { SimClock } from '../../src/sim/sim-clock.js'
 import { membersOf } from '../setup/world.js'
 import { FULL } from '../tier.js'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { Delivery, type Message } from '../../src/delivery.js'
+import { Delivery, type Message } from '../../src/base/delivery.js'
+import { Slab } from '../../src/base/slab.js'
+import type { Member } from '../../src/base/types.js'
 import { SeededRandom } from '../../src/sim/random.js'
-import { Slab } from '../../src/slab.js'
-import type { Member } from '../../src/types.js'
 
 const PREFIX_BYTES = 4
 const slab = new Slab(new Uint8Array(1 << 19), null)

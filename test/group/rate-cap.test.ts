@@ -1,7 +1,7 @@
 import type { Group, JoinOptions } from 'tutti'
 import type { Simulation, SimulationOptions } from 'tutti/sim'
 import { expect, test, vi } from 'vitest'
-import { Engine } from '../../src/engine/engine.js'
+import { Engine } from '../../src/protocol/engine/engine.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { isSame } from '../../src/wire/endpoints.js'
 import { Feed, lanOf } from '../setup/traffic.js'

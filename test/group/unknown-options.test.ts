@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
-import { rejectUnknownOptions, unknownOption, warnOfUnknownOptions } from '../../src/unknown-options.js'
+import { rejectUnknownOptions, unknownOption, warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import { optionWarningsOf } from './option-warnings-of.js'
 
 const KNOWN = new Set(['signal', 'primaryOnly', 'ttl', 'timeoutMs'])

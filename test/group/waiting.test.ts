@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import pino from 'pino'
 import type { Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { INVITED, joinBlockerOf } from '../../src/membership/discovery/join-blockers.js'
+import { INVITED, joinBlockerOf } from '../../src/protocol/membership/discovery/join-blockers.js'
 import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: ReturnType<typeof newWorld>

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import type { LogEntry } from '../../src/base/ports.js'
 import { encodeBlock, readBlock, validBlocks } from '../../src/log/block.js'
 import { decodeRecord, encodeRecord, RECORD_TYPES, type RecordBodies, typeOf } from '../../src/log/record.js'
 import { decodeFileHeader, encodeFileHeader } from '../../src/log/segment.js'
-import type { LogEntry } from '../../src/ports.js'
 
 const NUMBERS = fc.integer({ min: 1, max: 2 ** 48 - 1 })
 const SALTS = fc.integer({ min: 0, max: 2 ** 32 - 1 })

@@ -8,7 +8,7 @@ import { Journal } from '../../src/runtime/journal.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { fromHex } from '../../src/wire/bytes.js'
 import { encodeView } from '../../src/wire/view-codec.js'
-import { incarnationOf, viewOf } from '../membership/views.js'
+import { incarnationOf, viewOf } from '../protocol/membership/views.js'
 import { FULL } from '../tier.js'
 import { simHost } from './hosts.js'
 

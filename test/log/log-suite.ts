@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { LogEntry, LogHandler, LogPort, LogRecord } from '../../src/base/ports.js'
 import type { LogSettings } from '../../src/log/disk-log.js'
-import type { LogEntry, LogHandler, LogPort, LogRecord } from '../../src/ports.js'
 
 /** The place of one log. It stays when the log is closed. */
 export interface LogHost {

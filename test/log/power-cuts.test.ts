@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { LogPort } from '../../src/ports.js'
+import type { LogPort } from '../../src/base/ports.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { byTier } from '../tier.js'
 import { type SimHost, simHost } from './hosts.js'

@@ -1,8 +1,8 @@
 import { readdir, truncate, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import type { LogPort } from '../../src/base/ports.js'
 import { RecordIndex } from '../../src/log/record-index.js'
-import type { LogPort } from '../../src/ports.js'
 import { type FileHost, fileHost } from './hosts.js'
 
 let host: FileHost

@@ -9,7 +9,7 @@ import { inspectLog, restoreLog } from '../../src/log-directory.js'
 import { pack, packState } from '../../src/services/msgpack/index.js'
 import { channelTag } from '../../src/wire/channel-tags.js'
 import { runHere } from '../cli/run-here.js'
-import { installed, viewOf } from '../membership/views.js'
+import { installed, viewOf } from '../protocol/membership/views.js'
 import { type FileHost, fileHost } from './hosts.js'
 
 let host: FileHost

@@ -1,6 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { LogPort } from '../../src/base/ports.js'
 import { BLOCK_HEADER_BYTES, encodeBlock, RECORD_HEADER_BYTES, validBlocks } from '../../src/log/block.js'
 import {
   decodeFileHeader,
@@ -10,7 +11,6 @@ import {
   LOG_VERSION,
   LOG_VERSION_MAX,
 } from '../../src/log/segment.js'
-import type { LogPort } from '../../src/ports.js'
 import { FULL } from '../tier.js'
 import { type FileHost, fileHost } from './hosts.js'
 import { entry, Progress, readAll, textsOf } from './log-suite.js'

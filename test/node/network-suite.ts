@@ -1,8 +1,8 @@
 import { EventEmitter, once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { NetworkHandler, NetworkPort } from '../../src/ports.js'
-import type { Slab } from '../../src/slab.js'
-import type { Endpoint } from '../../src/types.js'
+import type { NetworkHandler, NetworkPort } from '../../src/base/ports.js'
+import type { Slab } from '../../src/base/slab.js'
+import type { Endpoint } from '../../src/base/types.js'
 
 /** Two ports of one group, not started yet. */
 export interface PortPair {

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { Outbox } from '../../src/contract/outbox.js'
+import { Outbox } from '../../src/protocol/contract/outbox.js'
 import { Driver } from '../../src/runtime/driver.js'
 
 /** A driver whose engine accepts every short turn, and has a deadline at 100 ms. */

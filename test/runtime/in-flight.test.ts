@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { type DeliveredEvent, Delivery } from '../../src/delivery.js'
-import { SAFE_CLASS } from '../../src/engine/engine.js'
+import { type DeliveredEvent, Delivery } from '../../src/base/delivery.js'
+import { NOT_REUSED } from '../../src/base/slab.js'
+import type { Member, Order, View, ViewEvent } from '../../src/base/types.js'
+import { SAFE_CLASS } from '../../src/protocol/engine/engine.js'
 import { InFlight } from '../../src/runtime/in-flight.js'
 import type { PendingSend, Sent } from '../../src/runtime/send-queue.js'
-import { NOT_REUSED } from '../../src/slab.js'
-import type { Member, Order, View, ViewEvent } from '../../src/types.js'
-import { viewOf } from '../membership/views.js'
+import { viewOf } from '../protocol/membership/views.js'
 
 const self: Member = { name: 'a', incarnation: 'me', endpoint: { address: '10.0.0.1', port: 1 }, voter: true }
 const SAFE_TOTAL = 2 + SAFE_CLASS

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { PersistentState } from '../../src/log/persistent-state.js'
 import { Journal } from '../../src/runtime/journal.js'
 import { simHost } from '../log/hosts.js'
-import { incarnationOf, viewOf } from '../membership/views.js'
+import { incarnationOf, viewOf } from '../protocol/membership/views.js'
 
 async function openJournal() {
   const host = simHost()

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TuttiError } from '../../src/errors.js'
+import { TuttiError } from '../../src/base/errors.js'
 import { type ChunkSource, chunksOf } from '../../src/services/chunks.js'
 import { type TransferFormat, TransferSender } from '../../src/services/transfer/sender.js'
 

@@ -1,8 +1,8 @@
 import type { JoinOptions } from 'tutti'
 import type { SimulationOptions } from 'tutti/sim'
+import type { Ports } from '../../src/base/ports.js'
 import { Operator } from '../../src/cli/operator/operator.js'
 import { Observer } from '../../src/group/observer.js'
-import type { Ports } from '../../src/ports.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { type Application, LoggedWorld } from './logged-world.js'
 

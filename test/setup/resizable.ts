@@ -1,4 +1,4 @@
-import type { NetworkHandler, NetworkPort } from '../../src/ports.js'
+import type { NetworkHandler, NetworkPort } from '../../src/base/ports.js'
 
 /** Returns a function that changes the packet size of the port, as a real one does when its MTU changes. */
 export function resizable(network: NetworkPort): (packetBytes: number) => void {

@@ -1,7 +1,7 @@
 import { type Group, type JoinOptions, openGroup, type View, type Waiting } from 'tutti'
 import { Simulation, type SimulationOptions } from 'tutti/sim'
+import type { ViewEvent } from '../../src/base/types.js'
 import type { CrashOptions } from '../../src/sim/simulation.js'
-import type { ViewEvent } from '../../src/types.js'
 
 const GROUP = 'orders'
 

@@ -1,12 +1,12 @@
 import { EventEmitter } from 'node:events'
 import { expect, it } from 'vitest'
-import { Delivery } from '../../src/delivery.js'
+import { Delivery } from '../../src/base/delivery.js'
+import { Slab } from '../../src/base/slab.js'
+import type { Member, Order } from '../../src/base/types.js'
 import type { Group } from '../../src/group/group.js'
 import type { SendOptions } from '../../src/index.js'
 import { Recorder, type SendDefaults } from '../../src/sim/recorder.js'
 import type { TraceLine } from '../../src/sim/trace.js'
-import { Slab } from '../../src/slab.js'
-import type { Member, Order } from '../../src/types.js'
 
 const self: Member = { name: 'a', incarnation: '1', voter: true, endpoint: { address: '10.0.0.1', port: 1 } }
 

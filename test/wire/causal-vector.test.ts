@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { CausalStamp } from '../../src/view/causal-stamp.js'
+import { CausalStamp } from '../../src/protocol/view/causal-stamp.js'
 import { addVector, behindVector, entriesFor, entriesIn, vectorBytes } from '../../src/wire/causal-vector.js'
 import { DATA, finishPacket, HEADER_BYTES, writeHeader, writeU16 } from '../../src/wire/header.js'
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { type ControlBody, encodeControl } from '../../src/wire/control-codec.js'
 import { FEATURES } from '../../src/wire/features.js'
 import { Topology } from '../../src/wire/topology.js'
-import { Harness } from '../engine/harness.js'
+import { Harness } from '../protocol/engine/harness.js'
 import { groupTag } from './reference.js'
 
 test('every rank is in one section, whose head is its last rank', () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Slab, SlabPool } from '../../src/slab.js'
+import { Slab, SlabPool } from '../../src/base/slab.js'
 import { Assembly, Fragments } from '../../src/wire/fragments.js'
 import {
   DATA,

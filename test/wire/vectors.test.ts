@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { Slab, SlabPool } from '../../src/slab.js'
+import { Slab, SlabPool } from '../../src/base/slab.js'
 import { addVector, behindVector, endVector, vectorBytes, writeEntry } from '../../src/wire/causal-vector.js'
 import { ControlReader, encodeControl } from '../../src/wire/control-codec.js'
 import { Assembly, Fragments } from '../../src/wire/fragments.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { VERSION } from '../../src/wire/header.js'
-import { Harness } from '../engine/harness.js'
+import { Harness } from '../protocol/engine/harness.js'
 import { packet, refinished } from './reference.js'
 
 const OLD_MEMBER = { address: '10.0.0.9', port: 4_000 }

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { PROTOCOLS, type Protocol } from '../../commit/decision.js'
+import { PROTOCOLS, type Protocol } from '../../protocol/commit/decision.js'
 import { styler } from '../terminal.js'
 import type { PipeEvent } from './pipe-child.js'
 import type { DemoPlayer, DemoScript, DemoStage } from './stage.js'

@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
-import { distFile } from '../../package-files.js'
+import { distFile } from '../../base/package-files.js'
 
 const MAIN = distFile('src/cli/main.js')
 const STDERR_CHARS_MAX = 1 << 20

@@ -1,5 +1,5 @@
 import type { DepartureReason } from 'tutti'
-import { causeText } from '../../view-cause.js'
+import { causeText } from '../../base/view-cause.js'
 
 /** The event `view` of a pipe. */
 export interface ViewLine {

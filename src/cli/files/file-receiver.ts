@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Group, GroupReadStream, TuttiError } from 'tutti'
-import { onAbort } from '../../async.js'
+import { onAbort } from '../../base/async.js'
 import { rateText } from '../rates.js'
 import type { FileCount, IncomingFile } from './file-count.js'
 import { fileMetaOf, repeatMetaOf } from './file-meta.js'

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Group, join, TuttiError, type Waiting } from 'tutti'
-import { onAbort } from '../../async.js'
+import { onAbort } from '../../base/async.js'
 import {
   addNetworkOptions,
   type MemberFlags,

@@ -1,5 +1,5 @@
 import { type MemberReport, type Observer, TuttiError } from 'tutti'
-import { commonHealth } from '../../health.js'
+import { commonHealth } from '../../base/health.js'
 import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
 import type { Instruction, InstructionOutcome } from '../../wire/instruction.js'
 

@@ -1,5 +1,5 @@
 import { type MemberReport, TuttiError } from 'tutti'
-import { hasQuorum } from '../../reports.js'
+import { hasQuorum } from '../../base/reports.js'
 import { table } from '../columns.js'
 
 /**

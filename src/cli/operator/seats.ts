@@ -1,5 +1,5 @@
 import { type MemberReport, TuttiError } from 'tutti'
-import { hasQuorum, type SeatInfo, seatsIn } from '../../reports.js'
+import { hasQuorum, type SeatInfo, seatsIn } from '../../base/reports.js'
 import { table } from '../columns.js'
 import type { Operator } from './operator.js'
 import { removeMember } from './removal.js'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { TuttiError } from 'tutti'
 import { ReplicatedMap, type WriteOptions } from 'tutti/map'
-import { abortable } from '../../async.js'
+import { abortable } from '../../base/async.js'
 import { plain } from '../values.js'
 import type { Fields, Pipe, PipeExtension } from './extension.js'
 import { badCommand, stringOf } from './fields.js'

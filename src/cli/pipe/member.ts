@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { type Group, type JoinOptions, join, TuttiError } from 'tutti'
-import { deferred } from '../../async.js'
+import { deferred } from '../../base/async.js'
 import { EarlyInput } from './early-input.js'
 import type { EventOutput } from './event-output.js'
 import { EXTENSIONS } from './extensions.js'

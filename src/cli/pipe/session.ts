@@ -11,7 +11,7 @@ import {
   type View,
   type ViewChange,
 } from 'tutti'
-import { deferred } from '../../async.js'
+import { deferred } from '../../base/async.js'
 import { version } from '../version.js'
 import { PipeAsides } from './asides.js'
 import {

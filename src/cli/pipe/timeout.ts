@@ -1,4 +1,4 @@
-import { onAbort } from '../../async.js'
+import { onAbort } from '../../base/async.js'
 import type { PipeOperation } from './extension.js'
 import { badCommand } from './fields.js'
 

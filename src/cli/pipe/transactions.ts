@@ -9,7 +9,7 @@ import {
   type Transactions,
   transactions,
 } from 'tutti/transactions'
-import { PROTOCOLS } from '../../commit/decision.js'
+import { PROTOCOLS } from '../../protocol/commit/decision.js'
 import { positiveNumber } from '../member-options.js'
 import type { CommandOutcome, Fields, Pipe, PipeExtension } from './extension.js'
 import { badCommand } from './fields.js'

@@ -2,7 +2,7 @@
 // a deadlock. Nothing tells what a loop awaits, so this file infers it from the order of the application's calls, as
 // `LoopCalls` does for channels.
 import { type Channel, TuttiError } from 'tutti'
-import { type Deferred, deferred } from '../../async.js'
+import { type Deferred, deferred } from '../../base/async.js'
 import { nextMoment } from './moments.js'
 import type { TopicSubscription } from './subscription.js'
 

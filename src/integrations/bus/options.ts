@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { TuttiError } from 'tutti'
-import { checkSignal, throwIfAborted } from '../../async.js'
-import { rejectUnknownOptions, warnOfUnknownOptions } from '../../unknown-options.js'
+import { checkSignal, throwIfAborted } from '../../base/async.js'
+import { rejectUnknownOptions, warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { PublishMode } from './publisher.js'
 import type { BusOptions, ClearOptions, PublishOptions, SubscribeOptions } from './types.js'
 

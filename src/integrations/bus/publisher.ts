@@ -1,5 +1,5 @@
 import { type Order, TuttiError, type View } from 'tutti'
-import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
+import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
 import { tooMany } from '../../group/state-relay.js'
 import { Fifo } from '../../runtime/fifo.js'
 import type { RetainedValue, TopicChange } from '../../services/machines/topics.js'

@@ -1,6 +1,6 @@
 import type { Channel } from 'tutti'
-import { aborted, type Deferred, deferred, onAbort } from '../../async.js'
-import { bound } from '../../async-scope.js'
+import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
+import { bound } from '../../base/async-scope.js'
 import { Fifo } from '../../runtime/fifo.js'
 import { unpackAsMessage, unpackInPlace } from '../../services/msgpack/index.js'
 import { type Publication, SubscriptionBacklog } from './backlog.js'

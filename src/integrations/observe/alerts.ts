@@ -1,5 +1,5 @@
 import type { MemberReport } from 'tutti'
-import { hasQuorum, seatsIn } from '../../reports.js'
+import { hasQuorum, seatsIn } from '../../base/reports.js'
 
 /** Something that a group lacks, whether or not anybody waits for it. */
 export interface Alert {

@@ -1,5 +1,5 @@
 import type { Health, MemberReport, ReportedCounter } from 'tutti'
-import { commonHealth } from '../../health.js'
+import { commonHealth } from '../../base/health.js'
 import { type Alert, alertsOf } from './alerts.js'
 import { type PastView, ViewHistory } from './view-history.js'
 

@@ -1,5 +1,5 @@
 import type { MemberReport, ViewCause } from 'tutti'
-import { causeText } from '../../view-cause.js'
+import { causeText } from '../../base/view-cause.js'
 
 /** A view in the history of the group. */
 export interface PastView {

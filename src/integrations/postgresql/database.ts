@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg, { type ClientBase, type PoolClient } from 'pg'
 import { HeuristicError, type Participant, type Transaction } from 'tutti/transactions'
-import { abortable } from '../../async.js'
+import { abortable } from '../../base/async.js'
 import { type Connections, codeOf } from './connections.js'
 import { gidOf, lockOf } from './identifiers.js'
 import { PartClient } from './part-client.js'

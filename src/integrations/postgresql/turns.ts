@@ -1,4 +1,4 @@
-import { deferred } from '../../async.js'
+import { deferred } from '../../base/async.js'
 
 /** By member and database. */
 const queues = new Map<string, Turns>()

@@ -1,5 +1,5 @@
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
-import { bound } from '../../async-scope.js'
+import { bound } from '../../base/async-scope.js'
 import type { NamespaceAdapter, Received, ServerCluster } from './cluster.js'
 import { type ClusterCommand, decodeCommand, type Target } from './command.js'
 import { corkFlushes } from './cork.js'

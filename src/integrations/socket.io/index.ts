@@ -1,6 +1,6 @@
 import type { Adapter } from 'socket.io-adapter'
 import { type Group, TuttiError } from 'tutti'
-import { warnOfUnknownOptions } from '../../unknown-options.js'
+import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { TuttiAdapter } from './adapter.js'
 import { ServerCluster } from './cluster.js'
 import type { SocketNamespace } from './sessions.js'

@@ -1,5 +1,5 @@
-import { TuttiError } from '../../errors.js'
-import type { LogEntry } from '../../ports.js'
+import { TuttiError } from '../../base/errors.js'
+import type { LogEntry } from '../../base/ports.js'
 import { tutti } from '../../wire/generated/control.js'
 import { type AgreedView, encodeView } from '../../wire/view-codec.js'
 import { lastState } from '../checkpoint-state.js'

@@ -1,5 +1,5 @@
-import { optionError, TuttiError } from '../../errors.js'
-import type { LogEntry, LogRecord } from '../../ports.js'
+import { optionError, TuttiError } from '../../base/errors.js'
+import type { LogEntry, LogRecord } from '../../base/ports.js'
 import { BLOCK_HEADER_BYTES, blockBytes, encodeBlock, readBlock } from '../block.js'
 
 /*

@@ -1,5 +1,5 @@
-import { optionError } from '../../errors.js'
-import type { LogRecord } from '../../ports.js'
+import { optionError } from '../../base/errors.js'
+import type { LogRecord } from '../../base/ports.js'
 import { tutti } from '../../wire/generated/control.js'
 import { type AgreedView, decodeView } from '../../wire/view-codec.js'
 import { MESSAGES_HEAD_BYTES, messagesHead } from '../messages-record.js'

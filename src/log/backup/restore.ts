@@ -1,4 +1,4 @@
-import type { LogEntry, LogPort } from '../../ports.js'
+import type { LogEntry, LogPort } from '../../base/ports.js'
 import { fromHex, randomId } from '../../wire/bytes.js'
 import { type AgreedView, encodeView } from '../../wire/view-codec.js'
 import { withHeader } from '../checkpoint-state.js'

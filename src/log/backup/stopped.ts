@@ -1,4 +1,4 @@
-import { optionError, TuttiError } from '../../errors.js'
+import { optionError, TuttiError } from '../../base/errors.js'
 import type { Disk } from '../disk.js'
 import { corrupt } from '../disk-log.js'
 import { readerOf } from '../log-reader.js'

@@ -1,4 +1,4 @@
-import type { Delivery } from '../../delivery.js'
+import type { Delivery } from '../../base/delivery.js'
 import type { MemberContext } from '../context.js'
 
 /** How long messages wait for a reader after the channel was opened, or its iterator has ended. */

@@ -1,4 +1,4 @@
-import type { Delivery } from '../../delivery.js'
+import type { Delivery } from '../../base/delivery.js'
 import type { Driver } from '../driver.js'
 
 /** Memory that a delivery needs besides its messages, which may be empty. */

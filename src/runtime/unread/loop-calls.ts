@@ -1,5 +1,5 @@
-import type { Delivery } from '../../delivery.js'
-import type { TuttiError } from '../../errors.js'
+import type { Delivery } from '../../base/delivery.js'
+import type { TuttiError } from '../../base/errors.js'
 import type { EventQueue } from '../event-queue.js'
 
 /** A call whose result may wait behind messages that other members have queued for this one. */

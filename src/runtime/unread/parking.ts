@@ -1,4 +1,4 @@
-import type { Delivery } from '../../delivery.js'
+import type { Delivery } from '../../base/delivery.js'
 import type { MemberContext } from '../context.js'
 import type { EventQueue } from '../event-queue.js'
 import { unreadAmong } from '../event-queue.js'

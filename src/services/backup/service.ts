@@ -1,5 +1,5 @@
-import type { Message } from '../../delivery.js'
-import { TuttiError } from '../../errors.js'
+import type { Message } from '../../base/delivery.js'
+import { TuttiError } from '../../base/errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'

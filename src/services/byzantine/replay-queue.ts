@@ -1,5 +1,5 @@
-import { deferred } from '../../async.js'
-import type { ClockPort } from '../../ports.js'
+import { deferred } from '../../base/async.js'
+import type { ClockPort } from '../../base/ports.js'
 import type { Scheduler, Steps } from './scheduler.js'
 
 /**

@@ -1,4 +1,4 @@
-import type { ClockPort } from '../../ports.js'
+import type { ClockPort } from '../../base/ports.js'
 
 /** Long work. Each step yields its cost: about the number of bytes that could have been encoded in its time. */
 export type Steps<Result = void> = Generator<number, Result, void>

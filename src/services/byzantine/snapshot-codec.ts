@@ -1,7 +1,7 @@
 // The snapshot of a replicated state is a packed list of the parts that its machine has returned.
 
 import { createHash } from 'node:crypto'
-import { allocate } from '../../byzantine/block.js'
+import { allocate } from '../../protocol/byzantine/block.js'
 import { packState, STATE } from '../msgpack/index.js'
 import { ValueReader } from '../msgpack/reader.js'
 import { atOnce } from '../msgpack/slices.js'

@@ -1,13 +1,13 @@
-import type { Offered } from '../../byzantine/catch-up.js'
-import type { SnapshotLog } from '../../byzantine/snapshot-log.js'
+import type { Member } from '../../base/types.js'
+import type { Offered } from '../../protocol/byzantine/catch-up.js'
+import type { SnapshotLog } from '../../protocol/byzantine/snapshot-log.js'
 import {
   isSameSnapshot,
   type SnapshotId,
   type SnapshotStore,
   type StoredSnapshot,
-} from '../../byzantine/snapshot-store.js'
+} from '../../protocol/byzantine/snapshot-store.js'
 import type { MemberContext } from '../../runtime/context.js'
-import type { Member } from '../../types.js'
 import { baseIdOf, type ChangeHistory, type StateTable, type StoredChange, type TableState } from './state-table.js'
 
 const DOWNLOADS_MAX = 16

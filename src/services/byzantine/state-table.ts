@@ -9,10 +9,11 @@
 // for which no snapshot comes moves on to a later version. Of a large snapshot, the table then has only the digest. Its
 // attestation says that the member holds the bytes. With k + 1 of them the other members fetch the bytes and attest
 // too, and with 2k + 1 the snapshot becomes the base (snapshot-keeper.ts).
-import type { ContentId } from '../../byzantine/download.js'
-import { digestOf, type Roster } from '../../byzantine/roster.js'
-import type { SnapshotId } from '../../byzantine/snapshot-store.js'
-import type { Member } from '../../types.js'
+
+import type { Member } from '../../base/types.js'
+import type { ContentId } from '../../protocol/byzantine/download.js'
+import { digestOf, type Roster } from '../../protocol/byzantine/roster.js'
+import type { SnapshotId } from '../../protocol/byzantine/snapshot-store.js'
 import { NAME_BYTES_MAX } from '../../wire/limits.js'
 import { bytes, MessageFormat, number } from '../formats.js'
 

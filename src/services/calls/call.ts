@@ -1,5 +1,5 @@
-import { deferred } from '../../async.js'
-import type { Member } from '../../types.js'
+import { deferred } from '../../base/async.js'
+import type { Member } from '../../base/types.js'
 import { type Answer, CallError, type CallOptions, CallReply, type Tally } from './types.js'
 import { AnswerVote, dissents } from './vote.js'
 

@@ -1,4 +1,4 @@
-import type { Member, ViewEvent } from '../../types.js'
+import type { Member, ViewEvent } from '../../base/types.js'
 
 /** Which members answer on which channels, as of the last delivered message. */
 export class CallRoster {

@@ -1,5 +1,5 @@
-import { type ErrorCode, TuttiError } from '../../errors.js'
-import type { Member } from '../../types.js'
+import { type ErrorCode, TuttiError } from '../../base/errors.js'
+import type { Member } from '../../base/types.js'
 import { ReceivedBytes } from '../request.js'
 
 export interface CallOptions {

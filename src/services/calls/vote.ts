@@ -1,4 +1,4 @@
-import type { Member } from '../../types.js'
+import type { Member } from '../../base/types.js'
 import { type Answer, CallError, type Tally } from './types.js'
 
 /** Counts the answers to one call. */

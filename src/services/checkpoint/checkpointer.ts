@@ -1,5 +1,6 @@
-import { type Deferred, deferred } from '../../async.js'
-import { optionError, TuttiError } from '../../errors.js'
+import { type Deferred, deferred } from '../../base/async.js'
+import { optionError, TuttiError } from '../../base/errors.js'
+import type { Snapshot } from '../../base/types.js'
 import {
   applicationChunks,
   type LoadedState,
@@ -13,7 +14,6 @@ import { lastIndexIn } from '../../log/persistent-state.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { CheckedOptions } from '../../runtime/options.js'
-import type { Snapshot } from '../../types.js'
 import { fromHex } from '../../wire/bytes.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { encodeSeatId } from '../../wire/seats.js'

@@ -1,4 +1,4 @@
-import type { Delivery } from '../../delivery.js'
+import type { Delivery } from '../../base/delivery.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Checkpointer } from './checkpointer.js'

@@ -1,4 +1,4 @@
-import { isGone } from '../../errors.js'
+import { isGone } from '../../base/errors.js'
 import { statesIn } from '../../log/checkpoint-state.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'

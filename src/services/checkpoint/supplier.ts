@@ -1,4 +1,4 @@
-import { stateError } from '../../errors.js'
+import { stateError } from '../../base/errors.js'
 import { type LoadedState, lastState } from '../../log/checkpoint-state.js'
 import { lastIndexIn } from '../../log/persistent-state.js'
 import type { MemberContext } from '../../runtime/context.js'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../errors.js'
+import { messageOf } from '../../base/errors.js'
 import { warn } from '../../runtime/logger.js'
 import type { CheckedOptions } from '../../runtime/options.js'
 

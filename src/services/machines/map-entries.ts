@@ -1,5 +1,5 @@
-import type { ClockPort } from '../../ports.js'
-import type { Member } from '../../types.js'
+import type { ClockPort } from '../../base/ports.js'
+import type { Member } from '../../base/types.js'
 import { type EntryTimer, Timers } from './map-timers.js'
 
 /** Neither an entry nor its value is ever changed in place, so a snapshot can share them with the map. */

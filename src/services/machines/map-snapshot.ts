@@ -1,7 +1,7 @@
 // The snapshot of a map is one packed Map of its entries, after a preamble if it has had lifetimes. Both directions
 // work in slices, so that a large map does not stall the event loop.
 
-import type { Member } from '../../types.js'
+import type { Member } from '../../base/types.js'
 import { number, tupleOf } from '../formats.js'
 import { STATE } from '../msgpack/index.js'
 import { PartReader } from '../msgpack/part-reader.js'

@@ -1,4 +1,4 @@
-import type { Member } from '../../types.js'
+import type { Member } from '../../base/types.js'
 import { MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
 import { NeedsHolder } from '../replica/options.js'

@@ -1,4 +1,4 @@
-import type { Member } from '../../types.js'
+import type { Member } from '../../base/types.js'
 import { bytes, listOf, MessageFormat, objectOf, text, tupleOf } from '../formats.js'
 import { pack, unpackState } from '../msgpack/index.js'
 import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from '../replica/options.js'

@@ -1,7 +1,7 @@
-import { messageOf } from '../../errors.js'
-import type { MemoryPort } from '../../ports.js'
+import { messageOf } from '../../base/errors.js'
+import type { MemoryPort } from '../../base/ports.js'
+import type { MemoryUse } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
-import type { MemoryUse } from '../../types.js'
 
 /** The share of the quota from which the memory is high. */
 const HIGH = 0.8

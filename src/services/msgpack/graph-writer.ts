@@ -5,7 +5,7 @@
 // A tree needs neither, and has the bytes that earlier releases read.
 
 import { types } from 'node:util'
-import { TuttiError } from '../../errors.js'
+import { TuttiError } from '../../base/errors.js'
 import { Cursor, type Kind, otherKindOf, plainKindOf } from './cursor.js'
 import { IdentityTable } from './identity-table.js'
 import { classNameOf, isInstance, lostProperty } from './instances.js'

@@ -1,5 +1,5 @@
 import { decode, decodeTimestampExtension, ExtData } from '@msgpack/msgpack'
-import { FastBuffer } from '../../copies.js'
+import { FastBuffer } from '../../base/copies.js'
 import { type Container, DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
 
 /** The bytes end within a value. */

@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import { ExtData, encode, encodeDateToTimeSpec, encodeTimeSpecToTimestamp } from '@msgpack/msgpack'
-import { FastBuffer, reserve } from '../../copies.js'
-import { messageOf, TuttiError } from '../../errors.js'
+import { FastBuffer, reserve } from '../../base/copies.js'
+import { messageOf, TuttiError } from '../../base/errors.js'
 import { hidesContents } from './instances.js'
 import { DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, RESERVED, Tag, VIEWS } from './types.js'
 

@@ -1,5 +1,5 @@
+import type { Member } from '../../base/types.js'
 import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
-import type { Member } from '../../types.js'
 import type { LocalStates } from './locator.js'
 import { IncomingSnapshot } from './snapshot-exchange.js'
 

@@ -1,9 +1,9 @@
 // No member can compute a custom state that all have closed. So that the log can still be trimmed, a checkpoint
 // *carries* it: after a mark come the parts of its last snapshot and its later changes, as packed tuples.
 
+import type { Member } from '../../base/types.js'
 import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
-import type { Member } from '../../types.js'
-import { publishedMembers } from '../../view/published.js'
+import { publishedMembers } from '../../protocol/view/published.js'
 import { packState } from '../msgpack/index.js'
 import { PartReader } from '../msgpack/part-reader.js'
 import { malformed, Truncated } from '../msgpack/reader.js'

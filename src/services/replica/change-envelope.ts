@@ -1,4 +1,4 @@
-import type { Message } from '../../delivery.js'
+import type { Message } from '../../base/delivery.js'
 import { type PackOptions, pack, packEnvelope } from '../msgpack/index.js'
 import { type ChangeRequest, packRequest } from './request.js'
 

@@ -1,5 +1,5 @@
-import type { Deferred } from '../../async.js'
-import { deferred } from '../../async.js'
+import type { Deferred } from '../../base/async.js'
+import { deferred } from '../../base/async.js'
 import { Fifo } from '../../runtime/fifo.js'
 import { TURN_STEPS } from '../../runtime/turn-budget.js'
 import type { Slices } from '../msgpack/slices.js'

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
-import { AsyncScope } from '../../async-scope.js'
-import { TuttiError } from '../../errors.js'
+import { AsyncScope } from '../../base/async-scope.js'
+import { TuttiError } from '../../base/errors.js'
 import type { Reporter } from '../../runtime/context.js'
 import { type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
 import type { Slices } from '../msgpack/slices.js'

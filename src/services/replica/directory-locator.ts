@@ -1,4 +1,4 @@
-import type { Member, View } from '../../types.js'
+import type { Member, View } from '../../base/types.js'
 import { FEATURES, hasFeature, LARGE_STATES, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import { HANDOVER_MS } from '../../wire/timing.js'
 import { Topology } from '../../wire/topology.js'

@@ -1,4 +1,4 @@
-import type { Member, View } from '../../types.js'
+import type { Member, View } from '../../base/types.js'
 import { hasFeature } from '../../wire/features.js'
 import { traitsOf } from './built-in.js'
 import type { DirectoryReport, Holder, KnownState, ReplicaStatus, Tombstone } from './messages.js'

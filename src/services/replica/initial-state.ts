@@ -1,7 +1,7 @@
 // `initial` may shuffle a deck, or read a default that the next deployment changes. A member that finds no trace of a
 // custom state in its log multicasts its initial one, and every replay begins with the first such record.
 
-import { isGone, messageOf } from '../../errors.js'
+import { isGone, messageOf } from '../../base/errors.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'
 import { chunksOf } from '../chunks.js'

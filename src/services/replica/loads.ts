@@ -1,4 +1,4 @@
-import type { ClockPort } from '../../ports.js'
+import type { ClockPort } from '../../base/ports.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { Directory } from './directory.js'
 

@@ -1,4 +1,4 @@
-import type { Member } from '../../types.js'
+import type { Member } from '../../base/types.js'
 import type { Durability } from '../durability.js'
 import type { Copy, CopySetting } from './copy.js'
 import type { Loads } from './loads.js'

@@ -1,4 +1,4 @@
-import type { Member } from '../../types.js'
+import type { Member } from '../../base/types.js'
 import { hasFeature, LARGE_STATES } from '../../wire/features.js'
 import { unpackState } from '../msgpack/index.js'
 import { CustomMachine } from './custom-machine.js'

@@ -1,5 +1,5 @@
 /** The payloads of `tutti:replicas`. proto/payloads.md specifies them. */
-import type { Endpoint } from '../../types.js'
+import type { Endpoint } from '../../base/types.js'
 import {
   bytes,
   count,

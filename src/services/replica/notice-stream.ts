@@ -1,4 +1,4 @@
-import { isGone, type TuttiError } from '../../errors.js'
+import { isGone, type TuttiError } from '../../base/errors.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { pack } from '../msgpack/index.js'

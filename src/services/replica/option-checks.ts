@@ -1,8 +1,8 @@
 import { inspect, types } from 'node:util'
-import { checkSignal } from '../../async.js'
-import { optionError, type TuttiError } from '../../errors.js'
+import { checkSignal } from '../../base/async.js'
+import { optionError, type TuttiError } from '../../base/errors.js'
+import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { checkName } from '../../runtime/options.js'
-import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { builtInMachine } from './built-in.js'
 import type { StateMachine } from './options.js'
 

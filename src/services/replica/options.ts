@@ -1,6 +1,6 @@
+import type { Member } from '../../base/types.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import type { Traffic } from '../../runtime/traffic.js'
-import type { Member } from '../../types.js'
 
 /** The message that carried a change. */
 export interface ChangeOrigin {

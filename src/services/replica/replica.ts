@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events'
-import type { TuttiError } from '../../errors.js'
+import type { TuttiError } from '../../base/errors.js'
 import { warnOfUnknownChangeOptions } from './option-checks.js'
 import type { AnyResult, ChangeOptions, ChangeOrigin, Machine } from './options.js'
 import type { TreeEncoding } from './snapshot.js'

@@ -1,7 +1,7 @@
 // A request is a change with an id. Its bytes take the place of those of the change:
 //
 //   c1  <id>  <resultsMax>  <change>  [<since>]
-import { optionError } from '../../errors.js'
+import { optionError } from '../../base/errors.js'
 import { CHANGE, pack, unpackInPlace, withWriter } from '../msgpack/index.js'
 import { malformed, ValueReader } from '../msgpack/reader.js'
 import { RESERVED } from '../msgpack/types.js'

@@ -1,7 +1,7 @@
 // An encoded result is the packed value of `reply`, or empty if there was none. If there is no value to give, it is the
 // reserved byte and the packed reason.
 
-import { messageOf, TuttiError } from '../../errors.js'
+import { messageOf, TuttiError } from '../../base/errors.js'
 import { packState, STATE, unpackState } from '../msgpack/index.js'
 import { RESERVED } from '../msgpack/types.js'
 import type { Writer } from '../msgpack/writer.js'

@@ -1,4 +1,4 @@
-import { TuttiError } from '../../errors.js'
+import { TuttiError } from '../../base/errors.js'
 import { isServed } from '../../wire/served.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { builtInMachine } from './built-in.js'

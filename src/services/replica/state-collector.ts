@@ -1,4 +1,4 @@
-import type { TuttiError } from '../../errors.js'
+import type { TuttiError } from '../../base/errors.js'
 import { lastState, type ReplicaSnapshot, savedReplicas } from '../../log/checkpoint-state.js'
 import { isDamage } from '../../log/disk.js'
 import { hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'

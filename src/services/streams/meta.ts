@@ -1,4 +1,4 @@
-import { attempt, optionError, TuttiError } from '../../errors.js'
+import { attempt, optionError, TuttiError } from '../../base/errors.js'
 import { pack, unpack } from '../msgpack/index.js'
 
 /** What a sender says about its stream, such as a name and a size. */

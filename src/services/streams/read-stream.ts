@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
-import { AsyncScope } from '../../async-scope.js'
-import { messageOf, optionError, TuttiError } from '../../errors.js'
-import type { Member } from '../../types.js'
+import { AsyncScope } from '../../base/async-scope.js'
+import { messageOf, optionError, TuttiError } from '../../base/errors.js'
+import type { Member } from '../../base/types.js'
 import { REPORTS_PER_WINDOW, type StreamReport } from './messages.js'
 import type { StreamMeta } from './meta.js'
 

@@ -1,4 +1,4 @@
-import type { Member } from '../../types.js'
+import type { Member } from '../../base/types.js'
 import type { StreamReport } from './messages.js'
 
 /** What the sender of a stream knows about one receiver. */

@@ -1,5 +1,5 @@
-import type { TableOperation } from '../../commit/table.js'
-import type { ClockPort } from '../../ports.js'
+import type { ClockPort } from '../../base/ports.js'
+import type { TableOperation } from '../../protocol/commit/table.js'
 import { packState } from '../msgpack/index.js'
 
 /** Few enough to fit a small message limit. */

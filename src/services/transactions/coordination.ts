@@ -1,7 +1,7 @@
-import type { Decision } from '../../commit/decision.js'
-import { namesOf, type Site, type TransactionEntry } from '../../commit/entry.js'
-import { ThreePhaseCommit } from '../../commit/three-phase.js'
-import { type CommitStep, STEPS, TwoPhaseCommit } from '../../commit/two-phase.js'
+import type { Decision } from '../../protocol/commit/decision.js'
+import { namesOf, type Site, type TransactionEntry } from '../../protocol/commit/entry.js'
+import { ThreePhaseCommit } from '../../protocol/commit/three-phase.js'
+import { type CommitStep, STEPS, TwoPhaseCommit } from '../../protocol/commit/two-phase.js'
 import { MessageFormat, number, text } from '../formats.js'
 import { isDecision } from '../machines/transactions.js'
 

@@ -1,6 +1,6 @@
+import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import type { Member } from '../../types.js'
 import type { Durability } from '../durability.js'
 import type { ReplicaManager } from '../replica/manager.js'
 import type { HandlerOrder } from './handler-order.js'

@@ -1,7 +1,7 @@
-import { heuristicOf, siteOf } from '../../commit/entry.js'
-import type { TableOperation, TransactionTable } from '../../commit/table.js'
-import { optionError, type TuttiError } from '../../errors.js'
-import type { Member } from '../../types.js'
+import { optionError, type TuttiError } from '../../base/errors.js'
+import type { Member } from '../../base/types.js'
+import { heuristicOf, siteOf } from '../../protocol/commit/entry.js'
+import type { TableOperation, TransactionTable } from '../../protocol/commit/table.js'
 import type { Replica } from '../replica/replica.js'
 
 /** Gives up on a member that will never return. Resolves to the number of pending transactions that needed it. */

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
-import type { Outcome } from '../../commit/decision.js'
-import { TuttiError } from '../../errors.js'
+import { TuttiError } from '../../base/errors.js'
+import type { Outcome } from '../../protocol/commit/decision.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { unpackState } from '../msgpack/index.js'
 import type { HandlerOrder, HandlerPlace } from './handler-order.js'

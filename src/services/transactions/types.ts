@@ -1,5 +1,5 @@
-import type { AbortReason, Outcome, Protocol } from '../../commit/decision.js'
-import { type ErrorCode, TuttiError } from '../../errors.js'
+import { type ErrorCode, TuttiError } from '../../base/errors.js'
+import type { AbortReason, Outcome, Protocol } from '../../protocol/commit/decision.js'
 
 /** A transaction as a participant's handlers see it. */
 export interface Transaction {

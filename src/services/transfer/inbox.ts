@@ -1,4 +1,4 @@
-import { deferred } from '../../async.js'
+import { deferred } from '../../base/async.js'
 import { Fifo } from '../../runtime/fifo.js'
 
 /** The receiving end of a transfer: the messages that have arrived, in order. */

@@ -1,4 +1,4 @@
-import { TuttiError } from '../../errors.js'
+import { TuttiError } from '../../base/errors.js'
 import { CHUNK_BYTES_MAX, chunksOf, type Pacing, splitChunks } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
 import type { LogTransferMessage } from './log-messages.js'

@@ -1,9 +1,9 @@
-import { messageOf } from '../../errors.js'
+import { messageOf } from '../../base/errors.js'
+import type { RemovedMessages } from '../../base/types.js'
 import { copyLog } from '../../log/backup/copy.js'
 import { lastState } from '../../log/checkpoint-state.js'
 import { REMOVED_FILE_BYTES_MAX } from '../../log/removed-files.js'
 import type { MemberContext } from '../../runtime/context.js'
-import type { RemovedMessages } from '../../types.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
 
 const CAUSE =

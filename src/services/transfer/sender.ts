@@ -1,4 +1,4 @@
-import { isGone, messageOf, TuttiError } from '../../errors.js'
+import { isGone, messageOf, TuttiError } from '../../base/errors.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { CHUNK_BYTES_MAX } from '../chunks.js'

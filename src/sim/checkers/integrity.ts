@@ -1,4 +1,4 @@
-import type { Order } from '../../types.js'
+import type { Order } from '../../base/types.js'
 import type { Checker, Violation } from './checker.js'
 import { historyOf } from './history.js'
 import { type Life, senderOf, shown, type Told, type TracedDelivery } from './life.js'

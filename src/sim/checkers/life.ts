@@ -1,4 +1,4 @@
-import type { Order } from '../../types.js'
+import type { Order } from '../../base/types.js'
 import type { Payload, TraceMember } from '../trace.js'
 
 /** The parts of a history: processes, their lives, and the messages and views of each life. */

@@ -1,4 +1,4 @@
-import type { Order } from '../../types.js'
+import type { Order } from '../../base/types.js'
 import {
   type Life,
   type SentMessage,

@@ -1,7 +1,7 @@
 import type { TraceSeats } from '../trace.js'
 
 /**
- * A majority of the voters, or exactly half of them including the most senior. This repeats the rule of src/paxos on
+ * A majority of the voters, or exactly half of them including the most senior. This repeats the rule of paxos on
  * purpose: a checker must not use the code that it checks.
  * @param voters  in order of seniority
  */

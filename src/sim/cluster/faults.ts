@@ -1,4 +1,4 @@
-import type { TuttiError } from '../../errors.js'
+import type { TuttiError } from '../../base/errors.js'
 import type { SendOptions } from '../../runtime/send-options.js'
 import { lacks } from '../abilities.js'
 import type { Damage } from '../damage.js'

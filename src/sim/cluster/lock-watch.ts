@@ -1,4 +1,4 @@
-import { deferred } from '../../async.js'
+import { deferred } from '../../base/async.js'
 import type { Simulation } from '../simulation.js'
 import { at, type WorkloadCheckers } from './checker.js'
 import type { HostProcess } from './process.js'

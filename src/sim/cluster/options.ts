@@ -1,5 +1,5 @@
+import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
-import { warnOfUnknownOptions } from '../../unknown-options.js'
 import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from '../../wire/limits.js'
 import type { CongestionOptions } from '../congestion.js'
 import type { SeededRandom } from '../random.js'

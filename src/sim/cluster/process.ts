@@ -1,7 +1,7 @@
 import { pino } from 'pino'
+import type { NetworkPort, Ports } from '../../base/ports.js'
 import type { Group } from '../../group/group.js'
 import { openGroup } from '../../group/open-group.js'
-import type { NetworkPort, Ports } from '../../ports.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { hash32 } from '../../wire/checksum.js'
 import { type Ability, lacks } from '../abilities.js'

@@ -1,4 +1,4 @@
-import type { TuttiError } from '../../errors.js'
+import type { TuttiError } from '../../base/errors.js'
 import type { Observation, ProcessObservation } from './history.js'
 import type { Application, HostProcess } from './process.js'
 

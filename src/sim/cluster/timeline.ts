@@ -1,4 +1,4 @@
-import { messageOf } from '../../errors.js'
+import { messageOf } from '../../base/errors.js'
 import type { Violation } from '../checkers/index.js'
 
 /** The account of a run for people: its lines of text, how often each situation occurred, and unexpected errors. */

@@ -1,4 +1,4 @@
-import type { View } from '../../types.js'
+import type { View } from '../../base/types.js'
 import { type Dissected, type ProtocolStep, viewKey } from './dissector.js'
 import type { KnownFact } from './marks.js'
 import { Recent } from './recent.js'

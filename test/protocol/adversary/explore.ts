@@ -1,4 +1,4 @@
-import type { Member, Packet } from '../../engine/harness.js'
+import type { Member, Packet } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 
 export interface Scenario {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Member, Packet } from '../../engine/harness.js'
 import { FULL } from '../../tier.js'
+import type { Member, Packet } from '../engine/harness.js'
 import { Story, viewsOf } from '../scenarios/story.js'
 
 /** Schedules that broke the membership protocol, each as it happened. */

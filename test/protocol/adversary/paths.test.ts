@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Member } from '../../engine/harness.js'
 import { FULL } from '../../tier.js'
+import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 
 /** Paths that are dead one way, processes that stand still, and what they do to repairs. */

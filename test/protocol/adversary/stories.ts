@@ -1,4 +1,4 @@
-import type { Member } from '../../engine/harness.js'
+import type { Member } from '../engine/harness.js'
 import type { Story } from '../scenarios/story.js'
 import type { Scenario } from './explore.js'
 

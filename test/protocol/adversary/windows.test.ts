@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Member } from '../../engine/harness.js'
 import { FULL } from '../../tier.js'
+import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 
 /** Schedules that broke flow control, and its bounds on memory and waiting. */

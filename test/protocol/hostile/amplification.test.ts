@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { Member } from '../../engine/harness.js'
 import { FULL } from '../../tier.js'
+import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 import { invented } from './attack.js'
 import { control } from './forge.js'

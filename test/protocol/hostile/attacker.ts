@@ -1,8 +1,8 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Endpoint } from '../../../src/base/types.js'
 import { addressOf } from '../../../src/runtime/options.js'
-import type { Endpoint } from '../../../src/types.js'
 import { tutti } from '../../../src/wire/generated/control.js'
 import {
   CONTROL,

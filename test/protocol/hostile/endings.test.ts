@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { fromHex } from '../../../src/wire/bytes.js'
-import type { Member } from '../../engine/harness.js'
 import { refinished } from '../../wire/reference.js'
+import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 import { control } from './forge.js'
 

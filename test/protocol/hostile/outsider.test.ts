@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Harness, type Member } from '../../engine/harness.js'
+import { Harness, type Member } from '../engine/harness.js'
 import { control, data, joined } from './forge.js'
 
 /** An outsider knows the wire format, receives the multicasts of the group, and sends from an address that no member has. */

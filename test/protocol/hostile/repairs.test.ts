@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Repair } from '../../../src/multicast/repair.js'
+import { Repair } from '../../../src/protocol/multicast/repair.js'
 
 const WINDOW = 1_000
 

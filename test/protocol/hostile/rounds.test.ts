@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ballotOf } from '../../../src/paxos/ballot.js'
+import { ballotOf } from '../../../src/protocol/paxos/ballot.js'
 import { Story } from '../scenarios/story.js'
 import { control } from './forge.js'
 

@@ -1,5 +1,5 @@
-import { portableCipher } from '../../../src/seal/cipher.js'
-import { GroupSecret } from '../../../src/seal/keyring.js'
+import { portableCipher } from '../../../src/protocol/seal/cipher.js'
+import { GroupSecret } from '../../../src/protocol/seal/keyring.js'
 import { HEADER_BYTES, kindOf } from '../../../src/wire/header.js'
 import { counterOf, epochIdOf, isSealed, PROBE, SEAL_BYTES, TAG_BYTES } from '../../../src/wire/sealed.js'
 

@@ -1,6 +1,6 @@
 import type { MemberReport } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { deferred } from '../../../src/async.js'
+import { deferred } from '../../../src/base/async.js'
 import { linesOf } from '../../../src/cli/top/lines.js'
 import { metricsText } from '../../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'

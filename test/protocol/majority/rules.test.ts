@@ -1,6 +1,6 @@
 import { lock } from 'tutti/lock'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { SeatMajority } from '../../../src/view/majority/seat-majority.js'
+import { SeatMajority } from '../../../src/protocol/view/majority/seat-majority.js'
 import { isSeatMajority } from '../../../src/wire/seats.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { GUEST, MajorityWorld } from './world.js'

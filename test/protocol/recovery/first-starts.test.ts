@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isBlank } from '../../../src/membership/restart/restart-rules.js'
+import { isBlank } from '../../../src/protocol/membership/restart/restart-rules.js'
 import type { AgreedView } from '../../../src/wire/view-codec.js'
 import { SeatedWorld, votersIn } from '../../setup/logged-world.js'
 import { SLOW } from '../../tier.js'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { precedes } from '../../../src/membership/quorum/precedence.js'
+import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
 import { type Application, LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { Message } from '../../../src/delivery.js'
+import { Message } from '../../../src/base/delivery.js'
 import { SLOW } from '../../tier.js'
 import { causal, fifo, safe, total } from './orders.js'
 import { deliveriesOf, Story } from './story.js'

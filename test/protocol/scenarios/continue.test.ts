@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Member } from '../../engine/harness.js'
+import type { Member } from '../engine/harness.js'
 import { Story } from './story.js'
 
 const config = { rules: { failureTimeoutMs: 600, slowMs: 0, continues: true, logged: false } }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { CONGESTION, FEATURES } from '../../../src/wire/features.js'
-import type { Member } from '../../engine/harness.js'
 import { FULL } from '../../tier.js'
+import type { Member } from '../engine/harness.js'
 import { Story } from './story.js'
 
 const RULES = { failureTimeoutMs: 600, slowMs: 0, continues: false, logged: false }

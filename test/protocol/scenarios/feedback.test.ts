@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { STATUS_MS } from '../../../src/wire/timing.js'
-import type { Member, Packet } from '../../engine/harness.js'
 import { FULL } from '../../tier.js'
+import type { Member, Packet } from '../engine/harness.js'
 import { fifo, safe } from './orders.js'
 import { deliveriesOf, Story } from './story.js'
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import type { Endpoint } from '../../../src/types.js'
+import type { Endpoint } from '../../../src/base/types.js'
 import { hash32 } from '../../../src/wire/checksum.js'
 import { type ControlBody, encodeControl } from '../../../src/wire/control-codec.js'
 import { NO_RANK } from '../../../src/wire/header.js'
-import type { Member } from '../../engine/harness.js'
+import type { Member } from '../engine/harness.js'
 import { Story } from './story.js'
 
 const OUTSIDER: Endpoint = { address: '10.9.9.9', port: 9 }

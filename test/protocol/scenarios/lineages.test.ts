@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { Message } from '../../../src/delivery.js'
-import type { Member } from '../../engine/harness.js'
+import { Message } from '../../../src/base/delivery.js'
 import { FULL } from '../../tier.js'
+import type { Member } from '../engine/harness.js'
 import { Story, viewsOf } from './story.js'
 
 /** Two groups of one name that cannot reach each other: every second member is in the other one. */

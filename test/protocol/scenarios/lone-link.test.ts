@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { SAFE_CLASS } from '../../../src/engine/engine.js'
+import { SAFE_CLASS } from '../../../src/protocol/engine/engine.js'
 import { FULL } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 

@@ -1,4 +1,4 @@
-import { SAFE_CLASS } from '../../../src/engine/engine.js'
+import { SAFE_CLASS } from '../../../src/protocol/engine/engine.js'
 import { CAUSAL, FIFO, TOTAL } from '../../../src/wire/order.js'
 
 /** Classes of messages, for `Member.send`. */

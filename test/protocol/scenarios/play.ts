@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../../src/sim/random.js'
-import type { Member, Packet } from '../../engine/harness.js'
+import type { Member, Packet } from '../engine/harness.js'
 import type { Incident, Plot } from './plot.js'
 import { Story } from './story.js'
 

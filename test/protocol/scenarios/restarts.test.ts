@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { Member } from '../../engine/harness.js'
 import { byTier, FULL, SLOW } from '../../tier.js'
+import type { Member } from '../engine/harness.js'
 import { Story } from './story.js'
 
 const lineageOf = ({ engine }: Member): string => engine.view.lineage

@@ -1,5 +1,5 @@
-import { Message } from '../../../src/delivery.js'
-import { Harness, type HarnessOptions, type Member, type Packet } from '../../engine/harness.js'
+import { Message } from '../../../src/base/delivery.js'
+import { Harness, type HarnessOptions, type Member, type Packet } from '../engine/harness.js'
 
 interface Loss {
   readonly loses: (packet: Packet) => boolean

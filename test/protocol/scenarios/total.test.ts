@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { PENDING, REFUSED } from '../../../src/engine/engine.js'
+import { PENDING, REFUSED } from '../../../src/protocol/engine/engine.js'
 import { HEADER_BYTES, orderOf } from '../../../src/wire/header.js'
 import { ORDER_RUNS } from '../../../src/wire/order.js'
-import type { Packet } from '../../engine/harness.js'
 import { FULL } from '../../tier.js'
+import type { Packet } from '../engine/harness.js'
 import { fifo, safe, total } from './orders.js'
 import { deliveriesOf, Story } from './story.js'
 

@@ -22,7 +22,7 @@ const usesClock = (text: string) => CLOCKS.test(text.replace(HARMLESS, ''))
 
 test('only ports use clocks, timers and randomness', () => {
   const files = filesUnder('src').filter(path => !CLOCK_LAYERS.test(path))
-  expect(files).toContain('src/engine/engine.ts')
+  expect(files).toContain('src/protocol/engine/engine.ts')
   expect(files.filter(path => usesClock(textOf(path)))).toEqual([])
   expect(['Date.now()', 'new Date()', 'new Date(ms)'].map(usesClock)).toEqual([true, true, false])
 })
@@ -47,7 +47,7 @@ test('no two exported types or classes have the same name', () => {
     const names = [EXPORTED_TYPE, PRIVATE_CLASS].flatMap(pattern => text.match(pattern) ?? [])
     for (const name of names) places.set(name, [...(places.get(name) ?? []), path])
   }
-  expect(places.get('Engine')).toEqual(['src/engine/engine.ts'])
+  expect(places.get('Engine')).toEqual(['src/protocol/engine/engine.ts'])
   expect([...places].filter(([, paths]) => paths.length > 1)).toEqual([])
 })
 

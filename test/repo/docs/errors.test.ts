@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { BLOCK_REASONS } from '../../../src/contract/events.js'
-import { ERROR_CODES } from '../../../src/errors.js'
+import { ERROR_CODES } from '../../../src/base/errors.js'
+import { BLOCK_REASONS } from '../../../src/protocol/contract/events.js'
 import { filesIn, textOf } from './files.js'
 
 const page = textOf('docs/reference/errors.md') + textOf('docs/reference/events.md')

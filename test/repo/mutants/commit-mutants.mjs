@@ -2,7 +2,7 @@ const SERVICE = 'src/services/transactions'
 const POSTGRESQL = 'src/integrations/postgresql'
 const SERVER = ['test/system/real/postgresql.test.ts']
 const [FAULTS, TABLE, API, MACHINES, OUTCOMES] = ['faults', 'table', 'transactions', 'machines', 'outcomes'].map(
-  name => [`test/commit/${name}.test.ts`],
+  name => [`test/protocol/commit/${name}.test.ts`],
 )
 
 /** Edits that break the rules of docs/internals/commit.md; see mutants.mjs. */
@@ -30,7 +30,7 @@ export const commitMutants = [
   },
   {
     name: 'commit: expects a vote of the next incarnation (T3)',
-    file: 'src/commit/table.ts',
+    file: 'src/protocol/commit/table.ts',
     find: 'this.#depart(name)',
     replace: '',
     tests: TABLE,
@@ -44,7 +44,7 @@ export const commitMutants = [
   },
   {
     name: 'commit: drops an outcome before the last done (T5)',
-    file: 'src/commit/table.ts',
+    file: 'src/protocol/commit/table.ts',
     find: 'sites.every(isDone)',
     replace: 'sites.some(isDone)',
     tests: TABLE,
@@ -108,7 +108,7 @@ export const commitMutants = [
   },
   {
     name: 'commit: trusts a table that has lost changes (T13)',
-    file: 'src/commit/table.ts',
+    file: 'src/protocol/commit/table.ts',
     find: 'if (decision === null) this.#lose(id)',
     replace: ';',
     tests: OUTCOMES,
@@ -129,7 +129,7 @@ export const commitMutants = [
   },
   {
     name: 'commit: runs a finished id again (T14)',
-    file: 'src/commit/table.ts',
+    file: 'src/protocol/commit/table.ts',
     find: 'isPast || ',
     replace: '',
     tests: OUTCOMES,
@@ -157,21 +157,21 @@ export const commitMutants = [
   },
   {
     name: 'commit: accepts the precommit of a replaced leader (P1)',
-    file: 'src/commit/three-phase.ts',
+    file: 'src/protocol/commit/three-phase.ts',
     find: 'rank < this.#leaderRank || ',
     replace: '',
     tests: MACHINES,
   },
   {
     name: 'commit: a new leader commits without precommit (P2)',
-    file: 'src/commit/three-phase.ts',
+    file: 'src/protocol/commit/three-phase.ts',
     find: "this.collect('acks', 'precommit')",
     replace: "this.phase === 'states' ? this.decide('committed') : this.collect('acks', 'precommit')",
     tests: MACHINES,
   },
   {
     name: 'commit: a site with the outcome ignores precommit (P3)',
-    file: 'src/commit/three-phase.ts',
+    file: 'src/protocol/commit/three-phase.ts',
     find: 'return this.output.send(from, this.decision)',
     replace: 'return',
     tests: MACHINES,

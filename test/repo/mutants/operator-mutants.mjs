@@ -6,21 +6,21 @@ const REMOVAL = ['test/protocol/operator/removal.test.ts']
 export const operatorMutants = [
   {
     name: 'operator: a member carries out an instruction without a ticket',
-    file: 'src/engine/instructions.ts',
+    file: 'src/protocol/engine/instructions.ts',
     find: 'toHex(request.ticket ?? new Uint8Array()) !== ticket.id',
     replace: 'false',
     tests: REFORMING,
   },
   {
     name: 'operator: a member with a quorum re-forms the group',
-    file: 'src/engine/instructions.ts',
+    file: 'src/protocol/engine/instructions.ts',
     find: "if (hasQuorum) return 'has quorum'",
     replace: '',
     tests: REFORMING,
   },
   {
     name: 'operator: a member carries out an instruction for an earlier view',
-    file: 'src/engine/instructions.ts',
+    file: 'src/protocol/engine/instructions.ts',
     find: 'this.#isCurrent(request) ?',
     replace: 'true ?',
     tests: REFORMING,
@@ -41,7 +41,7 @@ export const operatorMutants = [
   },
   {
     name: 'operator: removes a member that the group needs',
-    file: 'src/engine/instructions.ts',
+    file: 'src/protocol/engine/instructions.ts',
     find: 'others.length < view.quorumMin ||',
     replace: '',
     tests: REMOVAL,

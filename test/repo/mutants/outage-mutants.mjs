@@ -1,17 +1,22 @@
 const tests = ['test/protocol/scenarios/outages.test.ts']
-const QUORUM_LOSS = 'src/membership/quorum/quorum-loss.ts'
-const PRECEDENCE = 'src/membership/quorum/precedence.ts'
-const BEACONS = 'src/membership/discovery/beacons.ts'
-const ADMISSION = 'src/membership/discovery/admission.ts'
+const QUORUM_LOSS = 'src/protocol/membership/quorum/quorum-loss.ts'
+const PRECEDENCE = 'src/protocol/membership/quorum/precedence.ts'
+const BEACONS = 'src/protocol/membership/discovery/beacons.ts'
+const ADMISSION = 'src/protocol/membership/discovery/admission.ts'
 
 const mutant = (name, file, find, replace) => ({ name: `outages: ${name}`, file, find, replace, tests })
 
 /** Mistakes in the recovery of groups without logs, and in merges. */
 export const outageMutants = [
-  mutant('survivors keep their lineage', 'src/membership/view-watch.ts', 'areSurvivors && next !== null', 'false'),
+  mutant(
+    'survivors keep their lineage',
+    'src/protocol/membership/view-watch.ts',
+    'areSurvivors && next !== null',
+    'false',
+  ),
   mutant(
     'survivors forget the tags of their tells',
-    'src/engine/direct-streams.ts',
+    'src/protocol/engine/direct-streams.ts',
     'this.#metIn.get(incarnation) ?? ',
     '',
   ),
@@ -23,16 +28,21 @@ export const outageMutants = [
   mutant('ignores a survivor of a later view', QUORUM_LOSS, 'a.id - b.id || ', ''),
   mutant('ignores a survivor that has delivered more', QUORUM_LOSS, 'a.index - b.index || ', ''),
   mutant('lets a name prove a death', QUORUM_LOSS, 'returned = this.#areOnlyWitnessesLeft ?', 'returned = true ?'),
-  mutant('counts a joiner again in its lineage', 'src/membership/quorum/census.ts', 'this.#countsFromMs = nowMs', '{}'),
+  mutant(
+    'counts a joiner again in its lineage',
+    'src/protocol/membership/quorum/census.ts',
+    'this.#countsFromMs = nowMs',
+    '{}',
+  ),
   mutant(
     'hides a possible loss',
-    'src/membership/membership.ts',
+    'src/protocol/membership/membership.ts',
     'if (isPresumed) this.#effects',
     'if (false) this.#effects',
   ),
   mutant(
     'grants a lease in a provisional lineage',
-    'src/membership/leases/leadership.ts',
+    'src/protocol/membership/leases/leadership.ts',
     'if (this.#view.expect > 0) return',
     'if (false) return',
   ),

@@ -25,8 +25,8 @@ const COPIED = [
 ]
 /** Tried if a mutant passes its own `tests`. */
 const FALLBACK = [
-  'test/engine',
-  'test/membership',
+  'test/protocol/engine',
+  'test/protocol/membership',
   'test/protocol/scenarios',
   'test/protocol/adversary',
   'test/group',

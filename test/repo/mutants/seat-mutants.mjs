@@ -9,20 +9,20 @@ const mutant = (name, file, find, replace, test) => ({
 const SCENARIOS = 'protocol/recovery/seats'
 const MOVES = 'protocol/recovery/seat-moves'
 const LINKS = 'protocol/recovery/broken-links'
-const RULES = 'membership/seat-rules'
+const RULES = 'protocol/membership/seat-rules'
 
 /** Edits that break the rules of docs/internals/seats.md. */
 export const seatMutants = [
   mutant(
     'a restarted log has a new seat (S1)',
-    'engine/engine.ts',
+    'protocol/engine/engine.ts',
     'memory?.seat ?? incarnation',
     'incarnation',
     SCENARIOS,
   ),
   mutant(
     'the quorum shrinks with the view (S2)',
-    'membership/quorum/voters.ts',
+    'protocol/membership/quorum/voters.ts',
     'if (seats === undefined) return electorateOfVoters',
     'if (seats !== null) return electorateOfVoters',
     SCENARIOS,
@@ -36,21 +36,21 @@ export const seatMutants = [
   ),
   mutant(
     'a quorum needs no member with the log (S2)',
-    'membership/quorum/voters.ts',
+    'protocol/membership/quorum/voters.ts',
     'peers.some(({ voter }) => voter) && ',
     '',
     RULES,
   ),
   mutant(
     'a promised log enters an older era (S3)',
-    'membership/restart/group-restart.ts',
+    'protocol/membership/restart/group-restart.ts',
     'era < highestBallot(this.#self)',
     'era < 0',
     RULES,
   ),
   mutant(
     'the group never outbids a failed restart (S3)',
-    'membership/quorum/seating.ts',
+    'protocol/membership/quorum/seating.ts',
     'if (promised <= era) return era',
     'if (promised >= 0) return era',
     SCENARIOS,
@@ -64,14 +64,14 @@ export const seatMutants = [
   ),
   mutant(
     'a change ends before it is stored (S4)',
-    'membership/quorum/seating.ts',
+    'protocol/membership/quorum/seating.ts',
     'peer.voter || !holdsSeat(view, peer)',
     'true',
     RULES,
   ),
   mutant(
     'a vote with seats hides one without (S4)',
-    'membership/restart/restart-rules.ts',
+    'protocol/membership/restart/restart-rules.ts',
     ', ...newestOf(votes.filter(({ value }) => !hasSeats(value)))',
     '',
     RULES,
@@ -92,70 +92,70 @@ export const seatMutants = [
   ),
   mutant(
     'a majority founds a group (S6)',
-    'membership/quorum/seating.ts',
+    'protocol/membership/quorum/seating.ts',
     'view.expect > 0 ? servers : ',
     '',
     SCENARIOS,
   ),
   mutant(
     'a restart continues the tokens of its log',
-    'membership/restart/restart-rules.ts',
+    'protocol/membership/restart/restart-rules.ts',
     'token - founder.index',
     'token * 0',
     MOVES,
   ),
   mutant(
     'a newcomer counts for a lease before the others do',
-    'membership/leases/leadership.ts',
+    'protocol/membership/leases/leadership.ts',
     'Math.max(...this.#tenures.map(tenure => tenure.sinceMs))',
     'NEVER',
     MOVES,
   ),
   mutant(
     'a joiner skips the probation of a group that has just restarted',
-    'membership/leases/leadership.ts',
+    'protocol/membership/leases/leadership.ts',
     'Math.min(nowMs - this.#probationFromMs, PROBATION_MS)',
     'PROBATION_MS',
     MOVES,
   ),
   mutant(
     'a group that grows waits for the majority of its new size',
-    'membership/quorum/seating.ts',
+    'protocol/membership/quorum/seating.ts',
     'Math.min(stated, Math.max(view.quorumMin, majorityOf(seats.length)))',
     'stated',
-    'membership/scaling-model',
+    'protocol/membership/scaling-model',
   ),
   mutant(
     'leavers take the majority of the seats along',
-    'membership/agreement/next-view.ts',
+    'protocol/membership/agreement/next-view.ts',
     'lacksSeats(handover.next) ? without : handover',
     'without',
     MOVES,
   ),
   mutant(
     'leavers do not wait for a spare that is receiving the log',
-    'membership/quorum/seating.ts',
+    'protocol/membership/quorum/seating.ts',
     "{ ...peer, state: 'held' }",
     'peer',
     MOVES,
   ),
   mutant(
     'returning servers flood a running group with announcements',
-    'membership/restart/group-restart.ts',
+    'protocol/membership/restart/group-restart.ts',
     'Math.max(atMs, this.#deferUntilMs)',
     'atMs',
     MOVES,
   ),
   mutant(
     'a joiner is admitted over a broken link',
-    'membership/discovery/admission.ts',
+    'protocol/membership/discovery/admission.ts',
     'unreached.length > 0 && !lacksVoters(view)',
     'false',
     LINKS,
   ),
   mutant(
     'a broken link keeps a needed voter out',
-    'membership/discovery/admission.ts',
+    'protocol/membership/discovery/admission.ts',
     'unreached.length > 0 && !lacksVoters(view)',
     'unreached.length > 0',
     LINKS,

@@ -1,7 +1,7 @@
 const SERVED = ['test/protocol/recovery/served-groups.test.ts']
 const STALLS = ['test/protocol/majority/roll-call.test.ts']
-const CHANGES = 'src/membership/agreement/requested-changes.ts'
-const ROLL_CALL = 'src/membership/agreement/roll-call.ts'
+const CHANGES = 'src/protocol/membership/agreement/requested-changes.ts'
+const ROLL_CALL = 'src/protocol/membership/agreement/roll-call.ts'
 
 const mutant = (name, tests, file, find, replace) => ({ name: `serve: ${name}`, file, find, replace, tests })
 
@@ -10,7 +10,7 @@ export const serveMutants = [
   mutant(
     'founds a group with too few witnesses',
     SERVED,
-    'src/membership/discovery/witness-founding.ts',
+    'src/protocol/membership/discovery/witness-founding.ts',
     'others.length + 1',
     'others.length + 2',
   ),

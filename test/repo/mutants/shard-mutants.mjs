@@ -1,13 +1,13 @@
 const mutant = (name, file, find, replace, test) => ({ name, file, find, replace, tests: [test] })
 
-const [MACHINE, TABLE] = ['src/services/machines/shards.ts', 'src/recipes/shard-table.ts']
+const [MACHINE, TABLE] = ['src/services/machines/shards.ts', 'src/recipes/shards/table.ts']
 const SHARDS = 'test/recipes/shards.test.ts'
 const shards = (name, file, find, replace) => mutant(`shards: ${name}`, file, find, replace, SHARDS)
 const ifAvailable = (name, find, replace) =>
-  mutant(`ifAvailable: ${name}`, 'src/recipes/locks.ts', find, replace, 'test/recipes/if-available.test.ts')
+  mutant(`ifAvailable: ${name}`, 'src/recipes/lock/locks.ts', find, replace, 'test/recipes/if-available.test.ts')
 const meta = (name, file, find, replace) => mutant(`presence: ${name}`, file, find, replace, 'test/group/meta.test.ts')
 const departure = (name, file, find, replace) =>
-  mutant(`presence: ${name}`, file, find, replace, 'test/membership/departures.test.ts')
+  mutant(`presence: ${name}`, file, find, replace, 'test/protocol/membership/departures.test.ts')
 
 /** Mutants of shards, `ifAvailable`, metadata and the reasons for departures. */
 export const shardMutants = [
@@ -25,13 +25,13 @@ export const shardMutants = [
   ),
   shards(
     'starts a shard without its lock',
-    'src/recipes/shard-worker.ts',
+    'src/recipes/shards/worker.ts',
     'lockOf(name, shard)',
     'lockOf(this.#group.self.name, shard)',
   ),
   shards(
     'leaves before the work has stopped',
-    'src/recipes/shard-worker.ts',
+    'src/recipes/shards/worker.ts',
     'return ended.promise',
     'return Promise.resolve()',
   ),
@@ -47,26 +47,26 @@ export const shardMutants = [
   ),
   departure(
     'calls a leaver graceful that has crashed',
-    'src/membership/agreement/requested-changes.ts',
+    'src/protocol/membership/agreement/requested-changes.ts',
     '? promised.filter(rank => this.#leaving.has(rank))',
     '? [...this.#leaving]',
   ),
   departure(
     'calls a leaver excluded beside an older member',
-    'src/membership/agreement/departures.ts',
+    'src/protocol/membership/agreement/departures.ts',
     ' && !hasFeature(next, PRESENCE)',
     ' && false',
   ),
   meta(
     'puts metadata into views that an older member passes on',
-    'src/membership/agreement/next-view.ts',
+    'src/protocol/membership/agreement/next-view.ts',
     'hasFeature({ features }, PRESENCE)',
     'true',
   ),
   meta('accepts metadata that changes when it is passed on', 'src/wire/meta.ts', 'encodeMeta(meta) === text && ', ''),
   meta(
     'admits metadata beyond the limit of a view',
-    'src/membership/agreement/next-view.ts',
+    'src/protocol/membership/agreement/next-view.ts',
     '    .filter(hasRoom)\n',
     '',
   ),
@@ -86,7 +86,7 @@ export const shardMutants = [
   },
   {
     name: 'workers: swallows a failed write',
-    file: 'src/recipes/candidacy.ts',
+    file: 'src/recipes/lock/candidacy.ts',
     find: "error.code !== 'ERR_TUTTI_ABORTED'",
     replace: 'false',
     tests: ['test/recipes/wind-down.test.ts'],
@@ -107,7 +107,7 @@ export const shardMutants = [
   },
   {
     name: 'workers: balances by load beside an older member',
-    file: 'src/recipes/shard-table.ts',
+    file: 'src/recipes/shards/table.ts',
     find: ', needs: BY_LOAD',
     replace: '',
     tests: ['test/compat/shards.test.ts'],

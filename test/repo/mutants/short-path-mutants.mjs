@@ -1,18 +1,18 @@
-const SHORT = ['test/engine/short-path.test.ts']
+const SHORT = ['test/protocol/engine/short-path.test.ts']
 
 /** Mutants of the short turn, of header prediction and of batched reading. */
 export const shortPathMutants = [
   ...[
-    ['a gap', 'src/view/view-streams.ts', 'train.first !== incoming.window.next || ', ''],
-    ['a request for a report', 'src/view/view-streams.ts', ' || train.flags & ANSWERED', ''],
-    ['a packet that waits for its order', 'src/view/view-streams.ts', ' || delivery.hasWaiting', ''],
-    ['a report that is due', 'src/view/view-streams.ts', 'if (streams[i].isReportDue) return false', ';'],
-    ['a tail probe', 'src/view/view-streams.ts', 'this.#isExpected = false\n    if (ack', 'if (ack'],
-    ['a send in total order', 'src/view/send-stream.ts', 'return isFifo && ', 'return '],
-    ['a heartbeat', 'src/engine/engine.ts', 'this.#router.needsFullTurn ||', ''],
-    ['a message to one member', 'src/engine/engine.ts', 'if (to !== null) this.#shortPath = null', ''],
-    ['a beacon', 'src/membership/membership.ts', 'nowMs < this.#beacons.earliestMs && ', ''],
-    ['its own tail probe', 'src/engine/engine.ts', '= streams.probeAtMs', '= Number.POSITIVE_INFINITY'],
+    ['a gap', 'src/protocol/view/view-streams.ts', 'train.first !== incoming.window.next || ', ''],
+    ['a request for a report', 'src/protocol/view/view-streams.ts', ' || train.flags & ANSWERED', ''],
+    ['a packet that waits for its order', 'src/protocol/view/view-streams.ts', ' || delivery.hasWaiting', ''],
+    ['a report that is due', 'src/protocol/view/view-streams.ts', 'if (streams[i].isReportDue) return false', ';'],
+    ['a tail probe', 'src/protocol/view/view-streams.ts', 'this.#isExpected = false\n    if (ack', 'if (ack'],
+    ['a send in total order', 'src/protocol/view/send-stream.ts', 'return isFifo && ', 'return '],
+    ['a heartbeat', 'src/protocol/engine/engine.ts', 'this.#router.needsFullTurn ||', ''],
+    ['a message to one member', 'src/protocol/engine/engine.ts', 'if (to !== null) this.#shortPath = null', ''],
+    ['a beacon', 'src/protocol/membership/membership.ts', 'nowMs < this.#beacons.earliestMs && ', ''],
+    ['its own tail probe', 'src/protocol/engine/engine.ts', '= streams.probeAtMs', '= Number.POSITIVE_INFINITY'],
   ].map(([what, file, find, replace]) => ({
     name: `short path: overlooks ${what}`,
     file,
@@ -32,35 +32,35 @@ export const shortPathMutants = [
     file: 'src/wire/train.ts',
     find: 'if (view.getInt32(at + 28) !== headerChecksumOf(view, at)) break',
     replace: '',
-    tests: ['test/engine/packet-parser.test.ts'],
+    tests: ['test/protocol/engine/packet-parser.test.ts'],
   },
   {
     name: 'short path: predicts a header after a gap',
     file: 'src/wire/train.ts',
     find: 'view.getInt32(at + 16) !== plus(this.first, count) || ',
     replace: '',
-    tests: ['test/engine/packet-parser.test.ts'],
+    tests: ['test/protocol/engine/packet-parser.test.ts'],
   },
   {
     name: 'short path: times the first packet of a train instead of its request',
     file: 'src/wire/train.ts',
     find: 'flags & (ARRIVAL_REQUEST | BODY_CHECKED)',
     replace: 'flags & BODY_CHECKED',
-    tests: ['test/engine/packet-parser.test.ts'],
+    tests: ['test/protocol/engine/packet-parser.test.ts'],
   },
   {
     name: 'short path: reads a packet of another order or channel as a plain one',
-    file: 'src/view/ordered-delivery.ts',
+    file: 'src/protocol/view/ordered-delivery.ts',
     find: 'if (!isPlain(view, at)) break',
     replace: '',
     tests: ['test/protocol/scenarios/safe.test.ts'],
   },
   {
     name: 'short path: drops the beginning of a split message',
-    file: 'src/view/ordered-delivery.ts',
+    file: 'src/protocol/view/ordered-delivery.ts',
     find: ' || (end - to >= PREFIX_BYTES && length !== PADDING)',
     replace: '',
-    tests: ['test/view/plain-packets.test.ts'],
+    tests: ['test/protocol/view/plain-packets.test.ts'],
   },
   {
     name: 'short path: joins the packets of two senders',

@@ -2,7 +2,7 @@
 export const stateMutants = [
   {
     name: 'leaving: does not wait for the last direct messages',
-    file: 'src/engine/direct-streams.ts',
+    file: 'src/protocol/engine/direct-streams.ts',
     find: 'isAwaited ||= last === undefined || distance(last, out.received.min) > 0',
     replace: '',
     tests: ['test/protocol/recovery/leave-under-writes.test.ts'],
@@ -37,21 +37,21 @@ export const stateMutants = [
   },
   {
     name: 'states: lets a member vote before it has the state',
-    file: 'src/membership/quorum/voters.ts',
+    file: 'src/protocol/membership/quorum/voters.ts',
     find: "state !== 'awaited' && (hasLog",
     replace: "state !== 'never' && (hasLog",
     tests: ['test/services/state.test.ts'],
   },
   {
     name: 'states: chooses the sender of the state again at each view',
-    file: 'src/membership/agreement/state-holders.ts',
+    file: 'src/protocol/membership/agreement/state-holders.ts',
     find: "state !== 'awaited' || holders.includes(provider ?? '')",
     replace: "state !== 'awaited' || holders.includes(provider + holders[0])",
-    tests: ['test/membership/state-holders.test.ts'],
+    tests: ['test/protocol/membership/state-holders.test.ts'],
   },
   {
     name: 'states: takes the snapshot after the view (R19)',
-    file: 'src/engine/views.ts',
+    file: 'src/protocol/engine/views.ts',
     find: 'outbox.deliveries.push(viewEvent(streams.published, change, view, gone))',
     replace: 'outbox.deliveries.splice(-1, 0, viewEvent(streams.published, change, view, gone))',
     tests: ['test/services/state.test.ts'],
@@ -79,17 +79,17 @@ export const stateMutants = [
   },
   {
     name: 'states: leaves before joiners have the state',
-    file: 'src/engine/leave-procedure.ts',
+    file: 'src/protocol/engine/leave-procedure.ts',
     find: 'return !(this.hasUnsent || this.#isProviding())',
     replace: 'return !this.hasUnsent',
     tests: ['test/services/state.test.ts'],
   },
   {
     name: 'states: does not raise the tokens above those of joiners',
-    file: 'src/membership/agreement/next-view.ts',
+    file: 'src/protocol/membership/agreement/next-view.ts',
     find: 'Math.max(view.tokenBase, floor)',
     replace: 'view.tokenBase',
-    tests: ['test/membership/tokens.test.ts'],
+    tests: ['test/protocol/membership/tokens.test.ts'],
   },
   {
     name: 'replicas: forgets the holders outside the view',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TuttiError } from '../../../src/errors.js'
+import { TuttiError } from '../../../src/base/errors.js'
 import { isDiskFailure, isRefusalOfLeaver } from '../../../src/sim/cluster/faults.js'
 import type { HostProcess } from '../../../src/sim/cluster/process.js'
 import { isExcused } from '../../../src/sim/workloads/byzantine/host.js'

@@ -1,6 +1,6 @@
+import type { Order } from '../../../src/base/types.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
-import type { Order } from '../../../src/types.js'
 
 /**
  * A model of group communication without a network. The packets that each member has received are drawn at random, and

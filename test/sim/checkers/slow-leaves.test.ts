@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TuttiError } from '../../../src/errors.js'
+import { TuttiError } from '../../../src/base/errors.js'
 import { SimCluster } from '../../../src/sim/cluster/cluster.js'
 import { isSlowLeave } from '../../../src/sim/cluster/faults.js'
 

@@ -1,5 +1,5 @@
+import type { Order } from '../../../src/base/types.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
-import type { Order } from '../../../src/types.js'
 
 /**
  * Builds a trace from text. Each line is one action of a process. A process has the name of its member, with a prime after

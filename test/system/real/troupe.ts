@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
+import type { Order } from '../../../src/base/types.js'
 import { checkTrace } from '../../../src/sim/checkers/index.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
-import type { Order } from '../../../src/types.js'
 import { type Line, ownGroup, PipeProcess, traceOf } from '../../cli/pipe-process.js'
 
 export type Place = 'loopback' | 'namespaces'

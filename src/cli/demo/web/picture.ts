@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { distFile } from '../../../package-files.js'
+import { distFile } from '../../../base/package-files.js'
 import { perform } from '../../../sim/diagram/chapters/index.js'
 import { overture } from '../../../sim/diagram/overture.js'
 import { foldedAxis } from './axis.js'

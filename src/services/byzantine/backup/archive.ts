@@ -1,6 +1,10 @@
 // The backup of a Byzantine group has the container of log/backup/format.ts. Its records are a header, the parts of a
 // checkpoint, the parts of large snapshots, and each decision after its blocks.
-import { type LedgerCheckpoint, readCheckpoint } from '../../../byzantine/ledger.js'
+
+import type { LogEntry } from '../../../base/ports.js'
+import { BYZANTINE_HEADER, CHECKPOINT_PART, damaged, decodeBackup, encodeBackup } from '../../../log/backup/format.js'
+import { RECORD_TYPES } from '../../../log/record.js'
+import { type LedgerCheckpoint, readCheckpoint } from '../../../protocol/byzantine/ledger.js'
 import {
   BACKUP_HEADER,
   type BackupHeader,
@@ -9,12 +13,9 @@ import {
   POSITION,
   SNAPSHOT_PART,
   type SnapshotPart,
-} from '../../../byzantine/messages.js'
-import { digestOf } from '../../../byzantine/roster.js'
-import type { StoredSnapshot } from '../../../byzantine/snapshot-store.js'
-import { BYZANTINE_HEADER, CHECKPOINT_PART, damaged, decodeBackup, encodeBackup } from '../../../log/backup/format.js'
-import { RECORD_TYPES } from '../../../log/record.js'
-import type { LogEntry } from '../../../ports.js'
+} from '../../../protocol/byzantine/messages.js'
+import { digestOf } from '../../../protocol/byzantine/roster.js'
+import type { StoredSnapshot } from '../../../protocol/byzantine/snapshot-store.js'
 
 const DECISION = 131
 const SNAPSHOT = 132

@@ -1,13 +1,14 @@
 // Trust begins with the keys that the operator names, and runs backwards. Their owners have signed the last decision,
 // each batch has the digest of the one before, and the last batch of an epoch has the digest of that epoch's roster.
-import { proves } from '../../../byzantine/checkpoint-proof.js'
-import { Ledger } from '../../../byzantine/ledger.js'
-import type { BackupHeader, Certified } from '../../../byzantine/messages.js'
-import { type AgreedSettings, FIRST_EPOCH, isSameList, Roster } from '../../../byzantine/roster.js'
-import { Notary } from '../../../byzantine/statements.js'
-import { concerns } from '../../../byzantine/succession.js'
-import { TuttiError } from '../../../errors.js'
-import type { SignaturePort } from '../../../ports.js'
+
+import { TuttiError } from '../../../base/errors.js'
+import type { SignaturePort } from '../../../base/ports.js'
+import { proves } from '../../../protocol/byzantine/checkpoint-proof.js'
+import { Ledger } from '../../../protocol/byzantine/ledger.js'
+import type { BackupHeader, Certified } from '../../../protocol/byzantine/messages.js'
+import { type AgreedSettings, FIRST_EPOCH, isSameList, Roster } from '../../../protocol/byzantine/roster.js'
+import { Notary } from '../../../protocol/byzantine/statements.js'
+import { concerns } from '../../../protocol/byzantine/succession.js'
 import type { Archive } from './archive.js'
 import { SnapshotHolders } from './snapshot-holders.js'
 

@@ -1,15 +1,21 @@
 // Only an application can compute its state. So a restored log has the old checkpoint and decisions, and then a batch
 // that ends their epoch. Each new member replays them, and makes the first checkpoint of the new group.
-import { chunksOf } from '../../../byzantine/journal.js'
-import { settingsDigest } from '../../../byzantine/log-owner.js'
-import { type Certified, JOURNAL_RECORD, type JournalRecord, type ListedMember } from '../../../byzantine/messages.js'
-import { digestOf } from '../../../byzantine/roster.js'
-import { batchDigest } from '../../../byzantine/statements.js'
-import { optionError, TuttiError } from '../../../errors.js'
+
+import { optionError, TuttiError } from '../../../base/errors.js'
+import type { LogEntry, LogPort } from '../../../base/ports.js'
 import { RECORD_TYPES } from '../../../log/record.js'
 import { EPOCHS_LOG_VERSION } from '../../../log/segment.js'
 import { toolWriter } from '../../../log/tool-writer.js'
-import type { LogEntry, LogPort } from '../../../ports.js'
+import { chunksOf } from '../../../protocol/byzantine/journal.js'
+import { settingsDigest } from '../../../protocol/byzantine/log-owner.js'
+import {
+  type Certified,
+  JOURNAL_RECORD,
+  type JournalRecord,
+  type ListedMember,
+} from '../../../protocol/byzantine/messages.js'
+import { digestOf } from '../../../protocol/byzantine/roster.js'
+import { batchDigest } from '../../../protocol/byzantine/statements.js'
 import { blockEntries, partsOf } from './archive.js'
 import { type Audited, settingsOf } from './audit.js'
 

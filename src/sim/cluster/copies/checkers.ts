@@ -1,4 +1,4 @@
-import { messageOf } from '../../../errors.js'
+import { messageOf } from '../../../base/errors.js'
 import { CHUNK_BYTES_MAX, splitPart } from '../../../services/chunks.js'
 import { packGraph } from '../../../services/msgpack/graph-writer.js'
 import { atOnce } from '../../../services/msgpack/slices.js'

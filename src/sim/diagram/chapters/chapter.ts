@@ -1,5 +1,5 @@
 import { json } from 'node:stream/consumers'
-import type { GroupState } from '../../../types.js'
+import type { GroupState } from '../../../base/types.js'
 import type { Caption } from '../marks.js'
 import type { Scene } from '../scene.js'
 

@@ -1,4 +1,4 @@
-import type { Protocol } from '../../../commit/decision.js'
+import type { Protocol } from '../../../protocol/commit/decision.js'
 import { type Transactions, transactions } from '../../../recipes/transactions.js'
 import { Scene } from '../scene.js'
 import { type Chapter, EPILOGUE_MS } from './chapter.js'

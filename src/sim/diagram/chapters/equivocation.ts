@@ -1,4 +1,4 @@
-import type { NetworkPort } from '../../../ports.js'
+import type { NetworkPort } from '../../../base/ports.js'
 import { ByzantineDissector } from '../byzantine-dissector.js'
 import { Scene } from '../scene.js'
 import { type Chapter, EPILOGUE_MS } from './chapter.js'

@@ -1,4 +1,4 @@
-import type { Order } from '../../../types.js'
+import type { Order } from '../../../base/types.js'
 import { NAMES } from '../names.js'
 import { Scene } from '../scene.js'
 import { type Chapter, EPILOGUE_MS } from './chapter.js'

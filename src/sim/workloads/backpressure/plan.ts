@@ -1,5 +1,5 @@
-import { PROTOCOLS, type Protocol } from '../../../commit/decision.js'
-import type { Order } from '../../../types.js'
+import type { Order } from '../../../base/types.js'
+import { PROTOCOLS, type Protocol } from '../../../protocol/commit/decision.js'
 import { lacks } from '../../abilities.js'
 import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
 import { ORDERS } from '../../order-mix.js'

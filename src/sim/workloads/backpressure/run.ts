@@ -1,4 +1,4 @@
-import { deferred } from '../../../async.js'
+import { deferred } from '../../../base/async.js'
 import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import type { ClusterOptions } from '../../cluster/options.js'

@@ -1,4 +1,4 @@
-import { digestOf } from '../../../byzantine/roster.js'
+import { digestOf } from '../../../protocol/byzantine/roster.js'
 import type { ReplicaOptions } from '../../../services/replica/options.js'
 
 /** The state of a liar. */

@@ -1,5 +1,5 @@
-import { FOUNDING_HEIGHTS } from '../../../byzantine/equivocation.js'
-import type { ByzantineFrame } from '../../../byzantine/messages.js'
+import { FOUNDING_HEIGHTS } from '../../../protocol/byzantine/equivocation.js'
+import type { ByzantineFrame } from '../../../protocol/byzantine/messages.js'
 import type { Violation } from '../../checkers/index.js'
 import { COMPACTED_BYTES } from './chain.js'
 

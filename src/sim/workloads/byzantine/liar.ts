@@ -1,4 +1,6 @@
-import { byzantineTagOf } from '../../../byzantine/group-tag.js'
+import type { NetworkHandler, NetworkPort, Ports } from '../../../base/ports.js'
+import type { Endpoint } from '../../../base/types.js'
+import { byzantineTagOf } from '../../../protocol/byzantine/group-tag.js'
 import {
   type ByzantineFrame,
   type ByzantineStatus,
@@ -6,15 +8,13 @@ import {
   type Proposal,
   STATUS,
   type Succession,
-} from '../../../byzantine/messages.js'
-import { FrameReader, PacketWriter, UNIT_BYTES } from '../../../byzantine/packets.js'
-import { signStatus } from '../../../byzantine/peers.js'
-import { digestOf, epochOf, FIRST_EPOCH, publicKeysOf, type Roster } from '../../../byzantine/roster.js'
-import { batchDigest, Notary } from '../../../byzantine/statements.js'
-import { approvalText, listDigest } from '../../../byzantine/succession.js'
-import { Outbox } from '../../../contract/outbox.js'
-import type { NetworkHandler, NetworkPort, Ports } from '../../../ports.js'
-import type { Endpoint } from '../../../types.js'
+} from '../../../protocol/byzantine/messages.js'
+import { FrameReader, PacketWriter, UNIT_BYTES } from '../../../protocol/byzantine/packets.js'
+import { signStatus } from '../../../protocol/byzantine/peers.js'
+import { digestOf, epochOf, FIRST_EPOCH, publicKeysOf, type Roster } from '../../../protocol/byzantine/roster.js'
+import { batchDigest, Notary } from '../../../protocol/byzantine/statements.js'
+import { approvalText, listDigest } from '../../../protocol/byzantine/succession.js'
+import { Outbox } from '../../../protocol/contract/outbox.js'
 import { CONTROL, HEADER_BYTES, judge, kindOf, OK } from '../../../wire/header.js'
 import type { SeededRandom } from '../../random.js'
 import type { Simulation } from '../../simulation.js'

@@ -1,5 +1,5 @@
-import { MEMBERS_MAX } from '../../../byzantine/roster.js'
-import type { TuttiError } from '../../../errors.js'
+import type { TuttiError } from '../../../base/errors.js'
+import { MEMBERS_MAX } from '../../../protocol/byzantine/roster.js'
 import { lacks } from '../../abilities.js'
 import type { Violation } from '../../checkers/index.js'
 import { SimCluster } from '../../cluster/cluster.js'

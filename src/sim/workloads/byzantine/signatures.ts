@@ -1,6 +1,6 @@
-import { checkFingerprints, fingerprintOf, type Key, parseKey } from '../../../byzantine/keys.js'
-import { digestOf } from '../../../byzantine/roster.js'
-import type { SignaturePort } from '../../../ports.js'
+import type { SignaturePort } from '../../../base/ports.js'
+import { checkFingerprints, fingerprintOf, type Key, parseKey } from '../../../protocol/byzantine/keys.js'
+import { digestOf } from '../../../protocol/byzantine/roster.js'
 import type { ByzantineOptions } from '../../../runtime/byzantine-options.js'
 
 /** A signature is 64 hexadecimal digits, used as its 64 bytes. */

@@ -1,6 +1,6 @@
-import type { TuttiError } from '../../../errors.js'
+import type { TuttiError } from '../../../base/errors.js'
+import type { GroupState, Member } from '../../../base/types.js'
 import type { Group } from '../../../group/group.js'
-import type { GroupState, Member } from '../../../types.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector, offerAt } from '../../cluster/faults.js'
 import { MOVES_WITH_NEW_HOSTS } from '../../cluster/moves.js'

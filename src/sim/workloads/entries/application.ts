@@ -1,9 +1,9 @@
-import type { TuttiError } from '../../../errors.js'
+import type { TuttiError } from '../../../base/errors.js'
+import type { Member } from '../../../base/types.js'
 import type { Group } from '../../../group/group.js'
 import type { Lease } from '../../../recipes/lock.js'
 import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
-import type { Member } from '../../../types.js'
 import type { HostProcess } from '../../cluster/process.js'
 import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
 import {

@@ -1,4 +1,4 @@
-import type { TuttiError } from '../../../errors.js'
+import type { TuttiError } from '../../../base/errors.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { StateMachine } from '../../../services/replica/options.js'
 import type { Replica } from '../../../services/replica/replica.js'

@@ -1,4 +1,4 @@
-import type { Stats } from '../../../types.js'
+import type { Stats } from '../../../base/types.js'
 import type { Simulation } from '../../simulation.js'
 import type { TraceLine } from '../../trace.js'
 import type { Actor } from './actor.js'

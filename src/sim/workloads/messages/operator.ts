@@ -1,4 +1,4 @@
-import type { TuttiError } from '../../../errors.js'
+import type { TuttiError } from '../../../base/errors.js'
 import { lacks } from '../../abilities.js'
 import type { Violation } from '../../checkers/index.js'
 import { unblocking } from '../../checkers/unblocking.js'

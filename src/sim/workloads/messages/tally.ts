@@ -1,5 +1,5 @@
-import type { Message } from '../../../delivery.js'
-import type { GroupState, Snapshot } from '../../../types.js'
+import type { Message } from '../../../base/delivery.js'
+import type { GroupState, Snapshot } from '../../../base/types.js'
 import type { ScheduledState } from './state-plan.js'
 
 /**

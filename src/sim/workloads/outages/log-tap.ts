@@ -1,5 +1,5 @@
+import type { LogEntry, LogPort } from '../../../base/ports.js'
 import { decodeRecord } from '../../../log/record.js'
-import type { LogEntry, LogPort } from '../../../ports.js'
 import { toHex } from '../../../wire/bytes.js'
 import { type AgreedView, decodeView } from '../../../wire/view-codec.js'
 import type { OutageObservation, StoredView } from './history.js'

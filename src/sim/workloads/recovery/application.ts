@@ -1,5 +1,5 @@
 import { text } from 'node:stream/consumers'
-import type { TuttiError } from '../../../errors.js'
+import type { TuttiError } from '../../../base/errors.js'
 import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Violation } from '../../checkers/index.js'

@@ -1,4 +1,4 @@
-import type { DepartureReason, MemberMeta } from '../../../types.js'
+import type { DepartureReason, MemberMeta } from '../../../base/types.js'
 import { type ProcessObservation, type Recorded, WorkloadHistory } from '../../cluster/history.js'
 
 /** The name of the lock that the members contend for. Shards have numbers or other names. */

@@ -1,5 +1,5 @@
+import type { Member } from '../../../base/types.js'
 import type { StreamReceiver } from '../../../services/streams/receivers.js'
-import type { Member } from '../../../types.js'
 
 export const idOf = ({ name, incarnation }: Member): string => `${name}/${incarnation}`
 

@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Member } from '../../../base/types.js'
 import type { Group } from '../../../group/group.js'
-import type { Member } from '../../../types.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector } from '../../cluster/faults.js'
 import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'

@@ -1,4 +1,4 @@
-import type { TuttiError } from '../../../errors.js'
+import type { TuttiError } from '../../../base/errors.js'
 import type { Group } from '../../../group/group.js'
 import type { PublishOptions, Subscription, TopicBus } from '../../../integrations/bus/index.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'

@@ -1,4 +1,4 @@
-import type { Order } from '../../../types.js'
+import type { Order } from '../../../base/types.js'
 
 /** A place in the group's total order. It rises from one lineage to the next. */
 export type Token = bigint

@@ -1,4 +1,4 @@
-import type { Outcome } from '../../../commit/decision.js'
+import type { Outcome } from '../../../protocol/commit/decision.js'
 
 /** `call` numbers the calls of a run. The caller learns a transaction's `id` only with its result. */
 export type TransactionsObservation =

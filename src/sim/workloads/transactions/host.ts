@@ -1,3 +1,4 @@
+import type { Order } from '../../../base/types.js'
 import type {
   Outcome,
   Participant,
@@ -6,7 +7,6 @@ import type {
   TransactionsOptions,
 } from '../../../recipes/transactions.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
-import type { Order } from '../../../types.js'
 import { offerAt } from '../../cluster/faults.js'
 import { describe } from '../../cluster/history.js'
 import type { Application, HostProcess } from '../../cluster/process.js'

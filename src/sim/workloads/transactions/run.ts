@@ -1,4 +1,4 @@
-import { PROTOCOLS, type Protocol } from '../../../commit/decision.js'
+import { PROTOCOLS, type Protocol } from '../../../protocol/commit/decision.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
 import { MOVES_WITH_NEW_HOSTS } from '../../cluster/moves.js'

@@ -1,0 +1,989 @@
+import type { Delivery } from '../../base/delivery.js'
+import { TuttiError } from '../../base/errors.js'
+import type { Endpoint, Health, Member, Sending, SendLimit } from '../../base/types.js'
+import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
+import { randomId } from '../../wire/bytes.js'
+import { tagOfClass } from '../../wire/channel-tags.js'
+import { isSame } from '../../wire/endpoints.js'
+import {
+  ARRIVAL_REQUEST,
+  CONTROL,
+  DATA,
+  DROP_CAUSES,
+  flagsOf,
+  HEADER_BYTES,
+  judge,
+  kindOf,
+  lengthOf,
+  OK,
+} from '../../wire/header.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import type { EngineConfig } from '../contract/config.js'
+import { countDrop, newCounters, noteSource } from '../contract/counters.js'
+import type { SendBlockReason, SendProgress } from '../contract/events.js'
+import { Outbox } from '../contract/outbox.js'
+import { BlockWatch } from '../engine/block-watch.js'
+import { LEAVE_MS_MAX } from '../engine/leave-procedure.js'
+import type { MemberEngine } from '../engine/member-engine.js'
+import type { Blocker } from '../engine/member-status.js'
+import { SendMeter } from '../engine/send-meter.js'
+import { type Lane, PROTOCOL } from '../multicast/lane.js'
+import { REFUSED, TAKEN } from '../view/send-stream.js'
+import { VotingAdmission } from './admission.js'
+import { Agreement, type ByzantineSetup } from './agreement.js'
+import { BLOCK_BYTES } from './block.js'
+import { BLOCK_BYTES_MIN } from './block-sizer.js'
+import { blockerOf } from './blockers.js'
+import { type ChangeCall, ChangeCalls } from './change-calls.js'
+import { ProofCollector } from './checkpoint-proof.js'
+import { Claimant } from './claimant.js'
+import { ContentStore } from './content-store.js'
+import { byzantineTagOf } from './group-tag.js'
+import { type Absence, Handover, removal } from './handover.js'
+import { HealthWatch, type OwnState } from './health-watch.js'
+import {
+  checkpointHead,
+  checkpointOf,
+  isJustRestored,
+  Ledger,
+  type LedgerCheckpoint,
+  type ParsedEntry,
+} from './ledger.js'
+import {
+  type Accusation,
+  type ByzantineFrame,
+  type ByzantineStatus,
+  type CheckpointPosition,
+  type Claim,
+  type ListedMember,
+  type SignedStatus,
+  STATUS,
+  type Succession,
+} from './messages.js'
+import { skippedPrimaries } from './pacemaker.js'
+import { FrameReader, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './packets.js'
+import type { Surroundings } from './pauses.js'
+import { type ByzantinePeer, nextAfter, Peers, SILENCE_MS, signStatus } from './peers.js'
+import { BatchPublisher } from './publisher.js'
+import { epochOf, isSameList, type Roster } from './roster.js'
+import { proofOf } from './statements.js'
+import { Supplier } from './supplier.js'
+import { ByzantineSurveys } from './surveys.js'
+import { Transmitter } from './transmitter.js'
+import { LEVEL, OPENING_LEVEL, Upgrade } from './upgrade.js'
+
+const STATUS_MS = 250
+/** News is announced sooner, but at most this often. */
+const STATUS_MS_MIN = 10
+/** How long a leaving member stays to serve others that lack its last decisions. */
+const LINGER_MS = 500
+/** A block that waits longer for its decision is reported. */
+const OVERDUE_MS = 500
+/** The missing bytes of a member are not counted if it is more heights behind than this. */
+const LAG_HEIGHTS_MAX = 64
+/** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
+const BACKLOG_BYTES_MAX = 67_108_864
+/** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
+const HANDOVER_MS = 1_500
+const FORKED =
+  'this member and others come from separate restores of one backup: choose one history, back it up, and restore that at all members'
+
+/**
+ * A member of a Byzantine group, as a function of its inputs, like the crash-tolerant `Engine`. This file has the
+ * control flow; docs/internals/byzantine.md describes the protocol.
+ */
+export class ByzantineEngine implements MemberEngine {
+  readonly outbox = new Outbox()
+  readonly counters = newCounters()
+  readonly self: { readonly name: string; incarnation: string; endpoint: Endpoint }
+  readonly status = {
+    hasView: false,
+    formerLeasesEndMs: Number.POSITIVE_INFINITY,
+    hasQuorum: () => this.#hasQuorum,
+    leader: () => undefined,
+    unanswered: () => [],
+    blocker: (nowMs: number) => this.#blocker(nowMs),
+  }
+  readonly surveys: ByzantineSurveys
+  readonly changes = new ChangeCalls()
+  readonly messageBytesMax: number
+  readonly isLogged: boolean
+  /** Votes wait for a block that has just arrived. */
+  isTurnDue = false
+  #config: EngineConfig
+  readonly #session: string
+  readonly #groupTag: number
+  readonly #writer: PacketWriter
+  /** Reads the frames from endpoints that no status has bound to a member yet. */
+  readonly #reader = new FrameReader()
+  readonly #content = new ContentStore(this.counters)
+  readonly #ledger: Ledger
+  readonly #claimant: Claimant
+  readonly #publisher: BatchPublisher
+  readonly #meter: SendMeter
+  readonly #health: HealthWatch
+  readonly #blocks = new BlockWatch()
+  readonly #proofs = new ProofCollector()
+  /** The position that this member has read from its log. */
+  readonly #recovered: CheckpointPosition
+  readonly #startedMs: number
+  // Replaced at the start of each epoch.
+  #setup!: ByzantineSetup
+  #rank!: number
+  #peers!: Peers
+  #handover!: Handover
+  #agreement!: Agreement
+  #admission!: VotingAdmission
+  #transmitter!: Transmitter
+  #supplier!: Supplier
+  /** By rank. */
+  #convictions!: Map<number, Accusation>
+  #windowBytes!: number
+  #blockBytes!: number
+
+  #nowMs: number
+  #statusSentMs = Number.NEGATIVE_INFINITY
+  #statusDueMs: number
+  #hasQuorum = false
+  #isRefusing = false
+  /** Until when the next block waits for other members. Infinite if it does not wait. */
+  #pauseEndMs = Number.POSITIVE_INFINITY
+  #hasDiverged = false
+  #departure: { readonly sinceMs: number; readonly doSendsWait: () => boolean; height?: number } | undefined
+  #isClosed = false
+
+  constructor(config: EngineConfig, setup: ByzantineSetup, nowMs: number) {
+    const { group, name, endpoint } = config
+    const { roster, listed, journal } = setup
+    this.messageBytesMax = config.messageBytesMax
+    this.isLogged = config.hasLog
+    this.#config = config
+    this.#session = randomId(config.random)
+    this.#nowMs = this.#startedMs = this.#statusDueMs = nowMs
+    this.#groupTag = byzantineTagOf(group)
+    this.#writer = new PacketWriter(this.outbox, config)
+    this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
+    this.#claimant = new Claimant(this.#session, roster.size)
+    this.#ledger = journal?.ledger ?? new Ledger(roster)
+    this.#recovered = this.#ledger.position
+    this.self = { name, endpoint, incarnation: '' }
+    this.#publisher = new BatchPublisher(this.#ledger, config, this.outbox, this.counters, member =>
+      this.#endpointOf(member),
+    )
+    // B27: once the group has left the list in the options, its keys may leak.
+    const isPast = this.#recovered.successions.some(({ roster }) => roster === listed.digest)
+    this.#assemble(setup, isPast ? undefined : listed)
+    this.#identify()
+    this.#health = new HealthWatch(roster, this.#peers, nowMs)
+    this.surveys = new ByzantineSurveys(this, config)
+  }
+
+  get view(): AgreedView {
+    return this.#publisher.view!
+  }
+
+  get position(): CheckpointPosition {
+    return this.#ledger.position
+  }
+
+  get isStranded(): boolean {
+    return !this.#hasQuorum
+  }
+
+  get deadlineMs(): number {
+    if (this.#isClosed) return Number.POSITIVE_INFINITY
+    return Math.min(
+      this.#statusDueMs,
+      this.#agreement.deadlineMs,
+      this.#content.deadlineMs,
+      this.#pauseEndMs,
+      this.#claimant.timer.atMs,
+      this.#transmitter.deadlineMs,
+      this.#blocks.deadlineMs,
+    )
+  }
+
+  receive(datagram: Uint8Array, from: Endpoint, nowMs: number): void {
+    const { counters } = this
+    const { droppedPackets } = counters
+    this.#nowMs = nowMs
+    counters.datagramsIn++
+    if (!this.#isClosed) this.#read(datagram, from)
+    if (counters.droppedPackets > droppedPackets) noteSource(counters, from, counters.droppedPackets - droppedPackets)
+  }
+
+  submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane): number {
+    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#blockBytes)) {
+      if (lane !== PROTOCOL) this.#claimant.noteMessage()
+      this.counters.messagesOut++
+      return TAKEN
+    }
+    if (!this.#isRefusing) this.counters.windowClosings++
+    this.#isRefusing = true
+    return REFUSED
+  }
+
+  get slowReaders(): readonly string[] {
+    const blocker = this.#blocks.reported === 'window' ? this.#blocker(this.#nowMs) : null
+    return blocker?.reason === 'window' ? blocker.members : []
+  }
+
+  progress(): SendProgress {
+    const { filling, decided } = this.#claimant
+    const { lineage, id } = this.view
+    return { lineage, view: id, takenUpTo: filling | 0, stable: decided | 0, spansViews: true }
+  }
+
+  consume(delivery: Delivery): void {
+    this.#publisher.consume(delivery)
+  }
+
+  moved(endpoint: Endpoint): void {
+    this.self.endpoint = endpoint
+    this.#announce()
+  }
+
+  resize(packetBytes: number): void {
+    this.#config = { ...this.#config, packetBytes }
+    this.#writer.resize(packetBytes)
+    this.#writer.fit(this.#peers.packetBytes)
+    this.#announce()
+  }
+
+  overflowed(datagrams: number): void {
+    countDrop(this.counters, 'overflow', datagrams)
+  }
+
+  leave(nowMs: number, doSendsWait = () => false): void {
+    this.#departure ??= { sinceMs: nowMs, doSendsWait }
+    this.#announce()
+  }
+
+  /**
+   * Approves these members until the call is settled or removed from `changes`.
+   * @throws TuttiError if they cannot succeed the current members
+   */
+  reconfigure(members: readonly ListedMember[], call: ChangeCall): void {
+    const { roster } = this.#setup
+    if (isSameList(members, this.#ledger.roster.members) && !this.#handover.isBetween) return call.resolve()
+    if (this.#handover.isRetired) throw removal(this.#config.group)
+    if (!isSameList(members, roster.members)) this.#handover.check(members)
+    this.changes.add(members, roster.epoch.number, call)
+    this.#announce()
+  }
+
+  approve(request: ApprovalRequest, nowMs: number): ApprovalAnswer {
+    const answer = this.#handover.answer(request, nowMs)
+    if (this.#handover.approvals.certified?.sinceMs === nowMs) this.#announce()
+    return answer
+  }
+
+  /** Undefined unless a call of `reconfigure` waits for approvals. */
+  missingApprovals(nowMs: number): { count: number; members: string[] } | undefined {
+    return this.changes.wanted && this.#handover.missingFor(this.changes.wanted.members, nowMs)
+  }
+
+  /** Undefined unless a call of `reconfigure` waits until more of the new members run. */
+  absence(nowMs: number): Absence | undefined {
+    return this.changes.wanted && this.#handover.absenceIn(this.changes.wanted.members, nowMs)
+  }
+
+  endTurn(nowMs: number): void {
+    this.isTurnDue = false
+    if (this.#isClosed) return
+    this.#nowMs = nowMs
+    let reachable: readonly ByzantinePeer[]
+    let setup: ByzantineSetup
+    do {
+      setup = this.#setup
+      reachable = this.#peers.inReach(nowMs)
+      this.#order(reachable)
+      if (this.#isClosed) return
+    } while (this.#setup !== setup)
+    this.#join(reachable)
+    this.#repair(reachable)
+    if (nowMs >= this.#statusDueMs) {
+      this.#sendStatus(reachable)
+      this.outbox.events.push(...this.#health.look(this.#ownState, this.status.hasView, nowMs))
+    }
+    if (this.status.hasView) this.#report(reachable)
+    this.#depart(reachable)
+    this.#meter.endTurn(this.#sendLimit(reachable), this.#setup.roster.size, nowMs)
+  }
+
+  sending(nowMs: number): Sending {
+    return { ...this.#meter.read(nowMs), roundTripMs: this.#transmitter.roundTripMs }
+  }
+
+  health(nowMs: number): Health {
+    return this.#health.read(this.#ownState, nowMs)
+  }
+
+  /** Builds the parts that depend on the members. @param listed  see `Lookout` */
+  #assemble(setup: ByzantineSetup, listed?: Roster): void {
+    const { roster, signatures } = setup
+    const config = this.#config
+    const rank = roster.names.indexOf(config.name)
+    const before = this.#peers && { peers: this.#peers, isVoter: this.#agreement.isVoter }
+    this.#setup = setup
+    this.#rank = rank
+    this.#convictions = new Map()
+    this.#peers = new Peers(roster, rank, signatures)
+    if (before) this.#peers.succeed(before.peers)
+    this.#handover = new Handover(roster, rank, this.#ledger, this.#peers, listed)
+    this.#windowBytes = this.#window()
+    this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer, peer => this.#isFarBehind(peer))
+    this.#supplier = new Supplier(this.#ledger, this.#content, setup.snapshots, this.#transmitter, this.counters)
+    this.#blockBytes = this.#blockSize([])
+    this.#agreement = new Agreement(
+      setup,
+      {
+        rank,
+        session: this.#session,
+        peers: this.#peers,
+        content: this.#content,
+        ledger: this.#ledger,
+        approvals: this.#handover.approvals,
+        send: (to, frame) => this.#send(to, frame),
+        reject: signer => this.#reject(signer),
+        accuse: accusation => this.#convict(accusation, accusation.member),
+        skips: primary => this.#skips(primary),
+        forked: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
+        windowBytes: () => this.#windowBytes,
+        pushedBytes: claim => this.#pushedBytes(claim),
+        traffic: () => ({ carriedBytes: this.#transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
+      },
+      this.#nowMs,
+    )
+    if (before?.isVoter) this.#agreement.isVoter = true
+    const hasRecord = before ? !this.#admission.isStandingBy : this.#agreement.isVoter
+    const candidate = { rank, session: this.#session, hasRecord, expect: this.#expect }
+    this.#admission = new VotingAdmission(setup, candidate, this.#nowMs)
+  }
+
+  /** Moves on to a later epoch, which has this member. */
+  #enter(roster: Roster): void {
+    const { signatures } = roster
+    const upgrade = new Upgrade(roster, this.self.name, signatures)
+    this.#content.retain([])
+    this.#assemble({ ...this.#setup, roster, signatures, upgrade })
+    this.#transmitter.refit()
+    this.#claimant.reopen(this.#rank)
+    this.#pauseEndMs = Number.POSITIVE_INFINITY
+    this.#health.enter(roster, this.#peers)
+    this.#announce()
+  }
+
+  #isIn(roster: Roster): boolean {
+    return roster.keeps(this.#setup.roster, this.self.name)
+  }
+
+  /**
+   * Takes the incarnation that the ledger has for this member. Returns false if an earlier incarnation has had a view.
+   */
+  #identify(): boolean {
+    const own = this.#ledger.membersAfter(this.#ledger.position).find(({ name }) => name === this.self.name)
+    if (this.status.hasView) return own?.incarnation === this.self.incarnation
+    this.self.incarnation = own?.incarnation ?? this.#session
+    return true
+  }
+
+  #endpointOf({ name, incarnation }: Pick<Member, 'name' | 'incarnation'>): Endpoint | undefined {
+    if (incarnation === this.self.incarnation) return this.self.endpoint
+    return this.#peers.all.find(peer => peer.name === name)?.endpoints[0]
+  }
+
+  get #expect(): number {
+    return Math.min(this.#config.expect ?? 1, this.#setup.roster.size)
+  }
+
+  /** Extends the ledger as far as it can within one epoch. */
+  #order(reachable: readonly ByzantinePeer[]): void {
+    const setup = this.#setup
+    this.#reportArrivals(reachable)
+    if (this.#admission.takeOver(reachable, this.#nowMs)) this.#announce()
+    if (!this.#follow()) this.#skip(reachable)
+    do {
+      if (this.#setup !== setup || this.#isClosed) return
+      this.#advance(reachable)
+      this.#transmitter.transmit(this.#nowMs)
+    } while (this.#submitPushed())
+  }
+
+  /** Goes to the later epoch that the others report, if batches do not lead there. Returns whether it did. */
+  #follow(): boolean {
+    const roster = this.#handover.destination(this.#isBusy, this.status.hasView, this.#nowMs)
+    if (roster === undefined) return false
+    if (this.#isIn(roster)) this.#enter(roster)
+    else {
+      this.changes.reached(roster.epoch.number, [roster.members])
+      this.#closeRemoved()
+    }
+    return true
+  }
+
+  /** The ledger has moved, perhaps into another epoch. */
+  #noteEpoch(): void {
+    const { roster, position } = this.#ledger
+    const { wanted } = this.changes
+    if (wanted !== undefined) {
+      const lists = position.successions.slice(wanted.epoch).map(({ members }) => members)
+      this.changes.reached(roster.epoch.number, [...lists, roster.members])
+    }
+    if (roster.epoch.number === this.#setup.roster.epoch.number) return
+    if (this.#isIn(roster)) return this.#enter(roster)
+    this.#handover.retire()
+    this.#announce()
+  }
+
+  #closeRemoved(): void {
+    if (!this.status.hasView) return this.#close(removal(this.#config.group))
+    this.outbox.events.push({ type: 'removed' })
+    this.#close()
+  }
+
+  get #ownState(): OwnState {
+    const { primary } = this.#agreement
+    const isVoter = this.#isVoting
+    const convicted = [...this.#convictions.keys()]
+    return { height: this.#ledger.height, isVoter, isStalled: this.#isBusy, primary, convicted }
+  }
+
+  get #isVoting(): boolean {
+    return this.#agreement.isVoter && this.#agreement.isOpen
+  }
+
+  #read(bytes: Uint8Array, from: Endpoint): void {
+    const { counters } = this
+    const peer = this.#peers.at(from)
+    const member = peer?.mismatch === undefined ? peer : undefined
+    if (member !== undefined) member.heardAtMs = this.#nowMs
+    for (let at = 0; at < bytes.length; at += lengthOf(bytes, at)) {
+      if (peer !== undefined && this.#nowMs < peer.ignoredUntilMs) return countDrop(counters, 'source')
+      const verdict = judge(bytes, at, bytes.length, this.#groupTag)
+      if (verdict !== OK && at === 0 && this.surveys.take(bytes, from, this.#nowMs)) return
+      if (verdict !== OK) return countDrop(counters, DROP_CAUSES[verdict])
+      counters.packetsIn++
+      const kind = kindOf(bytes, at)
+      if (kind === CONTROL) this.#route((peer?.reader ?? this.#reader).read(bytes, at), member, from)
+      else if (kind !== DATA || member === undefined) countDrop(counters, 'source')
+      else this.#take(member, bytes, at)
+    }
+  }
+
+  #take({ rank, arrivals }: ByzantinePeer, bytes: Uint8Array, at: number): void {
+    const stream = streamOf(bytes, at)
+    const isRequest = (flagsOf(bytes, at) & ARRIVAL_REQUEST) !== 0
+    if (stream !== 0) arrivals[stream - 1]?.add(numberOf(bytes, at), isRequest)
+    if (lengthOf(bytes, at) === HEADER_BYTES) return
+    this.#transmitter.noteArrival(rank, lengthOf(bytes, at), isRequest, this.#nowMs)
+    if (this.#content.receive(rank, bytes, at)) this.isTurnDue = true
+  }
+
+  #reportArrivals(reachable: readonly ByzantinePeer[]): void {
+    for (const peer of reachable) {
+      for (const arrivals of peer.arrivals) {
+        const report = arrivals.takeReport()
+        if (report !== null) this.#send(peer, { report })
+      }
+    }
+  }
+
+  #route(frame: ByzantineFrame | null | undefined, peer: ByzantinePeer | undefined, from: Endpoint): void {
+    if (frame === undefined) return
+    if (frame === null) countDrop(this.counters, 'control')
+    else if (frame.status) this.#hear(frame.status, from)
+    else if (frame.succession) this.#hearSuccession(frame.succession, peer)
+    else if (peer === undefined) countDrop(this.counters, 'source')
+    else if (frame.report) this.#transmitter.reported(peer, frame.report, this.#nowMs)
+    else if (frame.fetch) this.#supplier.data(frame.fetch, peer, from, this.#nowMs)
+    else if (frame.sync) this.#supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
+    // Ranks differ between epochs. A decision is sent only to a member of its epoch.
+    else if (!frame.decision && frame.epoch !== this.#setup.roster.epoch.number) this.counters.duplicates++
+    else if (frame.claim) this.#agreement.claim(frame.claim, peer.rank)
+    else if (frame.accusation) this.#convict(frame.accusation, peer.rank)
+    else if (frame.decision && this.#ledger.height === 1 && frame.decision.batch.height > 1) {
+      if (!this.#admission.hearHistory(frame.decision, peer)) this.#reject(peer.rank)
+    } else this.#agreement.receive(frame, peer)
+  }
+
+  #hearSuccession(succession: Succession, peer: ByzantinePeer | undefined): void {
+    const handover = this.#handover
+    if (peer !== undefined && handover.isOpenFor(succession)) {
+      const wasCertified = handover.approvals.certified !== undefined
+      if (!handover.add(succession, this.#nowMs)) this.#reject(peer.rank)
+      else if (!wasCertified && handover.approvals.certified !== undefined) this.#announce()
+    } else if (handover.lookout.learn(succession, this.#ledger.position.lineage)) this.#admission.noteSuccession()
+  }
+
+  #hear(signed: SignedStatus, from: Endpoint): void {
+    const status = STATUS.decode(signed.status)
+    if (status === null || !isSame(status, from)) return countDrop(this.counters, 'signature')
+    const { position } = this.#ledger
+    const { roster, upgrade } = this.#setup
+    const mismatch = this.#handover.judge(status)
+    const heard = this.#peers.hear(signed, status, mismatch, position, this.#nowMs)
+    const peer = heard === 'key' ? undefined : heard.peer
+    const isOtherEpoch = epochOf(status).number !== roster.epoch.number
+    this.#handover.lookout.hear(signed, status, position.lineage)
+    if (mismatch === 'roster') this.#handover.applicants.hear(signed, status, this.#nowMs)
+    this.#sendMissed(status, peer, from)
+    const cause = heard === 'key' ? heard : peer?.mismatch
+    // Another epoch has other keys.
+    const isExplained = status.hasLeft || (isOtherEpoch && mismatch !== 'roster')
+    if ((cause === 'key' || cause === 'roster') && !isExplained) {
+      const name = roster.names.find(each => each === signed.name)
+      this.outbox.events.push({ type: 'mismatch', cause, at: from, name })
+    }
+    if (heard === 'key') return countDrop(this.counters, 'signature')
+    if (peer === undefined) return this.#hearOwnKey(status, from)
+    this.#collectProofs(signed, status)
+    if (peer.mismatch !== undefined) this.#checkDissent()
+    else if (!isOtherEpoch) upgrade.add(peer.rank, status.levelSignature)
+    if (this.#ledger.height === 1 && this.#admission.wantsHistory(peer))
+      this.#send(peer, { sync: { height: peer.status!.height - 1 } })
+    this.#writer.fit(this.#peers.packetBytes)
+    if (!heard.isNew) return
+    this.#windowBytes = this.#window()
+    this.#transmitter.refit()
+    const endpoints = this.#peers.all.flatMap(peer => peer.endpoints)
+    this.outbox.events.push({ type: 'reach', endpoints, packetBytes: this.#writer.fullBytes })
+    this.#announce()
+  }
+
+  /** @param signed  a status with a valid signature */
+  #collectProofs(signed: SignedStatus, status: ByzantineStatus): void {
+    const { journal, roster } = this.#setup
+    if (journal === undefined) return
+    for (const proof of this.#proofs.hear(signed, status, roster, this.#ledger.checkpoints)) journal.prove(proof)
+  }
+
+  /** Sends a process of an earlier epoch the successions that lead to this one. */
+  #sendMissed(status: ByzantineStatus, peer: ByzantinePeer | undefined, from: Endpoint): void {
+    const successions = this.#handover.missedBy(status, peer, from, this.#nowMs)
+    for (const succession of successions) this.#writer.frame(from, { succession })
+    // With `peers`, this member's multicasts may not reach it.
+    if (successions.length > 0) this.#writer.frame(from, this.#statusFrame())
+  }
+
+  #hearOwnKey(status: ByzantineStatus, from: Endpoint): void {
+    const isRival = status.session !== this.#session && !isSame(from, this.self.endpoint)
+    if (!isRival || status.roster !== this.#setup.roster.digest) return
+    const error = this.#admission.hearRival(status, { address: from.address, port: from.port }, this.#nowMs)
+    if (error !== undefined) this.#close(error)
+    // With `peers`, this member's multicasts may not reach the new process.
+    else if (status.isStandingBy && !this.#admission.isStandingBy) this.#writer.frame(from, this.#statusFrame())
+  }
+
+  /** The members that keep this one from joining, because they have another roster. */
+  get #strangers(): string[] | undefined {
+    const nowMs = this.#nowMs
+    if (this.status.hasView || this.#setup.roster.epoch.number > 0) return undefined
+    // Some members may have begun this member's epoch while the others have not yet.
+    if (this.#peers.inReach(nowMs).some(({ status }) => status!.epoch)) return undefined
+    const isOverdue = nowMs - this.#startedMs >= 2 * HANDOVER_MS
+    return this.#peers.dissenters('roster', nowMs) ?? (isOverdue ? this.#peers.dissenters('epoch', nowMs) : undefined)
+  }
+
+  #checkDissent(): void {
+    const strangers = this.#setup.isFirstStart ? undefined : this.#strangers
+    const refounders = this.#peers.dissenters('lineage', this.#nowMs)
+    if (strangers !== undefined) {
+      const shared =
+        'byzantine.members, byzantine.checkpointBytes, limits.messageBytesMax, and the use of `state` and `log`'
+      this.#close(
+        new TuttiError(
+          'ERR_TUTTI_MEMBERS',
+          `${strangers.join(', ')} have other options: ${shared} must be equal. A new member that starts before reconfigure needs byzantine.firstStart`,
+        ),
+      )
+    } else if (refounders !== undefined) {
+      const remedy = this.isLogged
+        ? "keep this log, which may be the last copy of the old one. If they have started with the wrong directories, restart them with the right ones. To follow them instead, move this member's log aside"
+        : 'join again'
+      this.#close(new TuttiError('ERR_TUTTI_LINEAGE', `${refounders.join(', ')} have begun another history: ${remedy}`))
+    }
+  }
+
+  #reject(rank: number): void {
+    countDrop(this.counters, 'signature')
+    this.#peers.ofRank(rank)?.penalize(this.#nowMs)
+  }
+
+  /** @param source  the member that is at fault if the accusation proves nothing */
+  #convict(accusation: Accusation, source: number): void {
+    if (this.#convictions.has(accusation.member) || this.#ledger.height === 1 || !this.#agreement.isOpen) return
+    if (!this.#agreement.notary.proves(accusation)) return this.#reject(source)
+    this.#convictions.set(accusation.member, accusation)
+    const member = this.#publisher.membersAfter(this.#ledger.position)[accusation.member]
+    this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
+    this.#send(null, { accusation })
+  }
+
+  #skips(primary: number): boolean {
+    const nowMs = this.#nowMs
+    const isSilent = (peer: ByzantinePeer | undefined): boolean =>
+      peer?.isSilent(nowMs) === true && (peer.status !== undefined || nowMs - this.#startedMs >= SILENCE_MS)
+    if (!this.#convictions.has(primary) && !isSilent(this.#peers.ofRank(primary))) return false
+    const silent = this.#peers.all.filter(isSilent).map(({ rank }) => rank)
+    return skippedPrimaries(silent, [...this.#convictions.keys()], this.#setup.roster.faultsMax).includes(primary)
+  }
+
+  /** The application or the disk is behind, so this member takes no further batch. */
+  get #isBusy(): boolean {
+    return this.#publisher.unreadBytes > 4 * this.#config.windowBytesMax || this.#setup.journal?.isBehind === true
+  }
+
+  get #isBacklogFull(): boolean {
+    const bytesMax = 2 * this.#setup.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
+    return !this.status.hasView && this.#ledger.weight > bytesMax
+  }
+
+  /** Whether the sender of a block that is under way fills a link. */
+  get #isLinkFull(): boolean {
+    if (this.#transmitter.limit !== null) return this.#transmitter.fillsLink
+    const { pushers } = this.#content
+    return (
+      pushers.size > 0 &&
+      this.#peers.inReach(this.#nowMs).some(({ rank, status }) => status!.fillsLink && pushers.has(rank))
+    )
+  }
+
+  /** A member whose reader is behind gains nothing from room on its link. */
+  #isFarBehind({ height, status }: ByzantinePeer): boolean {
+    return !status!.isStalled && this.#ledger.bytesFrom(height, LAG_HEIGHTS_MAX) > 2 * BLOCK_BYTES
+  }
+
+  #skip(reachable: readonly ByzantinePeer[]): void {
+    if (this.#isBusy || this.#handover.isRetired) return
+    const checkpoint = this.#agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
+    // A member that has joined must be able to deliver what it decides.
+    if (checkpoint === null && (this.status.hasView || !this.#agreement.open(reachable, this.#nowMs))) return
+    this.#noteEpoch()
+    if (this.#handover.isRetired || !this.#identify()) return this.#closeRemoved()
+    this.#claimant.settle(this.#ledger.position, this.#nowMs)
+    if (this.status.hasView) this.#publisher.skip(this.self.incarnation, this.#claimant.decided | 0, checkpoint!)
+  }
+
+  #advance(reachable: readonly ByzantinePeer[]): void {
+    while (this.#agreement.isOpen) {
+      if (!this.#agreement.isVoter && this.#mayVote(reachable)) {
+        this.#agreement.admit(this.#nowMs)
+        this.#announce()
+      }
+      this.#claim(reachable)
+      const isStalled = this.#isBusy || (this.#isBacklogFull && this.#agreement.isSkipping)
+      const entry = isStalled ? null : this.#agreement.step(this.#nowMs)
+      if (isStalled) this.#agreement.pause()
+      if (entry === null) return
+      if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
+      this.#claimant.settle(entry.position, this.#nowMs)
+      this.#transmitter.rests.advanced(entry.position.height, this.#nowMs)
+      this.#claimant.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
+      if (this.status.hasView) this.#deliver(entry, 'live')
+    }
+  }
+
+  #endEpoch(entry: ParsedEntry): void {
+    this.#noteEpoch()
+    if (this.#handover.isRetired) return
+    this.#identify()
+    if (this.status.hasView) this.#deliver(entry, 'live')
+  }
+
+  #mayVote(reachable: readonly ByzantinePeer[]): boolean {
+    return this.#admission.mayVote(this.#claimant.decided > 0, this.#ledger.position, reachable, this.#nowMs)
+  }
+
+  #claim(reachable: readonly ByzantinePeer[]): void {
+    if (this.#admission.isStandingBy) return
+    const { height, position } = this.#ledger
+    const claimant = this.#claimant
+    const isLarge = claimant.open === null && claimant.writer.length > this.#blockBytes / 8
+    const pauseEndMs = isLarge ? claimant.pauses.endMs(this.#surroundings(reachable), this.#nowMs) : 0
+    const isPausing = isLarge && this.#nowMs < pauseEndMs
+    this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
+    const open = height === 1 || isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
+    if (open === null) return
+    const { claim, bytes } = open
+    this.#send(null, { claim })
+    // A member that misses the claim drops the whole block.
+    if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
+    this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
+    // A block that leaves at once can be part of the next proposal.
+    this.#transmitter.transmit(this.#nowMs)
+    this.#submitPushed()
+    this.#blockBytes = this.#blockSize(reachable)
+    if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
+    this.#isRefusing = false
+  }
+
+  #surroundings(reachable: readonly ByzantinePeer[]): Surroundings {
+    const { height } = this.#ledger
+    const lowestHeight = Math.min(height, ...reachable.map(peer => peer.height))
+    const { isLinkLimited } = this.#transmitter
+    const isCrowded = isLinkLimited && this.#content.pushers.size >= 2 * this.#setup.roster.faultsMax
+    const lagBlocks = isLinkLimited ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#blockBytes : 0
+    return { height, lowestHeight, lagBlocks, isLinkLimited, isCrowded }
+  }
+
+  /**
+   * Passes this member's claim to its own agreement once the block has left, and returns whether it did. Any earlier,
+   * the round timer would measure the link, and a primary would hold up the height with a block that nobody has.
+   */
+  #submitPushed(): boolean {
+    const { open } = this.#claimant
+    if (open === null || open.isVoid || open.sentAtMs !== undefined || this.#transmitter.isPushing(open.claim.digest))
+      return false
+    open.sentAtMs = this.#nowMs
+    this.#content.put(open.claim.digest, open.bytes)
+    this.#agreement.claim(open.claim, this.#rank)
+    return true
+  }
+
+  /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
+  #join(reachable: readonly ByzantinePeer[]): void {
+    if (this.status.hasView || !this.#agreement.isOpen || this.#ledger.lacksState) return
+    const hasCaughtUp = this.#claimant.decided > 0 && 1 + reachable.length >= this.#expect
+    if (!hasCaughtUp && !this.#owesCheckpoint(reachable)) return
+    const { journal, roster, listed } = this.#setup
+    const ledger = this.#ledger
+    const checkpoint = ledger.checkpoints.at(-1)
+    const index = checkpoint?.position.index ?? 0
+    this.status.hasView = true
+    if (this.#setup.isFirstStart && ledger.position.numbers[this.#rank] > this.#claimant.decided)
+      this.outbox.events.push({ type: 'started-before' })
+    if (roster.digest !== listed.digest) this.outbox.events.push({ type: 'relisted', names: roster.names })
+    // A restored log begins in the old group's lineage.
+    const { lineage } = (checkpoint ?? ledger.at(1)!).position
+    this.#publisher.begin(lineage, checkpoint?.position ?? ledger.origin, checkpoint?.state)
+    for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
+      const entry = ledger.at(height)!
+      this.#deliver(
+        { ...entry, runs: ledger.runsOf(entry.blocks) },
+        height > this.#recovered.height ? 'backlog' : 'log',
+      )
+    }
+    if (journal === undefined) return
+    const replayed = Math.max(0, this.#recovered.index - index)
+    this.outbox.deliveries.push({ type: 'recovered', replayed, orphans: 0, cutBytes: journal.cutBytes })
+  }
+
+  /**
+   * The epoch lacks its first checkpoint, which only an application that has joined can fill. Members of 0.3 let no
+   * newcomer vote without it, and a quorum may need the newcomers, so beside them this member joins without a quorum.
+   */
+  #owesCheckpoint(reachable: readonly ByzantinePeer[]): boolean {
+    const { epoch, faultsMax } = this.#setup.roster
+    const { checkpoints, height } = this.#ledger
+    if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || this.#admission.isStandingBy) return false
+    if (reachable.every(({ status }) => status!.level >= OPENING_LEVEL)) return false
+    const passed = reachable.filter(peer => peer.height > epoch.base)
+    const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
+    return this.#nowMs - this.#startedMs >= HANDOVER_MS && passed.length >= faultsMax && !isBehind
+  }
+
+  #deliver(entry: ParsedEntry, source: 'live' | 'backlog' | 'log'): void {
+    const { position } = entry
+    this.#publisher.deliver(entry, this.#claimant.decided | 0, source)
+    const opensEpoch = entry.decision.batch.succession !== undefined
+    if (opensEpoch) this.#publisher.succeed(position)
+    if (position.weight > 0) return
+    // B37: without `state`, only the messages can rebuild the application, and a change of members must keep them.
+    const trimsLog = !opensEpoch || this.#setup.roster.settings.hasState || isJustRestored(position)
+    this.#publisher.checkpoint(
+      {
+        head: checkpointHead(position),
+        opensEpoch,
+        trimsLog,
+        save: made => this.#save(position, made && checkpointOf(made.chunks, made.digest), trimsLog),
+      },
+      position.index,
+    )
+  }
+
+  #save(position: CheckpointPosition, checkpoint: LedgerCheckpoint | null, trimsLog: boolean): void {
+    if (!this.#ledger.addCheckpoint(position.height, checkpoint)) return
+    if (checkpoint !== null && trimsLog) this.#setup.journal?.save(checkpoint)
+    this.#announce()
+  }
+
+  #repair(reachable: readonly ByzantinePeer[]): void {
+    const { open, timer } = this.#claimant
+    if (timer.poll(open !== null && !open.isVoid && this.#agreement.isOpen, this.#nowMs))
+      this.#send(null, { claim: open!.claim })
+    this.#supplier.expire(this.#nowMs)
+    this.#agreement.repair(reachable, this.#nowMs)
+    this.#content.poll(this.#nowMs, this.#windowBytes, {
+      after: rank => nextAfter(reachable, rank)?.rank ?? rank,
+      request: (rank, fetch) => this.#send(this.#peers.ofRank(rank), { fetch }),
+    })
+  }
+
+  #announce(): void {
+    this.#statusDueMs = Math.max(this.#nowMs, this.#statusSentMs + STATUS_MS_MIN)
+  }
+
+  #statusFrame(): ByzantineFrame {
+    const { roster, signatures, upgrade, journal } = this.#setup
+    const { position, height, oldest, checkpoints, opening } = this.#ledger
+    const status = {
+      ...this.self.endpoint,
+      roster: roster.digest,
+      session: this.#session,
+      receiveBufferBytes: this.#config.receiveBufferBytes,
+      lineage: position.lineage,
+      height,
+      oldest,
+      founders: this.#peers.all.flatMap(({ founder }) => founder ?? []),
+      checkpoints: journal?.isEndingEpoch ? [] : checkpoints,
+      opening: journal?.isEndingEpoch || !this.#agreement.isOpen ? undefined : opening,
+      convicted: [...this.#convictions.keys()],
+      isVoter: this.#isVoting,
+      isStalled: this.#isBusy,
+      packetBytes: this.#config.packetBytes,
+      reportsArrivals: true,
+      fillsLink: this.#transmitter.fillsLink,
+      level: LEVEL,
+      levelSignature: upgrade.announce(this.#admission.isStandingBy, this.#nowMs),
+      isStandingBy: this.#admission.isStandingBy,
+      incumbents: this.#peers.incumbents,
+      hasLeft: this.#isClosed || this.#handover.isRetired,
+      epoch: roster.epoch.number > 0 ? roster.epoch : undefined,
+    }
+    const signed = signStatus(this.self.name, status, signatures)
+    this.#collectProofs(signed, status)
+    return { status: signed }
+  }
+
+  #sendStatus(reachable: readonly ByzantinePeer[]): void {
+    this.#send(null, this.#statusFrame())
+    this.#statusSentMs = this.#nowMs
+    this.#statusDueMs = this.#nowMs + (this.#setup.journal?.isEndingEpoch ? STATUS_MS_MIN : STATUS_MS)
+    for (const [member, accusation] of this.#convictions)
+      if (reachable.some(peer => !peer.status!.convicted.includes(member))) this.#send(null, { accusation })
+    this.#compareCheckpoints(reachable)
+    this.#sendApprovals(reachable)
+  }
+
+  #sendApprovals(reachable: readonly ByzantinePeer[]): void {
+    try {
+      this.#handover.approve(this.changes.wanted?.members, this.#nowMs)
+    } catch (error) {
+      if (!(error instanceof TuttiError)) throw error
+      this.changes.fail(error)
+    }
+    for (const succession of this.#handover.news(this.#nowMs))
+      for (const peer of reachable) if (peer.status!.level > 0) this.#send(peer, { succession })
+  }
+
+  #compareCheckpoints(reachable: readonly ByzantinePeer[]): void {
+    for (const { height, digest, position } of this.#ledger.checkpoints) {
+      const others = reachable.filter(({ status }) =>
+        status!.checkpoints.some(each => each.height === height && each.digest !== digest),
+      )
+      if (this.#hasDiverged || others.length <= this.#setup.roster.faultsMax) continue
+      this.#hasDiverged = true
+      this.outbox.events.push({ type: 'diverged', index: position.index, members: others.map(({ name }) => name) })
+    }
+  }
+
+  #report(reachable: readonly ByzantinePeer[]): void {
+    const { events } = this.outbox
+    const hasQuorum = 1 + reachable.length >= this.#setup.roster.quorum
+    if (hasQuorum !== this.#hasQuorum) events.push({ type: 'quorum', hasQuorum })
+    this.#hasQuorum = hasQuorum
+    const blocker = this.#blocker(this.#nowMs)
+    const reason = (blocker?.reason as SendBlockReason | undefined) ?? null
+    const event = this.#blocks.look(reason, 0, this.#nowMs, () => blocker!.members)
+    if (event?.type === 'blocked') this.counters.blocks++
+    if (event !== null) events.push(event)
+  }
+
+  #sendLimit(reachable: readonly ByzantinePeer[]): SendLimit | null {
+    if (this.#transmitter.limit !== null || !this.#isRefusing) return this.#transmitter.limit
+    const stalled = reachable.filter(({ status }) => status!.isStalled).length
+    return this.#isBusy || stalled > this.#setup.roster.faultsMax ? 'reader' : 'network'
+  }
+
+  #blocker(nowMs: number): Blocker | null {
+    const between = this.#handover.blocker
+    if (between !== null) return between
+    const strangers = this.#strangers
+    if (strangers !== undefined) {
+      const remedy = `${strangers.join(', ')} have other members or options: call reconfigure there to add this member, or compare byzantine.members`
+      return { reason: 'refused', members: strangers, remedy }
+    }
+    const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#transmitter.pushedAtMs)
+    if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
+    const { isVoter, primary } = this.#agreement
+    const reachable = this.#peers.inReach(nowMs)
+    const unadmitted = isVoter ? null : this.#admission.blocker(this.#ledger.position, reachable, nowMs)
+    if (unadmitted !== null) return unadmitted
+    return blockerOf({
+      roster: this.#setup.roster,
+      reachable,
+      self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
+      expect: this.status.hasView ? 0 : this.#expect,
+      primary,
+    })
+  }
+
+  #depart(reachable: readonly ByzantinePeer[]): void {
+    const departure = this.#departure
+    const waitedMs = this.#nowMs - (departure?.sinceMs ?? this.#nowMs)
+    if (this.#handover.isRetired) {
+      if (this.#handover.isRelieved || waitedMs >= LEAVE_MS_MAX) this.#closeRemoved()
+      return
+    }
+    if (departure === undefined) return
+    if (this.#claimant.hasMessages || departure.doSendsWait()) {
+      const reason = `the group did not decide this member's last messages in ${LEAVE_MS_MAX} ms; it has left anyway`
+      if (waitedMs >= LEAVE_MS_MAX) this.#close(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
+      return
+    }
+    departure.height ??= this.#ledger.height
+    if (waitedMs >= LINGER_MS || reachable.every(({ height }) => height >= departure.height!)) this.#close()
+  }
+
+  #close(error?: TuttiError): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#sendStatus([])
+    this.outbox.events.push({ type: 'closed', error })
+  }
+
+  /** All members can send a block at once without overflowing the receive buffers. */
+  #window(): number {
+    const { receiveBufferBytes, windowBytesMax } = this.#config
+    const share = this.#peers.bufferBytes(receiveBufferBytes) / this.#setup.roster.size
+    const bytes = Math.max(BLOCK_BYTES_MIN, Math.min(share, windowBytesMax / 2, BLOCK_BYTES))
+    return Math.floor(bytes / UNIT_BYTES) * UNIT_BYTES
+  }
+
+  #blockSize(reachable: readonly ByzantinePeer[]): number {
+    const { windowBytesMax, bytesPerSecondMax } = this.#config
+    const { isControlled } = this.#transmitter
+    if (!isControlled && bytesPerSecondMax === undefined) return this.#windowBytes
+    // An older member requests the rest of a block that arrives slowly, so it gets small ones from senders that
+    // compete.
+    const isSmall = !isControlled || (this.#transmitter.hasRivals && reachable.some(peer => peer.isExempt))
+    const bytesMax = isSmall ? this.#windowBytes : windowBytesMax / 2
+    return Math.max(BLOCK_BYTES_MIN, Math.min(this.#claimant.sizer.bytes, bytesMax))
+  }
+
+  /**
+   * How much of a block its sender multicasts. Without congestion control, the others must fetch what exceeds a window.
+   */
+  #pushedBytes({ sender, length }: Claim): number {
+    const isPaced = this.#transmitter.isControlled && this.#peers.ofRank(sender)?.isExempt !== true
+    return isPaced ? length : Math.min(length, this.#windowBytes)
+  }
+
+  /** @param to  null for all members */
+  #send(to: ByzantinePeer | null | undefined, frame: ByzantineFrame): void {
+    const endpoint = to === null ? null : to?.endpoints[0]
+    const epoch = this.#setup.roster.epoch.number
+    if (endpoint !== undefined) this.#writer.frame(endpoint, epoch === 0 ? frame : { ...frame, epoch })
+  }
+}

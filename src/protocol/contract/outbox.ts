@@ -1,0 +1,89 @@
+import type { DeliveredEvent, StateEvent } from '../../base/delivery.js'
+import type { Endpoint } from '../../base/types.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import { DataTally } from './data-tally.js'
+import type { EngineEvent } from './events.js'
+
+/** A promise or a vote on the next view, which must be on disk before it counts. */
+export interface PendingVote {
+  readonly promised: number
+  /** The last vote; null: none. */
+  readonly vote: { readonly ballot: number; readonly value: AgreedView | null } | null
+  /** Called when it is on disk. */
+  readonly act: () => void
+}
+
+/**
+ * The effects of one turn of the engine. The driver carries them out in this order: datagrams, deliveries, events. The
+ * arrays are parallel, and used again in the next turn, so that sending allocates nothing.
+ */
+export class Outbox {
+  readonly bytes: Uint8Array[] = []
+  readonly offsets: number[] = []
+  readonly lengths: number[] = []
+  /** By datagram; null is the whole group. */
+  readonly to: (Endpoint | null)[] = []
+  /** How many of this member's own packets the datagrams resend, and how many of those after lost repairs. */
+  repairs = 0
+  repeatedRepairs = 0
+  /** Probes of endpoints that may be closed. */
+  readonly probes: { readonly to: Endpoint; readonly bytes: Uint8Array }[] = []
+  deliveries: (DeliveredEvent | StateEvent)[] = []
+  /** Number of deliveries that are in the log. They are complete. */
+  logged = 0
+  /** The deliveries contain a view. */
+  hasView = false
+  readonly events: EngineEvent[] = []
+  /** Votes that must be on disk before they count, in the order in which they were cast. */
+  pendingVotes: PendingVote[] = []
+  readonly tally = new DataTally()
+  /** Some datagrams contain control frames. */
+  #hasFrames = false
+
+  /** Sends a packet or a train of packets. The bytes must not change until the turn ends. */
+  send(to: Endpoint | null, bytes: Uint8Array, offset: number, length: number): void {
+    this.bytes.push(bytes)
+    this.offsets.push(offset)
+    this.lengths.push(length)
+    this.to.push(to)
+    this.tally.add(to === null, bytes, offset, length)
+  }
+
+  /** Sends a packet with a control frame. */
+  sendFrame(to: Endpoint | null, packet: Uint8Array): void {
+    this.#hasFrames = true
+    this.send(to, packet, 0, packet.length)
+  }
+
+  /**
+   * Whether the datagrams may leave before the turn ends. Those with messages may. A promise or a vote must wait,
+   * because it is valid only together with the other effects of its turn.
+   */
+  get mayLeaveEarly(): boolean {
+    return this.bytes.length > 0 && !this.#hasFrames
+  }
+
+  clearDatagrams(): void {
+    this.#hasFrames = false
+    this.repairs = this.repeatedRepairs = 0
+    // Setting the length to 0 would free the arrays' memory, in a call to V8's runtime.
+    while (this.bytes.pop() !== undefined) {
+      this.offsets.pop()
+      this.lengths.pop()
+      this.to.pop()
+    }
+  }
+
+  /** Returns the deliveries so far, and begins a new batch. */
+  takeDeliveries(): (DeliveredEvent | StateEvent)[] {
+    const batch = this.deliveries
+    this.deliveries = []
+    this.logged = 0
+    this.hasView = false
+    return batch
+  }
+
+  get isEmpty(): boolean {
+    return this.bytes.length + this.probes.length === 0 && this.deliveries.length === 0 && this.events.length === 0
+  }
+}

@@ -1,0 +1,641 @@
+import type { Delivery } from '../../base/delivery.js'
+import { type ErrorCode, TuttiError } from '../../base/errors.js'
+import { Slab } from '../../base/slab.js'
+import type {
+  DiskFault,
+  Endpoint,
+  ExclusionReason,
+  MemberReport,
+  MemoryUse,
+  Sealing,
+  Sending,
+  Standing,
+} from '../../base/types.js'
+import type { ControlBody } from '../../wire/control-codec.js'
+import { FEATURES } from '../../wire/features.js'
+import { NO_RANK } from '../../wire/header.js'
+import type { AgreedView, Peer } from '../../wire/view-codec.js'
+import type { BulkStreams } from '../congestion/bulk-streams.js'
+import type { EngineConfig } from '../contract/config.js'
+import { type Counters, countDrop, newCounters, noteSource } from '../contract/counters.js'
+import type { SendBlockReason, SendProgress } from '../contract/events.js'
+import { Outbox } from '../contract/outbox.js'
+import { DecisionLog } from '../membership/agreement/decision-log.js'
+import type { Departures } from '../membership/agreement/departures.js'
+import { Exclusions } from '../membership/discovery/exclusions.js'
+import type { MembershipEffects, MembershipHistory } from '../membership/effects.js'
+import { SOUND_DISK } from '../membership/failure/disk-reports.js'
+import type { Pause } from '../membership/failure/pauses.js'
+import { RestartDelay } from '../membership/leases/restart-delay.js'
+import { Tokens } from '../membership/leases/tokens.js'
+import { Membership } from '../membership/membership.js'
+import { highestBallot } from '../membership/restart/restart-rules.js'
+import { APPLICATION, type Lane } from '../multicast/lane.js'
+import { environmentOf } from '../view/environment.js'
+import type { EventLoopWatch } from '../view/event-loop-watch.js'
+import { ParkedBytes } from '../view/parked-bytes.js'
+import { blockReasonOf, type WaitReason, waitReasonOf } from '../view/send-limit.js'
+import { REFUSED, TAKEN } from '../view/send-stream.js'
+import type { ViewStreams } from '../view/view-streams.js'
+import { BlockWatch } from './block-watch.js'
+import { ControlSender } from './control-sender.js'
+import { DirectStreams } from './direct-streams.js'
+import { Instructions } from './instructions.js'
+import { LEAVE_MS_MAX, LeaveProcedure, UNSENT_ON_LEAVE } from './leave-procedure.js'
+import { MemberStatus } from './member-status.js'
+import { Router } from './router.js'
+import { SendMeter } from './send-meter.js'
+import { SendWatch } from './send-watch.js'
+import { Surveys } from './surveys.js'
+import { type CarriedOver, Views } from './views.js'
+
+/** An exclusion within this time after a pause of this process is attributed to the pause. */
+const BLAME_PAUSE_MS = 5_000
+/**
+ * A slow reader can catch up while the others agree to exclude it. For this long afterwards, it still counts as slow.
+ */
+const CAUGHT_UP_MS = 250
+
+export { SAFE_CLASS } from '../../wire/order.js'
+export type { DiskHealth } from '../membership/failure/disk-reports.js'
+export type { LoggedKnowledge } from '../membership/restart/group-restart.js'
+export { PENDING, REFUSED, TAKEN } from '../view/send-stream.js'
+export type { Blocker } from './member-status.js'
+
+/**
+ * One incarnation of a member, as a function of its inputs. Datagrams, messages of the application, time and random
+ * bits are inputs; datagrams, deliveries and events leave through `outbox`. The engine uses no socket, timer or disk.
+ * This file has the control flow only.
+ */
+export class Engine {
+  readonly outbox = new Outbox()
+  readonly counters: Counters
+  readonly self: Peer & { endpoint: Endpoint; packetBytes: number; state: Peer['state'] }
+  readonly status: MemberStatus
+  readonly surveys: Surveys
+  readonly #config: EngineConfig
+  readonly #history: MembershipHistory
+  readonly #parked: ParkedBytes
+  readonly #membership: Membership
+  readonly #views: Views
+  readonly #direct: DirectStreams
+  readonly #bulkStreams: BulkStreams
+  readonly #eventLoop: EventLoopWatch
+  readonly #router: Router
+  readonly #sender: ControlSender
+  readonly #sends: SendWatch
+  readonly #blocks = new BlockWatch()
+  readonly #departure = new LeaveProcedure()
+  /** The largest packet size that this member has had. */
+  #packetBytesMax: number
+  /** The current streams while the rest of the engine is idle, so that the short path applies; otherwise null. */
+  #shortPath: ViewStreams | null = null
+  /** After `endShortTurn`: the earliest deadline that it may have brought forward. */
+  shortDeadlineMs = Number.POSITIVE_INFINITY
+  #isResized = false
+  #isClosed = false
+  #nowMs: number
+  /** When the application last read a parked message. */
+  #unparkedAtMs = Number.NEGATIVE_INFINITY
+
+  /**
+   * @param incarnation  64 random bits as hexadecimal text, new for each engine
+   * @param before  the state of the last incarnation, if the group has excluded it
+   */
+  constructor(config: EngineConfig, incarnation: string, nowMs: number, before?: CarriedOver) {
+    const { random, endpoint, name, receiveBufferBytes, checkBodies, messageBytesMax, packetBytes, rules } = config
+    const { memory } = config
+    this.#config = config
+    this.#nowMs = nowMs
+    this.#packetBytesMax = packetBytes
+    const state = config.hasState ? 'awaited' : 'none'
+    this.self = {
+      name,
+      incarnation,
+      endpoint,
+      receiveBufferBytes,
+      voter: true,
+      packetBytes,
+      state,
+      provider: null,
+      hasLog: config.hasLog,
+      role: config.profile?.role,
+    }
+    this.counters = before?.counters ?? newCounters()
+    this.#history = before?.history ?? {
+      decisions: new DecisionLog(),
+      exclusions: new Exclusions(),
+      tokens: new Tokens(config.timeOfDayMs),
+      restartDelay: new RestartDelay(nowMs),
+    }
+    const { counters, outbox, self } = this
+    const parked = before?.parked ?? new ParkedBytes(config.heldBytesMax ?? Number.POSITIVE_INFINITY)
+    this.#parked = parked
+    const environment = environmentOf(config, counters, outbox, parked)
+    const { groupTag, hostDelay } = environment
+    this.#bulkStreams = environment.bulkStreams
+    this.#eventLoop = environment.eventLoop
+    const sender = new ControlSender(groupTag, config, outbox)
+    this.#sender = sender
+    const control = (to: Endpoint, tag: number, body: ControlBody) => sender.send(to, tag, NO_RANK, body)
+    this.#direct = new DirectStreams({ ...environment, self, control })
+    this.#views = new Views(incarnation, environment, sender, this.#direct, before)
+    const newPacketBytes = () => (this.#isResized ? self.packetBytes : undefined)
+    this.#membership = new Membership(
+      {
+        self,
+        checkBodies,
+        messageBytesMax,
+        rules,
+        profile: {
+          ...(config.profile ?? { features: FEATURES }),
+          seat: config.hasLog ? (memory?.seat ?? incarnation) : undefined,
+          get promised() {
+            return (
+              (memory && highestBallot({ promised: memory.promised, vote: memory.vote, view: memory.last?.view })) ||
+              undefined
+            )
+          },
+          get packetBytes() {
+            return newPacketBytes()
+          },
+          get isDamaged() {
+            return config.disk?.isDamaged || undefined
+          },
+          get isBacklogged() {
+            return parked.isBacklogged || undefined
+          },
+        },
+        expect: config.expect ?? 1,
+        mayVote: config.mayVote ?? (() => true),
+        patienceMs: config.patienceMs ?? (() => 0),
+        hasChanges: config.hasChanges ?? (() => false),
+        logNeedsAny: config.logNeedsAny ?? (() => false),
+        writeIndex: config.writeIndex ?? (() => 0),
+        lineage: before?.lineage ?? null,
+        ...this.#history,
+        memory,
+        disk: config.disk ?? SOUND_DISK,
+        hasPeers: config.hasPeers ?? false,
+        counters,
+        random,
+      },
+      {
+        send: (to, viewTag, rank, body) => sender.send(to, viewTag, viewTag === 0 ? NO_RANK : rank, body),
+        probe: (to, viewTag, nonce) => sender.probe(to, viewTag, nonce),
+        install: (view, index, departures) => this.#install(view, index, departures),
+        merged: (lineage, won) => {
+          counters.merges++
+          outbox.deliveries.push({ type: 'merged', lineage, won })
+        },
+        conflict: at => outbox.events.push({ type: 'conflict', at }),
+        rival: problem => outbox.events.push({ type: 'rival', problem }),
+        outdated: at => outbox.events.push({ type: 'outdated', at }),
+        presumed: dead => outbox.events.push({ type: 'presumed', dead }),
+        abandon: () => this.#abandon(),
+        persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
+        excluded: cut => this.#onExcluded(cut),
+        closed: (code, reason) => this.#close(code as ErrorCode | undefined, reason),
+      },
+      nowMs,
+    )
+    const [views, direct, membership] = [this.#views, this.#direct, this.#membership]
+    this.status = new MemberStatus(membership, views)
+    this.#sends = new SendWatch(new SendMeter(config, counters, outbox.tally, nowMs), direct)
+    this.surveys = new Surveys(this, this.#blocks, views.changes, sender, random)
+    const instructions = new Instructions(this, membership, sender, random)
+    this.#router = new Router(
+      {
+        groupTag,
+        incarnation,
+        counters,
+        hostDelay,
+        packetBytes: () => this.#packetBytesMax,
+        isOpen: () => !this.#isClosed,
+      },
+      { views, direct, membership, sender, surveys: this.surveys, instructions },
+    )
+  }
+
+  /** Code that runs for each message avoids this getter: on Node.js 20, a private one calls into V8's runtime. */
+  get #current(): ViewStreams | null {
+    return this.#views.current
+  }
+
+  get deadlineMs(): number {
+    if (this.#isClosed) return Number.POSITIVE_INFINITY
+    return Math.min(
+      this.#membership.deadlineMs,
+      this.#current?.deadlineMs ?? Number.POSITIVE_INFINITY,
+      this.#blocks.deadlineMs,
+      this.#departure.deadlineMs(this.#membership.isLeaving),
+      this.#direct.deadlineMs,
+      this.#sends.deadlineMs,
+      this.status.deadlineMs,
+    )
+  }
+
+  /** The longest message that the current view allows, in bytes. */
+  get messageBytesMax(): number {
+    return this.#views.current?.view.messageBytesMax ?? this.#config.messageBytesMax
+  }
+
+  /**
+   * Receives a packet or a train of packets. Malformed packets are counted and dropped, and never cause an exception.
+   * @param slab  the memory of the datagram, if it is to be used again
+   */
+  receive(datagram: Uint8Array, from: Endpoint, nowMs: number, slab = new Slab(datagram, null)): void {
+    this.#nowMs = nowMs
+    const { counters } = this
+    const { droppedPackets } = counters
+    counters.datagramsIn++
+    if (!this.#isClosed) this.#router.take(datagram, slab, from, nowMs)
+    if (counters.droppedPackets > droppedPackets) noteSource(counters, from, counters.droppedPackets - droppedPackets)
+  }
+
+  /**
+   * Whether to end the turn before more datagrams are read. The application then reads its messages, and the senders
+   * get a report. If this member first emptied the socket, the senders would wait with closed windows meanwhile.
+   */
+  get isTurnDue(): boolean {
+    return this.#views.current?.isTurnDue ?? false
+  }
+
+  /**
+   * Accepts a message for the group (`to` null), or for the member with the incarnation `to`. `data` is copied.
+   * @param messageClass  order, safety and channel; of a message to one member the channel alone
+   * @returns TAKEN; PENDING if a part waits: a 'packed' event follows; REFUSED if the window is closed: a 'drain' or
+   *   'room' event follows; REFUSED without an event if `to` is not in the view
+   */
+  submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane = APPLICATION): number {
+    if (to !== null || this.#views.current?.out.append(data, messageClass, lane) !== true)
+      return this.#submit(data, to, messageClass, lane)
+    this.counters.messagesOut++
+    return TAKEN
+  }
+
+  #submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
+    if (to !== null) this.#shortPath = null
+    if (to === this.self.incarnation) return this.#direct.sendToSelf(data, messageClass, lane) ? TAKEN : REFUSED
+    const out = to === null ? this.#views.current?.out : this.#direct.to(to)?.out
+    if (out === undefined) {
+      if (to === null) this.#views.isAwaited = true
+      return REFUSED
+    }
+    const wasHeld = out.isHeld
+    const fate = out.submit(data, messageClass, lane)
+    if (fate !== REFUSED) this.counters.messagesOut++
+    if (fate !== TAKEN && out.isHeld && !wasHeld && !out.isWedged) this.counters.windowClosings++
+    return fate
+  }
+
+  /** The application has read these messages, or they are copied. */
+  consume(delivery: Delivery): void {
+    const { type, from, rank, first } = delivery
+    delivery.release()
+    this.#eventLoop.onRead()
+    const { current } = this.#views
+    if (type === 'told') {
+      this.#shortPath = null
+      this.#direct.consume(delivery)
+      // Compares the member objects, because each belongs to one view alone. The number of a view can repeat in another
+      // lineage.
+    } else if (from === current?.published.members[rank]) current.consume(rank, first)
+  }
+
+  get parked(): Pick<ParkedBytes, 'of' | 'excess'> {
+    return this.#parked
+  }
+
+  /** These messages are consumed but not read, and count as `bytes` against their sender's window. */
+  park(delivery: Delivery, bytes: number): void {
+    this.#parked.add(delivery, bytes)
+  }
+
+  /** These parked messages no longer count against their sender's window. */
+  unpark(delivery: Delivery, bytes: number): void {
+    this.#unparkedAtMs = this.#nowMs
+    if (!this.#parked.remove(delivery, bytes)) return
+    const { type, from } = delivery
+    if (type === 'told') this.#direct.onUnparked(from.incarnation)
+    else this.#current?.onUnparked(from.incarnation)
+  }
+
+  /** The host of a member reports that no process listens at `endpoint`. */
+  refused(endpoint: Endpoint, nowMs: number): void {
+    if (!this.#isClosed) this.#membership.watch?.onPortClosed(endpoint, nowMs)
+  }
+
+  /** Others reach this member at `endpoint` from now on. */
+  moved(endpoint: Endpoint, nowMs: number): void {
+    if (this.#isClosed) return
+    this.self.endpoint = endpoint
+    this.#nowMs = nowMs
+    this.#membership.onMoved(nowMs)
+  }
+
+  /** Applies a new MTU. The current view keeps its packet size, and the next one takes the new size. */
+  resize(packetBytes: number, nowMs: number): void {
+    if (this.#isClosed || packetBytes === this.self.packetBytes) return
+    this.self.packetBytes = packetBytes
+    this.#packetBytesMax = Math.max(this.#packetBytesMax, packetBytes)
+    this.#isResized = true
+    this.#sender.resize(packetBytes)
+    this.#membership.watch?.onResized(nowMs)
+  }
+
+  /** The host was suspended, and the clock stood still meanwhile. */
+  resumed(nowMs: number): void {
+    this.#membership.watch?.onResumed(nowMs)
+  }
+
+  /** Founds a new lineage with this member alone, unless the group has excluded it in this turn. */
+  reform(nowMs: number): void {
+    if (this.#isClosed) return
+    this.#nowMs = nowMs
+    this.#membership.reform(nowMs)
+  }
+
+  /** This member has no quorum, no view or a provisional one, so `reform` is allowed. */
+  get isStranded(): boolean {
+    return this.#current === null || !this.#membership.hasQuorum || this.#current.view.expect > 0
+  }
+
+  get seats(): Pick<MemberReport, 'seat' | 'seats'> {
+    return this.#membership.seats
+  }
+
+  get formerMembers(): readonly string[] {
+    return this.#membership.formerMembers
+  }
+
+  get standing(): Standing {
+    return this.#membership.standing
+  }
+
+  get sealing(): Sealing | undefined {
+    return this.#config.sealing?.()
+  }
+
+  get memoryUse(): MemoryUse | undefined {
+    return this.#config.memoryUse?.()
+  }
+
+  get diskFault(): DiskFault | null {
+    return this.#config.disk?.fault ?? null
+  }
+
+  /** Whether the members of the group keep logs. */
+  get isLogged(): boolean {
+    return this.#views.isLogged ?? this.#config.rules.logged
+  }
+
+  get view(): AgreedView {
+    return this.#current!.view
+  }
+
+  /** The position of the stream to the group (`to` null) or to a member; undefined if there is none. */
+  progress(to: string | null): SendProgress | undefined {
+    return to === null ? this.#views.current?.progress : this.#direct.progress(to)
+  }
+
+  /** Why messages to the member with that incarnation wait for the window. */
+  waitReasonOf(to: string): WaitReason {
+    const stream = to === this.self.incarnation ? undefined : this.#direct.to(to)
+    return stream === undefined ? 'window' : waitReasonOf(stream.out)
+  }
+
+  /**
+   * @param doSendsWait  whether refused messages still wait
+   * @param isProviding  whether joiners still receive the state from this member
+   */
+  leave(nowMs: number, doSendsWait = () => true, isProviding = () => false): void {
+    this.#departure.begin(nowMs, doSendsWait, isProviding)
+  }
+
+  /** This host has dropped datagrams, because the receive buffer was full. */
+  overflowed(datagrams: number): void {
+    countDrop(this.counters, 'overflow', datagrams)
+  }
+
+  endTurn(nowMs: number): void {
+    this.#shortPath = null
+    this.#router.needsFullTurn = false
+    if (this.#isClosed) return
+    this.#nowMs = nowMs
+    this.#eventLoop.beginTurn(nowMs)
+    this.#tryLeave(nowMs)
+    if (!this.#isClosed) this.#membership.due(nowMs)
+    if (this.#isClosed) return
+    this.#bulkStreams.endTurn()
+    const current = this.#current
+    if (current !== null) {
+      current.out.isPaused = !this.#membership.hasQuorum
+      current.out.throttle.isClosing = current.isWedged
+      current.isTotalHeld = this.#membership.watch?.isWaking ?? false
+      current.endTurn(nowMs)
+    }
+    for (const stream of this.#direct.all) {
+      stream.endTurn(nowMs, this.#departure.hasBegun)
+      stream.out.emitDrain()
+      // A direct stream outlasts views and keeps its packet size, which may no longer reach this member.
+      if (stream.isStarved && current !== null && this.self.packetBytes < this.#packetBytesMax) current.isBroken = true
+    }
+    this.#current?.out.emitDrain()
+    this.#watchBlocks(nowMs)
+    this.outbox.events.push(...this.status.update(nowMs))
+    this.#sends.endTurn(this.#current, nowMs)
+    if (this.#isSettled && this.#blocks.reported === null && !this.#direct.isHeld) this.#shortPath = this.#current
+  }
+
+  get #isSettled(): boolean {
+    return !this.#departure.hasBegun && this.status.isSettled && this.#membership.watch?.isSteady === true
+  }
+
+  /**
+   * Ends a turn before `deadlineMs` that had no input but `receive`, `submit` and `consume`. If these concern only the
+   * streams of a settled view, nothing else runs, like TCP's header prediction. Otherwise it returns false, and
+   * `endTurn` must follow.
+   */
+  endShortTurn(nowMs: number): boolean {
+    const streams = this.#shortPath
+    if (
+      streams === null ||
+      this.#router.needsFullTurn ||
+      streams.needsFullTurn ||
+      !this.#membership.endShortTurn(nowMs)
+    )
+      return false
+    this.#nowMs = nowMs
+    this.#eventLoop.beginTurn(nowMs)
+    this.status.onTurn(nowMs)
+    this.#bulkStreams.endTurn()
+    if (streams.endExpectedTurn(nowMs)) {
+      if (this.outbox.bytes.length > 0) this.#sends.endTurn(streams, nowMs)
+      this.shortDeadlineMs = streams.probeAtMs
+      return true
+    }
+    streams.endTurn(nowMs)
+    if (streams.needsFullTurn) return false
+    streams.out.emitDrain()
+    this.#watchBlocks(nowMs)
+    this.#sends.endTurn(streams, nowMs)
+    this.shortDeadlineMs = Math.min(streams.deadlineMs, this.#blocks.deadlineMs)
+    return true
+  }
+
+  /** Whether the last datagram was nothing but a probe or the answer to one. */
+  get wasProbe(): boolean {
+    return this.#router.wasProbe
+  }
+
+  /**
+   * Ends a turn that had no input but probes, their answers and time. Only the failure detector runs. Returns false if
+   * the rest of the engine may have to react too; `endTurn` must follow then, and also if `deadlineMs` has passed.
+   */
+  endQuietTurn(nowMs: number): boolean {
+    if (this.#isClosed || this.#departure.hasBegun || !this.status.isSettled) return false
+    this.#eventLoop.beginTurn(nowMs)
+    this.status.onTurn(nowMs)
+    this.#router.needsFullTurn = !this.#membership.probe(nowMs)
+    return !this.#router.needsFullTurn
+  }
+
+  /** How this member has sent in the last second. */
+  sending(nowMs: number): Sending {
+    return this.#sends.read(nowMs)
+  }
+
+  /** See `ViewStreams.lagsMs`. */
+  lagsMs(nowMs: number): number[] | undefined {
+    return this.#current?.lagsMs(nowMs)
+  }
+
+  /** Names of the members whose applications have lately held up this one's messages, to the group or to them alone. */
+  get slowReaders(): readonly string[] {
+    return this.#sends.slowReaders
+  }
+
+  /** Names of the slow readers that have held up messages addressed to them alone. */
+  get slowTold(): readonly string[] {
+    return this.#sends.slowTold
+  }
+
+  /** The application has received the group's state, so this member may vote. */
+  stateReceived(nowMs: number): void {
+    this.self.state = 'held'
+    this.#membership.watch?.onStateReceived(nowMs)
+  }
+
+  /** The answers of `mayVote` may have changed. */
+  reviewVotes(nowMs: number): void {
+    this.#membership.watch?.reviewVotes(nowMs)
+  }
+
+  /** Tells all members that this one has the current view on disk, and the messages up to `index`. */
+  announceStored(index: number): void {
+    const { view, rank } = this.#current!
+    if (view.members.length > 1) this.#sender.send(null, view.tag, rank, { stored: { index } })
+  }
+
+  /** See `ViewWatch`. */
+  handOverJoiners(nowMs: number): void {
+    this.#membership.watch?.handOverJoiners(nowMs)
+  }
+
+  /** Probes an endpoint outside the view. If its port is closed, the network reports that. */
+  probe(endpoint: Endpoint): void {
+    this.#sender.probe(endpoint, 0)
+  }
+
+  #install(view: AgreedView, index: number | null, departures: Departures): ViewStreams {
+    const streams = this.#views.install(view, index, departures, this.#nowMs)
+    if (view.members[streams.rank].state === 'held') this.self.state = 'held'
+    this.#history.tokens.onInstalled(view.tokenBase, streams)
+    return streams
+  }
+
+  #persistVote(...[promised, vote, act]: Parameters<MembershipEffects['persistVote']>): void {
+    if (this.self.hasLog) this.outbox.pendingVotes.push({ promised, vote, act })
+    else act()
+  }
+
+  #abandon(): void {
+    if (this.self.state === 'held') this.self.state = 'awaited'
+    this.#views.abandon()
+  }
+
+  #onExcluded(cut: readonly number[] | null): void {
+    this.#isClosed = true
+    this.counters.exclusions++
+    this.outbox.events.push(...this.#blocks.end())
+    const { hasQuorum, pauses } = this.#membership
+    const isLagging =
+      !this.#parked.isEmpty || this.#eventLoop.isBlocked || this.#nowMs < this.#unparkedAtMs + CAUGHT_UP_MS
+    const reason = reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs)
+    this.#views.exclude(cut, this.#membership.watch?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason)
+  }
+
+  /** The state for the next incarnation, after the group has excluded this one. */
+  get carriedOver(): CarriedOver {
+    return { ...this.#views.carriedOver, history: this.#history, counters: this.counters, parked: this.#parked }
+  }
+
+  #tryLeave(nowMs: number): void {
+    const membership = this.#membership
+    const step = this.#departure.due(membership.isLeaving, isGiving => this.#isHeld(isGiving), nowMs)
+    if (step === 'leave') membership.leave(nowMs, this.#departure.ballotByMs)
+    else if (step === 'give up') {
+      const reason = `the other members did not agree to a view without this one in ${LEAVE_MS_MAX} ms; it has left anyway`
+      this.#close('ERR_TUTTI_LEAVE_TIMEOUT', reason)
+    }
+  }
+
+  /** Some accepted messages are not sent, or events about them have not been emitted. */
+  #isHeld(isGiving: boolean): boolean {
+    const out = this.#current?.out
+    // Refused messages count only while the group keeps some of them, to submit them again.
+    const isHeld = out?.isHeld && (out.pending !== null || this.#departure.doSendsWait())
+    return isHeld || this.outbox.events.length > 0 || this.#direct.holdUpLeave(isGiving)
+  }
+
+  readonly #waitingFor = (reason: SendBlockReason): readonly string[] => this.status.waitingFor(reason, this.#nowMs)
+
+  #watchBlocks(nowMs: number): void {
+    const { current } = this.#views
+    const out = current?.out
+    const reason = blockReasonOf(this.#membership.hasQuorum, out)
+    const event = this.#blocks.look(reason, out?.consumed.min ?? 0, nowMs, this.#waitingFor, current?.slow.names)
+    if (event?.type === 'blocked') this.counters.blocks++
+    if (event !== null) this.outbox.events.push(event)
+  }
+
+  #close(code?: ErrorCode, reason?: string): void {
+    this.#isClosed = true
+    let error = code === undefined ? undefined : new TuttiError(code, reason ?? '')
+    if (error !== undefined && this.#current !== null) this.#views.abandon()
+    else if (!error && this.#departure.hasUnsent) error = new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', UNSENT_ON_LEAVE)
+    this.#direct.close()
+    this.#sends.endTurn(null, this.#nowMs)
+    this.outbox.events.push({ type: 'closed', error })
+  }
+}
+
+/**
+ * Why the group excluded this member, as far as the member knows. The decision does not contain the reason, because the
+ * others may have different ones.
+ * @param hasQuorum  whether this member hears from a quorum of its last view
+ * @param isLagging  whether it has parked messages, has just read the last of them, or is busy reading
+ */
+function reasonOfExclusion(
+  { view, delivery, recovery }: ViewStreams,
+  pause: Pause,
+  hasQuorum: boolean,
+  isLagging: boolean,
+  nowMs: number,
+): ExclusionReason {
+  if (pause.ms >= view.failureTimeoutMs / 2 && nowMs - pause.atMs < BLAME_PAUSE_MS) return 'paused'
+  if (!hasQuorum) return 'silent'
+  if (recovery.isStuck) return 'no-progress'
+  return (view.slowMs > 0 || view.confirm !== undefined) && (isLagging || delivery.hasUnread) ? 'slow' : 'silent'
+}

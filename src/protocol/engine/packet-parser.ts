@@ -1,0 +1,109 @@
+import type { Slab } from '../../base/slab.js'
+import type { Endpoint } from '../../base/types.js'
+import {
+  ARRIVAL_REQUEST,
+  CONTROL,
+  CORRUPT,
+  DATA,
+  DROP_CAUSES,
+  FOREIGN,
+  flagsOf,
+  judge,
+  kindOf,
+  lengthOf,
+  OK,
+  OTHER_VERSION,
+  versionOf,
+} from '../../wire/header.js'
+import { Train } from '../../wire/train.js'
+import type { HostDelay } from '../congestion/host-delay.js'
+import { type Counters, countDrop } from '../contract/counters.js'
+
+export interface PacketParserOptions {
+  readonly groupTag: number
+  /** Size of the packets of a train. */
+  packetBytes(): number
+  readonly counters: Counters
+  /** Receives the position of the packet to timestamp: a train's last report request, or a packet of another kind. */
+  readonly hostDelay: Pick<HostDelay, 'packet'>
+  /** Whether this incarnation continues. One packet of a datagram may end it. */
+  isOpen(): boolean
+  /**
+   * A packet that begins a train, or that is not data, arrived from `from`. Returns false if its sender must not send
+   * such packets.
+   */
+  received(bytes: Uint8Array, at: number, from: Endpoint): boolean
+  /** The train object is used again after this call. */
+  data(train: Train): void
+  control(bytes: Uint8Array, at: number, from: Endpoint): void
+  tell(slab: Slab, at: number, from: Endpoint): void
+  /** A packet of another group, or of another program. */
+  foreign(bytes: Uint8Array, at: number, end: number, from: Endpoint): void
+  /** A process of this group's name sent a packet of another protocol version. */
+  otherVersion(version: number, from: Endpoint): void
+}
+
+/**
+ * Checks the packets of each datagram, and passes them on by kind; consecutive data packets of one stream as one train.
+ * Malformed packets are counted and dropped.
+ */
+export class PacketParser {
+  readonly #options: PacketParserOptions
+  readonly #train = new Train()
+
+  constructor(options: PacketParserOptions) {
+    this.#options = options
+  }
+
+  /** Takes a packet or a train of packets, which lies in `slab`. */
+  take(datagram: Uint8Array, slab: Slab, from: Endpoint): void {
+    const { counters, hostDelay } = this.#options
+    const { bytes } = slab
+    // As a signed 32-bit integer: V8 would otherwise allocate an object for each call, and calculate with
+    // floating-point numbers.
+    const groupTag = this.#options.groupTag | 0
+    const begin = (datagram.byteOffset - bytes.byteOffset) | 0
+    const end = (begin + datagram.length) | 0
+    const train = this.#train
+    train.begin(slab)
+    for (let at = begin, packet = 0; at < end; packet++) {
+      const verdict = judge(bytes, at, end, groupTag)
+      if (verdict !== OK) {
+        countDrop(counters, DROP_CAUSES[verdict])
+        if (verdict === FOREIGN) this.#options.foreign(bytes, at, end, from)
+        if (verdict === OTHER_VERSION) this.#options.otherVersion(versionOf(bytes, at), from)
+        // In a train the next packet begins where the kernel would split it, whatever length a corrupt packet claims.
+        if (verdict !== CORRUPT) break
+        at += this.#options.packetBytes()
+        continue
+      }
+      counters.packetsIn++
+      const kind = kindOf(bytes, at)
+      if (kind !== DATA || train.count === 0 || !train.add(at)) {
+        this.#flush()
+        if (!this.#options.isOpen()) return
+        // Not only for the first packet: an outsider may put a packet of another kind or view before forged data.
+        if (!this.#options.received(bytes, at, from)) return countDrop(counters, 'source')
+        hostDelay.packet = packet
+        if (kind === DATA) train.add(at)
+        else if (kind === CONTROL) this.#options.control(bytes, at, from)
+        else this.#options.tell(slab, at, from)
+      } else if (flagsOf(bytes, at) & ARRIVAL_REQUEST) hostDelay.packet = packet
+      at += lengthOf(bytes, at)
+      if (kind !== DATA || at === end) continue
+      const { count } = train
+      at = train.extend(at, end)
+      packet += train.count - count
+      counters.packetsIn += train.count - count
+    }
+    this.#flush()
+  }
+
+  /** Passes on the data packets that have been collected. */
+  #flush(): void {
+    const train = this.#train
+    if (train.count === 0) return
+    if (this.#options.isOpen()) this.#options.data(train)
+    train.begin(train.slab)
+  }
+}

@@ -1,0 +1,161 @@
+import type { Slab } from '../../base/slab.js'
+import type { Endpoint } from '../../base/types.js'
+import { toHex } from '../../wire/bytes.js'
+import { ControlReader, isStatus } from '../../wire/control-codec.js'
+import type { tutti } from '../../wire/generated/control.js'
+import { DATA, kindOf, lengthOf, NO_RANK, rankOf, viewTagOf } from '../../wire/header.js'
+import { CONTROL_BYTES_MAX } from '../../wire/limits.js'
+import type { Train } from '../../wire/train.js'
+import type { HostDelay } from '../congestion/host-delay.js'
+import { type Counters, countDrop } from '../contract/counters.js'
+import type { Membership } from '../membership/membership.js'
+import type { ControlSender } from './control-sender.js'
+import type { DirectStreams } from './direct-streams.js'
+import type { Instructions } from './instructions.js'
+import { PacketParser } from './packet-parser.js'
+import type { Surveys } from './surveys.js'
+import type { Views } from './views.js'
+
+/** The parts of an engine to which packets go. */
+export interface Destinations {
+  readonly views: Views
+  readonly direct: DirectStreams
+  readonly membership: Membership
+  readonly sender: ControlSender
+  readonly surveys: Surveys
+  readonly instructions: Instructions
+}
+
+export interface RouterOptions {
+  readonly groupTag: number
+  readonly incarnation: string
+  readonly counters: Counters
+  readonly hostDelay: HostDelay
+  /** The largest packet size that this member has had, which counts while it has no view. */
+  packetBytes(): number
+  /** Whether this incarnation continues. One packet of a datagram may end it. */
+  isOpen(): boolean
+}
+
+/** Passes each packet to the part of the engine that it is for, and drops packets that their senders must not send. */
+export class Router {
+  /** Whether the last datagram was nothing but a probe or the answer to one. */
+  wasProbe = false
+  /** Whether a packet has arrived that concerns more than the current view's streams. The engine resets this. */
+  needsFullTurn = false
+  readonly #options: RouterOptions
+  readonly #to: Destinations
+  readonly #parser: PacketParser
+  readonly #controls = new ControlReader()
+  #nowMs = 0
+  #datagramBytes = 0
+
+  constructor(options: RouterOptions, to: Destinations) {
+    this.#options = options
+    this.#to = to
+    const { groupTag, incarnation, counters, hostDelay, packetBytes, isOpen } = options
+    this.#parser = new PacketParser({
+      groupTag,
+      packetBytes: () => to.views.current?.view.packetBytes ?? packetBytes(),
+      counters,
+      hostDelay,
+      isOpen,
+      received: (bytes, at, from) => this.#isAllowed(bytes, at, from),
+      data: train => this.#onData(train),
+      control: (bytes, at, from) => this.#onControl(bytes, at, from),
+      tell: (slab, at, from) => this.#onTell(slab, at, from),
+      foreign: (bytes, at, end, from) => to.sender.answerForeign(bytes, at, end, incarnation, from),
+      otherVersion: (version, from) => {
+        this.needsFullTurn = true
+        to.membership.onOtherVersion(version, from, this.#nowMs)
+      },
+    })
+  }
+
+  /** Takes a packet or a train of packets, which lies in `slab`. */
+  take(datagram: Uint8Array, slab: Slab, from: Endpoint, nowMs: number): void {
+    this.#nowMs = nowMs
+    this.#datagramBytes = datagram.length
+    this.wasProbe = false
+    this.#parser.take(datagram, slab, from)
+  }
+
+  #isAllowed(bytes: Uint8Array, at: number, from: Endpoint): boolean {
+    const { current } = this.#to.views
+    if (current === null || viewTagOf(bytes, at) !== current.view.tag) return true
+    return current.contacts.onPacket(rankOf(bytes, at), kindOf(bytes, at) === DATA, from, this.#nowMs)
+  }
+
+  #onData(train: Train): void {
+    const { current } = this.#to.views
+    if (current !== null && (current.view.tag | 0) === train.tag) return current.onData(train, this.#nowMs)
+    this.needsFullTurn = true
+    countDrop(this.#options.counters, 'view', train.count)
+    // NO_RANK, because late data alone is no reason to send the decision to its sender. A sender that does not know the
+    // next view sends control frames too.
+    this.#to.membership.onOtherView(train.tag >>> 0, NO_RANK, this.#nowMs)
+  }
+
+  #onTell(slab: Slab, at: number, from: Endpoint): void {
+    this.needsFullTurn = true
+    const stream = this.#to.direct.of(viewTagOf(slab.bytes, at), from)
+    if (stream === undefined) countDrop(this.#options.counters, 'view')
+    else stream.onData(slab, at, this.#nowMs)
+  }
+
+  #onControl(bytes: Uint8Array, at: number, from: Endpoint): void {
+    const { counters, incarnation, packetBytes } = this.#options
+    const { views, direct, membership, sender, surveys, instructions } = this.#to
+    // Invitations and their answers are the longest ones, and fit the packets of both sides.
+    if (lengthOf(bytes, at) > Math.max(packetBytes(), CONTROL_BYTES_MAX)) return countDrop(counters, 'malformed')
+    const body = this.#controls.read(bytes, at, from, views.current?.view.members.length)
+    if (body === null) return countDrop(counters, 'malformed')
+    if (body === undefined) return
+    const tag = viewTagOf(bytes, at)
+    const rank = rankOf(bytes, at)
+    const nowMs = this.#nowMs
+    const { current } = views
+    const isOurs = current !== null && current.view.tag === tag
+    // A status without a stamp is a report to all members. The stamps of heartbeats extend leases.
+    if (!isOurs || !(body.report || body.ack || body.stored || body.announce || (body.beat && !body.beat.stamp)))
+      this.needsFullTurn = true
+    const stream = isOurs ? undefined : direct.of(tag, from)
+    if (stream !== undefined) return stream.onControl(tag, body, nowMs)
+    if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)
+    if (body.surveyed) return surveys.onReport(body.surveyed, from)
+    if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)
+    this.wasProbe = (body.body === 'probe' || body.body === 'alive') && lengthOf(bytes, at) === this.#datagramBytes
+    if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
+    if (body.moved) {
+      const incarnation = toHex(body.moved.incarnation ?? new Uint8Array())
+      const handle = (): boolean => membership.onPeerMoved(tag, rank, incarnation, from, nowMs)
+      if (!sender.limitAnswers('decide', lengthOf(bytes, at), handle)) countDrop(counters, 'source')
+      return
+    }
+    if (isOurs) {
+      const isRank = rank < current.view.members.length && rank !== current.rank
+      if (!isRank && !body.alive) return countDrop(counters, 'rank')
+      const { contacts } = current
+      // A probe's nonce is usually the rank, which saves the search.
+      const isMember = contacts.isFrom(body.alive?.nonce ?? rank, from) || (body.alive && contacts.isMember(from))
+      if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return countDrop(counters, 'source')
+    }
+    if (isOurs && current.onControl(rank, body, nowMs)) return
+    // A member that has left a view keeps its packets for a while, but takes no part in the decision about the next
+    // one.
+    const isValid =
+      isOurs && membership.watch !== null
+        ? membership.onViewFrame(rank, body, nowMs)
+        : this.#onOtherFrame(tag, rank, body, lengthOf(bytes, at), from)
+    if (!isValid) countDrop(counters, 'malformed')
+    else if (body.body === undefined) countDrop(counters, 'unknown')
+    else if (!isOurs && tag !== 0) countDrop(counters, 'view')
+  }
+
+  #onOtherFrame(tag: number, rank: number, body: tutti.Control, length: number, from: Endpoint): boolean {
+    const { membership, sender } = this.#to
+    const handle = (): boolean => membership.onOtherFrame(tag, rank, body, from, this.#nowMs)
+    if (!body.hail && !isStatus(body)) return handle()
+    return sender.limitAnswers('join', length / (1 + membership.otherJoiners(this.#nowMs)), handle)
+  }
+}

@@ -1,0 +1,117 @@
+import type { DiskFault, MemberReport, MemoryUse, Sealing, Sending, Standing } from '../../base/types.js'
+import { PACKAGE_VERSION, reportedCounters } from '../../wire/survey.js'
+import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
+import type { Counters } from '../contract/counters.js'
+import type { Outbox } from '../contract/outbox.js'
+import type { BlockWatch } from './block-watch.js'
+import type { ControlSender } from './control-sender.js'
+import type { Blocker, MemberStatus } from './member-status.js'
+import type { RecentChanges } from './recent-changes.js'
+import { SurveyProtocol } from './survey-protocol.js'
+
+const LAGGARDS_MAX = 16
+
+/** The parts of the engine that surveys use. */
+interface SurveyedEngine {
+  readonly self: Peer
+  readonly view: AgreedView
+  readonly status: MemberStatus
+  readonly counters: Counters
+  readonly outbox: Outbox
+  readonly sealing: Sealing | undefined
+  readonly slowReaders: readonly string[]
+  readonly diskFault: DiskFault | null
+  readonly memoryUse: MemoryUse | undefined
+  readonly standing: Standing
+  readonly seats: Pick<MemberReport, 'seat' | 'seats'>
+  sending(nowMs: number): Sending
+  lagsMs(nowMs: number): number[] | undefined
+}
+
+/** The surveys of a crash-tolerant member. */
+export class Surveys extends SurveyProtocol {
+  readonly #engine: SurveyedEngine
+  readonly #blocks: BlockWatch
+  readonly #changes: RecentChanges
+
+  constructor(
+    engine: SurveyedEngine,
+    blocks: BlockWatch,
+    changes: RecentChanges,
+    sender: ControlSender,
+    random: () => number,
+  ) {
+    super(engine.outbox, sender, random)
+    this.#engine = engine
+    this.#blocks = blocks
+    this.#changes = changes
+  }
+
+  report(nowMs: number): MemberReport {
+    const { self, counters, diskFault, memoryUse } = this.#engine
+    const { name, incarnation, endpoint } = self
+    const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
+    const { voter = false, meta } = (place && this.#engine.view.members[place.rank]) ?? {}
+    const changes = place === null ? [] : this.#changes.report(nowMs)
+    const expected = place === null ? undefined : this.#engine.view.servers
+    const laggards = this.#engine.lagsMs(nowMs)?.flatMap((ms, rank) => (ms > 0 ? { rank, ms } : []))
+    return {
+      name,
+      incarnation,
+      endpoint,
+      ...(meta && { meta }),
+      version: PACKAGE_VERSION,
+      voter,
+      ...this.#engine.sealing,
+      ...(diskFault && { diskFault }),
+      ...(memoryUse && { memory: memoryUse }),
+      atMs: nowMs,
+      place,
+      waiting,
+      sending: this.#engine.sending(nowMs),
+      standing: this.#engine.standing,
+      ...this.#engine.seats,
+      ...(expected !== undefined && { servers: { expected, present: headcount(this.#engine.view) } }),
+      ...(laggards && { laggards: laggards.sort((a, b) => b.ms - a.ms).slice(0, LAGGARDS_MAX) }),
+      ...(changes.length > 0 && { changes }),
+      counters: reportedCounters(counters),
+    }
+  }
+
+  /** A damaged log is replaced only once a majority has answered. */
+  protected override get wantsVoters(): boolean {
+    return this.#engine.diskFault === 'damaged'
+  }
+
+  protected override get otherVoters(): readonly Peer[] {
+    const { status, self } = this.#engine
+    const members = status.hasView ? this.#engine.view.members : []
+    return members.filter(({ voter, incarnation }) => voter && incarnation !== self.incarnation)
+  }
+
+  #place(nowMs: number): MemberReport['place'] {
+    const { status, self } = this.#engine
+    if (!status.hasView) return null
+    const { lineage, id, members } = this.#engine.view
+    const rankOf = (incarnation: string | undefined) => members.findIndex(member => member.incarnation === incarnation)
+    const rank = rankOf(self.incarnation)
+    const leader = rankOf(status.leader(nowMs)?.incarnation)
+    const next = [...members.slice(rank + 1), ...members.slice(0, rank)].map(({ name }) => name)
+    return { lineage, view: id, size: members.length, rank, next, leader: leader < 0 ? null : leader }
+  }
+
+  #waiting(nowMs: number): MemberReport['waiting'] {
+    const { status, slowReaders } = this.#engine
+    if (!status.hasView) return withoutRemedy(status.blocker(nowMs))
+    const disks = status.awaitedDisks(nowMs)
+    if (disks.length > 0) return { reason: 'log', members: disks }
+    const { reported } = this.#blocks
+    const blocker = reported && status.blockerFor(reported, nowMs)
+    if (slowReaders.length === 0 || (blocker !== null && blocker.reason !== 'window')) return withoutRemedy(blocker)
+    return { reason: 'window', members: slowReaders }
+  }
+}
+
+/** The reports of other members have no remedy either. */
+const withoutRemedy = (blocker: Blocker | null): MemberReport['waiting'] =>
+  blocker && { reason: blocker.reason, members: blocker.members }

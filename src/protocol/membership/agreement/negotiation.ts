@@ -1,0 +1,187 @@
+import type { Endpoint } from '../../../base/types.js'
+import {
+  FOLLOWERS,
+  hasFeature,
+  MAJORITY,
+  PARKING,
+  PRESENCE,
+  SEATS,
+  SHARED_STATE,
+  TIMEOUT_CHANGES,
+} from '../../../wire/features.js'
+import { FAILURE_TIMEOUT_MS } from '../../../wire/limits.js'
+import { withMeta } from '../../../wire/meta.js'
+import type { Profile } from '../../../wire/profile.js'
+import { absentSeats, holdsSeat } from '../../../wire/seats.js'
+import { Topology } from '../../../wire/topology.js'
+import { type AgreedView, headcount, type Peer } from '../../../wire/view-codec.js'
+
+export interface Joiner {
+  readonly peer: Peer
+  readonly profile: Profile
+  /** The number of members for which its application still waits. */
+  readonly expect: number
+  readonly checkBodies: boolean
+  /** The lineage that the joiner was in before, or null. */
+  readonly lineage: string | null
+  /** The highest fencing token that the joiner has seen. */
+  readonly token: number
+  /** The coordinator's endpoint as the joiner sees it; undefined: it has not said. */
+  readonly invitedFrom?: Endpoint | undefined
+}
+
+/** By incarnation: what the members of a view have announced in it. */
+export type Profiles = ReadonlyMap<string, Profile>
+
+/** The parts of a view that follow from the profiles of its members. */
+export type Terms = Pick<
+  AgreedView,
+  'members' | 'features' | 'quorumMin' | 'votersMax' | 'servers' | 'expect' | 'failureTimeoutMs'
+>
+
+/**
+ * The features of the view after `view`. Members that leave count too: 1. The last old member leaves. 2. b receives the
+ * decision from the proposer. 3. c receives it from the leaver, which has dropped the fields that it does not know.
+ * 4. b and c disagree about one view. So a feature begins one view later.
+ */
+export function nextFeatures(view: AgreedView, profiles: Profiles, joining: readonly Joiner[]): number {
+  const closing = view.members.map(({ incarnation }) => profiles.get(incarnation)?.features ?? view.features)
+  return [...closing, ...joining.map(({ profile }) => profile.features)].reduce((a, b) => a & b) >>> 0
+}
+
+/**
+ * The terms of the view after `view`, which has `members`. Without a feature, its fields have the values that an older
+ * release would pass on.
+ */
+export function nextTerms(
+  view: AgreedView,
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): Terms {
+  const features = nextFeatures(view, profiles, joining)
+  const servers = nextServers(view, members, profiles, joining)
+  const stated = hasFeature({ features }, TIMEOUT_CHANGES)
+    ? highest('failureTimeoutMs', members, profiles, joining)
+    : undefined
+  const terms = { features, servers, failureTimeoutMs: stated ?? view.failureTimeoutMs }
+  if (!hasFeature({ features }, SHARED_STATE))
+    return { ...terms, members: members.map(peer => ({ ...peer, role: undefined })), quorumMin: 1, expect: 0 }
+  const quorumMin = highest('quorumMin', members, profiles, joining) ?? view.quorumMin
+  // The lineage is established as soon as the application of one member can change a state in it. A founder may have
+  // restarted from its log with a lower `expect`.
+  const expects = [
+    ...joining.filter(({ profile }) => profile.role === undefined).map(({ expect }) => expect),
+    ...members.map(({ incarnation }) => profiles.get(incarnation)?.expect ?? view.expect),
+  ]
+  const expect = Math.max(quorumMin, Math.min(view.expect, ...expects))
+  const isProvisional = view.expect > 0 && headcount({ members }) < expect
+  return { ...terms, members, quorumMin, expect: isProvisional ? expect : 0 }
+}
+
+/** The stated number of voters in the view after `view`, which has `members`. */
+export function nextServers(
+  view: AgreedView,
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): number | undefined {
+  if (!hasFeature({ features: nextFeatures(view, profiles, joining) }, SEATS)) return undefined
+  return highest('servers', members, profiles, joining) ?? view.servers
+}
+
+/** The limit on the voters of the view after `view`, in which `staying` stay. It leaves room for `quorumMin`. */
+export function nextVotersMax(
+  view: AgreedView,
+  staying: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): number | undefined {
+  if (!hasFeature({ features: nextFeatures(view, profiles, joining) }, FOLLOWERS)) return undefined
+  const votersMax = highest('votersMax', staying, profiles, joining) ?? view.votersMax
+  return votersMax && Math.max(votersMax, highest('quorumMin', staying, profiles, joining) ?? view.quorumMin)
+}
+
+/**
+ * Completes a view that follows `before` with the option `confirm`. It begins when all seats are present and state it,
+ * and lasts while the present ones do.
+ */
+export function withConfirm(
+  before: AgreedView,
+  next: AgreedView,
+  profileOf: (peer: Peer) => Profile | undefined,
+): AgreedView {
+  const isKnown = hasFeature(next, MAJORITY)
+  const members = next.members.map(peer => ({ ...peer, confirm: isKnown ? profileOf(peer)?.confirm : undefined }))
+  const isStated = isKnown && members.every(peer => peer.confirm !== undefined || !holdsSeat(next, peer))
+  const isAgreed =
+    next.seats !== undefined && (before.confirm !== undefined || absentSeats(next.seats, members).length === 0)
+  return { ...next, members, confirm: isStated && isAgreed ? 'majority' : undefined }
+}
+
+/** Whether a member of the view after `view` is backlogged. */
+export function isNextBacklogged(
+  view: AgreedView,
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): true | undefined {
+  if (!hasFeature({ features: nextFeatures(view, profiles, joining) }, PARKING)) return undefined
+  return announced(members, profiles, joining).some(profile => profile?.isBacklogged) || undefined
+}
+
+/** The highest value that a member or a joiner has announced; undefined: all accept the group's. */
+function highest(
+  term: 'quorumMin' | 'votersMax' | 'servers' | 'failureTimeoutMs',
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): number | undefined {
+  return Math.max(0, ...announced(members, profiles, joining).map(profile => profile?.[term] ?? 0)) || undefined
+}
+
+/** Whether the member announces another packet size than its view has for it. */
+export const isResized = (member: Peer, { packetBytes = member.packetBytes }: Profile): boolean =>
+  packetBytes !== member.packetBytes
+
+/** The profiles of `members`, as far as they are known. */
+export function announced(
+  members: readonly Peer[],
+  profiles: Profiles,
+  joining: readonly Joiner[],
+): (Profile | undefined)[] {
+  return [...members.map(({ incarnation }) => profiles.get(incarnation)), ...joining.map(({ profile }) => profile)]
+}
+
+/** The terms of a view with one member. @param before  the view that it continues, if any */
+export function soleTerms(member: Peer, profile: Profile, before?: AgreedView): Terms {
+  const { features, role, quorumMin, votersMax, servers } = profile
+  const seat = (servers ?? before?.servers) === undefined ? undefined : profile.seat
+  return {
+    members: [withMeta({ ...member, role, seat }, profile.meta)],
+    features,
+    quorumMin: quorumMin ?? before?.quorumMin ?? 1,
+    votersMax: votersMax ?? before?.votersMax,
+    servers: servers ?? before?.servers,
+    failureTimeoutMs: profile.failureTimeoutMs ?? before?.failureTimeoutMs ?? FAILURE_TIMEOUT_MS,
+    expect: before?.expect ?? 0,
+  }
+}
+
+/** Why a group with that view cannot admit the release of a joiner, or null. */
+export function missingFeature(
+  view: AgreedView,
+  { profile, lineage }: Pick<Joiner, 'profile' | 'lineage'>,
+): string | null {
+  // Every follower would have to vote and send heartbeats.
+  if (new Topology(view).hasFollowers && !hasFeature(profile, FOLLOWERS))
+    return 'the group has more members than `votersMax`, which this release of tutti does not have: upgrade this member'
+  // Nobody has relied on a provisional lineage, and a member of another one may bring the only copy of a state.
+  if (view.expect > 0 && lineage !== null) return null
+  if (view.quorumMin > 1 && !hasFeature(profile, SHARED_STATE))
+    return 'the group uses `quorumMin`, which this release of tutti does not have: upgrade this member'
+  // A member of another lineage may have ended it for this one, and a refusal would end that member.
+  if (lineage === null && !hasFeature(profile, PRESENCE) && view.members.some(({ meta }) => meta !== undefined))
+    return 'the group uses `meta`, which this release of tutti does not have: upgrade this member'
+  return null
+}

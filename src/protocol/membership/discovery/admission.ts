@@ -1,0 +1,325 @@
+import { LRUCache } from 'lru-cache'
+import type { Endpoint } from '../../../base/types.js'
+import { fromHex, toHex } from '../../../wire/bytes.js'
+import type { ControlBody } from '../../../wire/control-codec.js'
+import { isSame } from '../../../wire/endpoints.js'
+import { LARGE_STATES, MACHINES, MAP_ENTRIES } from '../../../wire/features.js'
+import type { tutti } from '../../../wire/generated/control.js'
+import { HEADER_BYTES } from '../../../wire/header.js'
+import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../../wire/limits.js'
+import { metaBytes, totalMetaBytes } from '../../../wire/meta.js'
+import { decodeProfile, encodeProfile, type Profile } from '../../../wire/profile.js'
+import { Shares } from '../../../wire/shares.js'
+import { type AgreedView, identityOf, lacksVoters, type Peer, peerOf } from '../../../wire/view-codec.js'
+import { decideFrame, REPEAT_MS } from '../agreement/decision-log.js'
+import { missingFeature } from '../agreement/negotiation.js'
+import type { MembershipEffects, MembershipOptions } from '../effects.js'
+import type { Outage } from '../quorum/quorum-loss.js'
+import { originIn } from '../restart/group-restart.js'
+import type { ViewWatch } from '../view-watch.js'
+import { isProvisional } from './beacons.js'
+import { UNREACHED_MAX } from './exclusions.js'
+import { Invitations } from './invitations.js'
+import { INVITED, REACHED, UNREACHED } from './join-blockers.js'
+
+/** How long after an invitation a member of another lineage may end that lineage for this one. */
+const INVITED_LINEAGE_MS = 1_500
+const INVITED_LINEAGES_MAX = 64
+
+/** Longest invitation without its padding: header, field tags and lengths, nonce and lineage. */
+const INVITE_BYTES = HEADER_BYTES + 22
+
+/**
+ * An invitation is at most this many times as long as the request that it answers. The source address of a request may
+ * be forged, and its owner would receive the invitation.
+ */
+const AMPLIFICATION_MAX = 8
+/** Limits the bytes of all names in one answer, also against amplification. */
+const NAMES_BYTES_MAX = 512
+
+const SKIPS_CHANGES = "the group's log has changes that this release of tutti would skip: upgrade this member"
+
+/**
+ * Sent in place of a lineage by a joiner that never founds a group alone. In every release, a joiner defers only to
+ * those that name no lineage.
+ */
+const NEVER_FOUNDS = new Uint8Array(1)
+
+/** The request to join. @param lineage  the one that this member knows, or null */
+export function joinRequest(
+  { self, checkBodies, tokens, memory, profile, expect }: MembershipOptions,
+  lineage: string | null,
+  unreached: readonly Peer[] = [],
+): ControlBody {
+  const padding = new Uint8Array(Math.ceil(self.packetBytes / AMPLIFICATION_MAX))
+  const none = profile.role === undefined ? undefined : NEVER_FOUNDS
+  const known = lineage === null ? none : fromHex(lineage)
+  // The state of another lineage, or of an earlier incarnation, does not count.
+  const state = self.state === 'none' ? 'none' : 'awaited'
+  const member = identityOf({ ...self, state })
+  const origin = originIn(memory)
+  return {
+    join: {
+      member,
+      checkBodies,
+      lineage: known,
+      padding,
+      token: tokens.seen,
+      origin: origin === undefined ? undefined : fromHex(origin),
+      profile: encodeProfile(profile),
+      expect,
+      unreached: unreached.map(({ incarnation }) => fromHex(incarnation)),
+    },
+  }
+}
+
+/** The members of the view that the joiner has yet to reach. */
+function unreachedIn({ unreached }: tutti.Join.$Properties, { members }: AgreedView): Peer[] {
+  if (!unreached?.length) return []
+  const incarnations = unreached.slice(0, UNREACHED_MAX).map(each => toHex(each))
+  return members.filter(({ incarnation }) => incarnations.includes(incarnation))
+}
+
+/**
+ * Admits processes that request to join. It refuses a name that a live member has, and invites all others.
+ */
+export class Admission {
+  readonly invitations = new Invitations()
+  readonly #namesakes: Namesakes
+  readonly #send: MembershipEffects['send']
+  readonly #options: MembershipOptions
+  /** By other lineage: when a member of it was last invited. */
+  readonly #invitedAtMs = new LRUCache<string, number>({ max: INVITED_LINEAGES_MAX })
+
+  /** Incarnations that have requested to join from the endpoint that they claim. */
+  readonly #direct = new Set<string>()
+  /** By incarnation: when the decision that admitted a member was last resent to it. */
+  readonly #decidedAtMs = new Map<string, number>()
+
+  constructor(send: MembershipEffects['send'], options: MembershipOptions) {
+    this.#send = send
+    this.#options = options
+    this.#namesakes = new Namesakes(options.random)
+  }
+
+  onJoin(join: tutti.Join.$Properties, from: Endpoint, watch: ViewWatch, nowMs: number): void {
+    const unreached = unreachedIn(join, watch.view)
+    const isAsked = unreached.includes(watch.view.members[watch.rank])
+    // Unless the joiner is testing its link to it, a follower answers only to prevent a second group.
+    const isSilent = watch.isFollower && watch.hasQuorum
+    if (isSilent && !isAsked) return
+    const claimed = peerOf(join.member)
+    if (claimed === undefined || claimed.meta !== undefined) return
+    const { name, incarnation } = claimed
+    if (isAsked) this.#sendWait(incarnation, from, REACHED, [])
+    if (isSilent || isAsked) return
+    const { view } = watch
+    const isCoordinator = watch.isCoordinator(nowMs)
+    const member = view.members.find(member => member.incarnation === incarnation)
+    if (member !== undefined) {
+      if (isCoordinator && isSame(member.endpoint, from)) this.#resendDecision(member, view, nowMs)
+      return
+    }
+    if (this.#isReplayed(claimed, from)) return
+    const profile = decodeProfile(join.profile)
+    const namesake = view.members.findIndex(
+      peer => peer.name === name || (peer.seat !== undefined && peer.seat === profile.seat),
+    )
+    // The process of that member may have restarted. All members probe it, so that enough of them can confirm that it
+    // is gone.
+    if (namesake >= 0) watch.detector.verify(namesake, nowMs)
+    const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
+    if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
+    // The coordinator may run a release that does not search its log, so any member that finds such changes refuses.
+    const lacked = (MAP_ENTRIES | MACHINES | LARGE_STATES) & ~profile.features
+    const wouldSkip = claimed.hasLog && lacked !== 0 && this.#options.logNeedsAny(lacked)
+    if (wouldSkip) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
+    // A member without a quorum invites nobody, so that the joiner stays free for a group that has one.
+    if (!watch.hasQuorum)
+      return this.#sendWait(incarnation, from, 'no-quorum', watch.waiting(nowMs), watch.quorumLoss.outage(nowMs))
+    if (!isCoordinator) return
+    // The joiner would give up its messages for a group that does not have them.
+    if (join.origin?.length === 8 && (!view.logged || toHex(join.origin) !== view.origin)) return
+    const lineage = join.lineage?.length === 8 ? toHex(join.lineage) : null
+    const missing = missingFeature(view, { profile, lineage })
+    if (missing !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', missing)
+    const mismatch = mismatchOf(claimed, view) ?? excessOfMeta(claimed, profile, view)
+    if (mismatch !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', mismatch)
+    if (wouldSkip === undefined) return this.#sendWait(incarnation, from, 'view-change', [])
+    // A group that lacks voters admits the joiner despite its broken link: occasional stalls are the lesser evil.
+    if (unreached.length > 0 && !lacksVoters(view))
+      return this.#sendWait(
+        incarnation,
+        from,
+        UNREACHED,
+        unreached.map(({ name }) => name),
+      )
+    if (isProvisional(watch) && isClient(claimed, profile, view))
+      return this.#sendWait(incarnation, from, 'members', [])
+    if (namesake === watch.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
+    if (namesake >= 0 && !watch.detector.suspects.has(namesake)) {
+      this.#sendWait(incarnation, from, 'name', [view.members[namesake].name])
+      return watch.probe(namesake, this.#namesakes.probe(namesake, name, incarnation, from))
+    }
+    if (lineage !== null && lineage !== view.lineage) {
+      // The other lineage would end for good. It must not end for this one if this one may be dead itself, or is about
+      // to end too (C7).
+      if (!watch.hasFreshQuorum || watch.isGivingWay(nowMs)) return
+      this.#invitedAtMs.set(lineage, nowMs)
+    }
+    // Behind an address translator the joiner does not know its own address. It can be reached where its request came
+    // from.
+    const peer = { ...claimed, endpoint: { address: from.address, port: from.port }, voter: false, provider: null }
+    const nonce = this.#options.random()
+    const token = Number.isSafeInteger(join.token) ? join.token! : 0
+    this.invitations.invite(
+      nonce,
+      { peer, profile, expect: join.expect ?? 0, checkBodies: join.checkBodies ?? false, lineage, token },
+      nowMs,
+    )
+    // A path may lose full-size packets and pass smaller ones.
+    const padding = new Uint8Array(packetBytes - INVITE_BYTES)
+    this.#send(from, 0, 0, { invite: { nonce, lineage: fromHex(view.lineage), padding } })
+    const awaited = watch.waiting(nowMs)
+    this.#sendWait(incarnation, from, awaited.length > 0 ? 'view-change' : INVITED, awaited)
+  }
+
+  /** Whether a third party has replayed a joiner's request, in order to receive and alter the joiner's packets. */
+  #isReplayed({ incarnation, endpoint }: Peer, from: Endpoint): boolean {
+    if (!isSame(endpoint, from)) return !this.#options.hasPeers || this.#direct.has(incarnation)
+    if (this.#direct.size >= MEMBERS_MAX) this.#direct.delete(this.#direct.keys().next().value!)
+    this.#direct.add(incarnation)
+    return false
+  }
+
+  /** Whether a member of that lineage may be about to end it in favour of this one. */
+  hasInvited(lineage: string, nowMs: number): boolean {
+    return nowMs - (this.#invitedAtMs.get(lineage) ?? Number.NEGATIVE_INFINITY) < INVITED_LINEAGE_MS
+  }
+
+  /** A joiner answered an invitation. */
+  onWilling({ nonce, address, port }: tutti.Willing.$Properties, watch: ViewWatch, nowMs: number): void {
+    const invitedFrom = this.#options.hasPeers && address && port && port <= 0xffff ? { address, port } : undefined
+    if (this.invitations.accept(nonce ?? 0, watch.view.members, nowMs, invitedFrom)) watch.onJoinerReady(nowMs)
+  }
+
+  /** A process answered a probe of a member's endpoint. */
+  onAlive({ nonce, incarnation, view }: tutti.Alive.$Properties, watch: ViewWatch, nowMs: number): void {
+    const namesake = this.#namesakes.take(nonce ?? 0)
+    const rank = namesake?.rank ?? nonce ?? 0
+    const member = watch.view.members[rank]
+    if (member === undefined) return
+    // Another process uses the member's endpoint, so the member is gone.
+    if (toHex(incarnation ?? new Uint8Array()) !== member.incarnation) return watch.detector.onPortClosed(rank, nowMs)
+    // A member in another view has not installed this one yet, or has left it.
+    if (view === watch.view.tag) watch.detector.onProbeAnswered(rank, nowMs)
+    else if (view && member.voter && !this.#options.decisions.knows(view)) watch.quorumLoss.hasVoterMovedOn = true
+    if (namesake !== undefined) this.#refuseName(namesake.name, member, namesake.incarnation, namesake.from)
+  }
+
+  /** Resends the decision to a joiner that is in the view already, but has not learnt that. */
+  #resendDecision({ incarnation, endpoint }: Peer, { tag, members }: AgreedView, nowMs: number): void {
+    const origin = this.#options.decisions.origin(tag)
+    if (origin === undefined || nowMs - (this.#decidedAtMs.get(incarnation) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS)
+      return
+    if (this.#decidedAtMs.size > members.length) this.#decidedAtMs.clear()
+    this.#decidedAtMs.set(incarnation, nowMs)
+    this.#send(endpoint, origin.tag, origin.rank, decideFrame(origin, false))
+  }
+
+  /** Tells a joiner why it has to wait. @param members  those for which the group waits */
+  #sendWait(incarnation: string, to: Endpoint, reason: string, members: readonly string[], outage?: Outage): void {
+    const named = fitting(members)
+    const silent = outage?.silent.map(name => named.indexOf(name)).filter(at => at >= 0)
+    const wait = { incarnation: fromHex(incarnation), reason, members: named, needed: outage?.needed, silent }
+    this.#send(to, 0, 0, { wait })
+  }
+
+  #refuseName(name: string, member: Peer, incarnation: string, to: Endpoint): void {
+    const copied = `the log is a copy of that of the live member ${member.name}: start with an empty directory`
+    if (name !== member.name) return this.#refuse(incarnation, to, 'ERR_TUTTI_OPTION', copied)
+    this.#refuse(incarnation, to, 'ERR_TUTTI_NAME', `the group has a live member named ${name}: pass another \`name\``)
+  }
+
+  #refuse(incarnation: string, to: Endpoint, code: string, reason: string): void {
+    this.#send(to, 0, 0, { refuse: { incarnation: fromHex(incarnation), code, reason } })
+  }
+}
+
+/** The first names, as many as one answer has room for. A name needs up to three bytes for its tag and length. */
+function fitting(names: readonly string[]): string[] {
+  const utf8 = new TextEncoder()
+  let bytes = 0
+  return names.filter(name => {
+    bytes += 3 + utf8.encode(name).length
+    return bytes <= NAMES_BYTES_MAX
+  })
+}
+
+/**
+ * Whether a joiner cannot contribute to a provisional lineage's quorum. It is kept out, because its messages would give
+ * the lineage a history: 1. A server with a new disk waits for the others. 2. A client on its host joins it, and opens
+ * a map. 3. The server's log has diverged from theirs for good.
+ */
+const isClient = ({ hasLog }: Peer, { role }: Profile, view: AgreedView): boolean =>
+  role === 'non-voter' || (view.logged && !hasLog && (lacksVoters(view) || view.servers !== undefined))
+
+/** Why the options of a joiner do not fit a group with or without logs, or null. */
+function mismatchOf({ hasLog, state, role }: Peer, { logged }: AgreedView): string | null {
+  if (hasLog && !logged)
+    return 'the members of the group keep no logs: leave out the option `log`, or start them after this one'
+  if (logged && !hasLog && (state !== 'none' || role === 'witness'))
+    return 'the members of the group keep logs: pass the option `log` too (--log DIR)'
+  return null
+}
+
+/** Why the view has no room for the metadata of a joiner, or null. */
+function excessOfMeta({ name }: Peer, { meta }: Profile, { members }: AgreedView): string | null {
+  if (meta === undefined) return null
+  const bytes = metaBytes(meta) + totalMetaBytes(members.filter(member => member.name !== name))
+  if (bytes <= VIEW_META_BYTES_MAX) return null
+  return `the \`meta\` of all members would have ${bytes} bytes, and the limit is ${VIEW_META_BYTES_MAX}: keep larger data in a shared map`
+}
+
+const PROBES_MAX = 64
+const ENDPOINT_PROBES_MAX = 8
+/** Lower nonces are reserved for the failure detector's probes, which use the rank. */
+const NONCE_MIN = 65_536
+
+interface Namesake {
+  /** Rank of the member with that name. */
+  readonly rank: number
+  readonly name: string
+  /** Incarnation and endpoint of the joiner. */
+  readonly incarnation: string
+  readonly from: Endpoint
+}
+
+/**
+ * Joiners with the name of a member. A joiner is refused only if that member answers a probe that was sent after the
+ * request.
+ */
+class Namesakes {
+  readonly #random: () => number
+  readonly #open = new Map<number, Namesake>()
+  readonly #shares = new Shares(this.#open, ENDPOINT_PROBES_MAX)
+
+  constructor(random: () => number) {
+    this.#random = random
+  }
+
+  /** Returns the nonce for the probe. */
+  probe(rank: number, name: string, incarnation: string, from: Endpoint): number {
+    const nonce = NONCE_MIN + (this.#random() % (2 ** 32 - NONCE_MIN))
+    this.#shares.claim(from, nonce)
+    if (this.#open.size === PROBES_MAX) this.#open.delete(this.#open.keys().next().value!)
+    this.#open.set(nonce, { rank, name, incarnation, from })
+    return nonce
+  }
+
+  take(nonce: number): Namesake | undefined {
+    const namesake = this.#open.get(nonce)
+    this.#open.delete(nonce)
+    return namesake
+  }
+}

@@ -1,0 +1,134 @@
+import type { Endpoint, Stats } from '../../base/types.js'
+import type { ControlBody } from '../../wire/control-codec.js'
+import type { Profile } from '../../wire/profile.js'
+import type { Topology } from '../../wire/topology.js'
+import type { AgreedView, GroupRules, Peer } from '../../wire/view-codec.js'
+import type { Vote } from '../paxos/acceptor.js'
+import type { Ballot } from '../paxos/ballot.js'
+import type { DecisionLog } from './agreement/decision-log.js'
+import type { Departures } from './agreement/departures.js'
+import type { Exclusions } from './discovery/exclusions.js'
+import type { DiskHealth } from './failure/disk-reports.js'
+import type { FailureTimeouts, SignsOfLife } from './failure/failure-detector.js'
+import type { RestartDelay } from './leases/restart-delay.js'
+import type { Tokens } from './leases/tokens.js'
+import type { LoggedKnowledge } from './restart/group-restart.js'
+
+/** What a view change needs of the closing view's streams. */
+export interface ClosableStreams {
+  readonly topology: Topology
+  readonly contacts: SignsOfLife & { readonly endpoints: readonly Endpoint[]; isMember(from: Endpoint): boolean }
+  /** Index of the last total-order message that was delivered. */
+  readonly index: number
+  /** A message was sent to the group, in this view or an earlier one. */
+  readonly hasMessages: boolean
+  /** Packets are missing that no member can resend. */
+  readonly isBroken: boolean
+  /** Ranks of the members that keep this one's window closed for longer than the group allows. */
+  readonly tooSlow: readonly number[]
+  /** Ranks of the members that block this member's stream and answer none of its requests. */
+  unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[]
+  /** Member `rank` has another endpoint for the rest of the view. */
+  relocate(rank: number, endpoint: Endpoint): void
+  /** The last packet from member `rank` that all members are known to hold. */
+  stableOf(rank: number): number
+  /**
+   * Stops sending and delivering. Returns the last packet that this member holds in sequence, by rank of the sender.
+   */
+  wedge(): readonly number[]
+  /**
+   * Requests the packets that are missing up to `cut`.
+   * @param standIns  by rank of an excluded sender: the member that resends its packets in its place
+   */
+  fill(cut: readonly number[], standIns?: ReadonlyMap<number, number>): void
+  /** Whether this member holds every packet up to `cut`. */
+  isFilled(cut: readonly number[]): boolean
+  /**
+   * Delivers the messages up to `cut`. Returns false, and delivers nothing, if this member has already delivered more.
+   */
+  close(cut: readonly number[]): boolean
+}
+
+/** The parts of the engine that membership uses. */
+export interface MembershipEffects {
+  /**
+   * Sends a frame to one endpoint, or to the whole group (null). `rank` is this member's rank in the view with that
+   * tag.
+   */
+  send(to: Endpoint | null, viewTag: number, rank: number, body: ControlBody): void
+  /** Sends a probe through a connected socket, so that the host reports a closed port. The answer contains `nonce`. */
+  probe(to: Endpoint, viewTag: number, nonce: number): void
+  /**
+   * Installs a view.
+   * @param index  index of the last total-order message before it; null: this member has closed the view before it
+   */
+  install(view: AgreedView, index: number | null, departures: Departures): ClosableStreams
+  /**
+   * Stores a vote on the next view, and calls `act` when it is on disk; without a log, at once.
+   * @param promised  the ballot of a restart that this member promises (restart/group-restart.ts); 0: none
+   */
+  persistVote(promised: Ballot, vote: Vote<AgreedView | null> | null, act: () => void): void
+  /** Reports a merge with another lineage. @param isOurs  this member's lineage is the one that continues */
+  merged(lineage: string, isOurs: boolean): void
+  /**
+   * Reports a group of the same name whose log has diverged, so that the two cannot merge.
+   * @param at  the endpoint of one of its members
+   */
+  conflict(at: Endpoint): void
+  /** This lineage runs twice. */
+  rival(problem: string): void
+  /** Reports a group of the same name that cannot merge with this one because it runs an older release. */
+  outdated(at: Endpoint): void
+  /** Reports that this member continues the group, although these dead voters may have advanced without it. */
+  presumed(dead: readonly string[]): void
+  /** Drops the current view without a decision. The member then looks for another one. */
+  abandon(): void
+  /** The group has excluded this member. `cut`: the last packet of each member that counts, by rank; null: unknown. */
+  excluded(cut: readonly number[] | null): void
+  /** This member has left the group, as requested or because of an error. */
+  closed(code?: string, reason?: string): void
+}
+
+export type MembershipCounters = Pick<Stats, 'fills' | 'ballotsOutbid' | 'valuesReproposed'>
+
+/** The state of membership that outlives an incarnation. */
+export interface MembershipHistory {
+  readonly decisions: DecisionLog
+  readonly exclusions: Exclusions
+  readonly tokens: Tokens
+  readonly restartDelay: RestartDelay
+}
+
+export interface MembershipOptions extends MembershipHistory {
+  readonly self: Peer
+  readonly profile: Profile
+  /** The number of members for which `join` waits. */
+  readonly expect: number
+  /**
+   * Whether the coordinator may give a member a vote, in views with SHARED_STATE. It is overruled if no voter would be
+   * left.
+   */
+  readonly mayVote: (incarnation: string) => boolean
+  /** The extra time allowed for a member's silence that began at `fromMs`, while the member loads a state. */
+  readonly patienceMs: (incarnation: string, fromMs: number) => number
+  /** Whether a replicated state of the group has been changed. */
+  readonly hasChanges: () => boolean
+  /** Whether this member's log has changes that need one of these features. Undefined: not known yet. */
+  readonly logNeedsAny: (features: number) => boolean | undefined
+  /** With logs: index of the last message of the application, or of the last change of a replicated state. */
+  readonly writeIndex: () => number
+  readonly checkBodies: boolean
+  readonly messageBytesMax: number
+  /** The rules of a group that this member founds. */
+  readonly rules: GroupRules
+  /** The previous incarnation's lineage, or null. A member that has voted in it never founds another one (C7). */
+  readonly lineage: string | null
+  /** Whether the option `peers` replaces IP multicast. Members may then be behind NAT. */
+  readonly hasPeers: boolean
+  /** What this member knows from its log; undefined if it has no log. */
+  readonly memory: LoggedKnowledge | undefined
+  readonly disk: DiskHealth
+  readonly counters: MembershipCounters
+  /** Returns 32 random bits as an unsigned integer. */
+  readonly random: () => number
+}

@@ -1,0 +1,229 @@
+import type { ControlBody } from '../../../wire/control-codec.js'
+import { tutti } from '../../../wire/generated/control.js'
+import type { Electorate } from '../../paxos/quorum.js'
+import type { ClosableStreams } from '../effects.js'
+import { ResendTimer } from '../resend-timer.js'
+import type { DiskReports } from './disk-reports.js'
+import type { FailureDetector } from './failure-detector.js'
+import { Suspicions, VALID_MS } from './suspicions.js'
+
+const REPORT_MS_MIN = 40
+export const REPORT_MS_MAX = 250
+/** How many times a member reports that its last suspicion has ended. */
+const CLEARED_REPORTS = 3
+/**
+ * How long a follower delays reporting a suspected core member. All followers would report a real failure at once, and
+ * the core detects it sooner anyway.
+ */
+const WITHHOLD_MS = 1_000
+
+/** Reports which members this one suspects, and evaluates the reports of the others. */
+export class SuspicionReports {
+  /** Until when the others may act on this member's last request to exclude it. */
+  exclusionRequestedUntilMs = 0
+  readonly #self: number
+  readonly #electorate: Electorate
+  readonly #detector: FailureDetector
+  readonly #streams: ClosableStreams
+  readonly #suspicions: Suspicions
+  readonly #disks: DiskReports
+  readonly #send: (body: ControlBody) => void
+  readonly #isFollower: boolean
+  readonly #timer = new ResendTimer(Number.POSITIVE_INFINITY, REPORT_MS_MIN, REPORT_MS_MAX)
+  #clearedReports = 0
+  #hasReported = false
+  /**
+   * The members that `ClosableStreams.unreachable` has returned, and those that are deaf. They count as suspected,
+   * although some of their packets may arrive.
+   */
+  #unreachable: readonly number[] = []
+  /** There is no quorum without the deaf members. */
+  #needsDeaf = false
+  /**
+   * The members that this one has found slow, and until when it reports that. The others must know it before they vote.
+   */
+  #slow: readonly number[] = []
+  #slowUntilMs = 0
+  #disk = tutti.Suspect.Disk.SOUND
+  /** Ranks of the members that an operator wants excluded. */
+  readonly #removed = new Set<number>()
+  /** By rank of an accuser: when the core last told this follower about its suspicion. */
+  readonly #accusedAtMs = new Map<number, number>()
+
+  /** @param send  to all members of the core */
+  constructor(
+    self: number,
+    electorate: Electorate,
+    detector: FailureDetector,
+    streams: ClosableStreams,
+    disks: DiskReports,
+    send: (body: ControlBody) => void,
+  ) {
+    this.#self = self
+    this.#electorate = electorate
+    this.#detector = detector
+    this.#streams = streams
+    this.#suspicions = new Suspicions(streams.contacts.endpoints.length, self, electorate)
+    this.#disks = disks
+    this.#send = send
+    this.#isFollower = streams.topology.isFollower(self)
+  }
+
+  get deadlineMs(): number {
+    return Math.min(this.#detector.deadlineMs, this.#timer.atMs)
+  }
+
+  /** The members that this one does not suspect are a quorum of the voters. */
+  get hearsQuorum(): boolean {
+    return this.#suspicions.hasQuorum
+  }
+
+  /** Like `hearsQuorum`, but a member that hears no quorum itself does not count. */
+  get hasQuorum(): boolean {
+    return this.#suspicions.hasQuorum && !this.#needsDeaf
+  }
+
+  /** Whether that member is one of those for which a lost quorum waits. */
+  isMissing(rank: number, nowMs: number): boolean {
+    if (this.#detector.suspects.has(rank)) return true
+    return this.hearsQuorum && this.#suspicions.lastinglyDeaf(nowMs).includes(rank)
+  }
+
+  /** No member suspects another one. */
+  get isSteady(): boolean {
+    return this.#suspicions.isSteady
+  }
+
+  /** Ranks of the members that should be excluded, as far as this member knows. */
+  excludable(nowMs: number): ReadonlySet<number> {
+    return this.#suspicions.excludable(nowMs)
+  }
+
+  /** Ranks of the members that suspect this one, or that it suspects. */
+  brokenLinks(nowMs: number): number[] {
+    const accusers = [...this.#accusedAtMs].flatMap(([rank, atMs]) => (nowMs - atMs <= VALID_MS ? rank : []))
+    return [...new Set([...this.#suspicions.brokenLinks(nowMs), ...accusers])]
+  }
+
+  /**
+   * Ranks of the followers that may be excluded for their link to `reporter`, and would not know it, because a follower
+   * reports only to the core.
+   */
+  unawareOf(reporter: number, nowMs: number): number[] {
+    if (this.#isFollower || !this.#streams.topology.isFollower(reporter)) return []
+    return this.#suspicions.lastingSuspectsOf(reporter, nowMs).filter(rank => rank > reporter)
+  }
+
+  /** Records that `accuser` suspects this member. Returns false unless `sender` is core and names a senior follower. */
+  onAccusedBy(accuser: number, sender: number, nowMs: number): boolean {
+    const { topology } = this.#streams
+    const isValid = !topology.isFollower(sender) && topology.isFollower(accuser) && accuser < this.#self
+    if (isValid) this.#accusedAtMs.set(accuser, nowMs)
+    return isValid
+  }
+
+  /** @param probe  probes a member */
+  due(nowMs: number, probe: (rank: number) => void): void {
+    const unreachable = this.#withDeaf(this.#streams.unreachable(nowMs, this.#detector), nowMs)
+    const isSame =
+      unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
+    this.#unreachable = unreachable
+    if (this.#detector.due(nowMs, probe) || !isSame) this.#onSuspectsChanged(nowMs)
+    const { tooSlow } = this.#streams
+    const slow = this.#removed.size === 0 ? tooSlow : [...tooSlow, ...this.#removed]
+    if (slow.length > 0) {
+      this.#suspicions.markSlow(slow, nowMs)
+      if (nowMs >= this.#slowUntilMs) this.#timer.restart(nowMs)
+      this.#slow = slow
+      this.#slowUntilMs = nowMs + VALID_MS
+    }
+    const requestsExclusion = this.#watchDisk(nowMs)
+    if (!this.#timer.due(nowMs)) return
+    const others = nowMs < this.#slowUntilMs ? this.#slow : []
+    this.#report(requestsExclusion ? [...others, this.#self] : others)
+  }
+
+  /**
+   * Adds the deaf members, which confirms the suspicion of one that does not even hear them. If they are needed for a
+   * quorum, they are not accused: this member would seem deaf in turn, and neither would ever clear the other.
+   */
+  #withDeaf(unreachable: readonly number[], nowMs: number): readonly number[] {
+    this.#needsDeaf = false
+    if (this.#suspicions.isSteady) return unreachable
+    const deaf = this.#suspicions.lastinglyDeaf(nowMs)
+    if (deaf.length === 0) return unreachable
+    const all = [...unreachable, ...deaf]
+    this.#needsDeaf = !this.#electorate.isQuorum(rank => !all.includes(rank) && !this.#detector.suspects.has(rank))
+    return this.#needsDeaf ? unreachable : all
+  }
+
+  /** Returns whether this member asks to be excluded for its disk. It reports itself as slow, which 0.2 acts on too. */
+  #watchDisk(nowMs: number): boolean {
+    const disk = this.#disks.own
+    if (disk !== this.#disk) {
+      this.#disk = disk
+      this.#clearedReports = 0
+      this.#timer.restart(nowMs)
+    }
+    if (!this.#disks.requestsExclusion(this.#detector.suspects, nowMs)) return false
+    this.#suspicions.markSlow([this.#self], nowMs)
+    this.exclusionRequestedUntilMs = nowMs + VALID_MS
+    return true
+  }
+
+  /**
+   * Excludes a member at an operator's request, by reporting it as slow until the view ends. Every release acts on a
+   * single such report.
+   */
+  remove(rank: number): void {
+    this.#removed.add(rank)
+  }
+
+  /** Handles a report, which replaces all earlier suspicions of `reporter`. */
+  onReport(reporter: number, { accused, slow, disk }: tutti.Suspect.$Properties, nowMs: number): void {
+    const suspects = accused ?? []
+    this.#suspicions.markSlow(slow ?? [], nowMs)
+    this.#disks.onReport(reporter, disk ?? tutti.Suspect.Disk.SOUND, nowMs)
+    this.#suspicions.onReport(reporter, suspects, nowMs)
+    const { length } = this.#streams.contacts.endpoints
+    for (const rank of suspects) if (rank < length) this.#detector.onAccused(rank, nowMs)
+  }
+
+  /**
+   * Whether this member agrees with all suspicions of a proposer. Otherwise a proposer with one broken link could
+   * exclude a healthy member (C12). This member probes the others itself. A follower leaves that to the voters, because
+   * its promise decides nothing.
+   */
+  areShared(suspects: readonly number[], proposer: number, nowMs: number): boolean {
+    if (this.#isFollower) return true
+    const unshared = suspects.filter(rank => !this.#suspicions.isShared(rank, proposer, nowMs))
+    for (const rank of unshared) this.#detector.verify(rank, nowMs)
+    return unshared.length === 0
+  }
+
+  get #accused(): number[] {
+    return [...new Set([...this.#detector.suspects, ...this.#unreachable])]
+  }
+
+  #onSuspectsChanged(nowMs: number): void {
+    const accused = this.#accused
+    const { topology } = this.#streams
+    this.#suspicions.onReport(this.#self, accused, nowMs)
+    this.#clearedReports = 0
+    const isWithheld = this.#isFollower && !this.#hasReported && !accused.some(rank => topology.isFollower(rank))
+    if (!isWithheld) this.#timer.restart(nowMs)
+    else if (accused.length === 0) this.#timer.stop()
+    else this.#timer.atMs = Math.min(this.#timer.atMs, nowMs + WITHHOLD_MS)
+    // The cause may have stopped other members too, and a probe finds them at once.
+    if (accused.length > 0) for (let rank = 0; rank < topology.coreSize; rank++) this.#detector.verify(rank, nowMs)
+  }
+
+  #report(slow: readonly number[]): void {
+    const accused = this.#accused
+    const disk = this.#disk === tutti.Suspect.Disk.SOUND ? undefined : this.#disk
+    this.#send({ suspect: { accused, slow: [...slow], disk } })
+    this.#hasReported =
+      accused.length + slow.length > 0 || disk !== undefined || ++this.#clearedReports < CLEARED_REPORTS
+    if (!this.#hasReported) this.#timer.stop()
+  }
+}

@@ -1,0 +1,188 @@
+import { hasFeature, TENURE } from '../../../wire/features.js'
+import { CLOCK_MARGIN, HANDOVER_MS, LEASE_MS } from '../../../wire/timing.js'
+import { type AgreedView, lacksVoters } from '../../../wire/view-codec.js'
+import type { Electorate } from '../../paxos/quorum.js'
+import { NEVER } from '../failure/failure-detector.js'
+
+/**
+ * For how long after a voter's last echo a view change counts as a further echo. Members send no echoes while the view
+ * changes.
+ */
+const BRIDGE_MS = 500
+/**
+ * How long a voter is in a lineage before it counts for `quorumMin`. By then every lease has ended that it supported in
+ * another one.
+ */
+const PROBATION_MS = (LEASE_MS + BRIDGE_MS) * (1 + CLOCK_MARGIN)
+
+/** What member `self` knows about the voters that support its lease. */
+export interface LeaseSupport {
+  readonly self: number
+  /** Ranks, in order of seniority. */
+  readonly voters: readonly number[]
+  readonly electorate: Electorate
+  /** By rank: the member has received a packet of this one that was sent at this time or later. */
+  reachedAtMs(rank: number): number
+  /** By rank: when this member sent the last status message that the other one has echoed in this view, or NEVER. */
+  readonly echoedAtMs: ArrayLike<number>
+  /** The lease of a follower. */
+  readonly borrowed?: { readonly untilMs: number } | undefined
+}
+
+/** Since when another member has shared the views of this one, and its last echo in an earlier view. */
+interface Tenure {
+  readonly sinceMs: number
+  readonly echoedAtMs: number
+}
+
+/** When the leases end that members outside the view may still hold. */
+export interface FormerLeases {
+  /** The end of the leases of former leaders. */
+  readonly leadersMs: number
+  /** The end of the leases of all former members. */
+  readonly allMs: number
+  /** The end of this member's own lease, if it was a follower in the view before. */
+  readonly ownMs: number
+  /** With seats: the last time at which `quorumMin` voters supported this member in an earlier view. */
+  readonly supportedAtMs: number
+  /** The tenures of the members of the view before, by incarnation. */
+  readonly tenures: ReadonlyMap<string, Tenure>
+}
+
+/** Rank of the most senior voter that is not a witness, or -1. */
+const leaderOf = ({ members }: AgreedView): number =>
+  members.findIndex(({ voter, role }) => voter && role !== 'witness')
+
+/**
+ * The leases that a joiner must assume, since it does not know who has left. It waits for a former leader only if
+ * witnesses rank before the leader, because it may then be the leader itself.
+ * @param tenureMs  how much of the probation has passed already
+ */
+export const unknownLeases = (view: AgreedView, nowMs: number, tenureMs = 0): FormerLeases => ({
+  leadersMs: leaderOf(view) === 0 ? nowMs : nowMs + HANDOVER_MS,
+  allMs: nowMs + HANDOVER_MS,
+  ownMs: NEVER,
+  supportedAtMs: Number.NEGATIVE_INFINITY,
+  tenures: new Map(view.members.map(peer => [peer.incarnation, { sinceMs: nowMs - tenureMs, echoedAtMs: NEVER }])),
+})
+
+/**
+ * Each member holds a lease while a quorum follows it (Gray and Cheriton, "Leases", 1989):
+ * 1. The lease lasts for LEASE_MS after the member sent the last status message that a quorum has echoed. A member that
+ *    has promised a ballot sends no more echoes in its view.
+ * 2. A new view needs promises of a quorum, so at least one of them also had to extend the lease. HANDOVER_MS after the
+ *    new view, no former member holds a lease.
+ * 3. With `quorumMin`, that many voters must have echoed, each after its probation. Two majorities share a server, so
+ *    two lineages never hold leases at one time.
+ *
+ * The leader is the most senior voter that is not a witness. It leads while it holds its lease, and after the lease of
+ * the former leader has ended.
+ */
+export class Leadership {
+  readonly #support: LeaseSupport
+  readonly #view: AgreedView
+  readonly #leader: number
+  /** By rank. */
+  readonly #tenures: readonly Tenure[]
+  readonly former: FormerLeases
+
+  constructor(view: AgreedView, support: LeaseSupport, former: FormerLeases, nowMs: number) {
+    this.#view = view
+    this.#leader = leaderOf(view)
+    this.#tenures = view.members.map(
+      ({ incarnation }) => former.tenures.get(incarnation) ?? { sinceMs: nowMs, echoedAtMs: NEVER },
+    )
+    this.#support = support
+    this.former = former
+  }
+
+  /** False if all voters are witnesses. */
+  get hasCandidate(): boolean {
+    return this.#leader >= 0
+  }
+
+  /** Rank of the leader; undefined if there is none, as far as this member knows. */
+  at(nowMs: number, hasQuorum: boolean): number | undefined {
+    const { self, voters } = this.#support
+    if (!hasQuorum || nowMs < this.former.leadersMs) return undefined
+    if (this.#leader < 0 || voters.length < this.#view.quorumMin || this.#view.expect > 0) return undefined
+    return this.#leader === self && nowMs >= this.leaseEndMs(nowMs) ? undefined : this.#leader
+  }
+
+  /** When the lease of this member ends if no further echo arrives. */
+  leaseEndMs(nowMs: number): number {
+    const { self, electorate, reachedAtMs, borrowed } = this.#support
+    // A provisional lineage may be a minority beside the real group.
+    if (this.#view.expect > 0) return Number.NEGATIVE_INFINITY
+    if (borrowed !== undefined) return borrowed.untilMs
+    const reachedAt = (rank: number): number => (rank === self ? Number.POSITIVE_INFINITY : reachedAtMs(rank))
+    const reached = electorate.acceptors.map(reachedAt)
+    const isFollowedFrom = (atMs: number) => electorate.isQuorum(rank => reachedAt(rank) >= atMs)
+    return Math.min(Math.max(...reached.filter(isFollowedFrom)), this.#supportedAtMs(nowMs)) + LEASE_MS
+  }
+
+  /**
+   * The longest lease that a follower may borrow. It is capped because this member, which counts itself in its quorum,
+   * may promise a ballot at any moment.
+   */
+  lendableMs(nowMs: number): number {
+    return Math.min(this.leaseEndMs(nowMs) - nowMs, LEASE_MS)
+  }
+
+  /** The last time at which `quorumMin` voters supported this member. */
+  #supportedAtMs(nowMs: number): number {
+    const { quorumMin } = this.#view
+    if (quorumMin === 1) return Number.POSITIVE_INFINITY
+    const { self, voters, reachedAtMs } = this.#support
+    const times = voters
+      .filter(rank => nowMs >= this.#tenures[rank].sinceMs + PROBATION_MS)
+      .map(rank => (rank === self ? nowMs : Math.min(reachedAtMs(rank), this.#echoedAtMs(rank) + BRIDGE_MS)))
+    return Math.max(times.sort((a, b) => b - a)[quorumMin - 1] ?? Number.NEGATIVE_INFINITY, this.former.supportedAtMs)
+  }
+
+  #echoedAtMs(rank: number): number {
+    return Math.max(this.#support.echoedAtMs[rank], this.#tenures[rank].echoedAtMs)
+  }
+
+  get #probationFromMs(): number {
+    return Math.max(...this.#tenures.map(tenure => tenure.sinceMs))
+  }
+
+  /** How much of their probation the joiners of `next` may skip. Otherwise a fast rolling restart leaves no leader. */
+  tenureMsFor(next: AgreedView, nowMs: number): number | undefined {
+    const applies = [this.#view, next].every(view => view.seats !== undefined && hasFeature(view, TENURE))
+    return (applies && Math.floor(Math.min(nowMs - this.#probationFromMs, PROBATION_MS))) || undefined
+  }
+
+  /**
+   * The leases that may outlast this view.
+   * @param remaining  ranks of the members that neither stay nor are gone for certain
+   */
+  next(view: AgreedView, remaining: readonly number[], nowMs: number): FormerLeases {
+    const { leadersMs, allMs } = this.former
+    const untilMs = nowMs + HANDOVER_MS
+    const { members } = this.#view
+    // A witness leads while members of an older release are present. So a leader can stay in the view and stop leading.
+    const stayingAs = view.members.findIndex(({ incarnation }) => incarnation === members[this.#leader]?.incarnation)
+    const isDeposed = stayingAs >= 0 && stayingAs !== leaderOf(view)
+    const tenureOf = (rank: number): Tenure => ({ ...this.#tenures[rank], echoedAtMs: this.#echoedAtMs(rank) })
+    const tenures = new Map(members.map(({ incarnation }, rank) => [incarnation, tenureOf(rank)]))
+    const hasSeats = this.#view.seats !== undefined && view.seats !== undefined
+    // A majority of the seats has promised this era before any member entered it, and has extended no older lease
+    // since. So a newcomer's probation ends with that of the others.
+    if (hasSeats) {
+      const sinceMs = this.#probationFromMs
+      for (const { incarnation } of view.members)
+        if (!tenures.has(incarnation)) tenures.set(incarnation, { sinceMs, echoedAtMs: NEVER })
+    }
+    return {
+      ownMs: this.#support.borrowed?.untilMs ?? NEVER,
+      // The supporters may leave before a newcomer has echoed anything.
+      supportedAtMs:
+        hasSeats && !lacksVoters(view) ? Math.min(this.#supportedAtMs(nowMs), nowMs) : Number.NEGATIVE_INFINITY,
+      tenures,
+      leadersMs: remaining.includes(this.#leader) || isDeposed ? untilMs : leadersMs,
+      allMs: remaining.length > 0 ? untilMs : allMs,
+    }
+  }
+}

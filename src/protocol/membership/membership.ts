@@ -1,0 +1,525 @@
+import { invariant } from '../../base/errors.js'
+import type { Endpoint, MemberReport, Standing } from '../../base/types.js'
+import { toHex } from '../../wire/bytes.js'
+import { isStatus } from '../../wire/control-codec.js'
+import { hasFeature, MOVES } from '../../wire/features.js'
+import type { tutti } from '../../wire/generated/control.js'
+import { reformedAfter } from '../../wire/reforms.js'
+import {
+  type AgreedView,
+  decodeDecision,
+  decodeDecisionOn,
+  lacksSeats,
+  peerOf,
+  type ViewDecision,
+} from '../../wire/view-codec.js'
+import { Closing } from './agreement/closing.js'
+import type { PastRank } from './agreement/decision-log.js'
+import { DecisionRelay, LINGER_MS } from './agreement/decision-relay.js'
+import { departuresFrom, UNDECIDED } from './agreement/departures.js'
+import { aloneAfter, firstView } from './agreement/next-view.js'
+import { isSoleKeeper, isSoleProvider } from './agreement/state-holders.js'
+import { Admission, joinRequest } from './discovery/admission.js'
+import { Beacons } from './discovery/beacons.js'
+import { Discovery, type SearchReason } from './discovery/discovery.js'
+import type { JoinBlocker } from './discovery/join-blockers.js'
+import { rivalry } from './discovery/rivals.js'
+import type { MembershipEffects, MembershipOptions } from './effects.js'
+import { NEVER } from './failure/failure-detector.js'
+import { Pauses } from './failure/pauses.js'
+import { unknownLeases } from './leases/leadership.js'
+import { MoveAnnouncer } from './move-announcer.js'
+import { checkTransition, type Phase } from './phase.js'
+import { weightOf } from './quorum/precedence.js'
+import { reportedSeats, standingOf } from './standing.js'
+import { ViewWatch } from './view-watch.js'
+
+const ANSWERING_FOLLOWERS = 8
+/** How long a leaving member stays for joiners that can get the state from nobody else. */
+const HANDOVER_MS = 2_000
+
+/**
+ * One incarnation in the group: it joins or founds a group, goes from view to view, and leaves or is excluded
+ * (docs/internals/membership.md).
+ */
+export class Membership {
+  isLeaving = false
+  /** Incarnations of an earlier group's members that were searching for a group when this member founded one. */
+  formerMembers: readonly string[] = []
+  readonly pauses: Pauses
+  readonly #options: MembershipOptions
+  readonly #effects: MembershipEffects
+  readonly #admission: Admission
+  readonly #beacons: Beacons
+  readonly #relay: DecisionRelay
+  readonly #moves: MoveAnnouncer
+  #phase: Phase
+  #leavingFromMs = NEVER
+  #leaveByMs = NEVER
+  /** Whether this member is leaving while joiners depend on it alone for the replicated states. */
+  #hasLateJoiners = false
+  /** The last lineage that this member was in, or null. */
+  #lineage: string | null
+
+  constructor(options: MembershipOptions, effects: MembershipEffects, nowMs: number) {
+    this.#options = options
+    this.#effects = effects
+    this.#lineage = options.lineage
+    this.pauses = new Pauses(nowMs)
+    const send: MembershipEffects['send'] = (...frame) => effects.send(...frame)
+    this.#beacons = new Beacons(send, options)
+    this.#admission = new Admission(send, options)
+    this.#relay = new DecisionRelay(options.decisions, send)
+    this.#moves = new MoveAnnouncer(options.self, send)
+    this.#phase = this.#discovering(options.lineage === null ? 'new' : 'excluded', nowMs)
+  }
+
+  /** The watch of the current view, or null without a view. */
+  get watch(): ViewWatch | null {
+    const phase = this.#phase
+    return phase.is === 'discovering' || phase.is === 'lingering' ? null : phase.watch
+  }
+
+  get #discovery(): Discovery | null {
+    return this.#phase.is === 'discovering' ? this.#phase.discovery : null
+  }
+
+  #enter(phase: Phase): void {
+    checkTransition(this.#phase, phase)
+    this.#phase = phase
+  }
+
+  /** Whether the unsuspected members are a quorum. False for a member that has lost its view. */
+  get hasQuorum(): boolean {
+    return this.watch?.hasQuorum ?? (this.#lineage === null || this.#relay.isLingering)
+  }
+
+  get seats(): Pick<MemberReport, 'seat' | 'seats'> {
+    return reportedSeats(this.#options, this.watch)
+  }
+
+  get standing(): Standing {
+    return standingOf(this.#options, this.watch, this.#lineage)
+  }
+
+  /** Why this member's join has not completed, or null if it is not joining. */
+  joinBlocker(nowMs: number): JoinBlocker | null {
+    return this.#discovery?.joinBlocker(nowMs) ?? null
+  }
+
+  /** The number of other processes that answer the same beacons as this one. */
+  otherJoiners(nowMs: number): number {
+    return this.#discovery?.otherJoiners(nowMs) ?? 0
+  }
+
+  get deadlineMs(): number {
+    const phase = this.#phase
+    const relayAtMs = this.#relay.deadlineMs
+    switch (phase.is) {
+      case 'discovering':
+        return Math.min(phase.discovery.deadlineMs, phase.giveUpAtMs, relayAtMs)
+      case 'in view':
+        return Math.min(phase.watch.deadlineMs, this.#moves.deadlineMs, this.#beacons.deadlineMs, relayAtMs)
+      case 'closing':
+        return Math.min(phase.closing.untilMs, this.#moves.deadlineMs, this.#beacons.deadlineMs, relayAtMs)
+      case 'lingering':
+        return relayAtMs
+      default:
+        return Number.POSITIVE_INFINITY
+    }
+  }
+
+  /** @param byMs  by when the view change must begin */
+  leave(nowMs: number, byMs: number): void {
+    if (this.isLeaving) return
+    this.isLeaving = true
+    this.#leavingFromMs = nowMs
+    this.#leaveByMs = byMs
+    const phase = this.#phase
+    if (phase.is !== 'discovering') this.#requestToLeave(false, nowMs)
+    // The next view may already include this member, which must then install it to leave gracefully.
+    else if (phase.discovery.invitation) phase.giveUpAtMs = nowMs + LINGER_MS
+    else this.#depart(this.#options.exclusions.lastFrom(nowMs - LINGER_MS), nowMs)
+  }
+
+  /**
+   * Founds a new lineage from the state or the log of this member alone, because an operator knows that the quorum is
+   * lost for good.
+   */
+  reform(nowMs: number): void {
+    const { memory, self, decisions, hasChanges, writeIndex } = this.#options
+    const delivered = self.state === 'held' ? this.watch?.streams.index : undefined
+    const hasMessages = this.watch?.streams.hasMessages || undefined
+    // The new lineage inherits the weight, because the other survivors would not join a lighter one.
+    const weight = (decisions.lastView && weightOf(decisions.lastView, hasChanges())) || undefined
+    const index = memory ? (delivered ?? memory.reformBase.index) : 0
+    const reforms = memory && reformedAfter(memory.reformBase.view, index, writeIndex())
+    this.#refound({ ...firstView(this.#options), expect: 0, hasMessages, weight, ...reforms }, index, nowMs)
+  }
+
+  /**
+   * Leaves the view without a decision, and enters `next`, in which this member is alone.
+   * @param index  see MembershipEffects
+   */
+  #refound(next: AgreedView, index: number, nowMs: number): void {
+    this.#relay.stopResending()
+    if (this.watch !== null) this.#effects.abandon()
+    // Joiners that were invited to the old lineage do not know this one.
+    this.#admission.invitations.take(nowMs)
+    this.#install(next, index, nowMs)
+  }
+
+  /** A frame of another view arrived. */
+  onOtherView(viewTag: number, rank: number, nowMs: number): void {
+    if (!this.#options.decisions.knows(viewTag)) {
+      this.#discovery?.onGroupFrame(nowMs)
+      this.watch?.onLaterView(nowMs)
+    }
+    // Members that the decision excludes may be the only ones that know it (C4).
+    else if (this.#answersLateMembers(nowMs)) this.#relay.answer(viewTag, rank, this.watch, nowMs)
+  }
+
+  /**
+   * Whether this member resends decisions to members that have missed them. Normally the coordinator does. If all
+   * voters have missed a decision, only followers know it, and a random few of them answer each frame.
+   */
+  #answersLateMembers(nowMs: number): boolean {
+    const { watch } = this
+    if (watch === null || watch.isCoordinator(nowMs)) return true
+    if (!watch.isFollower || watch.hasQuorum) return false
+    return this.#options.random() % watch.view.members.length < ANSWERING_FOLLOWERS
+  }
+
+  /** A process of this group's name sent a packet of another protocol version. */
+  onOtherVersion(version: number, from: Endpoint, nowMs: number): void {
+    this.#discovery?.onOtherVersion(version, from)
+    this.#beacons.sendSoon(nowMs)
+  }
+
+  /** Called when this member's address has changed. It must rejoin if no next view can have the new one. */
+  onMoved(nowMs: number): void {
+    const phase = this.#phase
+    if (phase.is !== 'in view' && phase.is !== 'closing') return this.#moves.onMoved(null, nowMs)
+    const { view } = phase.watch
+    if (lacksSeats(view) || (view.members.length > 1 && !hasFeature(view, MOVES))) this.#onExcluded(null, null, nowMs)
+    else this.#moves.onMoved(phase.watch, nowMs)
+  }
+
+  /** Member `rank` of the view with that tag says that it is at `from` now. Returns false if it is unknown. */
+  onPeerMoved(viewTag: number, rank: number, incarnation: string, from: Endpoint, nowMs: number): boolean {
+    this.#notePause(nowMs)
+    const isMember = this.watch?.onPeerMoved(incarnation, from, nowMs) ?? false
+    if (!this.#options.decisions.had(viewTag, rank, incarnation)) return isMember
+    // With peers, it does not reach a coordinator that has moved too.
+    const mayBeOnlyOne = this.#options.hasPeers && this.watch?.view.members[this.watch.rank].voter === true
+    if (mayBeOnlyOne || this.#answersLateMembers(nowMs)) this.#relay.forward(viewTag, from, this.watch)
+    return true
+  }
+
+  due(nowMs: number): void {
+    if (this.#phase.is === 'gone') return
+    this.#notePause(nowMs)
+    // Only a new incarnation can continue.
+    if (this.watch?.streams.isBroken) return this.#onExcluded(null, null, nowMs)
+    if (this.#discovery?.due(nowMs)) this.#foundOrClose(this.#discovery, nowMs)
+    if (this.#phase.is === 'closing') this.#finish(this.#phase, nowMs)
+    else if (this.#phase.is === 'in view') this.#watchDue(this.#phase.watch, nowMs)
+    const { watch } = this
+    if (watch !== null) this.#moves.due(watch, nowMs)
+    const mayGo = this.#relay.due(watch, nowMs)
+    if (watch !== null && this.#beacons.isDue(nowMs)) {
+      const { quorumLoss } = watch
+      this.#beacons.send(watch, { survivor: quorumLoss.survivor, newer: quorumLoss.newerSurvivor(nowMs) }, nowMs)
+    }
+    if (mayGo || (this.#phase.is === 'discovering' && nowMs >= this.#phase.giveUpAtMs)) this.#close()
+    // The last member needs no decision to leave.
+    if (!this.isLeaving || watch === null || this.#relay.isResending) return
+    if (watch.view.members.length === 1) {
+      watch.streams.close(watch.streams.wedge())
+      this.#close()
+      // A view without a majority of the seats can never reach a decision.
+    } else if (lacksSeats(watch.view)) this.#close()
+  }
+
+  /** Like `probe`, but also returns false if a beacon could be sent in this turn. */
+  endShortTurn(nowMs: number): boolean {
+    return nowMs < this.#beacons.earliestMs && this.probe(nowMs)
+  }
+
+  /** Runs only the failure detector. Returns false if the caller must also call `due`. */
+  probe(nowMs: number): boolean {
+    this.#notePause(nowMs)
+    return this.#phase.is === 'in view' && this.#phase.watch.probeSilent(nowMs)
+  }
+
+  #watchDue(watch: ViewWatch, nowMs: number): void {
+    watch.due(nowMs)
+    if (this.#phase.is !== 'in view' || this.#phase.watch !== watch) return
+    if (watch.mustDropOut(nowMs)) return this.#onExcluded(null, null, nowMs)
+    if (watch.hasQuorum) return
+    const { quorumLoss } = watch
+    const isPresumed = quorumLoss.mayContinueOnPresumption(nowMs)
+    if (isPresumed) this.#effects.presumed(watch.waiting(nowMs))
+    // The others may have decided on another next view, so this one is not a decision.
+    if (isPresumed || quorumLoss.shouldFork(nowMs)) {
+      this.#refound(aloneAfter(watch, isPresumed ? 0 : 1, this.#options), watch.streams.index, nowMs)
+      this.#beacons.sendSoon(nowMs)
+    } else if (quorumLoss.shouldStartOver(nowMs)) this.#startOver(watch, nowMs)
+  }
+
+  /** Detects a pause of this process. It runs before any packet is evaluated, because packets are stale after one. */
+  #notePause(nowMs: number): void {
+    const pauseMs = this.pauses.beginTurn(nowMs)
+    if (pauseMs > 0) this.watch?.onPause(nowMs, pauseMs)
+  }
+
+  /** Handles a control frame of the current view. Returns false if it is malformed. */
+  onViewFrame(rank: number, body: tutti.Control, nowMs: number): boolean {
+    this.#notePause(nowMs)
+    const { watch } = this
+    invariant(watch !== null, 'only a member with a view gets frames of it')
+    if (body.decide) {
+      const decision = decodeDecisionOn(watch.view, body.decide.value)
+      if (decision !== undefined && this.#phase.is === 'in view') this.#carryOut(watch, decision, nowMs)
+      return decision !== undefined
+    }
+    if (body.refer) return this.#beacons.onRefer(body.refer, watch, nowMs)
+    if (!body.alive) return watch.onControl(rank, body, nowMs)
+    this.#admission.onAlive(body.alive, watch, nowMs)
+    return true
+  }
+
+  /** Handles a control frame of another view, or of none. Returns false if it is malformed. */
+  onOtherFrame(viewTag: number, rank: number, body: tutti.Control, from: Endpoint, nowMs: number): boolean {
+    this.#notePause(nowMs)
+    if (body.join) this.#onJoin(body.join, from, nowMs)
+    else if (body.wait) this.#discovery?.onWait(body.wait, from, nowMs)
+    else if (body.revive) {
+      this.#discovery?.onRevive(body.revive, from, nowMs)
+      this.watch?.quorumLoss.onRevive(body.revive, nowMs)
+    } else if (body.refuse) {
+      if (this.#discovery?.onRefuse(body.refuse, from, nowMs))
+        this.#close(body.refuse.code ?? '', body.refuse.reason ?? '')
+    } else if (body.invite) this.#onInvite(body.invite, from, nowMs)
+    else if (body.willing) {
+      if (this.watch !== null) this.#admission.onWilling(body.willing, this.watch, nowMs)
+    } else if (body.hail) this.#onBeacon(body.hail, from, nowMs)
+    else if (isStatus(body)) (this.#discovery ?? this.#beacons).onStatus(from, nowMs)
+    else if (body.decide) return this.#onOtherDecision(body.decide, viewTag, rank, nowMs)
+    // A proposer must learn an existing decision from every member that knows it (C4). A follower addresses one member
+    // at a time.
+    else if (body.prepare || body.accept || body.renew) this.#relay.answer(viewTag, rank, this.watch, nowMs)
+    if (viewTag !== 0) this.onOtherView(viewTag, rank, nowMs)
+    return true
+  }
+
+  #discovering(past: SearchReason, nowMs: number): Phase {
+    const discovery = new Discovery(this.#options, past, this.#lineage, this.#effects, nowMs)
+    return { is: 'discovering', discovery, giveUpAtMs: Number.POSITIVE_INFINITY }
+  }
+
+  /** Ends a search that has found no running group. */
+  #foundOrClose(discovery: Discovery, nowMs: number): void {
+    const { conflict, revived } = discovery
+    if (this.isLeaving) this.#close()
+    else if (conflict !== null) this.#close('ERR_TUTTI_VERSION', conflict)
+    else if (revived === null) this.#found(discovery, nowMs)
+    else this.#restart(revived, this.#options.memory!.index, nowMs)
+  }
+
+  #found(discovery: Discovery, nowMs: number): void {
+    this.formerMembers = discovery.formerMembers(nowMs)
+    const view = firstView(this.#options)
+    // The others may have established the blank log's lineage without this member. If the new lineage had the same
+    // origin, they would join it after a crash, and discard their messages.
+    this.#install(discovery.hasBlankLog ? { ...view, origin: view.lineage } : view, 0, nowMs)
+    if (this.formerMembers.length > 0) this.#beacons.sendSoon(nowMs)
+  }
+
+  /**
+   * Installs the view that a restart from logs has chosen. Its other members receive it as joiners do, in a decision on
+   * a fictitious previous view.
+   */
+  #restart(next: AgreedView, index: number, nowMs: number): void {
+    if (next.members.length > 1) {
+      const closed = { tag: this.#options.random() || 1, rank: 0 }
+      const decision = { next, cut: [], into: null, merged: [], gone: [] }
+      this.#options.decisions.onJoined(closed.tag, closed.rank, decision, index)
+      this.#relay.resend(closed, decision, nowMs)
+    }
+    this.#install(next, index, nowMs)
+  }
+
+  /** Searches for a group again: as a new incarnation if the application or the log may have seen this view. */
+  #startOver(watch: ViewWatch, nowMs: number): void {
+    if (watch.view.logged || this.#options.decisions.wasEnrolled || this.#options.profile.role === 'non-voter') {
+      this.#enter({ is: 'gone', watch })
+      return this.#effects.excluded(null)
+    }
+    this.#lineage = null
+    this.#effects.abandon()
+    this.#enter(this.#discovering('new', nowMs))
+  }
+
+  /** @param index  see MembershipEffects */
+  #install(
+    view: AgreedView,
+    index: number | null,
+    nowMs: number,
+    formerLeases = unknownLeases(view, nowMs),
+    departures = UNDECIDED,
+  ): void {
+    const { self, decisions } = this.#options
+    const rank = view.members.findIndex(({ incarnation }) => incarnation === self.incarnation)
+    const agreedAtMs = this.watch?.closingFromMs ?? this.#discovery?.invitation?.atMs ?? NEVER
+    invariant(rank >= 0, 'a member installs only views that have it')
+    this.#lineage = view.lineage
+    decisions.onInstalled(view, rank)
+    const streams = this.#effects.install(view, index, departures)
+    this.#options.restartDelay.onInstalled(view, streams.contacts.receivedAtMs, nowMs)
+    const endpointOf = (rank: number) => streams.contacts.endpoints[rank]
+    const watch: ViewWatch = new ViewWatch(
+      { view, rank, streams, joiners: this.#admission.invitations, agreedAtMs, formerLeases, ...this.#options },
+      {
+        send: (to, body) => this.#effects.send(to === null ? null : endpointOf(to), view.tag, rank, body),
+        probe: (to, nonce) => this.#effects.probe(endpointOf(to), view.tag, nonce),
+        persistVote: (promised, vote, act) => this.#effects.persistVote(promised, vote, act),
+        decided: (decision, nowMs) => {
+          this.#relay.resend({ tag: view.tag, rank }, decision, nowMs)
+          // The last vote may have been this member's own, which has waited for the disk.
+          if (this.#phase.is !== 'gone' && this.watch === watch) this.#carryOut(watch, decision, nowMs)
+        },
+      },
+      nowMs,
+    )
+    this.#enter({ is: 'in view', watch })
+    this.#beacons.onInstalled(nowMs)
+    this.#moves.onInstalled(watch, nowMs)
+    if (this.isLeaving) this.#requestToLeave(isSoleProvider(view, rank), nowMs)
+  }
+
+  /**
+   * Requests to leave, after a delay if joiners depend on this member.
+   * @param isProviding  a joiner is waiting for this member's snapshot
+   */
+  #requestToLeave(isProviding: boolean, nowMs: number): void {
+    const { watch } = this
+    if (watch === null) return
+    this.#hasLateJoiners ||= isSoleKeeper(watch.view, watch.rank) && this.#options.hasChanges()
+    watch.leave(this.#hasLateJoiners || isProviding ? this.#leavingFromMs + HANDOVER_MS : nowMs, this.#leaveByMs)
+  }
+
+  #carryOut(watch: ViewWatch, decision: ViewDecision, nowMs: number): void {
+    this.#relay.onClosed(watch, nowMs)
+    const closing = new Closing(watch, decision, this.#options.self.incarnation, this.#options.decisions, nowMs)
+    const phase = { is: 'closing', watch, closing } as const
+    this.#enter(phase)
+    this.#finish(phase, nowMs)
+  }
+
+  #finish({ watch, closing }: Extract<Phase, { is: 'closing' }>, nowMs: number): void {
+    const result = closing.finish(this.isLeaving, nowMs)
+    if (result === 'open') return
+    const { closed, decision } = closing
+    const { next, cut, into, merged } = decision
+    if (result === 'next') {
+      if (merged.length > 0) this.#effects.merged(next!.lineage, true)
+      // A member that remains alone may leave next, so it must let the others leave first, even if another member
+      // proposed the decision (C4).
+      if (next!.members.length === 1 && !this.#relay.isResending) this.#relay.resend(closed, decision, nowMs)
+      this.#install(next!, null, nowMs, watch.leasesAfter(decision, nowMs), departuresFrom(watch.view, next!, decision))
+    } else if (result === 'ended') this.#giveWay(into!, closed, nowMs)
+    else if (result === 'left') {
+      // A follower has cast no vote, so the others can reach the decision without it.
+      this.#depart(watch.isFollower ? null : closed, nowMs)
+    } else this.#onExcluded(cut, closed, nowMs)
+  }
+
+  /** Leaves at once, or waits if this member may be the only one that knows the decision about `closed` (C4). */
+  #depart(closed: PastRank | null, nowMs: number): void {
+    this.#enter({ is: 'lingering' })
+    if (closed === null) this.#close()
+    else this.#relay.linger(closed, nowMs)
+  }
+
+  /**
+   * Leaves a lineage that has ended or cannot continue, in order to join the lineage `into`.
+   * @param closed  the view that a decision has closed, or null if this member leaves without one
+   */
+  #giveWay(into: string, closed: PastRank | null, nowMs: number): void {
+    this.#effects.abandon()
+    this.#effects.merged(into, false)
+    if (this.isLeaving) this.#depart(closed, nowMs)
+    else this.#enter(this.#discovering('given up', nowMs))
+  }
+
+  /** A decision about another view arrived, which may admit this member. */
+  #onOtherDecision(decide: tutti.Decide.$Properties, viewTag: number, rank: number, nowMs: number): boolean {
+    if (this.watch !== null) return true
+    const decision = decodeDecision(decide.value, undefined)
+    if (decision === undefined) return false
+    if (this.#relay.lingersFor(viewTag) && decide.settled) this.#close()
+    const { next } = decision
+    const { decisions } = this.#options
+    // A member that has not closed the view does not know the index in total order; another one will send it.
+    if (!this.#discovery?.isAdmittedTo(next) || decisions.isOver(next) || !Number.isSafeInteger(decide.index))
+      return true
+    const index = Math.max(0, decide.index!)
+    decisions.onJoined(viewTag, rank, decision, index)
+    this.#install(next, index, nowMs, unknownLeases(next, nowMs, decision.tenureMs))
+    return true
+  }
+
+  #onJoin(join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
+    const claimed = peerOf(join.member)
+    if (claimed) this.#discovery?.onJoin(claimed.incarnation, join, nowMs)
+    if (claimed) this.watch?.quorumLoss.onJoin(claimed, join, from, nowMs)
+    if (this.watch !== null) this.#admission.onJoin(join, from, this.watch, nowMs)
+    if (this.watch?.isCoordinator(nowMs) === false) this.#beacons.onJoin(from, nowMs)
+  }
+
+  #onInvite(invite: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
+    if (this.watch !== null) {
+      const into = toHex(invite.lineage ?? new Uint8Array())
+      const step = this.#beacons.onInvite(into, this.watch, this.watch.quorumLoss.areMissingDead, nowMs)
+      if (typeof step === 'object' && !this.#admission.hasInvited(into, nowMs)) this.watch.giveWay(step, nowMs)
+      if (step !== 'go') return
+      this.#giveWay(into, null, nowMs)
+    }
+    if (!this.isLeaving) this.#discovery?.onInvite(invite, from, nowMs)
+  }
+
+  #onBeacon(beacon: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
+    const { watch } = this
+    if (watch === null) return this.#discovery?.onBeacon(beacon, from, nowMs)
+    if (beacon.lineage?.length !== 8) return this.#beacons.onIgnored(from, watch, nowMs)
+    const { quorumLoss } = watch
+    if (!watch.hasQuorum) quorumLoss.onBeacon(beacon, this.#beacons.leadOver(beacon, watch), from, nowMs)
+    const step = this.#beacons.onBeacon(beacon, watch, quorumLoss.areMissingDead, nowMs)
+    if (step === 'excluded') return this.#onExcluded(null, null, nowMs)
+    if (step === 'give up' && this.#phase.is === 'in view') return this.#giveWay(toHex(beacon.lineage), null, nowMs)
+    if (step === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
+    if (step === 'rival') this.#effects.rival(rivalry(from, 'that'))
+    if (step === 'conflict') this.#effects.conflict(from)
+    if (step === 'outdated') this.#effects.outdated(from)
+    if (step === 'join') this.#effects.send(from, 0, 0, joinRequest(this.#options, this.#lineage))
+    else this.#beacons.onIgnored(from, watch, nowMs)
+  }
+
+  /**
+   * Ends this incarnation, because the group has excluded it.
+   * @param cut  null if the decision is unknown, and no member is left that knows it
+   */
+  #onExcluded(cut: readonly number[] | null, closed: PastRank | null, nowMs: number): void {
+    this.#enter({ is: 'gone', watch: this.watch })
+    const { watch } = this
+    this.#options.exclusions.add(watch?.detector.isDeaf(nowMs) ?? false, watch?.unreached(nowMs) ?? [], closed, nowMs)
+    this.#effects.excluded(cut)
+  }
+
+  #close(code?: string, reason?: string): void {
+    if (this.#phase.is === 'gone') return
+    this.#enter({ is: 'gone', watch: this.watch })
+    this.#effects.closed(code, reason)
+  }
+}

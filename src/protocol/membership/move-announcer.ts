@@ -1,0 +1,50 @@
+import { fromHex } from '../../wire/bytes.js'
+import { isSame } from '../../wire/endpoints.js'
+import { hasFeature, MOVES } from '../../wire/features.js'
+import type { Peer } from '../../wire/view-codec.js'
+import type { MembershipEffects } from './effects.js'
+import { ResendTimer } from './resend-timer.js'
+import type { ViewWatch } from './view-watch.js'
+
+const ANNOUNCE_MS_MIN = 25
+const ANNOUNCE_MS_MAX = 200
+
+/** Tells the other members this one's new endpoint, until a view has it: docs/internals/membership.md, "Moving". */
+export class MoveAnnouncer {
+  readonly #self: Peer
+  readonly #send: MembershipEffects['send']
+  readonly #timer = new ResendTimer(Number.POSITIVE_INFINITY, ANNOUNCE_MS_MIN, ANNOUNCE_MS_MAX)
+  /** Behind an address translator, views differ from a member's own endpoint although it has never moved. */
+  #hasMoved = false
+
+  constructor(self: Peer, send: MembershipEffects['send']) {
+    this.#self = self
+    this.#send = send
+  }
+
+  get deadlineMs(): number {
+    return this.#timer.atMs
+  }
+
+  onMoved(watch: ViewWatch | null, nowMs: number): void {
+    this.#hasMoved = true
+    watch?.relocate(watch.rank, this.#self.endpoint, nowMs)
+    this.#timer.restart(nowMs)
+  }
+
+  onInstalled(watch: ViewWatch, nowMs: number): void {
+    const { view, rank } = watch
+    const isStale = this.#hasMoved && !isSame(view.members[rank].endpoint, this.#self.endpoint)
+    if (isStale && hasFeature(view, MOVES)) this.onMoved(watch, nowMs)
+    else this.#timer.stop()
+  }
+
+  due({ view, rank, streams }: ViewWatch, nowMs: number): void {
+    if (!this.#timer.due(nowMs)) return
+    // Members of this host that have yet to move get no multicast from the new interface, and find the old port closed.
+    const { address } = view.members[rank].endpoint
+    const neighbours = streams.contacts.endpoints.filter((each, other) => other !== rank && each.address === address)
+    const moved = { incarnation: fromHex(this.#self.incarnation) }
+    for (const to of [null, ...neighbours]) this.#send(to, view.tag, rank, { moved })
+  }
+}

@@ -1,0 +1,30 @@
+import { invariant } from '../../base/errors.js'
+import type { Closing } from './agreement/closing.js'
+import type { Discovery } from './discovery/discovery.js'
+import type { ViewWatch } from './view-watch.js'
+
+/** The state of one incarnation. docs/internals/membership.md has the diagram. */
+export type Phase =
+  /** Looks for a group. An invited joiner that wants to leave waits until `giveUpAtMs` to be admitted first. */
+  | { readonly is: 'discovering'; readonly discovery: Discovery; giveUpAtMs: number }
+  | { readonly is: 'in view'; readonly watch: ViewWatch }
+  /** Knows the decision about its view, and fetches the packets up to the cut. */
+  | { readonly is: 'closing'; readonly watch: ViewWatch; readonly closing: Closing }
+  /** Has left its view, but stays until the others have learnt the decision. */
+  | { readonly is: 'lingering' }
+  /** Has left, or was excluded from the view of `watch`. */
+  | { readonly is: 'gone'; readonly watch: ViewWatch | null }
+
+const SUCCESSORS: Record<Phase['is'], readonly Phase['is'][]> = {
+  discovering: ['in view', 'lingering', 'gone'],
+  // The next view follows without a decision if the member re-forms the group.
+  'in view': ['in view', 'closing', 'discovering', 'lingering', 'gone'],
+  // A proposer can learn the decision from another member first, and then from its own ballot.
+  closing: ['closing', 'in view', 'discovering', 'lingering', 'gone'],
+  lingering: ['in view', 'gone'],
+  gone: [],
+}
+
+export function checkTransition(from: Phase, to: Phase): void {
+  invariant(SUCCESSORS[from.is].includes(to.is), `a member that is ${from.is} is never ${to.is} next`)
+}

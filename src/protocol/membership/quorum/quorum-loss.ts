@@ -1,0 +1,274 @@
+import type { Endpoint } from '../../../base/types.js'
+import { toHex } from '../../../wire/bytes.js'
+import type { tutti } from '../../../wire/generated/control.js'
+import { decodeProfile, type Role } from '../../../wire/profile.js'
+import { decodeSeatId, holdsSeat } from '../../../wire/seats.js'
+import { PRESENT_MS, SURVIVOR_LISTEN_MS } from '../../../wire/timing.js'
+import { isEnrolled } from '../../../wire/topology.js'
+import { type AgreedView, headcount, type Peer } from '../../../wire/view-codec.js'
+import type { ClosableStreams } from '../effects.js'
+import type { FailureDetector } from '../failure/failure-detector.js'
+import { Census } from './census.js'
+import { PROVISIONAL_FORKS } from './precedence.js'
+import { isSurvivor, type VoterContacts } from './survivor.js'
+
+/** How long a member waits for a quorum before it continues although others may have continued too. */
+const FORK_MS = 2_000
+/**
+ * Followers do not know which others are on their side. Each waits this much longer than the one before, whose lineage
+ * it can then join.
+ */
+const FORK_STAGGER_MS = 20
+/** How long a joiner without a vote waits for a quorum before it looks for a group again. */
+const START_OVER_MS = 2_500
+/** How long a restart announcement counts. Its sender repeats it several times in this period. */
+const SEAT_NEEDED_MS = 400
+/** Interval at which a survivor counts the reachable processes. */
+const COUNT_MS = 50
+
+/** What a member knows of its view. */
+export interface QuorumContext extends VoterContacts {
+  readonly view: AgreedView
+  readonly streams: Pick<ClosableStreams, 'topology' | 'contacts' | 'index'>
+  readonly role: Role | undefined
+  readonly detector: FailureDetector
+  /** Whether it hears a quorum. A member that is deaf counts, because it is neither missing nor dead. */
+  hasQuorum(): boolean
+  isLeaving(): boolean
+  /** Ranks of the members in whose ballots this one has promised or voted. */
+  proposers(): Iterable<number>
+}
+
+/**
+ * Decides whether a member whose view has lost its quorum does anything other than wait. Without logs, the group
+ * continues once every missing voter is dead: for *certain* if they cannot have decided anything, and otherwise on a
+ * *presumption*. docs/internals/membership.md has the rules.
+ */
+export class QuorumLoss {
+  /** Whether other members have restarted from their logs, and need this one. */
+  hasRestartedPeers = false
+  /** Whether a voter has answered from a later view or another lineage. It will neither return nor count as dead. */
+  hasVoterMovedOn = false
+  /** Until when a restart could use this member's seat. */
+  #seatNeededUntilMs = 0
+  /** Like `#seatNeededUntilMs` for groups without seats, where a restarted server sends only requests to join. */
+  #logNeededUntilMs = 0
+  /** When the view last had a quorum. */
+  quorumAtMs: number
+  readonly #context: QuorumContext
+  /** Few views lose their quorum, so the census is created on demand. */
+  #census: Census | undefined
+  /** The newest survivor that has sent a beacon lately, if it is newer than this member. */
+  #newer: { readonly endpoint: Endpoint; readonly place: Place; readonly untilMs: number } | undefined
+  /** Since when nothing but a newer survivor would keep this member from continuing. */
+  #readyFromMs = Number.POSITIVE_INFINITY
+  #countAtMs = 0
+  /** Until when a lighter lineage is known to run, and to confirm writes. */
+  #lighterRunsUntilMs = 0
+
+  constructor(context: QuorumContext, nowMs: number) {
+    this.#context = context
+    this.quorumAtMs = nowMs
+  }
+
+  /**
+   * Whether this member may run a ballot among the survivors without any loss: the missing voters are dead, have no
+   * logs to return with, and have decided nothing. They cannot have excluded this member, so any decision of theirs
+   * would have needed its promise.
+   */
+  mayContinueWithCertainty(nowMs: number): boolean {
+    const { view, detector, hasQuorum, proposers } = this.#context
+    if (view.logged || hasQuorum() || !isSurvivor(this.#context, nowMs)) return false
+    return ![...proposers()].some(rank => detector.suspects.has(rank))
+  }
+
+  /**
+   * Whether this member continues alone, and lets the others join it, although the dead may have gone on without it.
+   */
+  mayContinueOnPresumption(nowMs: number): boolean {
+    if (nowMs < this.#countAtMs) return false
+    this.#countAtMs = nowMs + COUNT_MS
+    const isReady = this.#isCandidate && this.#silent(nowMs).length === 0 && this.#areEnough(nowMs)
+    if (!isReady) this.#readyFromMs = Number.POSITIVE_INFINITY
+    else if (this.#readyFromMs > nowMs || this.#readyFromMs <= this.quorumAtMs) this.#readyFromMs = nowMs
+    const isDue = nowMs >= Math.max(this.quorumAtMs + FORK_MS, this.#readyFromMs + SURVIVOR_LISTEN_MS)
+    return isDue && this.newerSurvivor(nowMs) === undefined
+  }
+
+  /** Whether this member founds a new lineage for its side of a network partition. */
+  shouldFork(nowMs: number): boolean {
+    const { view, streams, self, role, detector, hasQuorum } = this.#context
+    if (role === 'non-voter' || !view.continues || hasQuorum() || nowMs - this.quorumAtMs < FORK_MS) return false
+    const { coreSize } = streams.topology
+    const senior = [...Array(coreSize).keys()].find(rank => !detector.suspects.has(rank))
+    if (senior !== undefined) return senior === self
+    return nowMs - this.quorumAtMs >= FORK_MS + FORK_STAGGER_MS * (self - coreSize)
+  }
+
+  /** Handles a frame from a server that is trying to restart the group from its log. */
+  onRevive({ view: last, profile }: tutti.Revive.$Properties, nowMs: number): void {
+    const { view, self, detector } = this.#context
+    this.hasRestartedPeers = true
+    const seat = decodeSeatId(profile?.seat)
+    if (view.seats === undefined || seat === undefined || toHex(last?.lineage ?? new Uint8Array()) !== view.lineage)
+      return
+    const restarted = view.members.findIndex(member => member.seat === seat)
+    if (restarted >= 0 && restarted !== self) detector.verify(restarted, nowMs)
+    const counts = holdsSeat(view, { seat }) || (last?.id ?? 0) > view.id
+    if (counts && view.members[self].hasLog) this.#seatNeededUntilMs = nowMs + SEAT_NEEDED_MS
+  }
+
+  /** Whether a server of this group has just come back with its log, and could take part in a restart. */
+  hasLogReturned(nowMs: number): boolean {
+    return nowMs < Math.max(this.#seatNeededUntilMs, this.#logNeededUntilMs)
+  }
+
+  /**
+   * Whether to give up the view: a restart needs this member's seat, or the quorum is long gone while this member is
+   * still joining, could never continue the group, or others have restarted from their logs.
+   */
+  shouldStartOver(nowMs: number): boolean {
+    const { view, self, role } = this.#context
+    if (nowMs < this.#seatNeededUntilMs) return true
+    const mayStartOver = (view.logged ? this.hasRestartedPeers : role === 'non-voter') || !isEnrolled(view, self)
+    return mayStartOver && nowMs - this.quorumAtMs >= START_OVER_MS
+  }
+
+  get areMissingDead(): boolean {
+    return !this.#context.hasQuorum() && this.#missing.every(rank => this.#context.detector.isDead(rank))
+  }
+
+  /** What the group waits for; undefined: it has a quorum, or keeps logs. */
+  outage(nowMs: number): Outage | undefined {
+    return this.#isStranded ? { silent: this.#silent(nowMs), needed: this.#needed } : undefined
+  }
+
+  /** What this member's beacons say about it, if it could continue the group. */
+  get survivor(): tutti.Survivor.$Properties | undefined {
+    const { self, streams } = this.#context
+    return this.#isCandidate ? { index: streams.index, rank: self } : undefined
+  }
+
+  /** The endpoint of the member that continues the group in place of this one. */
+  newerSurvivor(nowMs: number): Endpoint | undefined {
+    return this.#newer !== undefined && nowMs < this.#newer.untilMs ? this.#newer.endpoint : undefined
+  }
+
+  onJoin({ name, hasLog }: Peer, join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
+    const { view, streams, hasQuorum } = this.#context
+    const { seats, origin } = view
+    // The group has lost its quorum during its first start, perhaps with the disks. This view would block a new start.
+    if (view.logged && view.expect > 0 && streams.index === 0 && !hasQuorum()) this.hasRestartedPeers = true
+    if (seats === undefined && join.origin && toHex(join.origin) === origin) this.#logNeededUntilMs = nowMs + PRESENT_MS
+    if (!this.#isStranded || hasLog || decodeProfile(join.profile).role === 'non-voter') return
+    this.#counted.add(from, { size: 1, isOutsider: true, name }, nowMs)
+  }
+
+  /** @param lead  how much heavier this member's lineage is than that of the beacon */
+  onBeacon(beacon: tutti.Hail.$Properties, lead: number, from: Endpoint, nowMs: number): void {
+    if (!this.#isStranded || beacon.substance?.logged) return
+    const { view, self, streams } = this.#context
+    const { survivor, substance } = beacon
+    const isOurs = toHex(beacon.lineage!) === view.lineage
+    if (isOurs || lead >= 0) {
+      const size = survivor || isOurs ? 1 : Math.max(1, substance?.voters ?? 1)
+      this.#counted.add(from, { size, isOutsider: !isOurs }, nowMs)
+    }
+    if (!isOurs && lead > 0 && beacon.canDecide && beacon.forks !== PROVISIONAL_FORKS)
+      this.#lighterRunsUntilMs = nowMs + PRESENT_MS
+    const id = beacon.view ?? 0
+    // The dead may have continued in another lineage, and left a survivor there.
+    const isHeir = survivor && lead <= 0 && beacon.origin && toHex(beacon.origin) === view.origin
+    if (id === view.id ? !(isOurs && survivor) : !(isOurs || isHeir)) return
+    const place = { id, index: survivor?.index ?? 0, rank: survivor?.rank ?? 0 }
+    const own = { id: view.id, index: streams.index, rank: self }
+    const best = this.newerSurvivor(nowMs) === undefined ? own : this.#newer!.place
+    if (compare(place, best) >= 0 && compare(place, own) > 0)
+      this.#newer = { endpoint: from, place, untilMs: nowMs + PRESENT_MS }
+  }
+
+  get #counted(): Census {
+    this.#census ??= new Census()
+    return this.#census
+  }
+
+  get #isStranded(): boolean {
+    return !this.#context.view.logged && !this.#context.hasQuorum()
+  }
+
+  /** Whether this member could continue the group: it has the state, and may be the only voter. */
+  get #isCandidate(): boolean {
+    const { view, self, role, isLeaving } = this.#context
+    return this.#isStranded && role !== 'non-voter' && isEnrolled(view, self) && !isLeaving()
+  }
+
+  get #missing(): number[] {
+    const { voters, detector } = this.#context
+    return voters.filter(rank => detector.suspects.has(rank))
+  }
+
+  /**
+   * Witnesses continue under weaker conditions. They have no application that could call `reform`, and without them the
+   * first server to restart would found a group anyway.
+   */
+  get #areOnlyWitnessesLeft(): boolean {
+    const { view, voters, detector } = this.#context
+    const left = voters.filter(rank => !detector.suspects.has(rank))
+    return left.length > 0 && left.every(rank => view.members[rank].role === 'witness')
+  }
+
+  /** Names of the missing voters that may be alive. */
+  #silent(nowMs: number): string[] {
+    const { view, detector } = this.#context
+    const silent = this.#missing.filter(rank => !detector.isDead(rank)).map(rank => view.members[rank].name)
+    const returned = this.#areOnlyWitnessesLeft ? this.#counted.outsiders(nowMs) : []
+    return silent.filter(name => !returned.some(joiner => joiner.name === name))
+  }
+
+  /** How many processes it takes to continue. With fewer, the others could form a second group behind a partition. */
+  get #needed(): number {
+    const { view } = this.#context
+    return view.quorumMin > 1 ? view.quorumMin : (view.servers ?? headcount(view))
+  }
+
+  #areEnough(nowMs: number): boolean {
+    const { view, self, streams, detector } = this.#context
+    if (this.#areOnlyWitnessesLeft && this.#counted.outsiders(nowMs).length > 0) return true
+    // A second group is running already, and each write that it confirms while this one waits is lost in the merge.
+    if (view.quorumMin === 1 && nowMs < this.#lighterRunsUntilMs) return true
+    // No member watches all followers, so the census counts them by their beacons.
+    const isThere = (rank: number) =>
+      rank === self ||
+      (!streams.topology.isFollower(rank) && !detector.suspects.has(rank) && view.members[rank].role !== 'non-voter')
+    const members = streams.contacts.endpoints.filter((_, rank) => isThere(rank))
+    return this.#counted.count(members, nowMs) >= this.#needed
+  }
+}
+
+/** How far a survivor has come: its view, its last message in total order, and its rank. */
+interface Place {
+  readonly id: number
+  readonly index: number
+  readonly rank: number
+}
+
+/** Positive if `a` is newer. Between equals, seniority decides. */
+const compare = (a: Place, b: Place): number => a.id - b.id || a.index - b.index || b.rank - a.rank
+
+/** What a group without logs waits for after it has lost its quorum. */
+export interface Outage {
+  /** Names of the missing voters that are not known to be dead. */
+  readonly silent: readonly string[]
+  /** The number of processes with which the group continues once all missing voters are dead. */
+  readonly needed: number
+}
+
+/** @param missing  names of all missing voters */
+export function outageRemedy(missing: readonly string[], { silent, needed }: Outage): string {
+  const problem = `the group has lost its quorum without ${missing.join(', ') || 'the missing members'}`
+  const reform = 'call reform() at a member that is still running'
+  if (silent.length === 0)
+    return `${problem}, whose processes have ended: start them again, since the newest survivor continues once ${needed} members are running, or ${reform}`
+  const hosts = silent.length === 1 ? 'that host' : 'those hosts'
+  return `${problem}, and ${silent.join(', ')} may still be running behind a partition: reconnect or restart ${hosts}, or, if that is impossible, ${reform}`
+}

@@ -1,0 +1,382 @@
+import type { Endpoint } from '../../../base/types.js'
+import { fromHex } from '../../../wire/bytes.js'
+import type { ControlBody } from '../../../wire/control-codec.js'
+import { tutti } from '../../../wire/generated/control.js'
+import { encodeProfile, type Profile } from '../../../wire/profile.js'
+import { holdsSeat } from '../../../wire/seats.js'
+import { SEATS_DEFER_MS } from '../../../wire/timing.js'
+import {
+  type AgreedView,
+  compareViews,
+  decodeView,
+  encodeView,
+  identityOf,
+  type Peer,
+} from '../../../wire/view-codec.js'
+import type { Vote } from '../../paxos/acceptor.js'
+import { type Ballot, ballotOf, roundOf } from '../../paxos/ballot.js'
+import type { RestartDelay } from '../leases/restart-delay.js'
+import type { Tokens } from '../leases/tokens.js'
+import { RESTART_RANKS } from '../quorum/seating.js'
+import { AnnouncedLogs, announcedLogOf, FRESH_MS } from './announced-logs.js'
+import { FounderChoice } from './founder-choice.js'
+import {
+  type AnnouncedLog,
+  best,
+  foundingView,
+  highestBallot,
+  isRestartQuorum,
+  missing,
+  newest,
+} from './restart-rules.js'
+
+const ANNOUNCE_MS = 100
+/** How long a quorum waits for the remaining servers, which would otherwise have to catch up afterwards. */
+const GATHER_MS = 1_000
+/** Replaces GATHER_MS with seats: a majority has every confirmed message, and the group may be waiting. */
+const SEATS_GATHER_MS = 30
+/** How soon this member answers a seat that has just returned. */
+const ANSWER_MS = 5
+/** How long a ballot may take. It waits for four syncs in a row, so the time doubles whenever it was too short. */
+const BALLOT_MS_MIN = 1_500
+const BALLOT_MS_MAX = 24_000
+/** How long the server with the best log may take to propose. It may first defer to a group, then wait for others. */
+const TURN_MS = FRESH_MS + GATHER_MS + 500
+/**
+ * A ballot's round may exceed the one in this member's log by ROUNDS_AHEAD, plus one for each ROUND_MS that has passed.
+ * Forged ballots therefore cannot exhaust the rounds.
+ */
+const ROUNDS_AHEAD = 1_000
+const ROUND_MS = 10
+
+/** What a member knows from its message log. */
+export interface LoggedKnowledge {
+  readonly last: { readonly view: AgreedView } | undefined
+  /** Index of the last message. */
+  readonly index: number
+  /** The view and the message after which a group continues that is re-formed from this log. */
+  readonly reformBase: { readonly view: AgreedView | undefined; readonly index: number }
+  /** Incarnations of the member since its last view. */
+  readonly lives: ReadonlySet<string>
+  /** The highest ballot of a restart that the member has promised. */
+  readonly promised: Ballot
+  /** The log's random id; undefined until it has a view or a vote of this release. */
+  readonly seat?: string | undefined
+  /** Its vote for the newest view. */
+  readonly vote: Vote<AgreedView> | null
+}
+
+/**
+ * The origin of the history to which a log is bound, by its messages or by a seat; undefined: it may join any group.
+ */
+export const originIn = (memory: LoggedKnowledge | undefined): string | undefined =>
+  memory?.last !== undefined && (memory.index > 0 || memory.last.view.seats !== undefined)
+    ? memory.last.view.origin
+    : undefined
+
+export interface GroupRestartOptions {
+  readonly self: Peer
+  readonly profile: Profile
+  readonly memory: LoggedKnowledge
+  /** Multicasts reach only the peers and the view; see `MembershipOptions`. */
+  readonly hasPeers: boolean
+  readonly tokens: Pick<Tokens, 'base'>
+  readonly restartDelay: RestartDelay
+  readonly random: () => number
+  readonly send: (to: Endpoint | null, body: ControlBody) => void
+  /** Stores a promise or a vote, and calls `act` when it is on disk. */
+  readonly persistVote: (promised: Ballot, vote: Vote<AgreedView> | null, act: () => void) => void
+}
+
+/**
+ * Continues a group of which no view has a quorum left, from the logs of its members. The member with the most messages
+ * founds the next view, and the others join it. With seats, those that have promised are in that view from the start
+ * (docs/internals/seats.md).
+ *
+ * It needs the promises of a quorum of the last view in the logs. A later view may have been decided without a trace
+ * there, but its voters have stored their votes. So it also needs a quorum of the newest view for which members have
+ * voted. If that view is the attempt of another founder, it may not have been decided, and it hides the views before
+ * it: their quorums count too. The promises are on disk, and a member that has given one takes no part in the old views
+ * any more. So no other group can exist or come into being, and every message that a quorum has on disk is in the log
+ * of the founder.
+ *
+ * test/protocol/recovery/restart-model.ts is a model of these rules, with the schedules that each of them prevents.
+ */
+export class GroupRestart {
+  deadlineMs: number
+  readonly #options: GroupRestartOptions
+  readonly #heard = new AnnouncedLogs()
+  readonly #founder = new FounderChoice(TURN_MS)
+  /** The highest plausible round at the time 0. */
+  readonly #roundBase: number
+  #gatheredAtMs = Number.POSITIVE_INFINITY
+  #ballot: Ballot = 0
+  #ballotMs = BALLOT_MS_MIN
+  #ballotUntilMs = 0
+  readonly #promises = new Map<string, AnnouncedLog>()
+  readonly #votes = new Set<string>()
+  /** The view that this member proposes. */
+  #next: AgreedView | null = null
+  /** No ballot begins before this time, because a running group has been heard. */
+  #deferUntilMs = 0
+  #promised: Ballot
+  /**
+   * The last ballot of another member that this one has promised in this incarnation. Two members could have the same
+   * ballot.
+   */
+  #granted: { readonly ballot: Ballot; readonly to: string } | null = null
+  #lastAnswer: { readonly ballot: Ballot; readonly step: tutti.Revive.Step; isStored: boolean } | undefined
+  #vote: Vote<AgreedView> | null
+  /** Number of promises and votes that are not on disk yet. */
+  #unstored = 0
+
+  constructor(options: GroupRestartOptions, nowMs: number) {
+    this.#options = options
+    this.deadlineMs = nowMs
+    this.#promised = options.memory.promised
+    this.#vote = options.memory.vote
+    this.#roundBase = roundOf(highestBallot(this.#self)) + ROUNDS_AHEAD - nowMs / ROUND_MS
+  }
+
+  /** Names of the members or seats that are missing. */
+  missing(nowMs: number): string[] {
+    return missing(this.#present(nowMs))
+  }
+
+  /** Whether enough logs are there for a restart. */
+  hasQuorum(nowMs: number): boolean {
+    return isRestartQuorum(this.#present(nowMs))
+  }
+
+  /** Names of the absent servers that may still hold locks. This member promises nothing until there are none. */
+  awaited(nowMs: number): string[] {
+    return this.#options.restartDelay.awaited(this.#present(nowMs), nowMs).map(({ name }) => name)
+  }
+
+  /** Defers the restart, because a group is running. @param canDecide  its beacon says that it has a quorum */
+  onGroupFound(nowMs: number, canDecide = true): void {
+    if (this.#self.view.seats === undefined) this.#deferUntilMs = nowMs + FRESH_MS
+    else if (canDecide) this.#deferUntilMs = nowMs + SEATS_DEFER_MS
+  }
+
+  /**
+   * Aborts the restart when a re-formed lineage invites this member. That lineage needs none of the old seats, so
+   * promises do not stop it, and the restart would finish before its next beacon.
+   */
+  onInvite(lineage: string, nowMs: number): void {
+    if (lineage === this.#self.view.lineage) return
+    this.onGroupFound(nowMs)
+    this.#ballot = 0
+  }
+
+  /**
+   * Whether this member must not enter a view with seats, because it has promised a later restart. Its log must not
+   * count in both.
+   */
+  forbids({ seats, era }: AgreedView): boolean {
+    return seats !== undefined && era < highestBallot(this.#self)
+  }
+
+  /** Whether that view is the result of the ballot that this member has promised last. */
+  hasPromised({ era, members }: AgreedView): boolean {
+    return this.#granted?.ballot === era && this.#granted.to === members[0].incarnation
+  }
+
+  onRevive(message: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
+    const sender = announcedLogOf(message, from)
+    if (sender === undefined || sender.incarnation === this.#options.self.incarnation) return
+    if (sender.view.lineage !== this.#self.view.lineage) return
+    const ballot = message.ballot ?? 0
+    const proposed = decodeView(message.proposed)
+    const isPlausible = (each: Ballot) => Number.isInteger(each) && roundOf(each) <= this.#roundBase + nowMs / ROUND_MS
+    if (![ballot, highestBallot(sender), proposed?.era ?? 0].every(isPlausible)) return
+    const isNew = !this.#heard.has(sender.incarnation)
+    if (!this.#heard.add(sender, nowMs)) return
+    // It may complete the majority, and has yet to hear of this member.
+    if (isNew && holdsSeat(this.#self.view, sender)) this.deadlineMs = Math.min(this.deadlineMs, nowMs + ANSWER_MS)
+    const { Step } = tutti.Revive
+    if ((message.step ?? Step.STANDING) !== Step.STANDING) this.#founder.onActive(sender.incarnation)
+    if (this.awaited(nowMs).length > 0) return
+    if (message.step === Step.PREPARE) this.#onPrepare(ballot, sender, from)
+    else if (message.step === Step.ACCEPT) this.#onAccept(ballot, sender, proposed, from)
+    else if (ballot !== this.#ballot) return
+    else if (message.step === Step.PROMISE) this.#promises.set(sender.incarnation, sender)
+    else if (message.step === Step.ACCEPTED) this.#votes.add(sender.incarnation)
+  }
+
+  /** Returns the view that this member founds now, or null. */
+  due(nowMs: number): AgreedView | null {
+    const isDue = nowMs >= this.deadlineMs
+    if (isDue) this.deadlineMs = this.#nextAnnouncementMs(nowMs)
+    else if (this.#ballot === 0) return null
+    const before = this.#step
+    const founded = this.#advance(nowMs)
+    if (founded !== null) return founded
+    if (isDue || this.#step !== before) this.#options.send(null, this.#message(this.#step, this.#ballot, this.#next))
+    return null
+  }
+
+  /** Announcements carry whole views. On a slow link they would crowd out the group that admits this member. */
+  #nextAnnouncementMs(nowMs: number): number {
+    const atMs = nowMs + ANNOUNCE_MS * (0.5 + this.#options.random() / 2 ** 32)
+    // Without seats, this member also defers to a group that has lost its quorum, and needs to hear of the log.
+    return this.#ballot === 0 && this.#self.view.seats !== undefined ? Math.max(atMs, this.#deferUntilMs) : atMs
+  }
+
+  get #step(): tutti.Revive.Step {
+    const { Step } = tutti.Revive
+    return this.#ballot > 0 ? (this.#next === null ? Step.PREPARE : Step.ACCEPT) : Step.STANDING
+  }
+
+  get #self(): AnnouncedLog {
+    const { self, memory, profile } = this.#options
+    const { incarnation } = self
+    const [promised, vote] = [this.#promised, this.#vote]
+    const log = { lives: [...memory.lives], view: memory.last!.view, index: memory.index, promised, vote }
+    return { incarnation, ...log, seat: profile.seat, peer: self, profile }
+  }
+
+  #present(nowMs: number): AnnouncedLog[] {
+    return [this.#self, ...this.#heard.present(nowMs)]
+  }
+
+  #advance(nowMs: number): AgreedView | null {
+    if (this.#ballot > 0) {
+      const founded = this.#tally()
+      if (founded !== null) return founded
+      if (nowMs < this.#ballotUntilMs) return null
+      this.#ballot = 0
+      this.#ballotMs = Math.min(2 * this.#ballotMs, BALLOT_MS_MAX)
+    }
+    const present = this.#present(nowMs)
+    const hasQuorum = isRestartQuorum(present)
+    if (!hasQuorum) {
+      this.#gatheredAtMs = Number.POSITIVE_INFINITY
+      this.#ballotMs = BALLOT_MS_MIN
+    }
+    if (!hasQuorum || nowMs < this.#deferUntilMs || this.awaited(nowMs).length > 0) {
+      this.#founder.reset()
+      return null
+    }
+    if (this.#founder.among(present, nowMs) !== present[0]) return null
+    this.#gatheredAtMs = Math.min(this.#gatheredAtMs, nowMs)
+    const isComplete = this.missing(nowMs).length === 0
+    const gatherMs = newest(present).seats === undefined ? GATHER_MS : SEATS_GATHER_MS
+    if (isComplete || nowMs >= this.#gatheredAtMs + gatherMs) this.#begin(present, nowMs)
+    else if (gatherMs < ANNOUNCE_MS) this.deadlineMs = this.#gatheredAtMs + gatherMs
+    return null
+  }
+
+  #begin(present: readonly AnnouncedLog[], nowMs: number): void {
+    // The disk may hang, and each new ballot would keep the others from passing over this member.
+    if (this.#unstored > 0) return
+    const { view, lives } = this.#self
+    const ownRank = view.members.findIndex(({ incarnation }) => lives.includes(incarnation))
+    const rank = view.seats === undefined ? ownRank : this.#options.random() % RESTART_RANKS
+    // The view comes from the log of another member, whose transfer was interrupted.
+    if (rank < 0) return
+    const round = 1 + roundOf(Math.max(...present.map(highestBallot)))
+    const ballot = ballotOf(round, rank)
+    this.#granted = null
+    this.#ballot = ballot
+    this.#ballotUntilMs = nowMs + this.#ballotMs
+    this.#next = null
+    this.#promises.clear()
+    this.#votes.clear()
+    this.#persistVote(ballot, this.#vote, () => this.#promises.set(this.#self.incarnation, this.#self))
+  }
+
+  /** Counts the answers. Returns the view that this member founds, or null. */
+  #tally(): AgreedView | null {
+    const promised = [...this.#promises.values()]
+    const self = this.#self
+    if (this.#next === null) {
+      if (!this.#promises.has(self.incarnation) || !isRestartQuorum(promised)) return null
+      // A member with more messages has promised. It begins a ballot itself.
+      if (best(promised).incarnation !== self.incarnation) {
+        this.#ballot = 0
+        return null
+      }
+      const next = foundingView(self, promised, this.#ballot, this.#options.random() || 1, this.#options.tokens.base)
+      this.#next = next
+      const ballot = this.#ballot
+      if (self.promised > ballot) this.#ballot = 0
+      else this.#persistVote(ballot, { ballot, value: next }, () => this.#votes.add(self.incarnation))
+      return null
+    }
+    const voted = promised.filter(({ incarnation }) => this.#votes.has(incarnation))
+    if (!this.#votes.has(self.incarnation) || !isRestartQuorum(voted, promised)) return null
+    // This member has promised a higher ballot meanwhile, so another one may be the founder.
+    return self.promised > this.#ballot ? null : this.#next
+  }
+
+  #onPrepare(ballot: Ballot, { incarnation, seat, view }: AnnouncedLog, from: Endpoint): void {
+    const self = this.#self
+    // A release without seats would count the wrong quorum.
+    const isMisread = seat === undefined && compareViews(view, self.view) <= 0
+    if (self.view.seats !== undefined && isMisread) return
+    const granted = this.#granted
+    const isRepeated = granted !== null && granted.ballot === ballot && granted.to === incarnation
+    if (ballot <= highestBallot(self) && !isRepeated) return
+    this.#granted = { ballot, to: incarnation }
+    this.#ballot = 0
+    this.#storeAndAnswer(from, tutti.Revive.Step.PROMISE, ballot, this.#vote)
+  }
+
+  #onAccept(ballot: Ballot, { incarnation }: AnnouncedLog, next: AgreedView | undefined, from: Endpoint): void {
+    const granted = this.#granted
+    if (next === undefined || granted?.ballot !== ballot || granted.to !== incarnation) return
+    this.#storeAndAnswer(from, tutti.Revive.Step.ACCEPTED, ballot, { ballot, value: next })
+  }
+
+  /** Answers once the promise or the vote is on disk. A slow disk would fall behind if each repetition were stored. */
+  #storeAndAnswer(to: Endpoint, step: tutti.Revive.Step, ballot: Ballot, vote: Vote<AgreedView> | null): void {
+    if (this.#lastAnswer?.ballot === ballot && this.#lastAnswer.step === step) {
+      if (this.#lastAnswer.isStored) this.#answer(to, step, ballot)
+      return
+    }
+    const answer = { ballot, step, isStored: false }
+    this.#lastAnswer = answer
+    this.#persistVote(ballot, vote, () => {
+      answer.isStored = true
+      this.#answer(to, step, ballot)
+    })
+  }
+
+  #answer(to: Endpoint, step: tutti.Revive.Step, ballot: Ballot): void {
+    const { revive } = this.#message(step, ballot, null)
+    this.#options.send(to, {
+      revive: this.#options.hasPeers ? { ...revive, address: to.address, port: to.port } : revive,
+    })
+  }
+
+  #persistVote(ballot: Ballot, vote: Vote<AgreedView> | null, act: () => void): void {
+    this.#promised = ballot
+    this.#vote = vote
+    this.#unstored++
+    this.#options.persistVote(ballot, vote, () => {
+      this.#unstored--
+      act()
+    })
+  }
+
+  #message(step: tutti.Revive.Step, ballot: Ballot, next: AgreedView | null): { revive: tutti.Revive.$Properties } {
+    const { incarnation, lives, view, index, promised, vote } = this.#self
+    return {
+      revive: {
+        step,
+        ballot,
+        incarnation: fromHex(incarnation),
+        lives: lives.map(fromHex),
+        view: encodeView(view),
+        index,
+        promised,
+        voted: vote?.ballot ?? 0,
+        next: vote === null ? undefined : encodeView(vote.value),
+        proposed: next === null ? undefined : encodeView(next),
+        member: identityOf(this.#options.self),
+        profile: encodeProfile(this.#options.profile),
+      },
+    }
+  }
+}

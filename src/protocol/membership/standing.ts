@@ -1,0 +1,55 @@
+import type { MemberReport, ReportedSeat, Standing } from '../../base/types.js'
+import { allSeats } from '../../wire/seats.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import type { MembershipOptions } from './effects.js'
+import type { ViewWatch } from './view-watch.js'
+
+/**
+ * What an operator must know of a member to choose the one that re-forms the group.
+ * @param lineage  the last one that it was in
+ */
+export function standingOf(options: MembershipOptions, watch: ViewWatch | null, lineage: string | null): Standing {
+  const isProvisional = watch !== null && isUnused(watch.view, watch.streams.index)
+  // A provisional lineage can still have state, which an excluded member has brought along.
+  const isBlank = isProvisional && !options.hasChanges()
+  return {
+    hasQuorum: watch?.hasQuorum === true && !isProvisional,
+    isWitness: options.profile.role === 'witness',
+    history: isBlank || options.profile.role === 'non-voter' ? null : historyOf(options, watch, lineage),
+  }
+}
+
+function historyOf(
+  { self, memory, decisions }: MembershipOptions,
+  watch: ViewWatch | null,
+  lineage: string | null,
+): Standing['history'] {
+  if (memory !== undefined) {
+    const { view, index } = memory.reformBase
+    if (view === undefined || isUnused(view, index)) return null
+    return { lineage: view.lineage, era: view.era, view: view.id, index, isLogged: true }
+  }
+  if (lineage === null || !decisions.wasEnrolled) return null
+  // The state of a member that rejoins is older than that of any view.
+  const isCurrent = watch?.view.expect === 0 && self.state !== 'awaited'
+  const [view, index] = isCurrent ? [watch.view.id, watch.streams.index] : [0, 0]
+  return { lineage, era: 0, view, index, isLogged: false }
+}
+
+/** The lineage is provisional, so no application has relied on it. */
+const isUnused = ({ expect, logged }: AgreedView, index: number): boolean => expect > 0 && !(logged && index > 0)
+
+/** The seats of this member's view, or of the last view in its log. */
+export function reportedSeats(
+  { memory, profile }: MembershipOptions,
+  watch: ViewWatch | null,
+): Pick<MemberReport, 'seat' | 'seats'> {
+  const view = watch?.view ?? memory?.last?.view
+  if (view?.seats === undefined) return {}
+  const seats = allSeats(view).map(({ id, name }): ReportedSeat => {
+    const holder = watch?.view.members.find(({ seat }, rank) => seat === id && !watch.detector.suspects.has(rank))
+    const member = holder === undefined ? 'absent' : holder.voter ? 'voting' : 'receiving'
+    return { id, name, member, isFormer: !view.seats!.some(seat => seat.id === id) }
+  })
+  return profile.seat === undefined ? { seats } : { seats, seat: profile.seat }
+}

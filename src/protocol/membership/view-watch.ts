@@ -1,0 +1,649 @@
+import type { Endpoint } from '../../base/types.js'
+import { randomId } from '../../wire/bytes.js'
+import type { ControlBody } from '../../wire/control-codec.js'
+import { isSame } from '../../wire/endpoints.js'
+import { hasFeature, LINK_CHECKS, MOVES, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
+import type { tutti } from '../../wire/generated/control.js'
+import { FAILURE_TIMEOUT_MS_MIN } from '../../wire/limits.js'
+import { decodeProfile, encodeProfile, type Profile } from '../../wire/profile.js'
+import { absentSeats, allSeats } from '../../wire/seats.js'
+import { LEASE_MS } from '../../wire/timing.js'
+import { type AgreedView, isEncoded, type Peer, type ViewDecision } from '../../wire/view-codec.js'
+import { type Electorate, electorateOfVoters } from '../paxos/quorum.js'
+import { AgreementFrames } from './agreement/agreement-frames.js'
+import { REPEAT_MS } from './agreement/decision-log.js'
+import { isResized } from './agreement/negotiation.js'
+import { type Joiners, type Merge, RequestedChanges } from './agreement/requested-changes.js'
+import { RollCall } from './agreement/roll-call.js'
+import { ViewAgreement } from './agreement/view-agreement.js'
+import type { ClosableStreams, MembershipEffects, MembershipOptions } from './effects.js'
+import { DiskReports } from './failure/disk-reports.js'
+import { FailureDetector, NEVER } from './failure/failure-detector.js'
+import { REPORT_MS_MAX, SuspicionReports } from './failure/suspicion-reports.js'
+import { BorrowedLease } from './leases/borrowed-lease.js'
+import { type FormerLeases, Leadership } from './leases/leadership.js'
+import { Pledges } from './leases/pledges.js'
+import { QuorumLoss } from './quorum/quorum-loss.js'
+import { electorateOf, votersOf } from './quorum/voters.js'
+import { ResendTimer } from './resend-timer.js'
+
+const WISH_MS_MIN = 30
+const WISH_MS_MAX = 400
+/** Longest interval at which a member announces features or a packet size that its view lacks. */
+const ANNOUNCE_MS_MAX = 1_000
+/**
+ * One of two voters must be silent for this many times the timeout before the other suspects it. The senior can
+ * continue alone, so the junior needs time to find out that the senior is dead (survivor.ts).
+ */
+const PAIR_TIMEOUT_FACTOR = 2.5
+/** How long exclusions are suspended after a lost quorum returns, so that the remaining members can be heard too. */
+const GRACE_MS = REPORT_MS_MAX + 50
+
+export interface ViewWatchOptions extends MembershipOptions {
+  readonly view: AgreedView
+  readonly rank: number
+  readonly streams: ClosableStreams
+  readonly joiners: Joiners
+  /** When this member promised or accepted its invitation. No member can have installed the view earlier. */
+  readonly agreedAtMs: number
+  readonly formerLeases: FormerLeases
+}
+
+export interface WatchEffects extends Pick<MembershipEffects, 'persistVote'> {
+  /** Sends a frame of this view to one member, or to all (null). */
+  send(to: number | null, body: ControlBody): void
+  /** Probes a member. Its answer contains `nonce`. */
+  probe(rank: number, nonce: number): void
+  decided(decision: ViewDecision, nowMs: number): void
+}
+
+/**
+ * Watches one view: it collects suspicions and requests to join or leave, and begins a view change when it is this
+ * member's turn. The coordinator is the most senior voter that is not to be excluded.
+ */
+export class ViewWatch {
+  readonly view: AgreedView
+  readonly rank: number
+  readonly streams: ClosableStreams
+  readonly detector: FailureDetector
+  readonly leadership: Leadership
+  readonly quorumLoss: QuorumLoss
+  readonly isFollower: boolean
+  /** Only a follower has one. */
+  readonly #borrowed: BorrowedLease | undefined
+  /** By rank: the stamps of the followers that have asked for a lease in this turn. */
+  readonly #renewals = new Map<number, number>()
+  readonly #pledges: Pledges
+  #decisionAskedAtMs = Number.NEGATIVE_INFINITY
+  readonly #suspicions: SuspicionReports
+  readonly #disks: DiskReports
+  readonly #agreement: ViewAgreement
+  readonly #frames: AgreementFrames
+  readonly #options: ViewWatchOptions
+  readonly #effects: WatchEffects
+  readonly #voters: readonly number[]
+  readonly #electorate: Electorate
+  /** When this member first promised or voted on the next view, or NEVER. */
+  closingFromMs = NEVER
+  readonly #changes: RequestedChanges
+  readonly #rollCall: RollCall
+  /** When this member begins a ballot, unless something changes first. */
+  #beginAtMs = Number.POSITIVE_INFINITY
+  /** Exclusions are suspended until this time, because the quorum has just returned. */
+  #graceUntilMs = 0
+  readonly #wishes: ResendTimer
+  readonly #profile: Profile
+  readonly #announcements: ResendTimer
+  #isLeaving = false
+  /** By when the ballot must begin, if this member is leaving. */
+  #leaveByMs = 0
+  #isWaking = false
+  /** This member cannot vote: it waits for the application's state, or keeps no log in a group with logs. */
+  #lacksState: boolean
+
+  constructor(options: ViewWatchOptions, effects: WatchEffects, nowMs: number) {
+    const { view, rank, streams, joiners, counters, profile, agreedAtMs, formerLeases, self } = options
+    const voters = votersOf(view)
+    this.view = view
+    this.rank = rank
+    this.streams = streams
+    this.#voters = voters
+    const electorate = electorateOf(view)
+    this.#electorate = electorate
+    this.#effects = effects
+    const silenceMs =
+      view.failureTimeoutMs * (voters.length === 2 && view.seats === undefined ? PAIR_TIMEOUT_FACTOR : 1)
+    this.detector = new FailureDetector(rank, streams.topology, streams.contacts, nowMs, silenceMs, (other, fromMs) =>
+      options.patienceMs(view.members[other].incarnation, fromMs),
+    )
+    const reachedAtMs = (other: number) => Math.max(streams.contacts.echoedAtMs[other], agreedAtMs)
+    const voterContacts = { self: rank, voters, detector: this.detector, silenceMs, reachedAtMs }
+    const state = {
+      hasQuorum: () => this.#suspicions.hearsQuorum,
+      isLeaving: () => this.#isLeaving,
+      proposers: () => this.#agreement.proposers,
+    }
+    this.quorumLoss = new QuorumLoss({ ...voterContacts, ...state, view, streams, role: profile.role }, nowMs)
+    this.#options = options
+    this.isFollower = streams.topology.isFollower(rank)
+    // As for a voter, agreeing to the view begins a lease, unless that needs the echoes of `quorumMin` voters.
+    const leasedUntilMs = Math.max(formerLeases.ownMs, view.quorumMin === 1 ? agreedAtMs + LEASE_MS : NEVER)
+    this.#borrowed = this.isFollower ? new BorrowedLease(rank, voters, leasedUntilMs) : undefined
+    this.leadership = new Leadership(
+      view,
+      { ...voterContacts, electorate, echoedAtMs: streams.contacts.echoedAtMs, borrowed: this.#borrowed },
+      formerLeases,
+      nowMs,
+    )
+    this.#pledges = new Pledges(
+      view,
+      rank,
+      // Persisting an empty vote flushes the view's record, which precedes it in the log.
+      { storeView: act => effects.persistVote(0, null, act), send: to => effects.send(to, { pledge: {} }) },
+      nowMs,
+    )
+    this.#disks = new DiskReports(view, electorate, rank, options.disk)
+    this.#suspicions = new SuspicionReports(rank, electorate, this.detector, streams, this.#disks, body =>
+      this.#sendToCore(body),
+    )
+    this.#changes = new RequestedChanges(view, joiners, options, nowMs)
+    const others = [...view.members.keys()].filter(other => other !== rank)
+    this.#rollCall = new RollCall(others, this.detector, other => effects.probe(other, other))
+    this.#profile = profile
+    this.#changes.onProfile(rank, profile, nowMs)
+    if (!this.isFollower) this.#changes.reviewVotes(nowMs)
+    const announceAtMs = this.#isProfileInView ? Number.POSITIVE_INFINITY : nowMs
+    this.#announcements = new ResendTimer(announceAtMs, WISH_MS_MIN, ANNOUNCE_MS_MAX)
+    this.#agreement = new ViewAgreement(view, rank, streams, counters, {
+      profile: () => this.#encodedProfile,
+      send: (to, body) => effects.send(to, body),
+      overdue: (other, nowMs) => this.detector.watch(other, nowMs),
+      plan: (staying, cut, nowMs) => this.#plan(staying, cut, nowMs),
+      decided: (decision, nowMs) => effects.decided(decision, nowMs),
+      persistVote: (promised, vote, act) => effects.persistVote(promised, vote, act),
+    })
+    this.#frames = new AgreementFrames(this.#agreement, view, rank, streams, nowMs, (suspects, proposer, nowMs) =>
+      this.#suspicions.areShared(suspects, proposer, nowMs),
+    )
+    const isAwaited = self.state === 'awaited' && view.members[rank].state === 'awaited'
+    this.#lacksState = isAwaited || (view.logged && !self.hasLog)
+    const wishAtMs = this.#isReady ? nowMs : Number.POSITIVE_INFINITY
+    this.#wishes = new ResendTimer(wishAtMs, WISH_MS_MIN, WISH_MS_MAX)
+  }
+
+  get deadlineMs(): number {
+    return Math.min(
+      this.#suspicions.deadlineMs,
+      this.#agreement.deadlineMs,
+      this.#wishes.atMs,
+      this.#announcements.atMs,
+      this.#beginAtMs,
+      this.#pledges.deadlineMs,
+      this.#borrowed?.deadlineMs ?? Number.POSITIVE_INFINITY,
+    )
+  }
+
+  /** Whether this member should request a view that gives it a vote, or records that it holds the state. */
+  get #isReady(): boolean {
+    const { voter, state } = this.view.members[this.rank]
+    const wantsVote = this.#profile.role !== 'non-voter' && !this.isFollower && this.view.seats === undefined
+    return !this.#lacksState && !voter && (wantsVote || state === 'awaited')
+  }
+
+  get #isProfileInView(): boolean {
+    return hasFeature(this.view, this.#profile.features) && !isResized(this.view.members[this.rank], this.#profile)
+  }
+
+  get #encodedProfile(): tutti.Profile.$Properties {
+    const meta = hasFeature(this.view, PRESENCE) ? undefined : this.#profile.meta
+    // A seat change may complete before the request to leave arrives, and must not give the leaver its seat back.
+    const isLeaving = (this.#isLeaving && this.view.formerSeats !== undefined) || undefined
+    return encodeProfile({ ...this.#profile, meta, isLeaving })
+  }
+
+  /**
+   * The shortest failure timeout that the others may apply to this member. Once it has promised, they may be in the
+   * next view, whose timeout is only known to be at least this member's own option.
+   */
+  get failureTimeoutMsMin(): number {
+    const { failureTimeoutMs } = this.view
+    if (!this.#agreement.isClosing) return failureTimeoutMs
+    return Math.min(failureTimeoutMs, this.#profile.failureTimeoutMs ?? FAILURE_TIMEOUT_MS_MIN)
+  }
+
+  /** Until when the pledges of the other servers let this member keep its locks, also in later views. */
+  pledgedUntilMs(nowMs: number): number {
+    if (!this.#pledges.areComplete || this.#agreement.vote !== undefined) return Number.NEGATIVE_INFINITY
+    return this.#pledges.keptUntilMs(this.leadership.leaseEndMs(nowMs), nowMs)
+  }
+
+  /** The members that this one hears, and that hear a quorum themselves, are a quorum of the voters. */
+  get hasQuorum(): boolean {
+    return this.#suspicions.hasQuorum
+  }
+
+  /** The members to which this one has a broken link while its other links work. Empty without LINK_CHECKS. */
+  unreached(nowMs: number): Peer[] {
+    const { members } = this.view
+    const ranks = hasFeature(this.view, LINK_CHECKS) ? this.#suspicions.brokenLinks(nowMs) : []
+    return ranks.length < members.length - 1 ? ranks.map(rank => members[rank]) : []
+  }
+
+  /** Whether a quorum has been heard from since the last pause of this process. */
+  get hasFreshQuorum(): boolean {
+    return (
+      this.hasQuorum &&
+      this.#electorate.isQuorum(rank => !this.detector.suspects.has(rank) && this.detector.isHeardSincePause(rank))
+    )
+  }
+
+  /**
+   * The leases that may outlast this view. Only a leaver gives its lease up. A refused port proves nothing, because a
+   * firewall can answer for a process that is alive.
+   */
+  leasesAfter({ next, gone, graceful = [] }: ViewDecision, nowMs: number): FormerLeases {
+    const leavers = hasFeature(next!, PRESENCE) ? graceful : gone
+    const { members } = this.view
+    const staying = new Set(next?.members.map(({ incarnation }) => incarnation))
+    const remaining = [...members.keys()].filter(
+      rank => !leavers.includes(rank) && !staying.has(members[rank].incarnation),
+    )
+    return this.leadership.next(next!, remaining, nowMs)
+  }
+
+  #plan(staying: readonly number[], cut: readonly number[], nowMs: number): ViewDecision {
+    const { joiners, random } = this.#options
+    const areSurvivors = this.#agreement.isProposingToSurvivors
+    // Survivors begin a new lineage, which merges with this one if a firewall has refused the ports. Invited joiners do
+    // not know it.
+    if (areSurvivors) joiners.take(nowMs)
+    // An older release cannot take its direct streams into another lineage. The others are then excluded, and rejoin.
+    const entering = areSurvivors && !hasFeature(this.view, WEIGHT) ? [this.rank] : staying
+    const { next: planned, ...rest } = this.#changes.plan(entering, cut, this.streams.index, nowMs)
+    const next = planned && this.#withNewEndpoints(planned)
+    const renamed = areSurvivors && next !== null ? { ...next, lineage: randomId(random) } : next
+    const tenureMs = next === null ? undefined : this.leadership.tenureMsFor(next, nowMs)
+    return { ...rest, next: renamed, tenureMs }
+  }
+
+  #withNewEndpoints(next: AgreedView): AgreedView {
+    const moved = new Map<string, Endpoint>()
+    for (const [rank, endpoint] of this.streams.contacts.endpoints.entries()) {
+      const member = this.view.members[rank]
+      if (!isSame(endpoint, member.endpoint)) moved.set(member.incarnation, endpoint)
+    }
+    if (moved.size === 0) return next
+    return {
+      ...next,
+      members: next.members.map(peer => ({ ...peer, endpoint: moved.get(peer.incarnation) ?? peer.endpoint })),
+    }
+  }
+
+  /**
+   * Whether this process has paused for long enough to be excluded, and has not heard from a quorum since. Its position
+   * in total order may then be stale.
+   */
+  get isWaking(): boolean {
+    if (this.#isWaking && this.hasFreshQuorum) this.#isWaking = false
+    return this.#isWaking
+  }
+
+  /** A quorum has sent packets in this view, so the view before is over. */
+  get isSettled(): boolean {
+    const isInstalled = (rank: number): boolean => this.#isInstalledBy(rank)
+    return this.#electorate.isQuorum(isInstalled) || this.#electorate.acceptors.every(isInstalled)
+  }
+
+  /** Every member of the core that is not suspected has sent packets in this view. */
+  get isInstalledByCore(): boolean {
+    const core = this.view.members.slice(0, this.streams.topology.coreSize)
+    return core.every((_, rank) => this.#isInstalledBy(rank) || this.detector.suspects.has(rank))
+  }
+
+  /**
+   * Whether to accept a decision from an endpoint that no member of this view has. A joiner may be the only one left
+   * that knows the decision (C4), but anybody could forge it. So this member must have voted for it, or have promised a
+   * ballot whose quorum is gone.
+   */
+  acceptsFromOutsider(decide: tutti.Decide.$Properties | null | undefined): boolean {
+    if (!decide?.value?.next) return false
+    const { vote, isClosing } = this.#agreement
+    return (isClosing && !this.hasQuorum) || (vote !== undefined && isEncoded(vote, decide.value))
+  }
+
+  isCoordinator(nowMs: number): boolean {
+    return this.coordinator(nowMs) === this.rank
+  }
+
+  /** Names of the members for which a view change, or a quorum, waits. */
+  waiting(nowMs: number): string[] {
+    const { members, seats } = this.view
+    if (seats !== undefined && !this.hasQuorum) {
+      const present = members.filter((_, rank) => !this.#suspicions.isMissing(rank, nowMs))
+      return absentSeats(allSeats(this.view), present).map(({ name }) => name)
+    }
+    // A ballot waits for their votes, whoever has proposed it.
+    const failed = this.#agreement.isClosing ? this.awaitedDisks(nowMs) : []
+    if (failed.length > 0) return failed
+    const unanswered = this.#agreement.isClosing
+      ? this.#agreement.waiting(this.#suspicions.excludable(nowMs))
+      : this.#rollCall.missing
+    const ranks = this.hasQuorum ? unanswered : this.#voters.filter(rank => this.#suspicions.isMissing(rank, nowMs))
+    return ranks.map(rank => members[rank].name)
+  }
+
+  /**
+   * Names of the members that stay although their disks have failed. Without a quorum, the group waits for the missing
+   * ones first.
+   */
+  awaitedDisks(nowMs: number): string[] {
+    const ranks = this.hasQuorum ? this.#disks.awaited(this.detector.suspects, nowMs) : []
+    return ranks.map(rank => this.view.members[rank].name)
+  }
+
+  /**
+   * Whether this member gives up its view without a decision, because its disk has failed and the others cannot exclude
+   * it. There are two cases:
+   * - Members of 0.1 ignore the request for exclusion.
+   * - A server has restarted, and admitting it needs a vote that this member cannot store. Without this member, the
+   *   others lose their quorum, and restart from their logs together with that server.
+   */
+  mustDropOut(nowMs: number): boolean {
+    if (!hasFeature(this.view, SHARED_STATE)) return this.#disks.requestsExclusion(this.detector.suspects, nowMs)
+    return this.#disks.isHung && this.quorumLoss.hasLogReturned(nowMs) && this.awaitedDisks(nowMs).length > 0
+  }
+
+  /** Whether this member has recently asked to be excluded because its disk has failed. */
+  hasRequestedExclusion(nowMs: number): boolean {
+    return nowMs < this.#suspicions.exclusionRequestedUntilMs || this.mustDropOut(nowMs)
+  }
+
+  /** Probes a member. Its answer contains `nonce`. */
+  probe(rank: number, nonce: number): void {
+    this.#effects.probe(rank, nonce)
+  }
+
+  /** Requests to leave, starting at `atMs`. @param byMs  by when the ballot must begin */
+  leave(atMs: number, byMs: number): void {
+    this.#leaveByMs = byMs
+    this.#isLeaving = true
+    if (this.view.members.length > 1) this.#wishes.atMs = atMs
+  }
+
+  /** Excludes a member at an operator's request. Returns false if no quorum would be left. */
+  exclude(rank: number): boolean {
+    const isPossible = this.#electorate.isQuorum(other => other !== rank && !this.detector.suspects.has(other))
+    if (isPossible) this.#suspicions.remove(rank)
+    return isPossible
+  }
+
+  /** Removes an absent seat at an operator's request. */
+  giveUpSeat(id: string, nowMs: number): void {
+    this.#changes.giveUpSeat(id)
+    this.reviewVotes(nowMs)
+  }
+
+  /** This member has received the application's state. */
+  onStateReceived(nowMs: number): void {
+    if (!this.#lacksState) return
+    this.#lacksState = false
+    this.#wishes.atMs = nowMs
+  }
+
+  /** Requests a view in which others send the log to this member's joiners. */
+  handOverJoiners(nowMs: number): void {
+    if (this.isCoordinator(nowMs)) this.#onWish(this.rank, { profile: this.#encodedProfile }, nowMs)
+    else this.#announce(nowMs)
+  }
+
+  /** Called when this member's packet size has changed. */
+  onResized(nowMs: number): void {
+    this.#changes.onProfile(this.rank, this.#profile, nowMs)
+    if (this.#isProfileInView) this.#announcements.stop()
+    else this.#announcements.restart(nowMs)
+  }
+
+  /** Re-evaluates who should vote. Called when the answers of `mayVote` may have changed. */
+  reviewVotes(nowMs: number): void {
+    if (this.isFollower) return
+    this.#changes.reviewVotes(nowMs)
+    this.#scheduleBallot(nowMs)
+  }
+
+  /** A joiner may enter the next view. */
+  onJoinerReady(nowMs: number): void {
+    this.#changes.onJoinerReady(nowMs)
+    this.#scheduleBallot(nowMs)
+  }
+
+  /** Ends this lineage in favour of another one, if this member is the coordinator. */
+  giveWay(merge: Merge, nowMs: number): void {
+    this.#changes.giveWay(merge, nowMs)
+    this.#scheduleBallot(nowMs)
+  }
+
+  /** The lineage is about to end in favour of another one, as far as this member knows. */
+  isGivingWay(nowMs: number): boolean {
+    return this.#changes.isGivingWay(nowMs) || this.#agreement.vote?.next === null
+  }
+
+  onPause(nowMs: number, pauseMs: number): void {
+    if (pauseMs >= this.view.failureTimeoutMs) this.#isWaking = true
+    this.detector.onPause(nowMs)
+    this.#agreement.onPause(nowMs)
+  }
+
+  /** Called when a host reports that no process listens at an endpoint. */
+  onPortClosed(closed: Endpoint, nowMs: number): void {
+    for (const [rank, endpoint] of this.streams.contacts.endpoints.entries()) {
+      if (isSame(endpoint, closed)) this.detector.onPortClosed(rank, nowMs)
+    }
+  }
+
+  /**
+   * Called when an incarnation says that it has moved. That counts once its old endpoint is silent, so that a late or
+   * forged packet cannot divert a member that is still there. Returns false if it is not another member.
+   */
+  onPeerMoved(incarnation: string, { address, port }: Endpoint, nowMs: number): boolean {
+    const rank = this.view.members.findIndex(member => member.incarnation === incarnation)
+    if (rank < 0 || rank === this.rank || !hasFeature(this.view, MOVES)) return false
+    if (isSame(this.streams.contacts.endpoints[rank], { address, port })) return true
+    this.detector.verify(rank, nowMs)
+    if (this.detector.isUnresponsive(rank, nowMs)) this.relocate(rank, { address, port }, nowMs)
+    return true
+  }
+
+  /** Uses another endpoint for a member from now on, and requests a view that has it. */
+  relocate(rank: number, endpoint: Endpoint, nowMs: number): void {
+    this.streams.relocate(rank, endpoint)
+    this.detector.onProbeAnswered(rank, nowMs)
+    this.#changes.onRelocated(nowMs)
+    this.#scheduleBallot(nowMs)
+  }
+
+  /** The host was suspended for an unknown time. */
+  onResumed(nowMs: number): void {
+    this.onPause(nowMs, Number.POSITIVE_INFINITY)
+    this.detector.resumedAtMs = nowMs
+  }
+
+  due(nowMs: number): void {
+    this.#suspicions.due(nowMs, rank => this.#effects.probe(rank, rank))
+    if (nowMs >= this.#wishes.atMs) this.#sendWish(nowMs)
+    if (this.#announcements.due(nowMs)) this.#announce(nowMs)
+    if (this.hasQuorum) this.quorumLoss.quorumAtMs = nowMs
+    else this.#graceUntilMs = nowMs + GRACE_MS
+    if (this.quorumLoss.mayContinueWithCertainty(nowMs)) this.#agreeAmongSurvivors(nowMs)
+    else this.#agree(nowMs)
+    this.#noteClosing(nowMs)
+    this.#pledges.due(nowMs)
+    const lender = this.#borrowed?.due(nowMs, this.detector.suspects)
+    if (lender !== undefined) this.#effects.send(lender, { renew: { stamp: nowMs } })
+    if (this.#renewals.size > 0) this.#lend(nowMs)
+  }
+
+  /** Whether the view is in its steady state: nobody is suspected, and no view change has begun. */
+  get isSteady(): boolean {
+    return !this.#isWaking && !this.#agreement.isClosing && this.#suspicions.isSteady
+  }
+
+  /** Probes silent members in the steady state. Returns false if the caller must also call `due`. */
+  probeSilent(nowMs: number): boolean {
+    if (!this.isSteady || this.#rollCall.missing.length > 0) return false
+    this.#suspicions.due(nowMs, rank => this.#effects.probe(rank, rank))
+    if (!this.#suspicions.isSteady) return false
+    this.quorumLoss.quorumAtMs = nowMs
+    return true
+  }
+
+  #agree(nowMs: number): void {
+    if (this.#agreement.isProposingToSurvivors) this.#agreement.withdraw(nowMs)
+    const excluded = this.#suspicions.excludable(nowMs)
+    this.#beginAtMs = this.#beginsAtMs(nowMs, excluded)
+    if (nowMs >= this.#beginAtMs) {
+      this.#beginAtMs = Number.POSITIVE_INFINITY
+      this.#agreement.begin(nowMs)
+    }
+    this.#agreement.due(nowMs, excluded, nowMs >= this.#graceUntilMs)
+  }
+
+  /** Runs a ballot among the survivors. They all report a lost quorum, which here is no reason to exclude them. */
+  #agreeAmongSurvivors(nowMs: number): void {
+    const { suspects } = this.detector
+    const survivors = this.#voters.filter(rank => !suspects.has(rank))
+    this.#beginAtMs = Number.POSITIVE_INFINITY
+    if (!this.#agreement.isProposingTo(survivors)) this.#agreement.begin(nowMs, electorateOfVoters(survivors))
+    this.#agreement.due(nowMs, suspects, true)
+  }
+
+  /** Queues a request for a lease. Returns false unless it goes from a follower to a voter. */
+  #onRenew(rank: number, stamp: number): boolean {
+    const isValid = this.streams.topology.isFollower(rank) && this.view.members[this.rank].voter
+    if (isValid) this.#renewals.set(rank, stamp)
+    return isValid
+  }
+
+  /**
+   * Grants the requested leases at the end of the turn, when any pause of this host has been detected. A member that
+   * has promised a ballot grants none.
+   */
+  #lend(nowMs: number): void {
+    const mayLend = !this.#agreement.isClosing && this.hasQuorum && !this.isWaking
+    const ms = mayLend ? this.leadership.lendableMs(nowMs) : 0
+    if (ms > 0) for (const [rank, stamp] of this.#renewals) this.#effects.send(rank, { lease: { stamp, ms } })
+    this.#renewals.clear()
+  }
+
+  /**
+   * Called for a frame of an unknown view, which suggests that this member has missed the decision. Any frame of the
+   * old view prompts a resend, but followers send few, so they ask explicitly.
+   */
+  onLaterView(nowMs: number): void {
+    if (!this.isFollower || !this.#agreement.isClosing || nowMs < this.#decisionAskedAtMs + REPEAT_MS) return
+    this.#decisionAskedAtMs = nowMs
+    this.#effects.send(this.#agreement.proposer, { renew: { stamp: nowMs } })
+  }
+
+  /** The core multicasts. A follower sends to each member of the core, which spares the other followers. */
+  #sendToCore(body: ControlBody): void {
+    if (!this.isFollower) return this.#effects.send(null, body)
+    for (let rank = 0; rank < this.streams.topology.coreSize; rank++) this.#effects.send(rank, body)
+  }
+
+  #noteClosing(nowMs: number): void {
+    if (this.#agreement.isClosing && this.closingFromMs === NEVER) this.closingFromMs = nowMs
+  }
+
+  /** Handles a control frame of this view. Returns false if it is malformed. */
+  onControl(rank: number, body: tutti.Control, nowMs: number): boolean {
+    if (body.suspect) this.#onSuspect(rank, body.suspect, nowMs)
+    else if (body.accused) return this.#suspicions.onAccusedBy(body.accused.by ?? 0, rank, nowMs)
+    else if (body.wish) this.#onWish(rank, body.wish, nowMs)
+    else if (body.pledge) return this.#pledges.onPledge(rank)
+    else if (body.renew) return this.#onRenew(rank, body.renew.stamp ?? 0)
+    else if (body.lease) return this.#voters.includes(rank) && (this.#borrowed?.onGranted(body.lease, nowMs) ?? false)
+    else {
+      const isValid = this.#frames.receive(rank, body, nowMs)
+      if (isValid && body.promise) this.#changes.onProfile(rank, decodeProfile(body.promise.profile), nowMs)
+      this.#noteClosing(nowMs)
+      return isValid
+    }
+    return true
+  }
+
+  #onSuspect(reporter: number, report: tutti.Suspect.$Properties, nowMs: number): void {
+    this.#suspicions.onReport(reporter, report, nowMs)
+    if (!hasFeature(this.view, LINK_CHECKS)) return
+    for (const rank of this.#suspicions.unawareOf(reporter, nowMs))
+      this.#effects.send(rank, { accused: { by: reporter } })
+  }
+
+  #isInstalledBy(rank: number): boolean {
+    return rank === this.rank || this.streams.contacts.receivedAtMs[rank] !== NEVER
+  }
+
+  coordinator(nowMs: number, excluded = this.#suspicions.excludable(nowMs)): number | undefined {
+    return this.#voters.find(rank => !excluded.has(rank))
+  }
+
+  /** Schedules a ballot for the changes requested so far. */
+  #scheduleBallot(nowMs: number): void {
+    this.#beginAtMs = Math.min(this.#beginAtMs, this.#changes.dueAtMs(nowMs))
+  }
+
+  /** When this member should begin a ballot, or Infinity. */
+  #beginsAtMs(nowMs: number, excluded: ReadonlySet<number>): number {
+    const { chosen, isProposing } = this.#agreement
+    if (chosen !== null || isProposing || !this.hasQuorum) return Number.POSITIVE_INFINITY
+    if (!this.view.members[this.rank].voter) return Number.POSITIVE_INFINITY
+    // Such a ballot cannot succeed, but all members would stop sending.
+    if (!this.#electorate.isQuorum(rank => !excluded.has(rank))) return Number.POSITIVE_INFINITY
+    return Math.max(this.#graceUntilMs, this.#turnAtMs(nowMs, excluded))
+  }
+
+  /** When it is this member's turn to begin a ballot. */
+  #turnAtMs(nowMs: number, excluded: ReadonlySet<number>): number {
+    const agreement = this.#agreement
+    const isCoordinator = this.coordinator(nowMs, excluded) === this.rank
+    // All members wait for the end of a ballot that has begun. If its proposer has failed, the next coordinator begins
+    // another one.
+    if (agreement.isClosing) {
+      return isCoordinator && agreement.awaitsExcluded(excluded) ? nowMs : agreement.takeoverAtMs
+    }
+    if (!isCoordinator) return Number.POSITIVE_INFINITY
+    if (excluded.size > 0) return nowMs
+    const dueAtMs = this.#changes.dueAtMs(nowMs)
+    const { latestMs } = this.#changes
+    if (nowMs < dueAtMs || nowMs >= latestMs || this.#rollCall.due(nowMs)) return dueAtMs
+    return Math.min(this.#rollCall.deadlineMs, latestMs)
+  }
+
+  /** Requests to leave, or to become a voter. */
+  #sendWish(nowMs: number): void {
+    const mayWait = this.#isLeaving && this.view.confirm !== undefined
+    const patienceMs = mayWait ? Math.max(0, Math.floor(this.#leaveByMs - nowMs)) : undefined
+    const wish = { leave: this.#isLeaving, ready: this.#isReady, patienceMs }
+    const coordinator = this.coordinator(nowMs)
+    const isRepeated = this.#wishes.intervalMs > WISH_MS_MIN
+    if (coordinator === this.rank) this.#onWish(this.rank, wish, nowMs)
+    // A repeated request goes to the whole core: the coordinator may have left with a decision that this member has not
+    // received.
+    else if (coordinator !== undefined && isRepeated) this.#sendToCore({ wish })
+    else if (coordinator !== undefined) this.#effects.send(coordinator, { wish })
+    this.#wishes.due(nowMs)
+  }
+
+  #announce(nowMs: number): void {
+    const coordinator = this.coordinator(nowMs)
+    if (coordinator === undefined || coordinator === this.rank) return
+    this.#effects.send(coordinator, { wish: { profile: this.#encodedProfile } })
+  }
+
+  #onWish(rank: number, { leave, ready, profile, patienceMs }: tutti.Wish.$Properties, nowMs: number): void {
+    if (profile) this.#changes.onProfile(rank, decodeProfile(profile), nowMs)
+    if (profile?.damaged) this.#changes.onDamaged(rank, nowMs)
+    if (leave) this.#changes.onLeaveRequest(rank, nowMs, patienceMs ?? undefined)
+    if (ready && !this.view.members[rank].voter) this.#changes.onVoteRequest(rank, nowMs)
+    this.#scheduleBallot(nowMs)
+  }
+}

@@ -1,0 +1,218 @@
+import { LRUCache } from 'lru-cache'
+import { distance, plus } from '../../wire/seqno.js'
+
+/** Number of rounds in which only the packet's sender resends it. After them, any member may. */
+export const SENDER_ROUNDS = 2
+/**
+ * How many packets can wait to be resent, and how many repairs are remembered. A request beyond that is dropped, and
+ * the receiver repeats it.
+ */
+const REPAIRS_MAX = 2048
+/** How often a member may request each packet of a stream at once. After that it may request one window a second. */
+const REPAIRS_PER_PACKET = 4
+/** A smaller window counts as one of this many packets. */
+const BUDGET_PACKETS_MIN = 512
+
+/**
+ * One origin's packets that this member can resend: the numbers after `released` up to `last` for which `has` is true.
+ */
+export interface RepairSource {
+  readonly released: number
+  readonly last: number
+  has(seq: number): boolean
+}
+
+export interface RepairTiming {
+  /** Whether a member that misses a packet may stay silent because another member requested it. */
+  readonly suppresses: boolean
+  readonly groupMs: number
+  repairBackoffMs(): number
+}
+
+/**
+ * Resends packet `seq` of origin `rank`, which was requested in round `round`, to the member of rank `to`, or to the
+ * whole group (null).
+ */
+export type RepairEmit = (rank: number, seq: number, to: number | null, round: number) => void
+
+/**
+ * The repairs that one member may still request of one stream, and the time and the last packet of the stream at its
+ * last request.
+ */
+interface Budget {
+  repairs: number
+  readonly atMs: number
+  readonly last: number
+}
+
+interface PendingRepair {
+  readonly rank: number
+  readonly seq: number
+  to: number | null
+  round: number
+  /** When to resend the packet. After that: when it was resent. */
+  atMs: number
+}
+
+/**
+ * Decides which packets to resend, to which member, and when.
+ * - The sender of a packet resends it at the end of the turn: by unicast if one member requested it, by multicast if
+ *   several did. If members suppress their NACKs, or if the NACK went to all members, one request can stand for many,
+ *   so the repair is multicast.
+ * - After SENDER_ROUNDS rounds, every member that holds the packet waits for a random time and then resends it,
+ *   unless another member was faster.
+ * - In a flush, a stand-in takes the place of a sender that is being excluded.
+ * - A repair is remembered for a round trip. Requests that were sent before it arrived are ignored. A request of a
+ *   higher round means that the repair was lost.
+ * - Each requester has a budget, because a NACK of 50 bytes can request megabytes.
+ */
+export class Repair {
+  /** When the caller must call `due`. */
+  deadlineMs = Number.POSITIVE_INFINITY
+  /** The estimated transit time of a repair, or 0. A NACK within this time does not show that the repair was lost. */
+  queuedMs = 0
+  readonly #self: number
+  readonly #timing: RepairTiming
+  /** Ranks of the origins for which this member stands in. */
+  #standsInFor: readonly number[] = []
+  readonly #pending = new Map<number, PendingRepair>()
+  /** By origin and requester. */
+  readonly #budgets = new Map<number, Budget>()
+  // Recent repairs. They expire by `atMs`, because the cache's own time to live would read the real clock.
+  #recent: LRUCache<number, PendingRepair> | null = null
+
+  constructor(self: number, timing: RepairTiming) {
+    this.#self = self
+    this.#timing = timing
+  }
+
+  /** From now on, this member resends the packets of these origins as their sender would. */
+  standIn(ranks: readonly number[]): void {
+    this.#standsInFor = ranks
+    // A NACK may have arrived before the appointment.
+    for (const pending of this.#pending.values()) {
+      if (ranks.includes(pending.rank)) this.deadlineMs = pending.atMs = Number.NEGATIVE_INFINITY
+    }
+  }
+
+  /** Whether this member is the sender of the packets of origin `rank`, or stands in for it. */
+  answersFor(rank: number): boolean {
+    return rank === this.#self || this.#standsInFor.includes(rank)
+  }
+
+  /** The member `requester` misses `ranges` (first, count, ...) of origin `rank`. `source` has the origin's packets. */
+  onNack(
+    rank: number,
+    source: RepairSource,
+    requester: number,
+    round: number,
+    ranges: readonly number[],
+    nowMs: number,
+  ): void {
+    const isSender = this.answersFor(rank)
+    if (!isSender && round < SENDER_ROUNDS) return
+    // One random wait for all packets of a NACK. With a wait for each packet, every holder would be the first for some
+    // of them.
+    const atMs = isSender ? Number.NEGATIVE_INFINITY : nowMs + this.#timing.repairBackoffMs()
+    const isHeardByAll = this.#timing.suppresses || round >= SENDER_ROUNDS
+    const to = isHeardByAll ? null : requester
+    // Relative to this number, a range is limited to packets that exist before the loop walks through it. The numbers
+    // come from the wire and can be anything.
+    const base = plus(source.released, 1)
+    const end = distance(source.last, source.released)
+    const budget = this.#budgetOf(rank, source, requester, nowMs)
+    let from = 0
+    for (let i = 0; i + 1 < ranges.length; i += 2) {
+      const first = distance(ranges[i], base)
+      const after = Math.min(first + ranges[i + 1], end)
+      for (from = Math.max(from, first); from < after && budget.repairs >= 1; from++) {
+        const seq = plus(base, from)
+        const before = this.#pending.size
+        if (source.has(seq)) this.#request(rank, seq, requester, to, round, atMs, nowMs)
+        budget.repairs -= this.#pending.size - before
+      }
+    }
+  }
+
+  /** Adds the repairs that new packets and the time since the last request allow. */
+  #budgetOf(rank: number, { last, released }: RepairSource, requester: number, nowMs: number): Budget {
+    const key = rank * 2 ** 16 + requester
+    const before = this.#budgets.get(key) ?? { repairs: Number.POSITIVE_INFINITY, atMs: nowMs, last }
+    const packets = Math.max(BUDGET_PACKETS_MIN, distance(last, released))
+    const added = REPAIRS_PER_PACKET * (distance(last, before.last) >>> 0) + (packets * (nowMs - before.atMs)) / 1_000
+    const budget = { repairs: Math.min(REPAIRS_PER_PACKET * packets, before.repairs + added), atMs: nowMs, last }
+    this.#budgets.set(key, budget)
+    return budget
+  }
+
+  #request(
+    rank: number,
+    seq: number,
+    requester: number,
+    to: number | null,
+    round: number,
+    atMs: number,
+    nowMs: number,
+  ): void {
+    const key = rank * 2 ** 32 + seq
+    const pending = this.#pending.get(key)
+    if (pending !== undefined) {
+      if (pending.to !== to) pending.to = null
+      pending.round = Math.max(pending.round, round)
+      return
+    }
+    const answered = this.#recent?.get(key)
+    if (answered !== undefined && this.#wasAskedBefore(answered, round, nowMs)) {
+      if (answered.to === null || answered.to === requester) return
+      // The repair went to one other member only, so several members miss the packet.
+      to = null
+    }
+    if (this.#pending.size === REPAIRS_MAX) return
+    this.#pending.set(key, { rank, seq, to, round, atMs })
+    this.deadlineMs = Math.min(this.deadlineMs, atMs)
+  }
+
+  /** Whether a request of that round was sent before the repair could arrive. */
+  #wasAskedBefore(answered: PendingRepair, round: number, nowMs: number): boolean {
+    const ageMs = nowMs - answered.atMs
+    if (round > answered.round) return ageMs < this.queuedMs
+    return ageMs < Math.max(this.#timing.groupMs, 2 * this.queuedMs)
+  }
+
+  /** Packet `seq` of origin `rank` arrived again, so another member has resent it. */
+  onDuplicate(rank: number, seq: number, nowMs: number): void {
+    if (this.#pending.size === 0) return
+    const key = rank * 2 ** 32 + seq
+    const answer = this.#pending.get(key)
+    if (answer !== undefined) this.#markSent(key, answer, nowMs)
+  }
+
+  /**
+   * Emits the repairs that are due. Called at the end of every turn, and at `deadlineMs`.
+   * @param admitsAtMs  when the throttle admits the next repair
+   */
+  due(nowMs: number, emit: RepairEmit, admitsAtMs = (): number => nowMs): void {
+    if (nowMs < this.deadlineMs) return
+    this.deadlineMs = Number.POSITIVE_INFINITY
+    for (const [key, answer] of this.#pending) {
+      if (answer.atMs > nowMs) {
+        this.deadlineMs = Math.min(this.deadlineMs, answer.atMs)
+        continue
+      }
+      if (admitsAtMs() > nowMs) {
+        this.deadlineMs = admitsAtMs()
+        return
+      }
+      this.#markSent(key, answer, nowMs)
+      emit(answer.rank, answer.seq, answer.to, answer.round)
+    }
+  }
+
+  #markSent(key: number, answer: PendingRepair, nowMs: number): void {
+    this.#pending.delete(key)
+    answer.atMs = nowMs
+    // Created with the first repair, because it allocates memory for all of them, and most views lose no packet.
+    this.#recent ??= new LRUCache({ max: REPAIRS_MAX })
+    this.#recent.set(key, answer)
+  }
+}

@@ -1,0 +1,104 @@
+import { SlabPool } from '../../base/slab.js'
+import { hash32 } from '../../wire/checksum.js'
+import { CONGESTION, hasFeature } from '../../wire/features.js'
+import { Assembly } from '../../wire/fragments.js'
+import { trainSlabs } from '../../wire/packer.js'
+import type { AgreedView, Peer } from '../../wire/view-codec.js'
+import { BulkStreams, streamOfRank } from '../congestion/bulk-streams.js'
+import { CongestionControl } from '../congestion/congestion-control.js'
+import { HostDelay } from '../congestion/host-delay.js'
+import { Path } from '../congestion/path.js'
+import { Allowance, RateLimit } from '../congestion/rate-limit.js'
+import { Throttle } from '../congestion/throttle.js'
+import type { EngineConfig } from '../contract/config.js'
+import type { Counters } from '../contract/counters.js'
+import type { Outbox } from '../contract/outbox.js'
+import type { WindowShape } from '../multicast/flow-control.js'
+import type { SendWindow } from '../multicast/send-window.js'
+import { EventLoopWatch } from './event-loop-watch.js'
+import type { ParkedBytes } from './parked-bytes.js'
+
+/** Size and number of the slabs in which messages are assembled that arrive in several packets. */
+const ASSEMBLY_BYTES = 262_144
+const ASSEMBLY_SLABS_MAX = 64
+
+/** The parts that all streams of one member share, in every view. */
+export interface Environment {
+  readonly groupTag: number
+  readonly windowBytesMax: number
+  /** Null: the member has no `bytesPerSecondMax`. */
+  readonly rateLimit: RateLimit | null
+  readonly bulkStreams: BulkStreams
+  readonly hostDelay: HostDelay
+  /** Whether the option `peers` turns each multicast into one unicast per member. */
+  readonly hasPeers: boolean
+  readonly counters: Counters
+  readonly outbox: Outbox
+  readonly parked: ParkedBytes
+  readonly eventLoop: EventLoopWatch
+  /** Slabs for packets that are sent. */
+  readonly pool: SlabPool
+  readonly assembly: Assembly
+  readonly random: () => number
+}
+
+export function environmentOf(
+  config: EngineConfig,
+  counters: Counters,
+  outbox: Outbox,
+  parked: ParkedBytes,
+): Environment {
+  const { group, windowBytesMax, bytesPerSecondMax, hasPeers = false, random } = config
+  const assembled = new SlabPool(ASSEMBLY_BYTES, ASSEMBLY_SLABS_MAX, bytes => new Uint8Array(bytes))
+  return {
+    groupTag: hash32(new TextEncoder().encode(group)),
+    windowBytesMax,
+    rateLimit: bytesPerSecondMax === undefined ? null : new RateLimit(bytesPerSecondMax, config.overheadBytes),
+    bulkStreams: new BulkStreams(),
+    hostDelay: new HostDelay(config.waitedMs),
+    hasPeers,
+    counters,
+    outbox,
+    parked,
+    eventLoop: new EventLoopWatch(),
+    pool: trainSlabs(),
+    assembly: new Assembly(assembled),
+    random,
+  }
+}
+
+/**
+ * The throttle of a new stream, as yet without congestion control.
+ * @param ends  the sender and the receivers
+ * @param copies  how often each packet leaves the host
+ */
+export function throttleOf(
+  { rateLimit }: Environment,
+  ends: readonly Peer[],
+  packetBytes: number,
+  copies = 1,
+): Throttle {
+  const isLocal = ends.every(({ endpoint }) => endpoint.address === ends[0].endpoint.address)
+  return new Throttle(rateLimit && new Allowance(rateLimit, packetBytes, copies), isLocal)
+}
+
+/**
+ * The congestion control of the stream from member `rank` to its view. Null: the member is alone, or some other member
+ * sends no reports for it.
+ */
+export function congestionControlOf(
+  view: AgreedView,
+  rank: number,
+  packets: SendWindow,
+  { bufferBytes, windowBytes }: WindowShape,
+  { bulkStreams, path: last }: Environment & { readonly path: Path | undefined },
+): CongestionControl | null {
+  const { members, packetBytes } = view
+  const receivers = members.length
+  if (receivers === 1 || !hasFeature(view, CONGESTION)) return null
+  // A window that was never used is sized anew for this view.
+  const path = last?.estimate.roundTripMs ? last : new Path(bufferBytes / receivers, packetBytes)
+  if (last !== undefined) path.estimate.updateMin(last.estimate.leastMs)
+  const stream = { receivers, bufferBytes, streams: bulkStreams, stream: streamOfRank(rank), isTrusting: true }
+  return new CongestionControl({ path, packets, packetBytes, bytesMax: windowBytes, ...stream })
+}

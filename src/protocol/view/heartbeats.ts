@@ -1,0 +1,105 @@
+import type { tutti } from '../../wire/generated/control.js'
+import { STATUS_MS } from '../../wire/timing.js'
+import type { FeedbackOptions } from './feedback.js'
+
+/** A measured round trip counts as at most this many times the known one. */
+const OUTLIER = 4
+/**
+ * The interval, as a share of STATUS_MS. A heartbeat, its echo and the refusal of a dead member's port must fit into
+ * the failure timeout, or the survivors cannot be certain that the member has decided nothing
+ * (membership/quorum/survivor.ts).
+ */
+const SHARE_MIN = 0.75
+const SHARE_MAX = 0.93
+/** Largest view whose members send in phase. In a larger one, the burst could overflow a queue. */
+const IN_PHASE_MEMBERS_MAX = 8
+/** The interval in such a view. A neighbour probes after each 100 ms of silence, so 200 ms would cost two probes. */
+const IN_PHASE_MS = 195
+/** A member whose heartbeat leads the senior's by at most this time is in phase, and only lengthens its interval. */
+const LEAD_MS_MAX = STATUS_MS * SHARE_MAX - IN_PHASE_MS
+
+/**
+ * Times the periodic status. Each one has a stamp, which the other members of the core echo in theirs. The echoes
+ * measure round trips, and extend leases.
+ *
+ * In a small view, all members send when the senior does, so that an idle one wakes once for all heartbeats.
+ */
+export class Heartbeats {
+  /** When the next heartbeat is due. */
+  atMs: number
+  #sentAtMs = Number.NEGATIVE_INFINITY
+  readonly #options: FeedbackOptions
+  readonly #isInPhase: boolean
+  /** By rank: the last stamp, and when it arrived. */
+  readonly #stamps: Float64Array
+  readonly #stampedAtMs: Float64Array
+
+  constructor(options: FeedbackOptions, nowMs: number) {
+    this.#options = options
+    this.#isInPhase = options.topology.size <= IN_PHASE_MEMBERS_MAX && !options.topology.hasFollowers
+    this.atMs = nowMs
+    this.#stamps = new Float64Array(options.topology.coreSize)
+    this.#stampedAtMs = new Float64Array(options.topology.coreSize)
+  }
+
+  /** Whether a heartbeat is due. If so, schedules the next one. */
+  isDue(nowMs: number): boolean {
+    if (nowMs < this.atMs) return false
+    this.#sentAtMs = nowMs
+    this.atMs = nowMs + (this.#isInPhase ? IN_PHASE_MS : this.#randomIntervalMs())
+    return true
+  }
+
+  #randomIntervalMs(): number {
+    return STATUS_MS * (SHARE_MIN + ((SHARE_MAX - SHARE_MIN) * this.#options.random()) / 2 ** 32)
+  }
+
+  /** Multicasts the status with the fields that `digest` returns. */
+  send(digest: () => tutti.Beat.$Properties, nowMs: number): void {
+    const { out, control } = this.#options
+    // A wedged member sends no reports: its promise must cover every report that another member has used (C1). It must
+    // not be silent either, or a joiner would found another group.
+    if (out.isWedged) control(null, { announce: { last: out.window.last } })
+    else control(null, { beat: { stamp: nowMs, ...digest(), echoes: this.#takeEchoes(nowMs) } })
+  }
+
+  /** Handles a heartbeat from another member of the core. */
+  onHeartbeat(rank: number, { stamp, echoes }: tutti.Beat.$Properties, nowMs: number): void {
+    const { contacts } = this.#options
+    // An echo promises not to exclude the member for a while (membership/quorum/survivor.ts). A member that may be
+    // excluded gets none.
+    if (stamp && !contacts.stuck.isStuck(rank, nowMs)) {
+      this.#stamps[rank] = stamp
+      this.#stampedAtMs[rank] = nowMs
+    }
+    if (stamp && rank === 0 && this.#isInPhase) this.#followSenior(nowMs)
+    for (const echo of echoes ?? []) if (echo.rank === this.#options.rank) this.#onEcho(rank, echo, nowMs)
+  }
+
+  /** The senior's heartbeat has arrived. This member sends its own now, unless it has just done so. */
+  #followSenior(nowMs: number): void {
+    this.atMs = nowMs - this.#sentAtMs <= LEAD_MS_MAX ? nowMs + IN_PHASE_MS : nowMs
+  }
+
+  #onEcho(rank: number, { stamp, held }: tutti.Echo.$Properties, nowMs: number): void {
+    const { contacts, roundTrip } = this.#options
+    contacts.onEcho(rank, stamp!, nowMs)
+    const roundTripMs = nowMs - (stamp ?? 0) - (held ?? 0)
+    // NaN fails both comparisons. A longer time is that of a process that stalled, not of a network.
+    if (!(roundTripMs >= 0 && roundTripMs <= STATUS_MS)) return
+    contacts.addRoundTrip(rank, roundTripMs)
+    // Timeouts are a multiple of the group's round trip, so the weight of one outlier is limited. A network that has
+    // become slower shows that more than once.
+    roundTrip.addSample(Math.min(roundTripMs, OUTLIER * roundTrip.groupMs))
+  }
+
+  #takeEchoes(nowMs: number): tutti.Echo.$Properties[] {
+    const echoes: tutti.Echo.$Properties[] = []
+    for (let rank = 0; rank < this.#stamps.length; rank++) {
+      if (this.#stampedAtMs[rank] === 0) continue
+      echoes.push({ rank, stamp: this.#stamps[rank], held: nowMs - this.#stampedAtMs[rank] })
+      this.#stampedAtMs[rank] = 0
+    }
+    return echoes
+  }
+}

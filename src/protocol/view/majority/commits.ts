@@ -1,0 +1,111 @@
+import type { Endpoint } from '../../../base/types.js'
+import type { tutti } from '../../../wire/generated/control.js'
+import { distance, earlier, later, serial } from '../../../wire/seqno.js'
+import { UNTIMED } from '../../congestion/host-delay.js'
+import type { FeedbackOptions } from '../feedback.js'
+import { SafeReports } from '../safe-reports.js'
+import type { SeatMajority } from './seat-majority.js'
+
+/** A member waits this long per member of the view before it asks, so that a large view does not swamp the seats. */
+const ASK_MS_PER_MEMBER = 0.25
+
+/**
+ * Finds the packets that are committed: members with a majority of the seats hold them. Only those members acknowledge
+ * safe packets, and they do so directly in a view of any size. See docs/internals/majority.md.
+ */
+export class Commits {
+  readonly #options: FeedbackOptions
+  readonly #majority: SeatMajority
+  readonly #hasSeat: boolean
+  /** By rank of a member with a seat, and by origin: the last packet that it is known to hold. */
+  readonly #held: (Int32Array | undefined)[] = []
+  readonly #timing: SafeReports
+  /** Where acknowledgements go; null: to all. */
+  readonly #to: Endpoint | null
+
+  constructor(options: FeedbackOptions, majority: SeatMajority) {
+    const { topology, rank, out, contacts } = options
+    this.#options = options
+    this.#majority = majority
+    this.#hasSeat = majority.ranks.includes(rank)
+    for (const seat of majority.ranks) this.#held[seat] = new Int32Array(topology.size).fill(out.window.last)
+    this.#timing = new SafeReports(out.window.last, options.roundTrip, ASK_MS_PER_MEMBER * topology.size)
+    // Each of three servers is a majority together with the sequencer, and so needs only the order runs.
+    const needsAcks = (other: number): boolean => !majority.passes(seat => seat === 0 || seat === other)
+    const isForAll = rank === 0 || contacts.endpoints.some((_, other) => other !== 0 && needsAcks(other))
+    this.#to = isForAll ? null : contacts.endpoints[0]
+  }
+
+  get deadlineMs(): number {
+    return this.#timing.deadlineMs
+  }
+
+  /** Whether packet `seq` of `origin` is committed, with all before it. This member must hold them. */
+  has(origin: number, seq: number): boolean {
+    const self = this.#options.rank
+    return this.#majority.passes(
+      seat => seat === self || seat === origin || distance(this.#held[seat]![origin], seq) >= 0,
+    )
+  }
+
+  /** Member `rank` held the stream of `origin` up to `seq` before its first promise. */
+  onHeld(rank: number, origin: number, seq: number): void {
+    const held = this.#held[rank]
+    if (held !== undefined) held[origin] = later(held[origin], seq)
+  }
+
+  /** Returns false if the frame is malformed. */
+  onAck(rank: number, { origins, received, asks }: tutti.Ack.$Properties): boolean {
+    const { topology, contacts, exists } = this.#options
+    if (origins!.length !== received!.length || origins!.some(origin => origin >= topology.size)) return false
+    for (let i = 0; i < origins!.length; i++) {
+      exists(origins![i], serial(received![i]), rank)
+      this.onHeld(rank, origins![i], serial(received![i]))
+    }
+    if (asks) this.#send(contacts.endpoints[rank], [...new Set([...origins!, ...this.#unstable()])])
+    return true
+  }
+
+  /**
+   * Another member has reported on this one's stream. Congestion control follows the fastest majority: what that has
+   * seen counts as seen by all, so only flow control waits for a laggard.
+   */
+  onReport(reporter: number): void {
+    const { out, topology } = this.#options
+    const flight = out.throttle.congestion?.flight
+    if (flight === undefined) return
+    const { seen } = flight
+    // A sender that is a majority by itself follows its fastest receiver.
+    const reached = earlier(
+      this.#majority.reached(rank => seen.of(rank), seen.min),
+      seen.of(reporter),
+    )
+    if (reached === seen.min) return
+    for (let rank = 0; rank < topology.size; rank++) flight.onReport(rank, reached, undefined, UNTIMED)
+  }
+
+  /** Acknowledges new packets, and asks the seats again while a packet waits here. */
+  endTurn(nowMs: number): void {
+    const { delivery, contacts, rank } = this.#options
+    const isDue = this.#timing.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
+    delivery.hasSafeNews = false
+    if (this.#timing.asks) {
+      const origins = this.#unstable()
+      for (const seat of this.#majority.ranks) if (seat !== rank) this.#send(contacts.endpoints[seat], origins, true)
+    } else if (isDue && this.#hasSeat) this.#send(this.#to, this.#unstable())
+  }
+
+  /** Origins of the streams of which this member holds packets that are not known to be stable. */
+  #unstable(): number[] {
+    const { incoming, stability, rank: self } = this.#options
+    const origins = [self]
+    for (const { rank, window } of incoming.all) if (window.received !== stability.of(rank)) origins.push(rank)
+    return origins
+  }
+
+  #send(to: Endpoint | null, origins: number[], asks?: true): void {
+    const { out, received, control } = this.#options
+    // The promise of a wedged member must cover all that it has acknowledged (M3).
+    if (!out.isWedged) control(to, { ack: { origins, received: origins.map(received), asks } })
+  }
+}

@@ -1,0 +1,63 @@
+import { hasFeature, STORAGE } from '../../../wire/features.js'
+import { distance } from '../../../wire/seqno.js'
+import { STATUS_MS } from '../../../wire/timing.js'
+import type { AgreedView } from '../../../wire/view-codec.js'
+import type { FeedbackOptions } from '../feedback.js'
+import type { SeatMajority } from './seat-majority.js'
+
+/** A closed window reopens when every member's backlog is below this share of it. */
+const REOPEN_SHARE = 3 / 4
+
+/** Finds the members that keep this one's window closed for the failure timeout while a majority keeps up (M4). */
+export class LaggardWatch {
+  /** Their ranks. */
+  excludable: readonly number[] = []
+  readonly #view: AgreedView
+  readonly #options: FeedbackOptions
+  readonly #majority: SeatMajority
+  readonly #isExact: (rank: number) => boolean
+  /** By rank: for how long the member has kept the window closed without a break. */
+  #heldMs = new Map<number, number>()
+  #updatedAtMs = 0
+
+  /** @param isExact  as in `Feedback` */
+  constructor(view: AgreedView, options: FeedbackOptions, majority: SeatMajority, isExact: (rank: number) => boolean) {
+    this.#view = view
+    this.#options = options
+    this.#majority = majority
+    this.#isExact = isExact
+  }
+
+  endTurn(nowMs: number): void {
+    const { out } = this.#options
+    const isClosed = !out.isWedged && !out.isPaused && (out.isFlowHeld || !out.hasRoomForRuns)
+    if (!isClosed && this.#heldMs.size === 0) return
+    // A longer step is a stall of this process.
+    const stepMs = Math.min(nowMs - this.#updatedAtMs, STATUS_MS)
+    const ranks = isClosed ? this.#laggards() : []
+    this.#updatedAtMs = nowMs
+    this.#heldMs = new Map(ranks.map(rank => [rank, (this.#heldMs.get(rank) ?? -stepMs) + stepMs]))
+    this.excludable = ranks.filter(
+      rank => this.#heldMs.get(rank)! >= this.#view.failureTimeoutMs && this.#isExact(rank),
+    )
+  }
+
+  #laggards(): number[] {
+    const { members, slowMs } = this.#view
+    const { out, rank: self } = this.#options
+    const keepsUp = (rank: number): boolean => this.#backlogOf(rank) < REOPEN_SHARE / 2
+    if (!keepsUp(self) || !this.#majority.passes(keepsUp)) return []
+    // Before 0.5: a joiner stops the senders for as long as it needs. `slowMember` has its own time for readers.
+    const isExempt = (rank: number): boolean =>
+      (members[rank].state === 'awaited' && !hasFeature(this.#view, STORAGE)) ||
+      (slowMs > 0 && out.read.hasParked(rank))
+    return [...members.keys()].filter(rank => this.#backlogOf(rank) > REOPEN_SHARE && !isExempt(rank))
+  }
+
+  /** The share of the window, or of the ring, that the member has not read. */
+  #backlogOf(rank: number): number {
+    const { window, flow, consumed, read } = this.#options.out
+    const packets = distance(window.last, consumed.of(rank))
+    return Math.max(packets / window.capacity, read.behindOf(rank, window.packedBytes) / flow.windowBytes)
+  }
+}

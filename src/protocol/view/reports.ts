@@ -1,0 +1,172 @@
+import type { Control, ControlBody } from '../../wire/control-codec.js'
+import type { tutti } from '../../wire/generated/control.js'
+import { serial } from '../../wire/seqno.js'
+import type { Topology } from '../../wire/topology.js'
+import { countDrop } from '../contract/counters.js'
+import type { Feedback, FeedbackOptions } from './feedback.js'
+import { Heartbeats } from './heartbeats.js'
+import { SafeReports } from './safe-reports.js'
+
+/**
+ * Largest view in which urgent reports go to all members. In a larger one they go to each sender. The periodic status
+ * always goes to all.
+ */
+const REPORTS_TO_ALL_MAX = 16
+/**
+ * Shortest train that takes a report along. Its last data packet is padded to the full size, and the padding of a
+ * shorter train would cost too much.
+ */
+const PIGGYBACK_PACKETS_MIN = 8
+
+const NOBODY: readonly number[] = []
+
+/** Whether each member of a view reports to all others. */
+export const reportsToAll = ({ size, hasFollowers }: Topology): boolean => size <= REPORTS_TO_ALL_MAX && !hasFollowers
+
+/**
+ * Reports to the other members which packets this one has received, and which ones its application has read.
+ * - At the end of a turn, if a packet requests it, a quarter of a window was read or a safe message arrived. In a small
+ *   view, such a report travels with a long train that leaves in the same turn, and saves a datagram.
+ * - With each heartbeat.
+ */
+export class Reports implements Feedback {
+  readonly #options: FeedbackOptions
+  readonly #safe: SafeReports
+  readonly #areToAll: boolean
+  readonly #heartbeats: Heartbeats
+  /** The report of this turn has left with a train. */
+  #isPiggybacked = false
+
+  constructor(options: FeedbackOptions, nowMs: number) {
+    this.#options = options
+    this.#areToAll = reportsToAll(options.topology)
+    this.#safe = new SafeReports(options.out.window.last, options.roundTrip)
+    this.#heartbeats = new Heartbeats(options, nowMs)
+  }
+
+  get deadlineMs(): number {
+    // A wedged view requests no reports.
+    return this.#options.out.isWedged ? this.#heartbeats.atMs : Math.min(this.#heartbeats.atMs, this.#safe.deadlineMs)
+  }
+
+  /** Nothing to do: every status lists all streams. */
+  onActivity(): void {}
+
+  /** Nothing to do: windows are constant, so each receiver knows when to report. */
+  reportWhenConsumed(): void {}
+
+  reportNow(origin: number): void {
+    this.#options.incoming.open(origin).isReportWanted = true
+  }
+
+  isExact(): boolean {
+    return true
+  }
+
+  /** The failure detector watches every member. */
+  unreachable(): readonly number[] {
+    return NOBODY
+  }
+
+  receive(rank: number, { report, announce, beat, tally }: Control, nowMs: number): boolean {
+    const { acknowledge, exists, incoming, stability, hostDelay } = this.#options
+    if (report) {
+      const promptAtMs = hostDelay.promptAtMs(report.waited, nowMs)
+      acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0), report, promptAtMs)
+      this.#options.out.setBlocking(rank, report.busy === true)
+      if (report.asks) this.#safe.isStableWanted = true
+    } else if (announce) {
+      exists(rank, serial(announce.last ?? 0), rank)
+      if (announce.waiting?.includes(this.#options.rank)) incoming.open(rank).isReportWanted = true
+      if (announce.stable != null) stability.onStable(rank, serial(announce.stable))
+    } else if (beat) this.#onStatus(rank, beat, nowMs)
+    else if (tally) countDrop(this.#options.counters, 'malformed')
+    else return false
+    return true
+  }
+
+  /** Handles a heartbeat or an urgent report from member `rank`. */
+  #onStatus(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
+    const { received, consumed, ahead, missed, behind, parked, waited } = status
+    const { topology, counters, exists, stability, acknowledge, hostDelay, rank: self } = this.#options
+    const { size } = topology
+    if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')
+    // A member that is cut off from a sender learns here which packets exist, and which member can resend them.
+    for (const [origin, last] of received.entries()) {
+      exists(origin, serial(last), rank)
+      stability.onReport(rank, origin, serial(last))
+    }
+    const arrivals = { ahead: ahead?.[self], missed: missed?.[self], behind, parked: parked?.[self] }
+    const promptAtMs = hostDelay.promptAtMs(waited?.[self], nowMs)
+    acknowledge(rank, serial(received[self]), serial(consumed[self]), arrivals, promptAtMs)
+    this.#options.out.setBlocking(rank, status.busy === true)
+    if (status.asks) this.#safe.isRequested = true
+    this.#heartbeats.onHeartbeat(rank, status, nowMs)
+  }
+
+  piggybackFor(packets: number): ((nowMs: number) => ControlBody) | null {
+    const { delivery, incoming, out } = this.#options
+    if (!this.#areToAll || packets < PIGGYBACK_PACKETS_MIN || out.throttle.isBandwidthLimited) return null
+    if (!this.#isPiggybacked && (delivery.hasSafeNews || this.#safe.isRequested)) return this.#piggyback
+    for (const each of incoming.all) if (each.isReportNear) return this.#piggyback
+    return null
+  }
+
+  readonly #piggyback = (nowMs: number): ControlBody => {
+    this.#isPiggybacked = true
+    return { beat: this.#digest(nowMs) }
+  }
+
+  probeTail(): void {
+    const { window, received, waitingFor } = this.#options.out
+    const announce = { last: window.last, waiting: [...waitingFor], stable: received.min }
+    this.#options.control(null, { announce })
+  }
+
+  endTurn(nowMs: number): void {
+    const { out } = this.#options
+    if (!out.isWedged) {
+      this.#report(nowMs)
+      if (!this.#areToAll && this.#safe.isStableDue(out.received.min, out.lastSafe)) this.probeTail()
+    }
+    if (this.#heartbeats.isDue(nowMs)) this.#heartbeats.send(() => this.#digest(nowMs), nowMs)
+  }
+
+  #report(nowMs: number): void {
+    const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
+    const safe = this.#safe
+    const isSafeReport = safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
+    const isSafeDue = isSafeReport && (safe.asks || !this.#isPiggybacked)
+    delivery.hasSafeNews = false
+    this.#isPiggybacked = false
+    let due = 0
+    for (const each of incoming.all) if (each.isReportDue) due++
+    // Spreads come last. On Node.js 20, fields that follow a leading spread give each object a hidden class of its own,
+    // which fills the old generation and makes every property access of the encoder miss its inline cache.
+    if (this.#areToAll && (isSafeDue || due > 1))
+      return control(null, { beat: { asks: safe.asks, ...this.#digest(nowMs) } })
+    if (due === 0 && !isSafeDue) return
+    for (const each of incoming.all) {
+      const { window, rank } = each
+      const isAwaited = isSafeDue && !stability.isStable(rank, window.received)
+      if (!each.isReportDue && !isAwaited) continue
+      const asks = isAwaited && safe.asks
+      const busy = this.#options.eventLoop.isBlocked
+      control(contacts.endpoints[rank], { report: { asks, behind: bulkStreams.isBehind, busy, ...each.report(nowMs) } })
+      each.onReportSent()
+    }
+  }
+
+  /** For every stream, the last packet received and the last one that the application has read. */
+  #digest(nowMs: number): tutti.Beat.$Properties {
+    const { contacts, incoming, delivery, bulkStreams } = this.#options
+    const received = contacts.endpoints.map((_, rank) => this.#options.received(rank))
+    const consumed = received.map((_, rank) => delivery.reader(rank).consumed)
+    const origins = [...received.keys()]
+    const waited = incoming.waits(origins, nowMs)
+    for (const each of incoming.all) each.onReportSent()
+    const parked = this.#options.parkedBytesOf(origins)
+    const busy = this.#options.eventLoop.isBlocked
+    return { received, consumed, parked, waited, behind: bulkStreams.isBehind, busy, ...incoming.arrivals(origins) }
+  }
+}

@@ -1,0 +1,520 @@
+import type { Endpoint, View } from '../../base/types.js'
+import { type Control, type ControlBody, encodeControl } from '../../wire/control-codec.js'
+import { CHANNEL_SWITCHES, hasFeature, PARKING } from '../../wire/features.js'
+import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, REPORT_REQUEST } from '../../wire/header.js'
+import { distance, earlier, FIRST_SEQ, plus } from '../../wire/seqno.js'
+import { Topology } from '../../wire/topology.js'
+import type { Train } from '../../wire/train.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import { streamOfRank } from '../congestion/bulk-streams.js'
+import type { Path } from '../congestion/path.js'
+import { countDrop } from '../contract/counters.js'
+import type { SendProgress } from '../contract/events.js'
+import type { FailureTimeouts } from '../membership/failure/failure-detector.js'
+import { windowOf } from '../multicast/flow-control.js'
+import type { ReceiveWindow } from '../multicast/receive-window.js'
+import type { SendWindow } from '../multicast/send-window.js'
+import { Stability } from '../multicast/stability.js'
+import { TailProbe } from '../multicast/tail-probe.js'
+import { CausalStamp } from './causal-stamp.js'
+import { Contacts } from './contacts.js'
+import { congestionControlOf, type Environment, throttleOf } from './environment.js'
+import type { Feedback, FeedbackOptions } from './feedback.js'
+import { LossRecovery } from './loss-recovery.js'
+import { Commits } from './majority/commits.js'
+import { LagMeter } from './majority/lag-meter.js'
+import { LaggardWatch } from './majority/laggard-watch.js'
+import { SeatMajority } from './majority/seat-majority.js'
+import { OrderedDelivery } from './ordered-delivery.js'
+import { publish } from './published.js'
+import { ReceiveStream, ReceiveStreams } from './receive-stream.js'
+import { Reports, reportsToAll } from './reports.js'
+import { SectionReports } from './sections/section-reports.js'
+import { SharedWindow } from './sections/shared-window.js'
+import { type ArrivalReport, SendStream } from './send-stream.js'
+import { type SlowCounts, SlowWatch } from './slow-watch.js'
+
+/** The position of a stream without packets. */
+const BEFORE = plus(FIRST_SEQ, -1)
+/** The flags of a packet that needs an answer. */
+const ANSWERED = ARRIVAL_REQUEST | REPORT_REQUEST
+
+export interface ViewEnvironment extends Environment {
+  /** The path of the last view with congestion control, if there was one. */
+  readonly path: Path | undefined
+  /** What counts as unread of this member's earlier messages until the others report. */
+  readonly unreadBytes: number
+  /** The counts of the view before, if this member was in it. */
+  readonly slowCounts: SlowCounts | undefined
+  /** Sends a control frame of this view to one member, or to the whole group (null). */
+  control(to: Endpoint | null, view: ViewStreams, body: ControlBody): void
+}
+
+/**
+ * The streams of one view: one to the group, and one from each other member, with the state of their reliable delivery.
+ */
+export class ViewStreams {
+  readonly view: AgreedView
+  /** The view as the application receives it. */
+  readonly published: View
+  readonly topology: Topology
+  readonly rank: number
+  readonly contacts: Contacts
+  readonly out: SendStream
+  readonly incoming: ReceiveStreams
+  readonly delivery: OrderedDelivery
+  /** This member sends and delivers nothing more in this view until it is closed. */
+  isWedged = false
+  /** Messages of total order wait until this member has heard from a quorum. */
+  isTotalHeld = false
+  /** So much has arrived that the turn should end before more is read. */
+  isTurnDue = false
+  /** Packets are missing that no member can resend, so this member cannot stay. */
+  isBroken = false
+  /** Delivered up to the cut. The packets stay for members that still need them. */
+  isOver = false
+  /** Whether only in-sequence packets that needed no ordering or report have arrived since the last `endTurn`. */
+  #isExpected = false
+  readonly #tailProbe = new TailProbe()
+  /** The last packet that the tail probe knows of. */
+  #probed: number
+  readonly #stability: Stability
+  readonly #feedback: Feedback
+  /** These three exist in a view with `confirm: 'majority'`. */
+  readonly #commits: Commits | undefined
+  readonly #laggards: LaggardWatch | undefined
+  readonly #lags: LagMeter | undefined
+  /** The streams that have received packets in this turn. */
+  readonly #receiving: ReceiveStream[] = []
+  /** Ranks of the members whose packets have requested a report on their arrival. */
+  readonly #requesting: number[] = []
+  readonly recovery: LossRecovery
+  readonly slow: SlowWatch
+  readonly #environment: ViewEnvironment
+
+  /** @param index  index of the last total-order message before this view */
+  constructor(view: AgreedView, incarnation: string, index: number, environment: ViewEnvironment, nowMs: number) {
+    const { members, packetBytes, messageBytesMax, checkBodies, tag, tokenBase } = view
+    const { groupTag, counters, outbox, windowBytesMax, unreadBytes, pool, assembly } = environment
+    const size = members.length
+    const topology = new Topology(view)
+    this.view = view
+    this.topology = topology
+    this.published = publish(view)
+    this.rank = members.findIndex(member => member.incarnation === incarnation)
+    this.contacts = new Contacts(view, (origin, seq) => this.#windowOf(origin).has(seq))
+    this.#environment = environment
+    this.#probed = BEFORE
+    this.#stability = new Stability(size, this.rank, BEFORE, reportsToAll(topology))
+
+    const windows = windowOf(view, windowBytesMax)
+    const { windowBytes, capacity, reportPackets } = windows
+    const shape = { firstSeq: FIRST_SEQ, capacity }
+    const majority = view.confirm && new SeatMajority(view)
+    const hasSwitches = hasFeature(view, CHANNEL_SWITCHES)
+    this.delivery = new OrderedDelivery({
+      ...shape,
+      view: this.published,
+      tokenBase,
+      rank: this.rank,
+      messageBytesMax,
+      index,
+      assembly,
+      readsSwitches: hasSwitches,
+      counters,
+      outbox,
+      source: rank => this.#windowOf(rank),
+      isCommitted: (rank, seq) => this.#isStable(rank, seq) || this.#commits?.has(rank, seq) === true,
+      onPlaced: (rank, seq) => this.#commits?.onHeld(0, rank, seq),
+      assembled: rank => this.#onAssembled(rank),
+      requested: (rank, seq) => this.#feedback.reportWhenConsumed(rank, seq),
+    })
+    const reader = this.delivery.reader(this.rank)
+    const flags = checkBodies ? BODY_CHECKED : 0
+    const frame = { kind: DATA, groupTag, tag, rank: this.rank, packetBytes, flags }
+    const throttle = throttleOf(environment, members, packetBytes, environment.hasPeers ? Math.max(1, size - 1) : 1)
+    this.out = new SendStream(
+      { ...shape, frame, receivers: size, windowBytes, unreadBytes, to: null, pool, throttle },
+      outbox,
+      {
+        onClosed: (seq, slab, at) => this.delivery.packet(this.rank, seq, slab, at),
+        lastConsumed: () => reader.consumed,
+      },
+      new CausalStamp(this.delivery.causal, this.rank),
+    )
+    this.out.commitsByMajority = majority !== undefined
+    this.out.writesSwitches = hasSwitches
+    this.out.expectsParking = hasFeature(view, PARKING)
+    throttle.congestion = congestionControlOf(view, this.rank, this.out.window, windows, environment)
+    const { endpoints } = this.contacts
+    const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)
+    this.recovery = new LossRecovery({
+      endpoints,
+      beating: topology.coreSize,
+      everyone: null,
+      packetBytes,
+      rank: this.rank,
+      counters,
+      outbox,
+      pool,
+      random: environment.random,
+      throttle,
+      windowOf: rank => this.#windowOf(rank),
+      nack: (to, gaps) => control(to, { nack: { gaps } }),
+    })
+    const { recovery, rank, out, delivery, contacts } = this
+    this.incoming = new ReceiveStreams(size, rank => {
+      const parkedBytes = () => this.#parkedBytes(rank)
+      return new ReceiveStream(
+        { ...shape, rank, reportPackets, recovery, counters, parkedBytes, hostDelay: environment.hostDelay },
+        delivery.reader(rank),
+      )
+    })
+    if (topology.hasFollowers) out.share = new SharedWindow(out, windows, packetBytes, rank)
+    const parts: FeedbackOptions = {
+      topology,
+      rank,
+      reportsDirectly: majority?.ranks.includes(rank) === true,
+      contacts,
+      out,
+      incoming: this.incoming,
+      delivery,
+      stability: this.#stability,
+      tailProbe: this.#tailProbe,
+      roundTrip: recovery.roundTrip,
+      bulkStreams: environment.bulkStreams,
+      hostDelay: environment.hostDelay,
+      eventLoop: environment.eventLoop,
+      counters,
+      random: environment.random,
+      received: origin => this.#received(origin),
+      parkedBytesOf: origins =>
+        environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin)),
+      exists: (origin, last, source) => this.#onAnnounced(origin, last, source === origin),
+      acknowledge: this.#acknowledge.bind(this),
+      control,
+    }
+    this.#feedback = new (topology.hasFollowers ? SectionReports : Reports)(parts, nowMs)
+    const isExact = (member: number): boolean => this.#feedback.isExact(member)
+    this.slow = new SlowWatch(view, rank, out, isExact, environment.slowCounts)
+    this.#commits = majority && new Commits(parts, majority)
+    this.#laggards = majority && new LaggardWatch(view, parts, majority, isExact)
+    this.#lags = majority && new LagMeter(parts, nowMs)
+  }
+
+  get deadlineMs(): number {
+    const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
+    const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs, this.slow.deadlineMs)
+    if (this.isWedged) return atMs
+    const majorityAtMs = Math.min(this.#commits?.deadlineMs ?? atMs, this.#lags?.deadlineMs ?? atMs)
+    return Math.min(atMs, majorityAtMs, this.out.deadlineMs, this.delivery.delayedAck.deadlineMs)
+  }
+
+  /** See ClosableStreams. */
+  get tooSlow(): readonly number[] {
+    return this.#laggards?.excludable.length ? this.#laggards.excludable : this.slow.excludable
+  }
+
+  /** By rank: how far each member is behind, in milliseconds. Undefined without `confirm: 'majority'`. */
+  lagsMs(nowMs: number): number[] | undefined {
+    const lags = this.#lags
+    return lags && this.view.members.map((_, rank) => lags.of(rank, nowMs))
+  }
+
+  /** Data packets of this view. */
+  onData(train: Train, nowMs: number): void {
+    const { counters } = this.#environment
+    const { rank, count, stable } = train
+    if (rank === this.rank) return countDrop(counters, 'own', count)
+    if (rank >= this.topology.size) return countDrop(counters, 'rank', count)
+    // No member could resend such a packet, because it fits into no train of this view.
+    if (train.longest > this.view.packetBytes) return countDrop(counters, 'malformed', count)
+    this.#stability.onStable(rank, stable)
+    this.#environment.bulkStreams.onReceived(count, count * train.longest)
+    const incoming = this.incoming.open(rank)
+    if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
+    const isNew = !incoming.window.has(train.first) || train.count > 1
+    if (train.first !== incoming.window.next || train.flags & ANSWERED) this.#isExpected = false
+    incoming.receive(train, nowMs)
+    if (train.flags & ARRIVAL_REQUEST && isNew && this.#requesting.at(-1) !== rank) this.#requesting.push(rank)
+    this.#feedback.onActivity(rank)
+    if (incoming.isBroken) this.isBroken = true
+    if (this.isWedged) return
+    incoming.handOver(incoming.window.received, this.delivery)
+    if (incoming.isTurnDue) this.isTurnDue = true
+  }
+
+  /** Handles a control frame of the reliable multicast. Returns false if it is of another kind. */
+  onControl(rank: number, body: Control, nowMs: number): boolean {
+    const { nack, announce, beat, suspect, ack, lag, stored } = body
+    if (stored) {
+      const { outbox, counters } = this.#environment
+      const index = stored.index ?? 0
+      if (Number.isSafeInteger(index)) outbox.events.push({ type: 'stored', tag: this.view.tag, rank, index })
+      else countDrop(counters, 'malformed')
+      return true
+    }
+    this.#isExpected = false
+    if (ack || lag) {
+      const isValid = ack ? this.#commits?.onAck(rank, ack) : this.#lags?.onLag(rank, lag!, nowMs)
+      if (!isValid) countDrop(this.#environment.counters, 'malformed')
+      return true
+    }
+    if (announce || beat || suspect) this.contacts.onMulticast(rank, nowMs)
+    // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
+    if (beat)
+      this.out.throttle.congestion?.path.estimate.updateMin(this.#reportTrips * this.recovery.roundTrip.measuredMs)
+    if (!nack) return this.#feedback.receive(rank, body, nowMs)
+    this.#tailProbe.onNack(nowMs)
+    this.contacts.stuck.onNack(rank, nack, nowMs)
+    this.recovery.onNack(rank, nack, nowMs)
+    return true
+  }
+
+  /** Member `rank` has sent packets up to `last`. @param isFromSender  it says so itself */
+  #onAnnounced(rank: number, last: number, isFromSender: boolean): void {
+    if (rank === this.rank || (last === BEFORE && this.incoming.of(rank) === undefined)) return
+    const incoming = this.incoming.open(rank)
+    const before = incoming.window.last
+    incoming.onAnnounced(last, isFromSender)
+    if (incoming.isBroken) this.isBroken = true
+    if (incoming.window.last !== before) this.#feedback.onActivity(rank)
+  }
+
+  /** Whether these streams rule out the engine's short path. */
+  get needsFullTurn(): boolean {
+    return this.isBroken || this.isWedged || this.slow.isCounting
+  }
+
+  /** Ends a turn in which `endTurn` would only send a lone FIFO packet, or do nothing. Otherwise returns false. */
+  endExpectedTurn(nowMs: number): boolean {
+    const { out, delivery } = this
+    if (!this.#isExpected || delivery.hasWaiting || out.window.last !== this.#probed || !out.allowsShortPath)
+      return false
+    const streams = this.incoming.all
+    for (let i = 0; i < streams.length; i++) if (streams[i].isReportDue) return false
+    while (this.#receiving.length > 0) this.#receiving.pop()!.endTurn()
+    this.isTurnDue = false
+    if (out.isPacking) {
+      out.closePacket()
+      out.emit()
+      this.#noteSent(nowMs)
+    }
+    const { consumed } = delivery.reader(this.rank)
+    if (consumed !== out.consumed.of(this.rank) || out.window.last !== out.received.of(this.rank))
+      this.#acknowledgeOwn()
+    return true
+  }
+
+  /** The only deadline that `endExpectedTurn` can bring forward. */
+  get probeAtMs(): number {
+    return this.#tailProbe.deadlineMs
+  }
+
+  #noteSent(nowMs: number): void {
+    const { out } = this
+    this.#probed = out.window.last
+    if (this.view.members.length > 1) this.#tailProbe.onSent(nowMs, out.isHeld, out.reportsMs)
+  }
+
+  /** Ends a turn: sends what was packed, requests what is missing, and resends what was requested. */
+  endTurn(nowMs: number): void {
+    const { out, delivery } = this
+    this.isTurnDue = false
+    while (this.#receiving.length > 0) this.#receiving.pop()!.endTurn()
+    // After deliveries, `endTurn` runs again. Waiting for that lets one report cover both arrival and reading.
+    const isReportEarly = this.#environment.outbox.deliveries.length > 0
+    if (!isReportEarly) this.#answerRequests(nowMs)
+    if (out.beginTurn(nowMs)) this.#onPacked()
+    if (!this.isWedged) {
+      // A member that consumes its own packets may open its own window for the rest of a large message. If it is alone,
+      // no report would do that later.
+      for (let last = Number.NaN; last !== out.window.last; ) {
+        this.#sendTrain(nowMs)
+        delivery.drain(this.isTotalHeld)
+        last = out.window.last
+        this.#acknowledgeOwn()
+      }
+      // Parked messages can keep the window closed before the first packet.
+      if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) this.#noteSent(nowMs)
+      this.#commits?.endTurn(nowMs)
+      this.#lags?.endTurn(nowMs)
+    }
+    this.recovery.due(nowMs)
+    out.throttle.endTurn(nowMs)
+    if (this.#tailProbe.due(nowMs)) {
+      if (out.received.min === out.window.last && !out.isHeld) this.#tailProbe.stop()
+      else this.#feedback.probeTail(nowMs)
+    }
+    if (!this.#isQuiet) this.#feedback.endTurn(nowMs)
+    if (isReportEarly) this.#answerRequests(nowMs)
+    this.slow.endTurn(nowMs)
+    this.#laggards?.endTurn(nowMs)
+    this.#isExpected = !this.topology.hasFollowers && this.recovery.deadlineMs === Number.POSITIVE_INFINITY
+    delivery.endTurn()
+  }
+
+  #answerRequests(nowMs: number): void {
+    while (this.#requesting.length > 0) {
+      const rank = this.#requesting.pop()!
+      this.#environment.bulkStreams.markActive(streamOfRank(rank), nowMs)
+      this.#feedback.reportNow(rank)
+    }
+  }
+
+  /** Sends one train with the packed messages, the order runs of the sequencer, and the status if one is due soon. */
+  #sendTrain(nowMs: number): void {
+    const { out, delivery } = this
+    const { sequencer } = delivery
+    const isOrdering = this.rank === 0 && out.isOrdered
+    const isAckDue = delivery.isAckDue(nowMs) || isOrdering
+    const status = this.#isQuiet ? null : this.#feedback.piggybackFor(out.trainPackets)
+    const hasStatus = status !== null
+    out.closePacket(hasStatus || isOrdering || (isAckDue && sequencer.hasNews))
+    while (isAckDue && sequencer.hasNews && out.hasRoomForRuns) {
+      const { ranks, lasts, isSafe } = sequencer.take(out.runsMax)
+      out.packRuns(ranks, lasts, isSafe, hasStatus || sequencer.hasNews)
+      this.#environment.counters.orderRuns += ranks.length
+    }
+    if (hasStatus) {
+      const { groupTag } = this.#environment
+      const { tag: viewTag, packetBytes } = this.view
+      const frame = { groupTag, viewTag, rank: this.rank, packetBytes }
+      for (const packet of encodeControl(status(nowMs), frame)) out.piggyback(packet)
+    }
+    out.emit()
+  }
+
+  /** See ClosableStreams. */
+  get hasMessages(): boolean {
+    if (this.view.hasMessages || this.index > 0 || this.out.window.last !== BEFORE) return true
+    return this.incoming.all.some(({ window }) => window.received !== BEFORE)
+  }
+
+  relocate(rank: number, endpoint: Endpoint): void {
+    const { endpoints } = this.contacts
+    endpoints[rank] = endpoint
+    this.#environment.outbox.events.push({
+      type: 'reach',
+      endpoints: [...endpoints],
+      packetBytes: this.view.packetBytes,
+    })
+  }
+
+  stableOf(rank: number): number {
+    return this.#stability.of(rank)
+  }
+
+  unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[] {
+    return this.#feedback.unreachable(nowMs, timeouts)
+  }
+
+  wedge(): number[] {
+    if (!this.isWedged) {
+      this.out.wedge()
+      this.isWedged = true
+    }
+    return this.view.members.map((_, rank) => this.#received(rank))
+  }
+
+  /** See ClosableStreams. */
+  fill(cut: readonly number[], standIns?: ReadonlyMap<number, number>): void {
+    if (standIns) this.recovery.replaceSenders(standIns, rank => this.incoming.open(rank).window)
+    for (const [rank, last] of cut.entries()) this.#onAnnounced(rank, last, false)
+  }
+
+  /** Whether this member holds every packet up to the cut. */
+  isFilled(cut: readonly number[]): boolean {
+    return cut.every((last, rank) => rank === this.rank || distance(this.#received(rank), last) >= 0)
+  }
+
+  /**
+   * Delivers up to the cut. Packets beyond it are not delivered, and neither are messages that only begin before it.
+   * Returns false, and delivers nothing, if this member has already delivered more: the others did not wait for its
+   * promise.
+   */
+  close(cut: readonly number[]): boolean {
+    if (this.delivery.isBeyond(cut)) return false
+    for (const incoming of this.incoming.all) incoming.handOver(cut[incoming.rank], this.delivery)
+    this.delivery.close()
+    this.isOver = true
+    return true
+  }
+
+  /** Index of the last total-order message that was delivered. */
+  get index(): number {
+    return this.delivery.index
+  }
+
+  /** The application has read the messages that end in packet `seq` of `rank`. */
+  consume(rank: number, seq: number): void {
+    this.delivery.reader(rank).consume(seq)
+  }
+
+  /** The application has read parked messages of that member, which may be waiting for a report of it. */
+  onUnparked(incarnation: string): void {
+    const rank = this.view.members.findIndex(member => member.incarnation === incarnation)
+    if (rank >= 0 && rank !== this.rank) this.#feedback.reportNow(rank)
+  }
+
+  get progress(): SendProgress {
+    return this.out.progressIn(this.view)
+  }
+
+  /** The last packet of this member that all members hold and that it has delivered itself. */
+  get settled(): number {
+    return earlier(this.out.received.min, this.delivery.deliveredUpTo(this.rank))
+  }
+
+  /** The round trips until a request is answered. A follower's answer passes the head of its section. */
+  get #reportTrips(): number {
+    return this.topology.hasFollowers ? 1.5 : 1
+  }
+
+  get #isQuiet(): boolean {
+    return this.isOver || this.view.members.length === 1
+  }
+
+  #parkedBytes(rank: number): number {
+    return this.#environment.parked.of('messages', this.view.members[rank].incarnation)
+  }
+
+  #isStable(rank: number, seq: number): boolean {
+    return this.view.members.length === 1 || this.#stability.isStable(rank, seq)
+  }
+
+  /** A message of `rank` was assembled from several packets. */
+  #onAssembled(rank: number): void {
+    const incoming = this.incoming.of(rank)
+    if (!incoming?.wasRepaired) return
+    incoming.wasRepaired = false
+    this.#environment.counters.fragmentsRepaired++
+  }
+
+  #acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport, promptAtMs?: number): void {
+    const isPacked = this.out.acknowledge(rank, received, consumed, arrivals, promptAtMs)
+    this.#stability.onStable(this.rank, this.out.received.min)
+    if (rank !== this.rank) this.#commits?.onReport(rank)
+    if (isPacked) this.#onPacked()
+  }
+
+  /** This member is a receiver of its own stream. */
+  #acknowledgeOwn(): void {
+    const { rank, out, delivery } = this
+    const parked = this.#environment.parked.isEmpty ? undefined : { parked: this.#parkedBytes(rank) }
+    this.#acknowledge(rank, out.window.last, delivery.reader(rank).consumed, parked)
+  }
+
+  /** The rest of a large message has been packed. */
+  #onPacked(): void {
+    this.#environment.outbox.events.push({ type: 'packed', progress: this.progress, to: null })
+  }
+
+  #windowOf(rank: number): ReceiveWindow | SendWindow {
+    return rank === this.rank ? this.out.window : this.incoming.open(rank).window
+  }
+
+  #received(rank: number): number {
+    return rank === this.rank ? this.out.window.last : (this.incoming.of(rank)?.window.received ?? BEFORE)
+  }
+}

@@ -1,0 +1,79 @@
+import type { EventEmitter } from 'node:events'
+import type { Group, Member } from 'tutti'
+import type { MapEffect, MapEntries, Removal } from '../../services/machines/map-entries.js'
+import { SlicedQueue, visiting } from './sliced-queue.js'
+import { expose } from './values.js'
+
+export interface MapEvents<V> {
+  /**
+   * The key has a new value, which is undefined if the entry was deleted or has expired. `from` is the member that made
+   * the change, or the owner that has left.
+   */
+  change: [key: string, value: V | undefined, from: Member]
+  /** All entries were deleted. */
+  clear: [from: Member]
+  /** This member was separated from the others, and has received their entries in place of its own. */
+  replaced: []
+  /**
+   * This member has lost these entries, which had changes that the group's map lacks. Without a listener, the process
+   * prints a warning.
+   */
+  discarded: [entries: Map<string, V>]
+}
+
+/**
+ * Emits the events of a map in their order. Those for many entries take several turns, and later ones wait for them.
+ */
+export class MapListeners<V> {
+  readonly #group: Group
+  readonly #map: EventEmitter
+  readonly #queue: SlicedQueue
+
+  constructor(group: Group, map: EventEmitter<MapEvents<V>>) {
+    this.#group = group
+    this.#map = map as EventEmitter
+    this.#queue = new SlicedQueue(group.budget)
+  }
+
+  emit<Event extends keyof MapEvents<V>>(event: Event, ...args: MapEvents<V>[Event]): void {
+    if (this.#queue.isEmpty) this.#emitNow(event, ...args)
+    else this.#queue.after(() => this.#emitNow(event, ...args))
+  }
+
+  /** The events of one write are emitted in one turn. */
+  changed(effects: readonly MapEffect[], from: Member): void {
+    if (this.#map.listenerCount('change') === 0) return
+    const emit = ({ key, entry }: MapEffect): void => this.#emitNow('change', key, entry && expose<V>(entry), from)
+    if (effects[0]?.cause === 'expired') this.#queue.add(visiting(effects, emit), effects.length)
+    else if (this.#queue.isEmpty) effects.forEach(emit)
+    else this.#queue.after(() => effects.forEach(emit))
+  }
+
+  /** These entries have gone with their owner. */
+  left({ keys, entries }: Removal): void {
+    if (this.#map.listenerCount('change') === 0) return
+    const emit = (key: string, i: number): void => this.#emitNow('change', key, undefined, entries[i].owner!)
+    this.#queue.add(visiting(keys, emit), keys.length)
+  }
+
+  discarded(entries: MapEntries): void {
+    this.#queue.add(this.#discarding(entries), entries.size)
+  }
+
+  *#discarding(entries: MapEntries): Generator<number, void> {
+    const values = new Map<string, V>()
+    yield* visiting(entries, ([key, entry]) => values.set(key, expose<V>(entry)))
+    this.#emitNow('discarded', values)
+  }
+
+  #emitNow<Event extends keyof MapEvents<V>>(event: Event, ...args: MapEvents<V>[Event]): void {
+    try {
+      this.#map.emit(event, ...args)
+    } catch (error) {
+      // The replica of a Byzantine group reports it, so that a faulty member's value cannot end the process. No event
+      // is ever queued there, since entries have no lifetimes and no copy is discarded.
+      if (!this.#group.hasLocks) throw error
+      this.#group.reporter.listenerFailed(error)
+    }
+  }
+}

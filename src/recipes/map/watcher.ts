@@ -1,0 +1,172 @@
+import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
+import type { TurnBudget } from '../../runtime/turn-budget.js'
+import type { MapEntry } from '../../services/machines/map.js'
+import { expose } from './values.js'
+
+/** Beyond this many unread events, a further change of a key is merged with its unread one. */
+const UNMERGED_MAX = 1_024
+
+/** Why an entry has changed. `sync`: the event stands for changes that the watcher does not get one by one. */
+export type WatchCause = 'write' | 'expired' | 'left' | 'sync'
+
+export type WatchEvent<V> =
+  | {
+      readonly type: 'set'
+      readonly key: string
+      readonly value: V
+      /** Undefined if there was no entry. */
+      readonly previous: V | undefined
+      readonly cause: 'write' | 'sync'
+    }
+  | {
+      readonly type: 'delete'
+      readonly key: string
+      readonly value: undefined
+      readonly previous: V
+      readonly cause: WatchCause
+    }
+
+/** The changes of a map. Leaving a `for await` loop ends it, and so does `using`. */
+export interface MapWatcher<V> extends AsyncIterableIterator<WatchEvent<V>, undefined>, Disposable {
+  return(): Promise<IteratorResult<WatchEvent<V>, undefined>>
+}
+
+export interface KeyChange {
+  readonly key: string
+  readonly entry: MapEntry | undefined
+  readonly previous: MapEntry | undefined
+  readonly cause: WatchCause
+}
+
+interface Unread {
+  change: KeyChange
+  readonly mayPause: boolean
+  before: Unread | undefined
+  after: Unread | undefined
+}
+
+const DONE = { done: true, value: undefined } as const
+
+/**
+ * Besides UNMERGED_MAX events, it holds at most one for each key that the map has, or that its reader believes it to
+ * have.
+ */
+export class Watcher<V> implements MapWatcher<V> {
+  readonly #budget: TurnBudget
+  readonly #detach: () => void
+  #first: Unread | undefined
+  #last: Unread | undefined
+  #count = 0
+  /** By key: its last unread change. */
+  readonly #latest = new Map<string, Unread>()
+  readonly #readers: Deferred<IteratorResult<WatchEvent<V>, undefined>>[] = []
+  /** Ends when the reader may continue. */
+  #pause: Promise<void> | undefined
+  #isEnded = false
+  /** Thrown once, after the unread events. */
+  #error: Error | undefined
+
+  /** @param ended  called when it takes no further changes */
+  constructor(budget: TurnBudget, signal: AbortSignal | undefined, ended: () => void) {
+    this.#budget = budget
+    const forget = onAbort(signal, () => this.#stop(aborted(signal!)))
+    this.#detach = () => {
+      forget()
+      ended()
+    }
+  }
+
+  /** @param mayPause  the reader may have to wait for another turn before it gets this change */
+  push(change: KeyChange, mayPause: boolean): void {
+    if (this.#isEnded) return
+    const reader = this.#readers.shift()
+    if (reader !== undefined) return reader.resolve({ done: false, value: eventOf(change) })
+    const unread = this.#count < UNMERGED_MAX ? undefined : this.#latest.get(change.key)
+    if (unread === undefined) return this.#append(change, mayPause)
+    unread.change = { ...change, previous: unread.change.previous, cause: 'sync' }
+    if (change.entry === undefined && unread.change.previous === undefined) this.#remove(unread)
+  }
+
+  /** The reader still gets the unread events. */
+  end(error?: Error): void {
+    if (this.#isEnded) return
+    this.#isEnded = true
+    this.#error = error
+    this.#detach()
+    for (const { resolve, reject } of this.#readers.splice(0)) this.next().then(resolve, reject)
+  }
+
+  next(): Promise<IteratorResult<WatchEvent<V>, undefined>> {
+    if (this.#first?.mayPause && this.#budget.spend()) {
+      this.#pause ??= this.#budget.renewed().then(() => {
+        this.#pause = undefined
+      })
+    }
+    return this.#pause?.then(() => this.#take()) ?? this.#take()
+  }
+
+  #take(): Promise<IteratorResult<WatchEvent<V>, undefined>> {
+    const unread = this.#first
+    if (unread !== undefined) {
+      this.#remove(unread)
+      return Promise.resolve({ done: false, value: eventOf(unread.change) })
+    }
+    if (this.#isEnded) {
+      const error = this.#error
+      this.#error = undefined
+      return error === undefined ? Promise.resolve(DONE) : Promise.reject(error)
+    }
+    const reader = deferred<IteratorResult<WatchEvent<V>, undefined>>()
+    this.#readers.push(reader)
+    return reader.promise
+  }
+
+  return(): Promise<IteratorResult<WatchEvent<V>, undefined>> {
+    this.#stop()
+    return Promise.resolve(DONE)
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  [Symbol.dispose](): void {
+    this.#stop()
+  }
+
+  #stop(error?: Error): void {
+    while (this.#first !== undefined) this.#remove(this.#first)
+    this.#error = undefined
+    this.end(error)
+  }
+
+  #append(change: KeyChange, mayPause: boolean): void {
+    const unread: Unread = { change, mayPause, before: this.#last, after: undefined }
+    if (this.#last === undefined) this.#first = unread
+    else this.#last.after = unread
+    this.#last = unread
+    this.#latest.set(change.key, unread)
+    this.#count++
+  }
+
+  #remove(unread: Unread): void {
+    const { change, before, after } = unread
+    if (before === undefined) this.#first = after
+    else before.after = after
+    if (after === undefined) this.#last = before
+    else after.before = before
+    if (this.#latest.get(change.key) === unread) this.#latest.delete(change.key)
+    this.#count--
+  }
+}
+
+function eventOf<V>({ key, entry, previous, cause }: KeyChange): WatchEvent<V> {
+  const type = entry === undefined ? 'delete' : 'set'
+  return {
+    type,
+    key,
+    value: entry && expose<V>(entry),
+    previous: previous && expose<V>(previous),
+    cause,
+  } as WatchEvent<V>
+}

@@ -1,0 +1,38 @@
+import { TuttiError } from '../../base/errors.js'
+import type { MemberContext } from '../../runtime/context.js'
+import { hasFeature, PRESENCE } from '../../wire/features.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import type { ReleaseSurvey } from './release-survey.js'
+
+/** Refuses the join, or warns, if an older member keeps this member's `meta` out of the views. */
+export class MetaSupport {
+  /** This member has metadata, and its view cannot carry it. */
+  isMissing = false
+  #isReported = false
+  readonly #context: MemberContext
+  readonly #survey: ReleaseSurvey
+  readonly #refuseJoin: (error: TuttiError) => void
+
+  constructor(context: MemberContext, survey: ReleaseSurvey, refuseJoin: (error: TuttiError) => void) {
+    this.#context = context
+    this.#survey = survey
+    this.#refuseJoin = refuseJoin
+  }
+
+  onView(view: AgreedView): void {
+    this.isMissing = this.#context.options.meta !== undefined && !hasFeature(view, PRESENCE)
+    this.#isReported &&= this.isMissing
+    if (this.isMissing) this.#context.driver.schedule(0, this.#check)
+  }
+
+  readonly #check = (): void => {
+    const { lifecycle, reporter } = this.#context
+    if (!this.isMissing || this.#isReported || lifecycle.isLeaving) return
+    const [older] = this.#survey.ask(PRESENCE, this.#check).outdated
+    if (older === undefined) return
+    this.#isReported = true
+    const problem = `${older.name} runs tutti ${older.version}, which does not have the option \`meta\``
+    if (lifecycle.hasJoined) reporter.warn('TUTTI_OUTDATED', `${problem}, so no member has metadata: upgrade it`)
+    else this.#refuseJoin(new TuttiError('ERR_TUTTI_VERSION', `${problem}: upgrade it first`))
+  }
+}

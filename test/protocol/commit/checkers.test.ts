@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { checkTransactions } from '../../../src/sim/workloads/transactions/checkers.js'
+import type { Event } from '../../../src/sim/workloads/transactions/history.js'
+
+const PREPARED = 'a held, a yes, b held, b yes'
+
+test.each([
+  [`${PREPARED}, a committed, b committed, b committed, a return committed`, []],
+  ['a held, a aborted, b aborted, a return aborted', []],
+  [`${PREPARED}, a committed, b aborted`, ['atomic-commit']],
+  [`${PREPARED}, a return aborted, a committed, b committed`, ['atomic-commit']],
+  ['a held, a yes, b held, a committed, b yes, b committed', ['commit-validity']],
+  ['a held, a yes, b yes, a committed', ['commit-validity']],
+  ['a return committed', ['commit-validity']],
+  [`${PREPARED}, a committed`, ['nothing-held']],
+  ['a aborted, a held', ['nothing-held']],
+  ['a stuck', ['nothing-held']],
+  ['a error', ['no-errors']],
+])('%s violates %j', (steps, checkers) => {
+  const history = `a call, ${steps}`.split(', ').map(step => {
+    const [host, type, result] = step.split(' ')
+    return { host, type, result, id: 'x', call: 1, participants: ['a', 'b'], atMs: 0 } as Event
+  })
+  expect([...new Set(checkTransactions(history).map(({ checker }) => checker))]).toEqual(checkers)
+})

@@ -1,0 +1,55 @@
+import { LINK_SCENARIOS, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
+import { describe, expect, test } from 'vitest'
+import { FULL, SLOW, SOAK } from '../../tier.js'
+
+async function goodputOf(
+  name: string,
+  changes: Partial<LinkScenario> = {},
+  options: SimulatedLinkOptions = {},
+): Promise<number> {
+  const figures = await simulateLinks({ ...LINK_SCENARIOS.find(each => each.name === name)!, ...changes }, options)
+  expect(figures).toMatchObject({ exclusions: 0, leaderLosses: 0 })
+  return figures.goodput
+}
+
+describe('while processes wait for a processor', () => {
+  test.runIf(SLOW)('a sender still learns that loss is random', async () => {
+    expect(await goodputOf('loss1-stalls/8M')).toBeGreaterThan(0.7)
+  })
+
+  const LOSSY = { loss: 0.05, stallMsMax: 12, stallShare: 0.5 }
+  const STARVED = { stallMsMax: 16, stallShare: 0.95, measureMs: 2_000 }
+
+  test.runIf(SLOW)('hosts that know how long datagrams have waited keep a lossy link busy', async () => {
+    const changes = { ...LOSSY, stallMsMax: 16, stallShare: 0.9, warmUpMs: 1_000, measureMs: 500 }
+    expect(await goodputOf('four/8M', changes, { path: 'trains' })).toBeGreaterThan(0.7)
+  })
+
+  const cases = [
+    ['followers-four/8M', 'trains', STARVED, 0.6],
+    ['direct/8M', 'trains', LOSSY, 0.6],
+    ['direct/8M', 'datagrams', LOSSY, 0.45],
+    ['four/8M', 'trains', STARVED, 0.8],
+    ['four/8M', 'trains', LOSSY, 0.7],
+    ['four/8M', 'datagrams', LOSSY, 0.5],
+  ] as const
+
+  test.runIf(FULL).each(SOAK ? cases : cases.slice(0, 3))(
+    '%s keeps its rate on the path %s',
+    async (name, path, changes, goodputMin) => {
+      // With such stalls, single runs differ by a third.
+      let mean = 0
+      for (const seed of [1, 2, 3])
+        mean += (await goodputOf(name, { measureMs: 2_000, ...changes }, { path, seed })) / 3
+      expect(mean).toBeGreaterThan(goodputMin)
+    },
+  )
+
+  test.runIf(FULL)('senders that run only for moments keep their pace', async () => {
+    expect(await goodputOf('four/8M', STARVED)).toBeGreaterThan(0.55)
+  })
+
+  test.runIf(FULL)('senders with small windows do not take the stalls for a queue', async () => {
+    expect(await goodputOf('four-q32-stalls/208K')).toBeGreaterThan(0.6)
+  })
+})

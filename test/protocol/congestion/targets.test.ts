@@ -1,0 +1,42 @@
+import { type LinkScenario, simulateLinks } from 'tutti/bench'
+import { expect, test } from 'vitest'
+import { STEADY_SCENARIOS } from '../../../bench/links/scenarios.js'
+import { byTier, SLOW } from '../../tier.js'
+
+interface Target {
+  readonly goodput: number
+  readonly wireBytesPerByte?: number
+  readonly p99Ms?: number
+  readonly tcpShare?: number
+}
+
+const FULL_LINK = { goodput: 0.88, wireBytesPerByte: 1.25, p99Ms: 25 }
+/** The first match counts. Every other scenario with a short round trip must reach half of its bottleneck. */
+const TARGETS: [names: RegExp, Target][] = [
+  [/^(one|four|total|slow|peers)(-q\d+|-4000B|-1G|-send-queue|-slow)?\//, FULL_LINK],
+  [/^(sealed(-four)?|followers(-four|-slow)?|direct(-four)?|rtt2)\//, FULL_LINK],
+  [/^loss(0.1|1)\//, { goodput: 0.88 }],
+  [/^loss5\//, { goodput: 0.78 }],
+  [/^ten\//, { goodput: 0.9 }],
+  [/^ten-loss1\//, { goodput: 0.8 }],
+  [/^byzantine-(slow|10M)\//, { goodput: 0.8 }],
+  [/^tcp/, { goodput: 0.25, tcpShare: 0.25 }],
+  [/rtt20/, { goodput: 0.25 }],
+]
+
+const QUICK = /^loss5\/208K$/
+const FULL =
+  /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed|followers-four|direct.*|one-stalls|byzantine-slow)\/8M|(four|loss5|tcp-q1024|ten.*)\/208K)$/
+const SOAK = /./
+const isChosen = ({ name }: LinkScenario) => byTier(QUICK, FULL, SOAK).test(name)
+
+test.runIf(SLOW).each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
+  const target = TARGETS.find(([names]) => names.test(scenario.name))?.[1] ?? { goodput: 0.5 }
+  const { goodput, wireBytesPerByte = Infinity, p99Ms = Infinity, tcpShare = 0 } = target
+  const figures = await simulateLinks(scenario)
+  expect(figures).toMatchObject({ exclusions: 0, leaderLosses: 0 })
+  expect(figures.goodput).toBeGreaterThanOrEqual(goodput)
+  expect(figures.wireBytesPerByte).toBeLessThanOrEqual(wireBytesPerByte)
+  expect(figures.tcpShare ?? 0).toBeGreaterThanOrEqual(tcpShare)
+  expect(Math.max(figures.senderP99Ms ?? 0, figures.otherP99Ms ?? 0)).toBeLessThanOrEqual(p99Ms)
+})
