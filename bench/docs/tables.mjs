@@ -1,20 +1,13 @@
 import { median } from '../../build/bench/harness/figures.js'
 
-/**
- * The README's figures: description, section, row and column, and perhaps a system to compare with. Its row has that
- * name in place of tutti's.
- */
+/** The README's figures: description, section, column, the row of tutti and that of its peer. */
 // biome-ignore format: one figure a line
 const HEADLINE = [
-  ['Receiving 100 Mbit/s from a link: CPU, % of a core', 'wire', 'tutti, 100 Mbit/s', 'receiverPercent', 'TCP'],
-  ['A feed of 1,000 messages/s: CPU of all processes per message, µs', 'feed-cost', 'tutti, 1,000 messages/s', 'totalMicros', 'NATS'],
-  ['Latency of that feed: p99, ms', 'feed-cost', 'tutti, 1,000 messages/s', 'p99Ms', 'NATS'],
-  ['Goodput of one sender on 100 Mbit/s links, % of the link', 'links', 'tutti', 'one', 'TCP'],
-  ['The same with 1 % loss at each receiver', 'links', 'tutti', 'loss1', 'TCP'],
-  ['FIFO order on loopback, 100 B: messages/s at each member', 'throughput', 'FIFO, 100 B', 'messagesPerSecond'],
-  ['Total order on loopback, 1,000 B: messages/s', 'throughput', 'total, 1,000 B', 'messagesPerSecond'],
-  ['Latency in total order without load: p50, ms', 'latency', 'no load', 'p50Ms'],
-  ['New view after `kill -9` of a member, ms', 'failover', 'kill -9 of a member', 'viewMs'],
+  ['One publisher, three subscribers, 100 B: messages/s', 'topics', 'one', /^tutti/, /NATS/],
+  ['Goodput at 1 % loss, % of a 100 Mbit/s link', 'links', 'loss1', /^tutti$/, /^TCP/],
+  ['Receiving 100 Mbit/s: CPU, % of a core', 'wire', 'receiverPercent', /^tutti, 100 M/, /^TCP, 100 M/],
+  ['Durable writes/s, 300 in flight', 'stores', 'writesPerSecond', /^tutti with logs/, /^etcd/],
+  ['Latency at 1,000 messages/s: p99, ms', 'feed-cost', 'p99Ms', /^tutti, 1,000/, /^NATS, 1,000/],
 ]
 
 export const HEADLINE_SECTIONS = new Set(HEADLINE.map(([, name]) => name))
@@ -32,13 +25,14 @@ export function sectionTable(name, result) {
 export function headlineTable(results) {
   const measured = HEADLINE.filter(([, name]) => name in results)
   if (measured.length === 0) return 'No results: run `npm run bench:docs`.\n'
-  const lines = measured.map(([text, name, row, key, other]) => {
-    const cellOf = label => cell(results[name].rows[label][key])
-    return [text, cellOf(row), other === undefined ? '' : `${other}: ${cellOf(row.replace('tutti', other))}`]
+  const lines = measured.map(([text, section, key, ...labels]) => {
+    const [own, peer] = labels.map(label => Object.entries(results[section].rows).find(([row]) => label.test(row)))
+    const name = peer && labels[1].exec(peer[0])[0].split(',')[0]
+    return [text, cell(own[1][key]), peer ? `${name}: ${cell(peer[1][key])}` : '']
   })
   const machines = [...new Set(measured.map(([, name]) => results[name].machine))].join('; ')
-  const method = `Medians and ranges, with all processes on one machine: ${machines}. The links are shaped with \`tc\`
-    between network namespaces. The other rows use loopback. Rates, total order and views are those of four members.`
+  const method = `Medians and ranges, with all processes on one machine: ${machines}. The rows with TCP use
+    shaped links between network namespaces, and the others loopback.`
   return `${table(['', 'tutti', 'for comparison'], lines)}\n${wrapped(method)}`
 }
 

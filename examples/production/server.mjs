@@ -10,7 +10,7 @@ const group = await join('orders', {
   peers, // the hosts, because most clouds lack multicast
   secret: readFileSync('secret'), // without it, anyone on the network can read and join
   log: { dir: `data/${name}` }, // on a local disk; confirmed map writes survive a power cut
-  confirm: 'majority', // a write waits for two servers, not for the slowest
+  confirm: 'majority', // a write waits for the server that orders it, and one more
   failureTimeoutMs: 3_000, // longer than any stall of your event loop
   leaveOn: ['SIGINT', 'SIGTERM'], // the others go on at once when this server stops
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),

@@ -9,7 +9,7 @@ const MESSAGE_AT = HEADER_BYTES + 12
 
 /**
  * Names the packets of a short run of a Byzantine group, in which each block has one message. See
- * docs/internals/byzantine.md.
+ * proto/byzantine.md.
  */
 export class ByzantineDissector implements Dissector {
   readonly #frames = new FrameReader()

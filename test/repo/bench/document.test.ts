@@ -16,6 +16,11 @@ const latency = {
   rows: { echo: { p50Ms: [1, null, 1] }, 'no load': { p50Ms: [0.9, 0.1234, 0.2], p99Ms: [12_345, 12_346, 12_347] } },
 }
 
+const wire = {
+  ...latency,
+  rows: { 'tutti, 100 Mbit/s': { receiverPercent: [20] }, 'TCP, 100 Mbit/s': { receiverPercent: [25] } },
+}
+
 describe('the published figures', () => {
   it('match the results file (npm run bench:docs -- --render)', () => {
     const results = readResults()
@@ -27,7 +32,7 @@ describe('the published figures', () => {
   })
 
   it('differ in the page, the picture and the README once a result differs', () => {
-    const changed = [...documents({ ...readResults(), latency })]
+    const changed = [...documents({ ...readResults(), latency, wire })]
     expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, false, true, false])
   })
 
@@ -41,17 +46,9 @@ describe('the published figures', () => {
     ])
   })
 
-  it('begin in the README with the cost of a link beside TCP, and leave out a section without results', () => {
-    const row = (value: number) => ({ receiverPercent: [value], receiverMicros: [1], goodput: [1] })
-    const rows = {
-      'tutti, 100 Mbit/s': row(20),
-      'TCP, 100 Mbit/s': row(25),
-      'tutti, 1 Gbit/s': row(1),
-      'TCP, 1 Gbit/s': row(1),
-    }
-    const firstLine = (results: object) => headlineTable(results).split('\n')[2]
-    expect(firstLine({ latency, wire: { ...latency, rows } })).toMatch(/100 Mbit\/s.* \| 20 \| TCP: 25 \|$/)
-    expect(firstLine({ latency })).toMatch(/^\| Latency in total order/)
+  it('stand beside a peer in the README, which leaves out a section without results', () => {
+    expect(headlineTable(readResults()).match(/\| \w+: \d.* \|$/gm)).toHaveLength(5)
+    expect(headlineTable({ wire }).split('\n')[2]).toMatch(/100 Mbit\/s.* \| 20 \| TCP: 25 \|$/)
     expect(sectionTable('wire', undefined)).toBe('No results: run `npm run bench:docs -- wire`.\n')
   })
 

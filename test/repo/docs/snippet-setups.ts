@@ -6,10 +6,10 @@ import { TopicBus } from 'tutti/bus'
 type Setup = (group: Group) => object | Promise<object>
 
 export const SETUPS: Record<string, Setup> = {
+  'docs/guides/developing.md': () => ({ globalThis: {} }),
   'docs/guides/leader-and-lock.md': () => ({
     lastNumber: async () => 41,
     write: async () => {},
-    work: async () => {},
   }),
   'docs/guides/shared-jobs.md': () => ({ poll: async () => {} }),
   'docs/guides/topics.md': group => ({ bus: group && new TopicBus(group) }),

@@ -49,6 +49,7 @@ export interface ByzantineHistory {
 
 type Finding = readonly [life: HonestLife, what: string]
 
+/** An index has the same message everywhere, and nobody omits one except by skipping to a checkpoint. */
 function* totalOrder({ lives }: ByzantineHistory): Generator<Finding> {
   const sequence = new Map(lives.flatMap(({ delivered }) => delivered.map(each => [each.index, each] as const)))
   const indexes = [...sequence.keys()].sort((a, b) => a - b)
@@ -144,17 +145,20 @@ function* oneVote(history: ByzantineHistory): Generator<Finding> {
   }
 }
 
+/** `faulty` never names an honest member. */
 function* justAccusation({ lives, faulty }: ByzantineHistory): Generator<Finding> {
   for (const life of lives)
     for (const name of life.accused) if (!faulty.has(name)) yield [life, `accused ${name}, which is honest`]
 }
 
+/** States noted at the same position are equal. */
 function* equalStates({ lives }: ByzantineHistory): Generator<Finding> {
   const states = new Map(lives.flatMap(life => life.states.map(({ at, state }) => [at, state] as const)))
   for (const life of lives)
     for (const { at, state } of life.states) if (states.get(at) !== state) yield [life, `has another state at ${at}`]
 }
 
+/** With a quorum on a healed network, every send ends and every member catches up. */
 function* termination({ lives, mustProgress }: ByzantineHistory): Generator<Finding> {
   const last = Math.max(0, ...lives.map(({ position }) => position ?? 0))
   for (const life of lives.filter(({ isAlive }) => isAlive && mustProgress)) {

@@ -38,6 +38,10 @@ const findingOf = ({ caller, request }: CallRecord, what: string): Finding => ({
 })
 
 export const CALL_CHECKERS = forEachSubject(subjectsOf, findingOf, {
+  /**
+   * The electorate omits no replica, more than half of it gave the reply, and with `electorateMin` no wrong answer
+   * wins.
+   */
   *majority({ mode, reply, executions, electorateMin, correct, required }) {
     if (reply === undefined) return
     const electorate = new Set([...reply.electorate, ...required, ...executions.map(({ replica }) => replica)])
@@ -50,6 +54,7 @@ export const CALL_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     if (electorateMin > 1 && reply.value !== correct) yield `accepted the wrong answer "${reply.value}"`
   },
 
+  /** The final tally matches what the handlers returned. */
   *dissent({ reply, tally, executions, isCalm }) {
     if (reply === undefined || tally === undefined) return
     const agrees = new Map(executions.map(({ replica, value }) => [replica, value === reply.value]))
@@ -58,6 +63,7 @@ export const CALL_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     if (isCalm && tally.agreed.length + tally.disagreed.length < agrees.size) yield 'overlooked an answer'
   },
 
+  /** Replicas run each request at most once, in one order; synchronous handlers see the same state. */
   *'call-order'({ executions }, history) {
     const steps = new Map(executions.map(({ replica, step }) => [replica, step]))
     if (steps.size < executions.length) yield 'had its request run twice by one replica'
@@ -70,6 +76,7 @@ export const CALL_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
+  /** Every call settles, and succeeds once the faults have ended. */
   *'call-termination'({ outcome, reply, tally, isCalm }) {
     if (outcome === undefined) yield 'still waits'
     else if (isCalm && outcome !== 'resolved') yield `failed with ${outcome} in a healthy group`

@@ -50,6 +50,7 @@ const isRefused = ({ rejected }: Operation): boolean =>
 const confirmedBefore = (run: Run, entry: EntriesRecord): Operation[] =>
   callsOf(run, 'set').filter(({ key, returned }) => key!.startsWith(PRIVATE) && isBefore(returned, entry))
 
+/** An entry expires only if it has a `ttl`, and that has passed since its call. */
 function* neverEarly(run: Run): Generator<Finding> {
   for (const event of run.history.all('event')) {
     if (event.cause !== 'expired') continue
@@ -58,6 +59,7 @@ function* neverEarly(run: Run): Generator<Finding> {
   }
 }
 
+/** In a calm group, no entry is more than 1.5 s overdue. */
 function* expiry(run: Run): Generator<Finding> {
   const events = run.history.all('event')
   for (const calm of run.history.all('calm')) {
@@ -72,6 +74,7 @@ function* expiry(run: Run): Generator<Finding> {
   }
 }
 
+/** A confirmed permanent write stays, also if it has raced with an expiry. */
 function* renewal(run: Run): Generator<Finding> {
   for (const calm of run.history.all('calm'))
     for (const { key, call, ttl, ephemeral } of confirmedBefore(run, calm))
@@ -79,6 +82,7 @@ function* renewal(run: Run): Generator<Finding> {
         yield found(calm, `has lost the write ${call} of ${key}`)
 }
 
+/** In a calm group all copies are equal. */
 function* agreement({ history }: Run): Generator<Finding> {
   const calms = history.all('calm')
   for (const calm of calms) {
@@ -87,6 +91,7 @@ function* agreement({ history }: Run): Generator<Finding> {
   }
 }
 
+/** An ephemeral entry goes in the turn of the view without its owner, and not before. */
 function* goesWithOwner(run: Run): Generator<Finding> {
   const views = run.history.all('view')
   const livesOf = (owner: string) => new Set(views.filter(({ process }) => process === owner).map(({ self }) => self))
@@ -108,6 +113,7 @@ function* goesWithOwner(run: Run): Generator<Finding> {
   }
 }
 
+/** In a calm group, a process has the ephemeral entries that only it writes. */
 function* returnsWithOwner(run: Run): Generator<Finding> {
   for (const calm of run.history.all('calm'))
     for (const { key, call, ephemeral, process } of calm.isMixed ? [] : confirmedBefore(run, calm))
@@ -115,6 +121,7 @@ function* returnsWithOwner(run: Run): Generator<Finding> {
         yield found(calm, `lacks its own entry ${key}`)
 }
 
+/** Sums are distinct and follow the order of the calls. The counter has every confirmed call, and no refused one. */
 function* increment(run: Run): Generator<Finding> {
   const calls = callsOf(run, 'increment')
   const confirmed = calls.filter(({ returned }) => returned !== undefined)
@@ -134,6 +141,9 @@ function* increment(run: Run): Generator<Finding> {
   }
 }
 
+/**
+ * Transfers with `updateMany` keep the sum of the balances at every read, also in a listener and in a watcher's copy.
+ */
 function* transfers({ history }: Run): Generator<Finding> {
   for (const entry of history.entries) {
     const copy = 'copy' in entry ? entry.copy : undefined
@@ -142,6 +152,7 @@ function* transfers({ history }: Run): Generator<Finding> {
   }
 }
 
+/** Only a value that meets a condition is deleted, by one call, and none remains after such a call. */
 function* conditionalDelete(run: Run): Generator<Finding> {
   const calls = callsOf(run, 'delete-if')
   for (const event of run.history.all('event'))
@@ -162,6 +173,7 @@ function* conditionalDelete(run: Run): Generator<Finding> {
   }
 }
 
+/** Reads then see every write that was confirmed before the call. */
 function* sync(run: Run): Generator<Finding> {
   for (const call of callsOf(run, 'sync')) {
     const { returned } = call
@@ -213,6 +225,7 @@ function mayHaveReadOrphan({ history, calls }: Run, read: EntriesRecord<'return'
   )
 }
 
+/** Each event continues the watcher's own copy, which equals the map in a calm group. */
 function* watch({ history }: Run): Generator<Finding> {
   const old = new Set(history.all('start').flatMap(({ process, lacksEntries }) => (lacksEntries ? process : [])))
   const copies = new Map<string, Record<string, number>>()
@@ -234,6 +247,10 @@ const isBeyond = ({ lacksEntries, lacksTransfers = false }: Lacks, { op, ttl, ep
     ? lacksTransfers
     : lacksEntries && (op === 'increment' || op === 'delete-if' || ttl !== undefined || ephemeral === true)
 
+/**
+ * A refused call names members whose release lacks it, and no others. A joiner is refused only by logs with changes
+ * that its release would skip.
+ */
 function* refusal({ history, calls }: Run): Generator<Finding> {
   const sent = [...calls.values()].filter(({ rejected }) => rejected?.code !== 'ERR_TUTTI_UNSUPPORTED')
   for (const entry of history.all('refused')) {
@@ -250,6 +267,7 @@ function* refusal({ history, calls }: Run): Generator<Finding> {
   }
 }
 
+/** No call fails without a documented reason, and the group heals without an operator. */
 function* noErrors({ history }: Run): Generator<Finding> {
   for (const entry of history.entries)
     if (entry.type === 'error' || (entry.type === 'reject' && !EXPECTED_CODES.includes(entry.code)))

@@ -14,6 +14,7 @@ const copiesAfter = (
   call: MachinesRecord<'return' | 'reject'>,
 ): MachinesRecord<'calm'>[] => history.all('calm').filter(({ atMs, era }) => era === call.era && atMs > call.atMs)
 
+/** No copy has a change twice, or one whose call rejected with `ERR_TUTTI_EXCLUDED`. */
 function* atMostOnce(run: MachinesHistory): Iterable<Finding> {
   for (const calm of run.history.all('calm')) {
     const twice = calm.ids.find((id, place) => calm.ids.indexOf(id) < place)
@@ -25,6 +26,7 @@ function* atMostOnce(run: MachinesHistory): Iterable<Finding> {
   }
 }
 
+/** Every copy has each change whose call resolved. */
 function* exactlyOnce(run: MachinesHistory): Iterable<Finding> {
   for (const call of confirmed(run)) {
     const lacking = copiesAfter(run, call).find(({ ids }) => !ids.includes(call.id))
@@ -48,6 +50,7 @@ function hasLostCopy(history: MachinesHistory['history'], { process, id, atMs }:
   return history.all('discarded', process).some(loss => !loss.hasLog && loss.atMs >= beginMs && loss.atMs <= atMs)
 }
 
+/** A call with an id rejects only if its member leaves, its result may be gone, or an older release runs. */
 function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistory): Iterable<Finding> {
   for (const error of history.all('error')) yield { process: error.process, what: `${error.message} ${at(error)}` }
   for (const call of history.all('reject')) {

@@ -36,12 +36,14 @@ const subjectsOf = (outcome: RecoveryOutcome): readonly Holding[] => outcome.mem
 const findingOf = ({ name }: Holding, what: string): Finding => ({ process: name, what })
 
 export const RECOVERY_CHECKERS = forEachSubject(subjectsOf, findingOf, {
+  /** Every member has every confirmed durable message and map write. */
   *durability({ lines, entries }, { confirmed, written }) {
     const kept = new Set([...lines.map(({ text }) => text), ...entries.map(([key]) => key)])
     const lost = [...confirmed.keys(), ...written].find(text => !kept.has(text))
     if (lost) yield `lacks "${lost}"`
   },
 
+  /** Each message appears once, in order, with its original sender and index. */
   *replay({ lines }, { sent, confirmed, hasGaps }) {
     const seen = new Set<string>()
     let last = 0
@@ -55,12 +57,14 @@ export const RECOVERY_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
+  /** No member keeps a message that the others have lost. */
   *'no-orphans'({ lines }, { members }) {
     const histories = members.map(member => new Set(member.lines.map(({ text }) => text)))
     const orphan = lines.find(({ text }) => !histories.every(history => history.has(text)))
     if (orphan) yield `has "${orphan.text}", which others lack`
   },
 
+  /** Members at the same index have the same state. */
   *'equal-states'(member, { members }) {
     const indexOf = ({ lines }: Holding) => lines.at(-1)?.index
     const stateOf = ({ lines, entries }: Holding) => JSON.stringify([lines, entries])

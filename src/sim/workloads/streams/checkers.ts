@@ -11,6 +11,10 @@ const findingOf = ({ sender, name }: StreamRecord, what: string): Finding => ({
 })
 
 export const STREAM_CHECKERS = forEachSubject(subjectsOf, findingOf, {
+  /**
+   * A reader gets a prefix of what was written, with the right sender and channel, and ends normally only after all of
+   * it.
+   */
   *'stream-integrity'({ sender, channel, writtenBytes, isEnded, readings }) {
     for (const reading of readings) {
       const { member, bytes } = reading
@@ -22,6 +26,7 @@ export const STREAM_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
+  /** A stream goes to the other members of one view, at most once to each. */
   *'stream-audience'({ views, receivers, readings }) {
     if (receivers !== undefined && !views.some(others => areSame(others, receivers)))
       yield `went to ${receivers.join(' ')}, which are not the other members of a view`
@@ -31,6 +36,7 @@ export const STREAM_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       if (receivers?.includes(member) === false) yield `reached ${member}, which is no receiver`
   },
 
+  /** When a writer finishes, each remaining receiver has read everything or given up, and `receivers` says which. */
   *'stream-completion'({ receipts = [] }) {
     for (const { member, state, hasRemained, listens, reading } of receipts) {
       const hasAll = reading?.outcome === 'ended' && reading.isStored
@@ -41,11 +47,13 @@ export const STREAM_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
+  /** A writer is at most one window ahead of a reader's buffer. */
   *'stream-memory'({ readings }) {
     for (const { member, leadBytesMax, leadBytesAllowed } of readings)
       if (leadBytesMax > leadBytesAllowed) yield `was ${leadBytesMax} bytes ahead of ${member}`
   },
 
+  /** A stream is refused only before it starts, and the error names members of 0.1 or 0.2. */
   *'stream-upgrade'({ outcome, problem = '', older, receivers = [] }) {
     const named = problem.split('upgrade ')[1]?.split(', ') ?? []
     if (outcome === 'ERR_TUTTI_UNSUPPORTED' && !(named.length > 0 && named.every(name => older.includes(name))))
@@ -53,6 +61,9 @@ export const STREAM_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     if (outcome === 'ERR_TUTTI_UNSUPPORTED' && receivers.length > 0) yield 'was refused after it had started'
   },
 
+  /**
+   * Every writer and reader settles. Once the faults have ended, streams finish, or are refused beside such a member.
+   */
   *'stream-termination'({ outcome, isCalm, older, readings, receipts = [] }) {
     const expected = older.length > 0 ? 'ERR_TUTTI_UNSUPPORTED' : 'finished'
     if (outcome === undefined) yield 'still waits'
