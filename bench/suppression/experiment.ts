@@ -33,10 +33,11 @@ export interface ReceiverTiming extends NackTiming {
 }
 
 /** The timing of the product with another random wait before a NACK. */
-export function waiting(product: RoundTrip, backoffMs: () => number): ReceiverTiming {
+export function waiting(product: RoundTrip, backoffTrips: () => number): ReceiverTiming {
   return {
     suppresses: true,
-    backoffMs,
+    backoffTrips,
+    toMs: rank => product.toMs(rank),
     timeoutMs: round => product.timeoutMs(round),
     onRepaired: ms => product.onRepaired(ms),
     onTimeout: () => product.onTimeout(),
@@ -81,8 +82,8 @@ export class SuppressionExperiment {
     this.receivers = receivers
     this.#random = new SeededRandom(seed)
     const roundTrip = () => {
-      const measured = new RoundTrip(receivers + 1, () => this.#random.next())
-      measured.addSample(ROUND_TRIP_MS)
+      const measured = new RoundTrip(receivers + 1, () => this.#random.next(), 1)
+      measured.addSample(SENDER, ROUND_TRIP_MS)
       return measured
     }
     this.#repair = new Repair(SENDER, roundTrip())

@@ -31,18 +31,18 @@ function table(head: string[], rows: (string | number)[][]): void {
 function sizedBy(losers: number): (product: RoundTrip) => ReceiverTiming {
   const random = new SeededRandom(SEED)
   const sized = new RoundTrip(losers + 1, () => random.next())
-  sized.addSample(ROUND_TRIP_MS)
-  return product => waiting(product, () => sized.backoffMs())
+  return product => waiting(product, () => sized.backoffTrips())
 }
 
 /** The waits that RFC 5401 recommends, which the product uses before a repair for another member. */
-const recommended = (product: RoundTrip): ReceiverTiming => waiting(product, () => product.repairBackoffMs())
+const recommended = (product: RoundTrip): ReceiverTiming =>
+  waiting(product, () => product.repairBackoffMs() / ROUND_TRIP_MS)
 
 /** Sends a NACK without delay if no other receiver lost the previous packet that this one lost. */
 function learning(product: RoundTrip): ReceiverTiming {
   let wasAlone = false
   return {
-    ...waiting(product, () => (wasAlone ? 0 : product.backoffMs())),
+    ...waiting(product, () => (wasAlone ? 0 : product.backoffTrips())),
     learn: isShared => {
       wasAlone = !isShared
     },

@@ -10,6 +10,7 @@ import { distance, plus } from '../../wire/seqno.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { SendProgress } from '../contract/events.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
+import type { RoundTrip } from '../multicast/round-trip.js'
 import { DIRECT_WINDOW_BYTES, DirectStream, streamTag } from '../view/direct-stream.js'
 import type { Environment } from '../view/environment.js'
 import { laggingReadersOf, sendLimitOf } from '../view/send-limit.js'
@@ -42,6 +43,7 @@ export class DirectStreams {
   #isSelfAwaited = false
   #view: AgreedView | null = null
   #published!: View
+  #roundTrip!: RoundTrip
 
   constructor(options: DirectStreamsOptions) {
     this.#options = options
@@ -100,10 +102,11 @@ export class DirectStreams {
   }
 
   /** Ends the streams to members that are gone. */
-  install(view: AgreedView, published: View): void {
+  install(view: AgreedView, published: View, roundTrip: RoundTrip): void {
     if (this.#metIn.size > 0 || this.#view?.lineage !== view.lineage) this.#carryOver(view)
     this.#view = view
     this.#published = published
+    this.#roundTrip = roundTrip
     if (this.#streams.size === 0) return
     const staying = new Set(view.members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#streams.keys()) if (!staying.has(incarnation)) this.#closeStream(incarnation)
@@ -230,7 +233,8 @@ export class DirectStreams {
 
   #open(peer: Peer, { messageBytesMax }: AgreedView): DirectStream {
     const packetBytes = Math.min(this.#options.self.packetBytes, peer.packetBytes)
-    const environment = { ...this.#options, packetBytes, messageBytesMax, view: () => this.#view! }
+    const current = { view: () => this.#view!, roundTrip: () => this.#roundTrip }
+    const environment = { ...this.#options, packetBytes, messageBytesMax, ...current }
     const { outbox, counters } = this.#options
     const stream: DirectStream = new DirectStream(peer, this.#lineageWith(peer.incarnation), environment, {
       delivered: (slab, offset, end, count, _rank, seq, isAssembled) => {

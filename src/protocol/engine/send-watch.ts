@@ -13,8 +13,6 @@ export class SendWatch {
   readonly #direct: DirectStreams
   readonly #told = new HeldTime(BLOCKED_MS, 'separate')
   #current: ViewStreams | null = null
-  /** The round trip in earlier views. It counts until the heartbeats of the current view have measured one. */
-  #formerRoundTripMs: number | null = null
 
   constructor(meter: SendMeter, direct: DirectStreams) {
     this.#meter = meter
@@ -38,7 +36,6 @@ export class SendWatch {
   /** @param current  null: the member has no view */
   endTurn(current: ViewStreams | null, nowMs: number): void {
     if (current !== this.#current) {
-      this.#formerRoundTripMs = this.#heartbeatRoundTripMs
       this.#current = current
       this.#told.retain(current?.view.members ?? [])
     }
@@ -51,16 +48,8 @@ export class SendWatch {
   read(nowMs: number): Sending {
     const streams = this.#current === null ? [] : [this.#current, ...this.#direct.all]
     const bulkMs = Math.max(0, ...streams.map(({ out }) => out.throttle.bulkRoundTripMs(nowMs)))
-    const roundTripMs = bulkMs > 0 ? bulkMs : this.#heartbeatRoundTripMs
+    const roundTripMs = bulkMs > 0 ? bulkMs : (this.#current?.roundTrip.longestMs ?? null)
     // In microseconds: further digits are noise.
     return { ...this.#meter.read(nowMs), roundTripMs: roundTripMs && Math.round(1_000 * roundTripMs) / 1_000 }
-  }
-
-  get #heartbeatRoundTripMs(): number | null {
-    if (this.#current === null || this.#current.view.members.length === 1) return null
-    const { rank, topology, contacts, recovery } = this.#current
-    // A follower sends no heartbeats, and knows only the estimate of the core.
-    if (rank >= topology.coreSize) return recovery.roundTrip.groupMs
-    return contacts.roundTripMs ?? this.#formerRoundTripMs
   }
 }

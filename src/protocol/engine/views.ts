@@ -83,6 +83,7 @@ export class Views {
     const environment = { ...this.#environment, control, path, unreadBytes, slowCounts }
     environment.parked.install(view)
     const streams = new ViewStreams(view, this.#incarnation, index ?? before!.index, environment, nowMs)
+    if (last !== null) streams.inheritRoundTrips(last)
     this.current = streams
     this.isLogged = view.logged
     counters.views++
@@ -94,7 +95,7 @@ export class Views {
     outbox.hasView = true
     const endpoints = view.members.map(member => member.endpoint)
     outbox.events.push({ type: 'reach', endpoints, packetBytes: view.packetBytes })
-    this.#direct.install(view, streams.published)
+    this.#direct.install(view, streams.published, streams.roundTrip)
     this.#resume(before?.out.pending ?? this.#pending, streams)
     streams.out.flow.isAwaited ||= this.isAwaited || (last?.out.flow.isAwaited ?? false)
     this.isAwaited = false

@@ -17,6 +17,7 @@ import type { LoggedKnowledge } from './restart/group-restart.js'
 /** What a view change needs of the closing view's streams. */
 export interface ClosableStreams {
   readonly topology: Topology
+  readonly roundTrip: { readonly typicalMs: number }
   readonly contacts: SignsOfLife & { readonly endpoints: readonly Endpoint[]; isMember(from: Endpoint): boolean }
   /** Index of the last total-order message that was delivered. */
   readonly index: number

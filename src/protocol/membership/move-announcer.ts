@@ -40,7 +40,7 @@ export class MoveAnnouncer {
   }
 
   due({ view, rank, streams }: ViewWatch, nowMs: number): void {
-    if (!this.#timer.due(nowMs)) return
+    if (!this.#timer.due(nowMs, streams.roundTrip.typicalMs)) return
     // Members of this host that have yet to move get no multicast from the new interface, and find the old port closed.
     const { address } = view.members[rank].endpoint
     const neighbours = streams.contacts.endpoints.filter((each, other) => other !== rank && each.address === address)

@@ -1,10 +1,13 @@
+/** The first interval is at least this many round trips. */
+const ROUND_TRIPS = 1.5
+
 /** Times a frame that is sent at once and then again at intervals that double. */
 export class ResendTimer {
   /** When to send next. */
   atMs: number
   readonly #minMs: number
   readonly #maxMs: number
-  /** The next interval. */
+  /** The next interval on a short path. */
   intervalMs: number
 
   /** @param atMs  when to send first @param minMs  the first interval @param maxMs  the longest one */
@@ -38,10 +41,11 @@ export class ResendTimer {
     this.atMs = Number.POSITIVE_INFINITY
   }
 
-  /** Whether to send now. */
-  due(nowMs: number): boolean {
+  /** Whether to send now. @param roundTripMs  stretches the intervals on a long path */
+  due(nowMs: number, roundTripMs = 0): boolean {
     if (nowMs < this.atMs) return false
-    this.atMs = nowMs + this.intervalMs
+    const stretch = Math.max(1, (ROUND_TRIPS * roundTripMs) / this.#minMs)
+    this.atMs = nowMs + Math.min(stretch * this.intervalMs, this.#maxMs)
     this.intervalMs = Math.min(2 * this.intervalMs, this.#maxMs)
     return true
   }

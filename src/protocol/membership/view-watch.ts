@@ -470,7 +470,7 @@ export class ViewWatch {
   due(nowMs: number): void {
     this.#suspicions.due(nowMs, rank => this.#effects.probe(rank, rank))
     if (nowMs >= this.#wishes.atMs) this.#sendWish(nowMs)
-    if (this.#announcements.due(nowMs)) this.#announce(nowMs)
+    if (this.#announcements.due(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)
     if (this.hasQuorum) this.quorumLoss.quorumAtMs = nowMs
     else this.#graceUntilMs = nowMs + GRACE_MS
     if (this.quorumLoss.mayContinueWithCertainty(nowMs)) this.#agreeAmongSurvivors(nowMs)
@@ -630,7 +630,7 @@ export class ViewWatch {
     // received.
     else if (coordinator !== undefined && isRepeated) this.#sendToCore({ wish })
     else if (coordinator !== undefined) this.#effects.send(coordinator, { wish })
-    this.#wishes.due(nowMs)
+    this.#wishes.due(nowMs, this.streams.roundTrip.typicalMs)
   }
 
   #announce(nowMs: number): void {

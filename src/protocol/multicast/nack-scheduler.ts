@@ -22,8 +22,11 @@ const STUCK_ROUNDS = 6
 export interface NackTiming {
   /** Whether a member waits for a random time before a NACK, in case another member sends it. */
   readonly suppresses: boolean
-  backoffMs(): number
-  timeoutMs(round: number): number
+  /** That wait, in round trips. */
+  backoffTrips(): number
+  /** The round trip to a member. */
+  toMs(rank: number): number
+  timeoutMs(round: number, tripMs: number): number
   onRepaired(ms: number): void
   onTimeout(): void
 }
@@ -65,6 +68,7 @@ export class NackScheduler {
   #active: Origin[] = []
   /** When the NACK back-off ends, which all waiting stretches share. It is meaningless while none waits. */
   #waitMs = 0
+  #waitTrips = 0
   #askedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(timing: NackTiming, rangesMax = NACK_RANGES_MAX) {
@@ -137,7 +141,7 @@ export class NackScheduler {
       // A member that gets no repairs sends its own NACKs: the others must learn that its path is broken (StuckWatch).
       const isStuck = stretch.round >= STUCK_ROUNDS
       if (asksForUs && !isStuck && covers(ranges, window, first, stretch.last)) {
-        stretch.onRequested(round, Number.NaN, nowMs + this.#timing.timeoutMs(round))
+        stretch.onRequested(round, Number.NaN, nowMs + this.#timeoutMs(rank, round))
         isSuppressed = true
       }
       first = plus(stretch.last, 1)
@@ -152,19 +156,37 @@ export class NackScheduler {
     let wasWaiting = false
     let isWaiting = false
     let hasTimedOut = false
+    let nearestMs = Number.POSITIVE_INFINITY
     for (const origin of this.#active) {
-      wasWaiting ||= origin.isWaiting
+      const hasWaited = origin.isWaiting
+      wasWaiting ||= hasWaited
       if (origin.expire(nowMs)) hasTimedOut = true
       origin.scan()
-      isWaiting ||= origin.isWaiting
+      if (!origin.isWaiting) continue
+      isWaiting = true
+      if (!hasWaited) nearestMs = Math.min(nearestMs, timing.toMs(origin.rank))
     }
     if (hasTimedOut) timing.onTimeout()
+    if (Number.isFinite(nearestMs)) this.#backOff(wasWaiting, nearestMs, nowMs)
     // The first gap is requested at once. Gaps that are found within a tick after that are requested together.
     // Otherwise, under steady loss, every second packet would cause a NACK, and every NACK a separate repair.
-    if (isWaiting && !wasWaiting) this.#waitMs = nowMs + (timing.suppresses ? timing.backoffMs() : 0)
     if (isWaiting && !timing.suppresses) this.#waitMs = Math.max(this.#waitMs, this.#askedAtMs + TOGETHER_MS)
     if (isWaiting && nowMs >= this.#waitMs) this.#ask(nowMs, emit)
     this.#rearm()
+  }
+
+  /**
+   * The wait counts in round trips to the origin, as in SRM, so a far member delays nobody else. A nearer origin can
+   * shorten a wait that has begun. It does not draw again, because each draw could add a NACK.
+   */
+  #backOff(hasBegun: boolean, tripMs: number, nowMs: number): void {
+    if (!hasBegun) this.#waitTrips = this.#timing.suppresses ? this.#timing.backoffTrips() : 0
+    const untilMs = nowMs + this.#waitTrips * tripMs
+    this.#waitMs = hasBegun ? Math.min(this.#waitMs, untilMs) : untilMs
+  }
+
+  #timeoutMs(rank: number, round: number): number {
+    return this.#timing.timeoutMs(round, this.#timing.toMs(rank))
   }
 
   #ask(nowMs: number, emit: NackEmit): void {
@@ -191,14 +213,14 @@ export class NackScheduler {
         }
         if (ranges.length > 0) {
           const asked = new MissingStretch(upTo, round)
-          asked.onRequested(round, round === 0 ? nowMs : Number.NaN, nowMs + this.#timing.timeoutMs(round))
+          asked.onRequested(round, round === 0 ? nowMs : Number.NaN, nowMs + this.#timeoutMs(rank, round))
           asked.isToRepeat = !this.#timing.suppresses
           stretches.push(asked)
         }
         if (upTo !== last) {
           // One NACK cannot name all of them. The rest follows when the repairs of the first part have had time to
           // arrive.
-          this.#waitMs = nowMs + this.#timing.timeoutMs(round)
+          this.#waitMs = nowMs + this.#timeoutMs(rank, round)
           stretches.push(stretch)
         }
         first = plus(last, 1)

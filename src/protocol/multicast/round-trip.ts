@@ -1,12 +1,16 @@
+import { STATUS_MS } from '../../wire/timing.js'
+
 /** Longest random wait before a member resends another one's packet, in round trips: K of RFC 5401. */
 const REPAIR_ROUND_TRIPS = 4
 /** Up to this size of a group, a random wait before a NACK costs more than the duplicate NACKs that it saves. */
 export const SMALL_GROUP = 8
 
 /** The estimate before the first measurement. */
-const GROUP_MS_INITIAL = 10
+const INITIAL_MS = 10
+const UNMEASURED = -1
+/** A sample counts as at most this many times the estimate. */
+const OUTLIER = 4
 /** The resolution of timers. Shorter random waits would all end at the same tick and suppress nothing. */
-const GROUP_MS_MIN = 1
 const TICK_MS = 1
 const TIMEOUT_MS_MIN = 2
 /** The first timeout is capped at TRIPS_MAX round trips or BASE_MS_MIN, whichever is longer. */
@@ -31,19 +35,21 @@ export function nackRoundTrips(receivers: number): number {
 }
 
 /**
- * Estimates how long things take in one view, and derives the waiting times. The group's greatest round trip (GRTT of
- * RFC 5401) is measured with the echoes of status messages. The time from a NACK to its repair is measured with
+ * Estimates how long things take, and derives the waiting times. The round trip to each member is measured with the
+ * echoes of heartbeats, and carries over from view to view. The time from a NACK to its repair is measured with
  * repairs, and estimated as in RFC 6298.
  */
 export class RoundTrip {
   /** Whether a member waits for a random time before feedback, and suppresses it if another member sends the same. */
   readonly suppresses: boolean
-  readonly #measuredPaths: number
   readonly #lambda: number
   readonly #nackRoundTrips: number
   readonly #random: () => number
-  #groupMs = GROUP_MS_INITIAL
-  #isMeasured = false
+  /** By rank of a member that sends heartbeats. */
+  readonly #estimatesMs: Float64Array
+  /** The measured ones in ascending order; null after a change. */
+  #sortedMs: Float64Array | null = null
+  #longestMs = UNMEASURED
   #smoothedMs = 0
   #variationMs = 0
   #leastMs = 0
@@ -56,7 +62,7 @@ export class RoundTrip {
    */
   constructor(members: number, random: () => number, beating = members) {
     this.suppresses = members > SMALL_GROUP
-    this.#measuredPaths = Math.max(1, beating - 1)
+    this.#estimatesMs = new Float64Array(beating).fill(UNMEASURED)
     this.#random = random
     // The sender cannot lose its own packet, so the group that may answer at once is one smaller.
     const receivers = Math.max(1, members - 1)
@@ -64,31 +70,54 @@ export class RoundTrip {
     this.#nackRoundTrips = nackRoundTrips(receivers)
   }
 
-  /** The greatest round trip of the group in milliseconds, at least one tick of the timers. */
-  get groupMs(): number {
-    return Math.max(GROUP_MS_MIN, this.#groupMs)
+  /** The round trip to the farthest member; null before the first measurement. */
+  get longestMs(): number | null {
+    return this.#longestMs === UNMEASURED ? null : this.#longestMs
   }
 
-  /**
-   * A round trip to some member was measured. A longer one counts at once. A shorter one has so little weight that one
-   * round of status messages from all members lowers the estimate by at most a quarter. The estimate therefore stays
-   * near the peak (RFC 5401, section 3.7).
-   */
-  addSample(ms: number): void {
-    const weight = ms > this.#groupMs ? 0.75 : 0.25 / this.#measuredPaths
-    this.#groupMs = this.#isMeasured ? this.#groupMs + weight * (ms - this.#groupMs) : ms
-    this.#isMeasured = true
+  /** The group's greatest round trip (GRTT of RFC 5401). Like the next two, it is at least one tick. */
+  get groupMs(): number {
+    return Math.max(TICK_MS, this.longestMs ?? INITIAL_MS)
+  }
+
+  /** The median round trip, which a few far or stalled members do not lengthen. */
+  get typicalMs(): number {
+    this.#sortedMs ??= this.#estimatesMs.filter(ms => ms !== UNMEASURED).sort()
+    return Math.max(TICK_MS, this.#sortedMs[(this.#sortedMs.length - 1) >> 1] ?? INITIAL_MS)
+  }
+
+  /** The round trip to a member, or the typical one if it has not been measured. */
+  toMs(rank: number): number {
+    return this.#estimatesMs[rank] >= 0 ? Math.max(TICK_MS, this.#estimatesMs[rank]) : this.typicalMs
   }
 
   /** `groupMs`, but infinite before the first measurement. */
   get measuredMs(): number {
-    return this.#isMeasured ? this.groupMs : Number.POSITIVE_INFINITY
+    return this.longestMs === null ? Number.POSITIVE_INFINITY : this.groupMs
   }
 
-  /** A follower measures no round trips, and takes the estimate of the core. */
-  adopt(ms: number): void {
-    this.#groupMs = ms
-    this.#isMeasured = true
+  /**
+   * A round trip to a member was measured. The estimate rises quickly and falls slowly (RFC 5401, section 3.7). One
+   * long sample may come from a stalled process, so its weight is limited. A slower network shows more than once.
+   */
+  addSample(rank: number, sampleMs: number): void {
+    const knownMs = this.#estimatesMs[rank]
+    if (knownMs === UNMEASURED) return this.adopt(rank, Math.min(sampleMs, OUTLIER * INITIAL_MS))
+    const ms = Math.min(sampleMs, OUTLIER * this.toMs(rank), STATUS_MS)
+    this.adopt(rank, knownMs + (ms > knownMs ? 0.75 : 0.25) * (ms - knownMs))
+  }
+
+  /** Takes an estimate that was made elsewhere. */
+  adopt(rank: number, ms: number): void {
+    if (ms === this.#estimatesMs[rank]) return
+    this.#estimatesMs[rank] = ms
+    this.#sortedMs = null
+    this.#longestMs = this.#estimatesMs.reduce((longestMs, each) => Math.max(longestMs, each))
+  }
+
+  /** Takes the estimates of an earlier view. @param formerRankOf  a member's rank in that view, or -1 */
+  inherit(former: RoundTrip, formerRankOf: (rank: number) => number): void {
+    for (const rank of this.#estimatesMs.keys()) this.adopt(rank, former.#estimatesMs[formerRankOf(rank)] ?? UNMEASURED)
   }
 
   /**
@@ -123,14 +152,15 @@ export class RoundTrip {
    * How long to wait for the repair of a gap that was requested in round `round`, counted from 0. The timeout is the
    * same for the first rounds and then doubles: several losses in a row can be chance, and random loss is no reason to
    * slow down.
+   * @param tripMs  the round trip to the member that answers
    */
-  timeoutMs(round: number): number {
+  timeoutMs(round: number, tripMs = this.groupMs): number {
     const measuredMs = this.#smoothedMs + Math.max(TICK_MS, 4 * this.#variationMs)
     // If one process stalls, the variation becomes large, and every member would wait that long at the next loss, with
     // no new measurement in between. The timeout is therefore limited to a few round trips, measured with status
     // messages or with the fastest repairs.
-    const boundMs = TRIPS_MAX * Math.max(this.groupMs, this.#leastMs)
-    const baseMs = this.#smoothedMs === 0 ? 3 * this.groupMs : Math.min(measuredMs, Math.max(BASE_MS_MIN, boundMs))
+    const boundMs = TRIPS_MAX * Math.max(tripMs, this.#leastMs)
+    const baseMs = this.#smoothedMs === 0 ? TRIPS_MAX * tripMs : Math.min(measuredMs, Math.max(BASE_MS_MIN, boundMs))
     const firstMs = Math.max(TIMEOUT_MS_MIN, baseMs)
     const doublings = Math.max(0, round + 1 - ROUNDS_AT_ONE_TIMEOUT, Math.floor(this.#timeouts / TIMEOUTS_A_DOUBLING))
     return Math.max(firstMs, Math.min(TIMEOUT_MS_MAX, firstMs * 2 ** doublings))
@@ -141,13 +171,13 @@ export class RoundTrip {
    * waits that differ by less would only add delay. And where the round trip is one tick, a fraction would end with the
    * next tick at all members alike.
    */
-  backoffMs(): number {
-    return Math.floor((this.#nackRoundTrips + 1) * this.#draw()) * this.groupMs
+  backoffTrips(): number {
+    return Math.floor((this.#nackRoundTrips + 1) * this.#draw())
   }
 
   /** The random wait before a repair for another member. It is longer, because a duplicate can be a whole window. */
   repairBackoffMs(): number {
-    return REPAIR_ROUND_TRIPS * this.#draw() * this.groupMs
+    return REPAIR_ROUND_TRIPS * this.#draw() * this.typicalMs
   }
 
   /**

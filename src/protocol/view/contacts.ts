@@ -12,8 +12,6 @@ export class Contacts implements SignsOfLife {
   readonly multicastAtMs: Float64Array
   readonly echoedAtMs: Float64Array
   readonly stuck: StuckWatch
-  /** Smoothed round trips, or -1 until measured. */
-  readonly #roundTripsMs: Float64Array
 
   /** @param has  whether this member holds packet `seq` of `origin` */
   constructor({ members }: AgreedView, has: (origin: number, seq: number) => boolean) {
@@ -21,7 +19,6 @@ export class Contacts implements SignsOfLife {
     this.receivedAtMs = new Float64Array(members.length).fill(NEVER)
     this.multicastAtMs = this.receivedAtMs.slice()
     this.echoedAtMs = this.receivedAtMs.slice()
-    this.#roundTripsMs = new Float64Array(members.length).fill(-1)
     this.stuck = new StuckWatch(members.length, has)
   }
 
@@ -56,17 +53,5 @@ export class Contacts implements SignsOfLife {
   /** The member has received the status message that this one sent at `sentAtMs`. */
   onEcho(rank: number, sentAtMs: number, nowMs: number): void {
     if (sentAtMs <= nowMs) this.echoedAtMs[rank] = Math.max(this.echoedAtMs[rank], sentAtMs)
-  }
-
-  /** The echo of a heartbeat has measured the round trip to the member. */
-  addRoundTrip(rank: number, ms: number): void {
-    const knownMs = this.#roundTripsMs[rank]
-    this.#roundTripsMs[rank] = knownMs < 0 ? ms : knownMs + (ms - knownMs) / 4
-  }
-
-  /** The round trip to the slowest member; null: no heartbeat has returned. */
-  get roundTripMs(): number | null {
-    const longestMs = Math.max(...this.#roundTripsMs)
-    return longestMs < 0 ? null : longestMs
   }
 }

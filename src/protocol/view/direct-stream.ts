@@ -26,6 +26,7 @@ import { CongestionControl } from '../congestion/congestion-control.js'
 import { Path } from '../congestion/path.js'
 import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
+import type { RoundTrip } from '../multicast/round-trip.js'
 import { TailProbe } from '../multicast/tail-probe.js'
 import { type Environment, throttleOf } from './environment.js'
 import { LossRecovery } from './loss-recovery.js'
@@ -52,8 +53,9 @@ export interface DirectEnvironment extends Environment {
   readonly self: Peer
   readonly packetBytes: number
   readonly messageBytesMax: number
-  /** The current view. */
+  /** The current view, and the round trips to its members. */
   readonly view: () => AgreedView
+  readonly roundTrip: () => RoundTrip
   readonly control: (to: Endpoint, tag: number, body: ControlBody) => void
 }
 
@@ -76,6 +78,8 @@ export class DirectStream {
   /** The last packet that the peer must have before this member leaves. */
   lastBeforeLeave: number | undefined
   peer: Peer
+  /** In the current view. */
+  #peerRank = 0
   readonly outTag: number
   readonly inTag: number
   readonly out: SendStream
@@ -144,6 +148,7 @@ export class DirectStream {
 
   /** Switches on the features that the view shows the peer to support. */
   adopt(view: AgreedView): void {
+    this.#peerRank = view.members.findIndex(({ incarnation }) => incarnation === this.peer.incarnation)
     this.out.writesSwitches = hasFeature(view, CHANNEL_SWITCHES)
     this.out.expectsParking = hasFeature(view, PARKING)
     const { throttle, window: packets, flow } = this.out
@@ -198,10 +203,7 @@ export class DirectStream {
       this.out.setBlocking(0, report.busy === true)
       const promptAtMs = this.#environment.hostDelay.promptAtMs(report.waited, nowMs)
       if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report, promptAtMs)) this.#onPacked()
-    } else if (nack != null) {
-      this.#tailProbe.onNack(nowMs)
-      this.#recovery.onNack(PEER, nack, nowMs)
-    }
+    } else if (nack != null) this.#recovery.onNack(PEER, nack, nowMs)
   }
 
   /**
@@ -219,6 +221,8 @@ export class DirectStream {
       this.#tailProbe.onSent(nowMs, out.isHeld || isLeaving, out.reportsMs)
       if (isLeaving) this.#tailProbe.deadlineMs = Math.min(dueMs, this.#tailProbe.deadlineMs)
     }
+    const tripMs = this.#environment.roundTrip().toMs(this.#peerRank)
+    this.#recovery.roundTrip.adopt(PEER, tripMs)
     this.#recovery.due(nowMs)
     out.throttle.endTurn(nowMs)
     if (this.#isRequested) bulkStreams.markActive(this.inTag, nowMs)
@@ -229,7 +233,7 @@ export class DirectStream {
       incoming.onReportSent()
       this.#isRequested = false
     }
-    if (this.#tailProbe.due(nowMs)) {
+    if (this.#tailProbe.due(nowMs, tripMs)) {
       // A direct stream has no periodic status, so only the tail probe replaces a lost report until everything is
       // consumed.
       if (out.consumed.min === out.window.last && !out.isFlowHeld) this.#tailProbe.stop()

@@ -1,9 +1,8 @@
 import type { tutti } from '../../wire/generated/control.js'
 import { STATUS_MS } from '../../wire/timing.js'
+import type { Topology } from '../../wire/topology.js'
 import type { FeedbackOptions } from './feedback.js'
 
-/** A measured round trip counts as at most this many times the known one. */
-const OUTLIER = 4
 /**
  * The interval, as a share of STATUS_MS. A heartbeat, its echo and the refusal of a dead member's port must fit into
  * the failure timeout, or the survivors cannot be certain that the member has decided nothing
@@ -17,6 +16,9 @@ const IN_PHASE_MEMBERS_MAX = 8
 const IN_PHASE_MS = 195
 /** A member whose heartbeat leads the senior's by at most this time is in phase, and only lengthens its interval. */
 const LEAD_MS_MAX = STATUS_MS * SHARE_MAX - IN_PHASE_MS
+
+/** Whether all heartbeats come together, with long pauses in between. */
+export const beatsInPhase = ({ size, hasFollowers }: Topology): boolean => size <= IN_PHASE_MEMBERS_MAX && !hasFollowers
 
 /**
  * Times the periodic status. Each one has a stamp, which the other members of the core echo in theirs. The echoes
@@ -36,7 +38,7 @@ export class Heartbeats {
 
   constructor(options: FeedbackOptions, nowMs: number) {
     this.#options = options
-    this.#isInPhase = options.topology.size <= IN_PHASE_MEMBERS_MAX && !options.topology.hasFollowers
+    this.#isInPhase = beatsInPhase(options.topology)
     this.atMs = nowMs
     this.#stamps = new Float64Array(options.topology.coreSize)
     this.#stampedAtMs = new Float64Array(options.topology.coreSize)
@@ -85,12 +87,7 @@ export class Heartbeats {
     const { contacts, roundTrip } = this.#options
     contacts.onEcho(rank, stamp!, nowMs)
     const roundTripMs = nowMs - (stamp ?? 0) - (held ?? 0)
-    // NaN fails both comparisons. A longer time is that of a process that stalled, not of a network.
-    if (!(roundTripMs >= 0 && roundTripMs <= STATUS_MS)) return
-    contacts.addRoundTrip(rank, roundTripMs)
-    // Timeouts are a multiple of the group's round trip, so the weight of one outlier is limited. A network that has
-    // become slower shows that more than once.
-    roundTrip.addSample(Math.min(roundTripMs, OUTLIER * roundTrip.groupMs))
+    if (roundTripMs >= 0) roundTrip.addSample(rank, roundTripMs)
   }
 
   #takeEchoes(nowMs: number): tutti.Echo.$Properties[] {

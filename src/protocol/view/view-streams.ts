@@ -13,6 +13,7 @@ import type { SendProgress } from '../contract/events.js'
 import type { FailureTimeouts } from '../membership/failure/failure-detector.js'
 import { windowOf } from '../multicast/flow-control.js'
 import type { ReceiveWindow } from '../multicast/receive-window.js'
+import type { RoundTrip } from '../multicast/round-trip.js'
 import type { SendWindow } from '../multicast/send-window.js'
 import { Stability } from '../multicast/stability.js'
 import { TailProbe } from '../multicast/tail-probe.js'
@@ -20,6 +21,7 @@ import { CausalStamp } from './causal-stamp.js'
 import { Contacts } from './contacts.js'
 import { congestionControlOf, type Environment, throttleOf } from './environment.js'
 import type { Feedback, FeedbackOptions } from './feedback.js'
+import { beatsInPhase } from './heartbeats.js'
 import { LossRecovery } from './loss-recovery.js'
 import { Commits } from './majority/commits.js'
 import { LagMeter } from './majority/lag-meter.js'
@@ -202,6 +204,15 @@ export class ViewStreams {
     this.#lags = majority && new LagMeter(parts, nowMs)
   }
 
+  get roundTrip(): RoundTrip {
+    return this.recovery.roundTrip
+  }
+
+  inheritRoundTrips(former: ViewStreams): void {
+    const ranks = new Map(former.view.members.map(({ incarnation }, rank) => [incarnation, rank]))
+    this.roundTrip.inherit(former.roundTrip, rank => ranks.get(this.view.members[rank].incarnation) ?? -1)
+  }
+
   get deadlineMs(): number {
     const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
     const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs, this.slow.deadlineMs)
@@ -262,10 +273,8 @@ export class ViewStreams {
     }
     if (announce || beat || suspect) this.contacts.onMulticast(rank, nowMs)
     // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
-    if (beat)
-      this.out.throttle.congestion?.path.estimate.updateMin(this.#reportTrips * this.recovery.roundTrip.measuredMs)
+    if (beat) this.out.throttle.congestion?.path.estimate.updateMin(this.#reportTrips * this.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
-    this.#tailProbe.onNack(nowMs)
     this.contacts.stuck.onNack(rank, nack, nowMs)
     this.recovery.onNack(rank, nack, nowMs)
     return true
@@ -342,9 +351,9 @@ export class ViewStreams {
     }
     this.recovery.due(nowMs)
     out.throttle.endTurn(nowMs)
-    if (this.#tailProbe.due(nowMs)) {
+    if (this.#tailProbe.due(nowMs, this.roundTrip.typicalMs)) {
       if (out.received.min === out.window.last && !out.isHeld) this.#tailProbe.stop()
-      else this.#feedback.probeTail(nowMs)
+      else if (this.#needsProbe(nowMs)) this.#feedback.probeTail(nowMs)
     }
     if (!this.#isQuiet) this.#feedback.endTurn(nowMs)
     if (isReportEarly) this.#answerRequests(nowMs)
@@ -352,6 +361,17 @@ export class ViewStreams {
     this.#laggards?.endTurn(nowMs)
     this.#isExpected = !this.topology.hasFollowers && this.recovery.deadlineMs === Number.POSITIVE_INFINITY
     delivery.endTurn()
+  }
+
+  /**
+   * Nobody answers a probe unless the sender waits, so after the first ones the heartbeats take over: each of them
+   * reveals a lost tail too. Probes resume once the periodic reports are overdue.
+   */
+  #needsProbe(nowMs: number): boolean {
+    const { out, topology } = this
+    const probe = this.#tailProbe
+    const isAwaited = out.isHeld || distance(out.lastSafe, out.received.min) > 0
+    return isAwaited || probe.isOverdue(nowMs) || probe.count <= (beatsInPhase(topology) ? 2 : 1)
   }
 
   #answerRequests(nowMs: number): void {

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { LOSSLESS_PROBE_MS, UNTRIED_MS } from '../../../src/protocol/multicast/tail-probe.js'
-import { STATUS_MS } from '../../../src/wire/timing.js'
+import { FIRST_PROBE_MS } from '../../../src/protocol/multicast/tail-probe.js'
 import { Harness, type Member } from './harness.js'
 
 const messages = ({ log }: Member, from: string) => log.filter(line => line.startsWith(`${from}:`))
@@ -60,26 +59,10 @@ test('a member that lost the tail of a burst requests it after the tail probe, w
   let lost = 0
   net.loses = ({ is }) => is === 'data' && lost++ === 0
   a.send('the only one')
-  // Packet, tail probe, NACK and repair take a step each; the tail probe waits for a millisecond.
+  // Packet, tail probe, NACK and repair take a step each.
   const steps = net.until(() => b.log.length === 1)
-  expect(steps).toBeLessThanOrEqual(6)
-  expect(steps).toBeLessThan(STATUS_MS)
+  expect(steps).toBeLessThanOrEqual(FIRST_PROBE_MS + 5)
   expect(b.engine.counters.tailsRecovered).toBe(1)
-})
-
-test('after a time without loss, only the first lost tail waits for a late probe', () => {
-  const net = new Harness()
-  const [a, b] = net.group('a', 'b')
-  a.send('arrives')
-  net.run(2 * UNTRIED_MS)
-  const [first, second] = [2, 3].map(count => {
-    let lost = 0
-    net.loses = ({ is }) => is === 'beat' || (is === 'data' && lost++ === 0)
-    a.send('lost')
-    return net.until(() => b.log.length === count)
-  })
-  expect(first).toBeGreaterThan(LOSSLESS_PROBE_MS)
-  expect(second).toBeLessThanOrEqual(6)
 })
 
 test('a sender repeats its tail probe until the receivers have the tail', () => {

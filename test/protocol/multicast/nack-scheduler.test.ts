@@ -37,11 +37,15 @@ let b: Window
 function newTiming(suppresses: boolean) {
   return {
     suppresses,
-    waitMs: 50,
+    waitTrips: 50,
     samples: [] as number[],
     timeouts: 0,
-    backoffMs(): number {
-      return this.waitMs
+    tripsMs: [1, 1],
+    backoffTrips(): number {
+      return this.waitTrips
+    },
+    toMs(rank: number): number {
+      return this.tripsMs[rank]
     },
     timeoutMs: (round: number) => 20 * 2 ** round,
     onRepaired(ms: number): void {
@@ -320,7 +324,7 @@ describe('in a large group', () => {
     arrive(A, a, 2)
     expect(due(100)).toEqual([])
     expect(nacks.deadlineMs).toBe(150)
-    timing.waitMs = 5
+    timing.waitTrips = 5
     arrive(A, a, 4)
     arrive(B, b, 3)
     expect(due(120)).toEqual([])
@@ -477,4 +481,19 @@ describe('in a large group', () => {
     nacks.onFilled(A, 1, 175)
     expect(timing.samples).toEqual([25])
   })
+})
+
+test.each([
+  [[10, 1], 55],
+  [[1, 10], 50],
+  [[10, 10], 500],
+])('with round trips of %j to two origins, the nearer one ends the wait for both', (tripsMs, atMs) => {
+  start(true)
+  timing.tripsMs = tripsMs
+  arrive(A, a, 2)
+  expect(due(0)).toEqual([])
+  arrive(B, b, 2)
+  expect(due(5)).toEqual([])
+  expect(nacks.deadlineMs).toBe(atMs)
+  expect(due(atMs)).toHaveLength(2)
 })

@@ -7,27 +7,40 @@ describe("the group's round trip", () => {
   test('is the first measurement, then rises at once and falls slowly', () => {
     const roundTrip = new RoundTrip(11, half)
     expect(roundTrip.groupMs).toBe(10)
-    roundTrip.addSample(20)
+    roundTrip.addSample(1, 20)
     expect(roundTrip.groupMs).toBe(20)
-    roundTrip.addSample(40)
+    roundTrip.addSample(1, 40)
     expect(roundTrip.groupMs).toBe(35)
-    roundTrip.addSample(15)
-    expect(roundTrip.groupMs).toBe(34.5)
+    roundTrip.addSample(1, 15)
+    expect(roundTrip.groupMs).toBe(30)
   })
 
-  test('stays near the peak when one member of many is far away', () => {
+  test('is that of the farthest member, which changes neither the typical one nor those of the others', () => {
+    const roundTrip = new RoundTrip(11, half, 5)
+    for (const [rank, ms] of [2, 30, 3].entries()) roundTrip.addSample(rank, ms)
+    expect([roundTrip.groupMs, roundTrip.typicalMs]).toEqual([30, 3])
+    expect([0, 1, 4, 10].map(rank => roundTrip.toMs(rank))).toEqual([2, 30, 3, 3])
+  })
+
+  test('hardly follows one stall, and follows a slow network up to 250 ms', () => {
     const roundTrip = new RoundTrip(11, half)
-    for (let beat = 0; beat < 50; beat++) {
-      roundTrip.addSample(30)
-      for (let near = 0; near < 9; near++) roundTrip.addSample(2)
-    }
-    expect(roundTrip.groupMs).toBeGreaterThan(20)
-    expect(roundTrip.groupMs).toBeLessThanOrEqual(30)
+    for (const ms of [1, 2_000]) for (let rank = 1; rank < 11; rank++) roundTrip.addSample(rank, ms)
+    expect(roundTrip.groupMs).toBeLessThan(4)
+    for (let beat = 0; beat < 12; beat++) roundTrip.addSample(1, 400)
+    expect(roundTrip.groupMs).toBeCloseTo(250, 0)
+  })
+
+  test('carries over to the next view, without the members that have left', () => {
+    const [former, next] = [new RoundTrip(3, half), new RoundTrip(3, half)]
+    former.addSample(1, 30)
+    former.addSample(2, 4)
+    next.inherit(former, rank => [0, 2, -1][rank])
+    expect([next.longestMs, next.toMs(1)]).toEqual([4, 4])
   })
 
   test('is never below the resolution of a timer', () => {
     const roundTrip = new RoundTrip(2, half)
-    roundTrip.addSample(0.05)
+    roundTrip.addSample(1, 0.05)
     expect(roundTrip.groupMs).toBe(1)
   })
 })
@@ -35,7 +48,7 @@ describe("the group's round trip", () => {
 describe('the timeout of a repair', () => {
   test('is three round trips of the group before the first repair is measured', () => {
     const roundTrip = new RoundTrip(4, half)
-    roundTrip.addSample(20)
+    roundTrip.addSample(1, 20)
     expect(roundTrip.timeoutMs(0)).toBe(60)
   })
 
@@ -118,7 +131,7 @@ describe('the random wait', () => {
     for (const members of [2, 11, 101, 1001]) {
       for (const word of [0, 1, 2 ** 30, 2 ** 31, 2 ** 32 - 1]) {
         const roundTrip = new RoundTrip(members, () => word)
-        roundTrip.addSample(20)
+        roundTrip.addSample(1, 20)
         expect(roundTrip.repairBackoffMs()).toBeCloseTo(rfc5401(word / 2 ** 32, 80, members - 1), 6)
       }
     }
@@ -134,8 +147,8 @@ describe('the random wait', () => {
   ])('before a NACK among %i members is a whole number of round trips', (members, waitsMs) => {
     const draws = [0, 2 ** 24, 2 ** 26, 2 ** 28, 2 ** 30, 2 ** 32 - 1].map(word => {
       const roundTrip = new RoundTrip(members, () => word)
-      roundTrip.addSample(20)
-      return roundTrip.backoffMs()
+      roundTrip.addSample(1, 20)
+      return roundTrip.backoffTrips() * roundTrip.toMs(1)
     })
     expect([...new Set(draws)]).toEqual(waitsMs)
   })
@@ -143,7 +156,7 @@ describe('the random wait', () => {
   test('before a repair is between 0 and four round trips, and usually long', () => {
     const draws = Array.from({ length: 1000 }, (_, i) => {
       const roundTrip = new RoundTrip(101, () => Math.floor(((i + 0.5) / 1000) * 2 ** 32))
-      roundTrip.addSample(20)
+      roundTrip.addSample(1, 20)
       return roundTrip.repairBackoffMs()
     })
     expect(draws[0]).toBeGreaterThanOrEqual(0)

@@ -7,7 +7,7 @@ const BEFORE = -17
 
 function roundTripOf(ms: number): RoundTrip {
   const roundTrip = new RoundTrip(3, () => 0)
-  roundTrip.addSample(ms)
+  roundTrip.adopt(1, ms)
   return roundTrip
 }
 

@@ -81,7 +81,7 @@ export class DecisionRelay {
 
   /** Returns whether a lingering member may now exit. @param watch  of the current view, or null */
   due(watch: ViewWatch | null, nowMs: number): boolean {
-    if (this.#resend?.timer.due(nowMs)) this.#resendDue(this.#resend, watch, nowMs)
+    if (this.#resend?.timer.due(nowMs, watch?.streams.roundTrip.typicalMs)) this.#resendDue(this.#resend, watch, nowMs)
     const lingering = this.#lingering
     if (lingering === null) return false
     if (nowMs >= lingering.untilMs) return true

@@ -412,7 +412,7 @@ export class ViewAgreement {
   }
 
   #resend(own: OwnBallot, nowMs: number, excluded: ReadonlySet<number>): void {
-    if (!own.timer.due(nowMs)) return
+    if (!own.timer.due(nowMs, this.#streams.roundTrip.typicalMs)) return
     const { ballot, proposed } = own.proposer
     const heard = [...own.heard]
     let body: ControlBody

@@ -138,7 +138,7 @@ export class SuspicionReports {
       this.#slowUntilMs = nowMs + VALID_MS
     }
     const requestsExclusion = this.#watchDisk(nowMs)
-    if (!this.#timer.due(nowMs)) return
+    if (!this.#timer.due(nowMs, this.#streams.roundTrip.typicalMs)) return
     const others = nowMs < this.#slowUntilMs ? this.#slow : []
     this.#report(requestsExclusion ? [...others, this.#self] : others)
   }

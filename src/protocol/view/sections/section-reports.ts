@@ -171,7 +171,7 @@ export class SectionReports implements Feedback {
     if (this.#unstable.merge(rank, origins!, received!, stable!) && this.#isDrained) this.#safe.isStableWanted = true
     if (this.#options.topology.isFollower(rank)) return true
     if (!this.#isFollower) this.#heartbeats.onHeartbeat(rank, beat, nowMs)
-    else if (roundTrip! > 0) this.#options.roundTrip.adopt(Math.min(roundTrip!, STATUS_MS))
+    else if (roundTrip! > 0) this.#options.roundTrip.adopt(rank, Math.min(roundTrip!, STATUS_MS))
     return true
   }
 
@@ -293,7 +293,8 @@ export class SectionReports implements Feedback {
     const { topology, rank, out, roundTrip, contacts, control } = this.#options
     const unstable = this.#unstable
     // Streams that have become stable in this period are listed a last time.
-    if (!this.#isFollower) this.#heartbeats.send(() => ({ roundTrip: roundTrip.groupMs, ...unstable.digest() }), nowMs)
+    if (!this.#isFollower)
+      this.#heartbeats.send(() => ({ roundTrip: roundTrip.typicalMs, ...unstable.digest() }), nowMs)
     const unmentioned = unstable.endPeriod()
     out.share!.endPeriod()
     if (out.isWedged) return
