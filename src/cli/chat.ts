@@ -20,6 +20,7 @@ import { NAME_STYLES, printable, type Style, styler } from './terminal.js'
 
 interface ChatFlags extends MemberFlags {
   readonly order?: Order
+  readonly partition?: 'majority' | 'continue'
   readonly faults?: string
 }
 
@@ -39,6 +40,8 @@ const HELP = [
   ...Object.entries(COMMANDS).map(([name, effect]) => `${name.padEnd(8)} ${effect}`),
   'To send a command as text, double its slash.',
 ]
+
+const NO_QUORUM = 'If they are gone, type /reform. A chat that is started with --partition continue does not wait.'
 
 const DEPARTURES: Readonly<Record<DepartureReason, string>> = {
   graceful: '',
@@ -64,6 +67,7 @@ export function chatCommand(): Command {
       `
 Examples:
   tutti chat lobby --name alice
+  tutti chat classroom --partition continue
   tutti chat lobby --name bob --order total --faults loss=0.2,delay=0..300ms
 
 Type a line and press Enter, or type a command:
@@ -71,9 +75,10 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
     )
   addMemberOptions(command)
     .option('--order <order>', 'order of the lines that this member sends: fifo (the default), causal or total')
+    .option('--partition <choice>', 'which sides of a partition continue: majority (the default) or continue')
     .addOption(faultsOption())
   return command.action(async (groupName: string, flags: ChatFlags) => {
-    const { order, faults } = flags
+    const { order, partition, faults } = flags
     const stop = new AbortController()
     const abort = () => stop.abort(WANTED)
     process.on('SIGINT', abort).on('SIGTERM', abort).on('SIGHUP', abort)
@@ -86,7 +91,14 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
     try {
       if (process.stdout.isTTY)
         process.stdout.write(`${style('dim', `joining ${printable(groupName)} ... (/help lists the commands)`)}\n`)
-      group = await join(groupName, { ...joinOptionsOf(flags), order, faults, signal: stop.signal, waiting: report })
+      group = await join(groupName, {
+        ...joinOptionsOf(flags),
+        order,
+        partition,
+        faults,
+        signal: stop.signal,
+        waiting: report,
+      })
     } catch (error) {
       if (stop.signal.reason === WANTED) return
       throw stop.signal.aborted ? stop.signal.reason : error
@@ -146,7 +158,10 @@ class Chat {
       this.#print(style('yellow', `excluded, because ${EXCLUSIONS[reason]}; joining again`)),
     )
     group.on('lost', () => this.#print(style('yellow', 'one of your lines may not have reached the others')))
-    group.on('blocked', (_reason, waiting) => this.#note(`waiting for ${printable(waiting.join(', ')) || 'the group'}`))
+    group.on('blocked', (reason, waiting) => {
+      this.#note(`waiting for ${printable(waiting.join(', ')) || 'the group'}`)
+      if (reason === 'no-quorum') this.#note(NO_QUORUM)
+    })
     group.on('error', error => this.#print(style('red', printable(error.message))))
     const fail = () => this.#stop.abort(new TuttiError('ERR_TUTTI_LEFT', 'this member has left the group'))
     group.on('left', fail)

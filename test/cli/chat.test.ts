@@ -38,6 +38,7 @@ test('chat obeys commands, and sends the other lines in the chosen order', async
 
 test.runIf(FULL).each([
   ['chat', '--order', 'random', "order is 'fifo', 'causal' or 'total'"],
+  ['chat', '--partition', 'both', "partition is 'majority' or 'continue'"],
   ['chat', '--faults', 'loss=2', 'loss is a chance from 0 to 1'],
   ['draw', '--faults', 'los=0.1', "there is no fault 'los'"],
 ])('%s refuses %s %s (FULL=1)', async (command, flag, value, problem) => {
@@ -56,6 +57,28 @@ test.runIf(FULL)('chat fails once its member is closed, without waiting for inpu
   await expect.poll(() => bob.view.members).toHaveLength(2)
   await runTutti(['remove', where[0], 'alice', ...where.slice(1)])
   expect(await ended).toEqual([1, null])
+})
+
+test.runIf(FULL).each([
+  ['majority', /waiting for bob\n.*--partition continue/],
+  ['continue', /(left: bob|here: alice$).*alice: anybody/ms],
+])('chat with --partition %s, when the senior of two falls asleep (FULL=1)', async (choice, expected) => {
+  const where = ownGroup()
+  const start = (name: string) => {
+    const child = spawn(process.execPath, [MAIN, 'chat', ...where, '--name', name, '--partition', choice])
+    onTestFinished(() => void child.kill('SIGKILL'))
+    const chunks: string[] = []
+    child.stdout.setEncoding('utf8').on('data', chunk => chunks.push(chunk))
+    return { child, output: () => chunks.join('') }
+  }
+  const bob = start('bob')
+  await expect.poll(bob.output).toContain('here: bob')
+  const alice = start('alice')
+  await expect.poll(alice.output).toContain('bob')
+  bob.child.kill('SIGSTOP')
+  const typing = setInterval(() => alice.child.stdin.write('anybody?\n'), 200)
+  onTestFinished(() => clearInterval(typing))
+  await expect.poll(alice.output).toMatch(expected)
 })
 
 const hasTmux = FULL && spawnSync('tmux', ['-V']).status === 0
