@@ -40,6 +40,15 @@ const PROBE_CORE_MS = 400
 const PROBE_CORE_INTERVAL_MS = 100
 const PROBE_SUSPECTED_CORE_MS = 250
 
+/** Up to this many members need no spacing. Each further one adds SPACING_MS. */
+const UNSPACED_MEMBERS = 8
+const SPACING_MS = 10
+const SPACING_MS_MAX = 1_000
+
+/** The least interval of something that is done for each of that many members, or by each. It bounds the total rate. */
+export const spacingMsOf = (members: number): number =>
+  Math.min(SPACING_MS * Math.max(0, members - UNSPACED_MEMBERS), SPACING_MS_MAX)
+
 /** What a sender needs of the failure detector in order to accuse a member. */
 export type FailureTimeouts = Pick<FailureDetector, 'toleratedMs'>
 
@@ -100,6 +109,10 @@ export class FailureDetector {
   readonly #deviationMs: Float64Array
   readonly #refusals: Uint8Array
   readonly #isVerifying: boolean[]
+  /** By rank: from when an accusation causes another probe. */
+  readonly #recheckAtMs: Float64Array
+  /** The least interval of the probes to one member, given how many are unresponsive. */
+  #spacingMs = 0
   /** Silence counts from here: the start of the view, or the last pause of this process. */
   #sinceMs: number
   /** Signs of life after this time are new: they have not waited in the sockets during a pause. */
@@ -135,6 +148,7 @@ export class FailureDetector {
     this.#answeredAtMs = signs.receivedAtMs.slice()
     this.#sinceMs = nowMs
     this.#probeAtMs = new Float64Array(size).fill(nowMs)
+    this.#recheckAtMs = this.#probeAtMs.slice()
     this.#gapMs = new Float64Array(size)
     this.#deviationMs = new Float64Array(size)
     this.#refusals = new Uint8Array(size)
@@ -203,6 +217,9 @@ export class FailureDetector {
    */
   onAccused(rank: number, nowMs: number): void {
     this.watch(rank, nowMs, nowMs - this.#silenceMsMin / 2)
+    // Every member may repeat the same accusation.
+    if (nowMs < this.#recheckAtMs[rank]) return
+    this.#recheckAtMs[rank] = nowMs + spacingMsOf(this.#topology.coreSize)
     this.verify(rank, nowMs)
   }
 
@@ -251,6 +268,10 @@ export class FailureDetector {
     if (nowMs < this.deadlineMs && !this.#isDeadlineStale(nowMs)) return false
     this.deadlineMs = Number.POSITIVE_INFINITY
     let hasChanged = false
+    let unresponsive = 0
+    for (let rank = 0; rank < this.#topology.coreSize; rank++)
+      if (rank !== this.#self && this.isUnresponsive(rank, nowMs)) unresponsive++
+    this.#spacingMs = spacingMsOf(unresponsive)
     const neighbour = this.#neighbour
     for (let rank = 0; rank < this.#topology.coreSize; rank++) {
       if (rank !== this.#self && this.#check(rank, neighbour, nowMs, probe)) hasChanged = true
@@ -288,6 +309,8 @@ export class FailureDetector {
     } else if (this.#suspects.delete(rank)) this.clearedAtMs = nowMs
     this.#probe(rank, rank === neighbour, nowMs - silentFromMs, nowMs, probe)
     if (!this.#suspects.has(rank)) this.deadlineMs = Math.min(this.deadlineMs, untilMs)
+    // A sign of life must end the suspicion promptly, however far apart the probes are.
+    else if (!this.#topology.isFollower(this.#self)) this.deadlineMs = Math.min(this.deadlineMs, nowMs + PROBE_MS)
     return this.#suspects.has(rank) !== wasSuspected
   }
 
@@ -355,6 +378,7 @@ export class FailureDetector {
     else if (isVerifying && !isSuspected) this.#probeAtMs[rank] = nowMs + VERIFY_PROBE_MS
     // The first probe of a neighbour is routine and almost always answered, so the next timer can be late.
     else this.#probeAtMs[rank] = nowMs + (!isSuspected && silenceMs < 2 * NEIGHBOUR_MS ? NEIGHBOUR_MS : PROBE_MS)
+    this.#probeAtMs[rank] = Math.max(this.#probeAtMs[rank], nowMs + this.#spacingMs)
     this.deadlineMs = Math.min(this.deadlineMs, this.#probeAtMs[rank])
   }
 

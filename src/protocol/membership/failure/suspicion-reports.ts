@@ -5,6 +5,7 @@ import type { ClosableStreams } from '../effects.js'
 import { ResendTimer } from '../resend-timer.js'
 import type { DiskReports } from './disk-reports.js'
 import type { FailureDetector } from './failure-detector.js'
+import { spacingMsOf } from './failure-detector.js'
 import { Suspicions, VALID_MS } from './suspicions.js'
 
 const REPORT_MS_MIN = 40
@@ -16,6 +17,8 @@ const CLEARED_REPORTS = 3
  * the core detects it sooner anyway.
  */
 const WITHHOLD_MS = 1_000
+/** The least interval at which a member probes all others. */
+const PROBE_ALL_MS = 1_000
 
 /** Reports which members this one suspects, and evaluates the reports of the others. */
 export class SuspicionReports {
@@ -32,6 +35,8 @@ export class SuspicionReports {
   readonly #timer = new ResendTimer(Number.POSITIVE_INFINITY, REPORT_MS_MIN, REPORT_MS_MAX)
   #clearedReports = 0
   #hasReported = false
+  #reportedAtMs = Number.NEGATIVE_INFINITY
+  #probedAllAtMs = Number.NEGATIVE_INFINITY
   /**
    * The members that `ClosableStreams.unreachable` has returned, and those that are deaf. They count as suspected,
    * although some of their packets may arrive.
@@ -139,6 +144,8 @@ export class SuspicionReports {
     }
     const requestsExclusion = this.#watchDisk(nowMs)
     if (!this.#timer.due(nowMs, this.#streams.roundTrip.typicalMs)) return
+    this.#reportedAtMs = nowMs
+    this.#timer.atMs = Math.max(this.#timer.atMs, this.#spacedAtMs)
     const others = nowMs < this.#slowUntilMs ? this.#slow : []
     this.#report(requestsExclusion ? [...others, this.#self] : others)
   }
@@ -201,6 +208,11 @@ export class SuspicionReports {
     return unshared.length === 0
   }
 
+  /** The earliest time of the next report. After an outage, the suspects of all members change many times. */
+  get #spacedAtMs(): number {
+    return this.#reportedAtMs + Math.min(spacingMsOf(this.#streams.topology.coreSize) / 4, REPORT_MS_MAX)
+  }
+
   get #accused(): number[] {
     return [...new Set([...this.#detector.suspects, ...this.#unreachable])]
   }
@@ -211,11 +223,13 @@ export class SuspicionReports {
     this.#suspicions.onReport(this.#self, accused, nowMs)
     this.#clearedReports = 0
     const isWithheld = this.#isFollower && !this.#hasReported && !accused.some(rank => topology.isFollower(rank))
-    if (!isWithheld) this.#timer.restart(nowMs)
+    if (!isWithheld) this.#timer.restart(Math.max(nowMs, this.#spacedAtMs))
     else if (accused.length === 0) this.#timer.stop()
     else this.#timer.atMs = Math.min(this.#timer.atMs, nowMs + WITHHOLD_MS)
+    if (accused.length === 0 || nowMs - this.#probedAllAtMs < PROBE_ALL_MS) return
+    this.#probedAllAtMs = nowMs
     // The cause may have stopped other members too, and a probe finds them at once.
-    if (accused.length > 0) for (let rank = 0; rank < topology.coreSize; rank++) this.#detector.verify(rank, nowMs)
+    for (let rank = 0; rank < topology.coreSize; rank++) this.#detector.verify(rank, nowMs)
   }
 
   #report(slow: readonly number[]): void {
