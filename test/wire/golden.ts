@@ -399,6 +399,9 @@ function controls(): GoldenControl[] {
     control('a status with arrivals', {
       beat: { received: [12, 7], consumed: [11, 7], ahead: [30, 0], missed: [2, 0], behind: true },
     }),
+    control('a short status', {
+      beat: { stamp: 900, counts: [0, 300], unread: [0, 2], echoed: [0, -1], held: [0, 6_401] },
+    }),
     control('a tally with arrivals', {
       tally: { origins: [900], received: [12], consumed: [11], ahead: [30], missed: [2], behind: true },
     }),

@@ -51,7 +51,7 @@ export class Contacts implements SignsOfLife {
   }
 
   /** The member has received the status message that this one sent at `sentAtMs`. */
-  onEcho(rank: number, sentAtMs: number, nowMs: number): void {
-    if (sentAtMs <= nowMs) this.echoedAtMs[rank] = Math.max(this.echoedAtMs[rank], sentAtMs)
+  onEcho(rank: number, sentAtMs: number): void {
+    this.echoedAtMs[rank] = Math.max(this.echoedAtMs[rank], sentAtMs)
   }
 }

@@ -47,6 +47,8 @@ export interface FeedbackOptions {
   readonly rank: number
   /** This member has a seat in a view with `confirm: 'majority'`, so its reports must not wait for its section. */
   readonly reportsDirectly: boolean
+  /** The view has the feature SHORT_BEATS. */
+  readonly hasShortBeats: boolean
   readonly contacts: Contacts
   readonly out: SendStream
   readonly incoming: ReceiveStreams

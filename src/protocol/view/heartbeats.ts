@@ -1,7 +1,10 @@
 import type { tutti } from '../../wire/generated/control.js'
+import { echoOf, shortBeatOf } from '../../wire/short-beat.js'
 import { STATUS_MS } from '../../wire/timing.js'
 import type { Topology } from '../../wire/topology.js'
+import { countDrop } from '../contract/counters.js'
 import type { FeedbackOptions } from './feedback.js'
+import { HeartbeatStamps } from './heartbeat-stamps.js'
 
 /**
  * The interval, as a share of STATUS_MS. A heartbeat, its echo and the refusal of a dead member's port must fit into
@@ -32,6 +35,7 @@ export class Heartbeats {
   #sentAtMs = Number.NEGATIVE_INFINITY
   readonly #options: FeedbackOptions
   readonly #isInPhase: boolean
+  readonly #own: HeartbeatStamps
   /** By rank: the last stamp, and when it arrived. */
   readonly #stamps: Float64Array
   readonly #stampedAtMs: Float64Array
@@ -40,6 +44,7 @@ export class Heartbeats {
     this.#options = options
     this.#isInPhase = beatsInPhase(options.topology)
     this.atMs = nowMs
+    this.#own = new HeartbeatStamps(nowMs)
     this.#stamps = new Float64Array(options.topology.coreSize)
     this.#stampedAtMs = new Float64Array(options.topology.coreSize)
   }
@@ -58,16 +63,19 @@ export class Heartbeats {
 
   /** Multicasts the status with the fields that `digest` returns. */
   send(digest: () => tutti.Beat.$Properties, nowMs: number): void {
-    const { out, control } = this.#options
+    const { out, topology, hasShortBeats, control } = this.#options
     // A wedged member sends no reports: its promise must cover every report that another member has used (C1). It must
     // not be silent either, or a joiner would found another group.
-    if (out.isWedged) control(null, { announce: { last: out.window.last } })
-    else control(null, { beat: { stamp: nowMs, ...digest(), echoes: this.#takeEchoes(nowMs) } })
+    if (out.isWedged) return control(null, { announce: { last: out.window.last } })
+    const beat = { stamp: this.#own.next(nowMs), echoes: this.#takeEchoes(nowMs), ...digest() }
+    control(null, { beat: hasShortBeats ? shortBeatOf(beat, topology.coreSize) : beat })
   }
 
   /** Handles a heartbeat from another member of the core. */
-  onHeartbeat(rank: number, { stamp, echoes }: tutti.Beat.$Properties, nowMs: number): void {
-    const { contacts } = this.#options
+  onHeartbeat(rank: number, beat: tutti.Beat.$Properties, nowMs: number): void {
+    const { contacts, counters } = this.#options
+    const { stamp, echoed, held } = beat
+    if (echoed?.length !== held?.length) return countDrop(counters, 'malformed')
     // An echo promises not to exclude the member for a while (membership/quorum/survivor.ts). A member that may be
     // excluded gets none.
     if (stamp && !contacts.stuck.isStuck(rank, nowMs)) {
@@ -75,7 +83,8 @@ export class Heartbeats {
       this.#stampedAtMs[rank] = nowMs
     }
     if (stamp && rank === 0 && this.#isInPhase) this.#followSenior(nowMs)
-    for (const echo of echoes ?? []) if (echo.rank === this.#options.rank) this.#onEcho(rank, echo, nowMs)
+    const echo = echoOf(beat, this.#options.rank)
+    if (echo !== undefined) this.#onEcho(rank, echo, nowMs)
   }
 
   /** The senior's heartbeat has arrived. This member sends its own now, unless it has just done so. */
@@ -85,8 +94,10 @@ export class Heartbeats {
 
   #onEcho(rank: number, { stamp, held }: tutti.Echo.$Properties, nowMs: number): void {
     const { contacts, roundTrip } = this.#options
-    contacts.onEcho(rank, stamp!, nowMs)
-    const roundTripMs = nowMs - (stamp ?? 0) - (held ?? 0)
+    const sentAtMs = this.#own.sentAtMs(stamp!)
+    if (sentAtMs === undefined) return
+    contacts.onEcho(rank, sentAtMs)
+    const roundTripMs = nowMs - sentAtMs - (held ?? 0)
     if (roundTripMs >= 0) roundTrip.addSample(rank, roundTripMs)
   }
 

@@ -1,6 +1,7 @@
 import type { Control, ControlBody } from '../../wire/control-codec.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { serial } from '../../wire/seqno.js'
+import { beatPositionsOf } from '../../wire/short-beat.js'
 import type { Topology } from '../../wire/topology.js'
 import { countDrop } from '../contract/counters.js'
 import type { Feedback, FeedbackOptions } from './feedback.js'
@@ -87,7 +88,8 @@ export class Reports implements Feedback {
 
   /** Handles a heartbeat or an urgent report from member `rank`. */
   #onStatus(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
-    const { received, consumed, ahead, missed, behind, parked, waited } = status
+    const { received, consumed } = beatPositionsOf(status)
+    const { ahead, missed, behind, parked, waited } = status
     const { topology, counters, exists, stability, acknowledge, hostDelay, rank: self } = this.#options
     const { size } = topology
     if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')

@@ -1,6 +1,6 @@
 import type { Endpoint, View } from '../../base/types.js'
 import { type Control, type ControlBody, encodeControl } from '../../wire/control-codec.js'
-import { CHANNEL_SWITCHES, hasFeature, PARKING } from '../../wire/features.js'
+import { CHANNEL_SWITCHES, hasFeature, PARKING, SHORT_BEATS } from '../../wire/features.js'
 import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, REPORT_REQUEST } from '../../wire/header.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { Topology } from '../../wire/topology.js'
@@ -177,6 +177,7 @@ export class ViewStreams {
       topology,
       rank,
       reportsDirectly: majority?.ranks.includes(rank) === true,
+      hasShortBeats: hasFeature(view, SHORT_BEATS),
       contacts,
       out,
       incoming: this.incoming,

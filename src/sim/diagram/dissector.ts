@@ -24,6 +24,7 @@ import {
 } from '../../wire/header.js'
 import { CAUSAL, ORDER_RUNS } from '../../wire/order.js'
 import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
+import { beatPositionsOf } from '../../wire/short-beat.js'
 import type { PacketType } from './marks.js'
 import { Recent } from './recent.js'
 
@@ -184,7 +185,8 @@ const positionOf = (origin: string, seq: number): StreamPosition => ({ origin, n
 
 function controlInView(control: Control, rank: number, { key: view, id, names }: DecidedView): Partial<Dissected> {
   if (control.announce) return { view, mentions: [positionOf(names[rank], control.announce.last!)] }
-  if (control.beat) return { view, mentions: control.beat.received!.map((seq, of) => positionOf(names[of], seq)) }
+  if (control.beat)
+    return { view, mentions: beatPositionsOf(control.beat).received!.map((seq, of) => positionOf(names[of], seq)) }
   const name = BALLOT.find(each => each === control.body)
   if (name === undefined) return { view }
   const ballot = control[name]!.ballot!

@@ -397,7 +397,7 @@ export const viewMutants = [
   {
     name: 'never announces its features',
     file: 'src/protocol/membership/view-watch.ts',
-    find: 'if (this.#announcements.due(nowMs)) this.#announce(nowMs)',
+    find: 'if (this.#announcements.due(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)',
     replace: 'this.#announcements.due(nowMs)',
     tests: ['test/protocol/scenarios/features.test.ts'],
   },

@@ -1,0 +1,108 @@
+import type { Group, JoinOptions } from 'tutti'
+import { Simulation, type SimulationOptions } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { packetsOf } from '../engine/packet.js'
+
+/** Timers and periodic traffic among many members, and with members that are far or on Wi-Fi. */
+
+/** Ethernet, IP and UDP. */
+const HEADERS_BYTES = 42
+
+async function room(size: number, network: Partial<SimulationOptions> = {}, options: JoinOptions = {}) {
+  const lan = { latencyMs: [0.12, 0.18], receiveBufferBytes: 8 << 20 } as const
+  const sim = new Simulation({ seed: 1, path: 'trains', ...lan, ...network })
+  const delaysMs = Array.from({ length: size }, (): number[] => [])
+  const groups = await Promise.all(
+    delaysMs.map(async (delays, i) => {
+      const group = await sim.join('room', { name: `m${i}`, expect: size, waiting() {}, ...options })
+      return group.on('message', message => delays.push(sim.nowMs - Number.parseFloat(message.text())))
+    }),
+  )
+  await sim.run(1_000)
+  const sent: { name: string; bytes: number }[] = []
+  sim.tap({
+    sent: (_, train) => sent.push(...packetsOf(train).map(({ name, bytes }) => ({ name, bytes: bytes.length }))),
+    withholds: () => false,
+    missed() {},
+    misdirected() {},
+    carried() {},
+  })
+  return {
+    sim,
+    groups,
+    delaysMs,
+    sentOf: (kind: string) => sent.filter(({ name }) => name === kind),
+    async feed(senders: readonly Group[], count: number, intervalMs: number, bytes = 100): Promise<void> {
+      for (let i = 0; i < count; i++) {
+        void senders[i % senders.length].send(sim.nowMs.toFixed(3).padEnd(bytes))
+        await sim.run(intervalMs)
+      }
+    },
+  }
+}
+
+/** A message that is missing counts as infinitely late. */
+const p99Of = (delaysMs: number[][], count: number): number =>
+  delaysMs.flat().sort((a, b) => a - b)[Math.floor(0.99 * count * delaysMs.length)] ?? Number.POSITIVE_INFINITY
+
+test('thirty idle members send few bytes of heartbeats, and few packets while their switch reboots', async () => {
+  const { sim, groups, sentOf } = await room(30)
+  await sim.run(1_000)
+  const bits = sentOf('beat').reduce((sum, { bytes }) => sum + 8 * (bytes + HEADERS_BYTES), 0)
+  expect(bits).toBeGreaterThan(0)
+  expect(bits).toBeLessThan(300_000)
+
+  const { id } = groups[0].view
+  for (const [i, { self }] of groups.entries()) sim.at(sim.nowMs + 1_500 + 10 * i, sim.partition([self.name]))
+  for (let ms = 0; ms < 2_500; ms += 500) {
+    const { packets } = sim.traffic
+    await sim.run(500)
+    expect(sim.traffic.packets - packets).toBeLessThan(150 * groups.length)
+  }
+  for (const { reachesQuorum, view } of groups) expect([reachesQuorum, view.id]).toEqual([true, id])
+})
+
+test.each([{}, { votersMax: 5 }])('a far member does not delay the repairs of the others, with %j', async options => {
+  const { sim, groups, delaysMs, feed } = await room(10, {}, options)
+  const far = groups.findIndex(({ self, view }) => self.name === view.members[2].name)
+  sim.shape({ loss: 0.01 })
+  sim.impair({ delayMs: [100, 100] }, { to: `m${far}` })
+  await sim.run(1_500)
+  await feed([groups.at(far - 1)!], 200, 10)
+  expect(p99Of(delaysMs.toSpliced(far, 1), 200)).toBeLessThan(30)
+})
+
+test('tail probes leave room for five small feeds on slow and lossy multicast', async () => {
+  const { sim, groups, delaysMs, feed } = await room(10, { latencyMs: [1.6, 2.4], links: { bytesPerMs: 12_500 } })
+  sim.shape({ multicastBytesPerMs: 125, multicastLoss: 0.1 })
+  await feed(groups.slice(0, 5), 300, 5)
+  await sim.run(300)
+  expect(p99Of(delaysMs, 300)).toBeLessThan(300)
+})
+
+test.each([
+  { size: 3, options: {}, announcesMax: 2, nacksMax: 2 },
+  { size: 14, options: {}, announcesMax: 1, nacksMax: 5 },
+  // The sender also announces that the packet is stable.
+  { size: 14, options: { votersMax: 5 }, announcesMax: 2, nacksMax: 5 },
+])('a lone packet that all lose is repaired within 25 ms: %j', async ({ size, options, announcesMax, nacksMax }) => {
+  const { sim, groups, delaysMs, feed, sentOf } = await room(size, {}, options)
+  const losses = 6
+  for (let i = 0; i < losses; i++) {
+    sim.at(sim.nowMs + 1, sim.partition(['m1']))
+    await feed([groups[1]], 1, 610)
+  }
+  expect(sentOf('nack').length).toBeGreaterThanOrEqual(losses)
+  expect(p99Of(delaysMs, losses)).toBeLessThan(25)
+  expect(sentOf('announce').length / losses).toBeLessThanOrEqual(announcesMax)
+  expect(sentOf('nack').length / losses).toBeLessThanOrEqual(nacksMax)
+})
+
+test('the last packet of a steady feed is repaired after one and a half intervals', async () => {
+  const { sim, groups, delaysMs, feed } = await room(3)
+  await feed([groups[1]], 5, 30)
+  sim.at(sim.nowMs + 1, sim.partition(['m1']))
+  await feed([groups[1]], 1, 1.5 * 30 + 2)
+  expect(groups[1].stats().repairsSent).toBeGreaterThan(0)
+  expect(delaysMs.map(({ length }) => length)).toEqual([6, 6, 6])
+})
