@@ -110,6 +110,6 @@ describe('requests for lost packets', () => {
     a.send('last')
     story.run(1)
     lost()
-    expect(story.until(() => b.log.includes('a: last'))).toBeLessThan(STATUS_MS / 25)
+    expect(story.until(() => b.log.includes('a: last'))).toBeLessThan(15)
   })
 })
