@@ -15,6 +15,8 @@ const BELOW_RUNTIME = [...BASICS, 'async', 'async-scope', 'unknown-options', 'po
 const LAYERS = {
   errors: {},
   inspect: {},
+  columns: {},
+  version: { node: true },
   'package-files': { node: true },
   copies: { node: true },
   async: { layers: ['errors'], node: true },
@@ -184,6 +186,8 @@ const LAYERS = {
   cli: {
     layers: [
       'package-files',
+      'columns',
+      'version',
       'async',
       'health',
       'reports',
@@ -264,6 +268,12 @@ const rules = [
     to: { path: '^src/protocol/multicast/' },
   },
   {
+    name: 'bench-below-cli',
+    comment: 'The commands import the benchmarks. Scripts in bench/ reach the sources through build/.',
+    from: { path: '^bench/' },
+    to: { path: '(^|/)src/cli/' },
+  },
+  {
     name: 'cycle',
     from: { pathNot: [GROUP, CHANNEL] },
     to: { circular: true },
@@ -288,8 +298,10 @@ export default {
   options: {
     tsPreCompilationDeps: true,
     skipAnalysisNotInRules: true,
-    doNotFollow: { path: 'node_modules' },
-    exclude: { path: '^(dist|build)/|^src/wire/generated/|^\\..*/generated/|^src/cli/(draw|demo/web)/page/' },
+    doNotFollow: { path: 'node_modules|^build/' },
+    exclude: {
+      path: '^dist/|^build/(?!src/cli/)|^src/wire/generated/|^\\..*/generated/|^src/cli/(draw|demo/web)/page/',
+    },
     webpackConfig: { fileName: 'scripts/entry-points.mjs' },
     enhancedResolveOptions: { exportsFields: ['exports'], conditionNames: ['import', 'require', 'node', 'default'] },
   },

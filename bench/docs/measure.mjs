@@ -2,7 +2,7 @@ import { fork, spawnSync } from 'node:child_process'
 import { on } from 'node:events'
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { cpus, release, tmpdir, totalmem, type } from 'node:os'
-import { version } from '../../build/src/cli/version.js'
+import { version } from '../../build/src/base/version.js'
 
 /** A published figure is the median of at least this many rounds. */
 export const ROUNDS_MIN = 5

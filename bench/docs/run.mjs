@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { Argument, InvalidArgumentError, Option, program } from 'commander'
+import { positive } from '../harness/flags.mjs'
 import { documents, RESULTS, readResults, SECTIONS } from './documents.mjs'
 import { measureSections, ROUNDS_MIN } from './measure.mjs'
 import { HEADLINE_SECTIONS, sectionTable } from './tables.mjs'
@@ -51,10 +52,5 @@ function render() {
 function enoughRounds(text) {
   if (!Number.isInteger(Number(text)) || Number(text) < ROUNDS_MIN)
     throw new InvalidArgumentError(`It must be a whole number of at least ${ROUNDS_MIN}.`)
-  return Number(text)
-}
-
-function positive(text) {
-  if (!(Number(text) > 0)) throw new InvalidArgumentError('It must be a positive number.')
   return Number(text)
 }

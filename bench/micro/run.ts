@@ -1,5 +1,5 @@
 import type { Order } from 'tutti'
-import { columns } from '../../src/cli/columns.js'
+import { columns } from '../../src/base/columns.js'
 import type { ListenerKind } from './pair.js'
 import { measure, type Subject } from './stopwatch.js'
 import { alternating, delivering, down, judging, packing, receiving } from './subjects.js'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { Argument, program } from 'commander'
 import { whyNoShapedLinks } from '../../build/bench/harness/namespaces/availability.js'
 import { removeAtEnd } from '../../build/bench/harness/namespaces/teardown.js'
-import { positiveNumber, wholeNumber } from '../../build/src/cli/member-options.js'
+import { positive } from '../harness/flags.mjs'
 import { Norm } from './norm.mjs'
 import { aptLine } from './packages.mjs'
 import { COMPARED, compareOnLinks } from './shaped.mjs'
@@ -16,8 +16,8 @@ program
   .name('node bench/peers/links.mjs')
   .description('measure tutti, TCP and NORM in turn on links of 100 Mbit/s; needs root')
   .addArgument(new Argument('[scenarios...]').choices(NAMES).default(NAMES, 'all'))
-  .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
-  .option('--repetitions <n>', 'number of runs', wholeNumber, 1)
+  .option('--seconds <s>', 'duration of each measurement', positive, 5)
+  .option('--repetitions <n>', 'number of runs', positive, 1)
   .parse()
 
 const { seconds, repetitions } = program.opts()

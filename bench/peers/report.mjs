@@ -1,5 +1,5 @@
 import { picture } from '../../build/bench/index.js'
-import { columns } from '../../build/src/cli/columns.js'
+import { columns } from '../../build/src/base/columns.js'
 
 const whole = value => Math.round(value).toLocaleString('en-US')
 

@@ -1,5 +1,5 @@
 import { runTutti } from '../../build/bench/harness/throughput.js'
-import { version } from '../../build/src/cli/version.js'
+import { version } from '../../build/src/base/version.js'
 
 /** The `message` listener reads `message.data`, as the other programs read the bytes that they receive. */
 export class Tutti {

@@ -3,14 +3,6 @@ import { printable } from './terminal.js'
 /** The width that every terminal has. */
 export const LINE_CHARS_MAX = 80
 
-/** Pads cells to columns: the first to the left, the others to the right. */
-export function columns(rows: readonly (readonly (string | number)[])[]): string[] {
-  const widths = rows[0].map((_, i) => Math.max(...rows.map(row => String(row[i]).length)))
-  return rows.map(row =>
-    row.map((cell, i) => (i === 0 ? String(cell).padEnd(widths[i]) : String(cell).padStart(widths[i]))).join('  '),
-  )
-}
-
 /**
  * Wraps a text into lines of at most LINE_CHARS_MAX. `lead` is the prefix of the first line, and the others are
  * indented to match.

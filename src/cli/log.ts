@@ -11,7 +11,8 @@ import {
   setLogAside,
   type ViewSummary,
 } from 'tutti/log'
-import { columns, shortened, thousands, wrapped } from './columns.js'
+import { columns } from '../base/columns.js'
+import { shortened, thousands, wrapped } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
 import { addExclusiveOptions } from './member-options.js'
 import { removalLines, removedLine } from './removed-lines.js'

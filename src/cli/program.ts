@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander'
+import { version } from '../base/version.js'
 import { endWithReader, report, WRONG_USAGE } from './exit.js'
-import { version } from './version.js'
 
 /**
  * The commands, under their headings in the help. Each is loaded only when it is used, because loading all of them

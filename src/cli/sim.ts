@@ -34,7 +34,7 @@ import {
   type Violation,
   type Workload,
 } from 'tutti/sim'
-import { columns } from './columns.js'
+import { columns } from '../base/columns.js'
 import { endWithReader, FAILED } from './exit.js'
 import { atLeast, positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, print, styler } from './terminal.js'

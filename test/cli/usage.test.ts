@@ -64,7 +64,10 @@ describe('usage', () => {
     ['draw', /missing required argument/],
     ['draw party --http-port 70000', /at most 65535/],
     ['bench --members 1', /2 to 32/],
-    ['bench w99', /w0, w1, w2, w3, w4, w5, w6/],
+    ['bench w99', /api, throughput, order, latency/],
+    ['bench lan --members 3 --senders 4', /--senders must not exceed --members/],
+    ['bench lan --size 11', /--size must be at least 12/],
+    ['bench lan --sizes 100', /--sizes is not an option/],
     ['bench --loss 80', /0 to 50/],
     ['bench --loss few', /whole number/],
     ['bench --samples 0', /at least 1/],
@@ -203,7 +206,12 @@ describe('bench', () => {
       expect(tutti.messagesPerSecond).toBeGreaterThan(0)
       expect(ratio).toBeCloseTo(tutti.messagesPerSecond / ceiling.messagesPerSecond)
     }
-    expect(stderr.trim().split('\n')).toHaveLength(1 + 4)
+    expect(
+      stderr
+        .replace(/^warning: .*/, '')
+        .trim()
+        .split('\n'),
+    ).toHaveLength(1 + 4)
     expect(code).toBe(0)
   })
 

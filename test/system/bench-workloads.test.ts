@@ -10,13 +10,13 @@ async function bench(workload: string): Promise<BenchOutput> {
   return JSON.parse(stdout)
 }
 
-test.runIf(FULL)('tutti bench w7 compares each protocol with map.set', async () => {
-  const results = (await bench('w7')).transactions!
+test.runIf(FULL)('tutti bench transactions compares each protocol with map.set', async () => {
+  const results = (await bench('transactions')).transactions!
   expect(results.map(({ subject }) => subject)).toEqual(['map.set', 'group', 'two-phase', 'three-phase'])
   for (const { perSecond, ofMapSet } of results) expect(ofMapSet).toBeCloseTo(perSecond / results[0].perSecond)
 })
 
-test.runIf(FULL)('tutti bench w8 runs every case, including a member whose key two processes use', async () => {
-  const results = (await bench('w8')).byzantine!
+test.runIf(FULL)('tutti bench byzantine runs every case, including a member whose key two processes use', async () => {
+  const results = (await bench('byzantine')).byzantine!
   expect(results.map(({ name }) => name)).toEqual(['total order', 'Byzantine', 'one faulty member', 'primary killed'])
 })

@@ -10,10 +10,10 @@ import {
   runFeed,
   whyNoBroker,
 } from 'tutti/bench'
+import { version } from '../../base/version.js'
 import { thousands } from '../columns.js'
-import { version } from '../version.js'
 import { addComparisonOptions, type ComparisonFlags, listWithin, releaseIn, within } from './flags.js'
-import { fixed, machine, tableText, withProgress } from './output.js'
+import { fixed, machine, tableText, warnIfBusy, withProgress } from './output.js'
 
 interface FeedFlags extends ComparisonFlags {
   readonly rates: readonly number[]
@@ -48,7 +48,7 @@ Examples:
   tutti bench feed
   tutti bench feed --rates 1000 --warm-up 25 --baseline ../tutti-0.3`,
     )
-  return addComparisonOptions(command, WARM_UP_SECONDS).action(() => measure(command.optsWithGlobals()))
+  return addComparisonOptions(command, WARM_UP_SECONDS).action(measure)
 }
 
 async function measure(flags: FeedFlags): Promise<void> {
@@ -62,6 +62,7 @@ async function measure(flags: FeedFlags): Promise<void> {
   const cases = rates.flatMap(rate => [...builds, 'bare UDP' as const, ...brokers].map(system => ({ system, rate })))
   const runs = repetitions * cases.length
   const options = { bytes, baseline, warmUpSeconds, seconds, repetitions }
+  await warnIfBusy()
   const feed = await withProgress('feed', runs, runs * (SET_UP_SECONDS + warmUpSeconds + seconds), step =>
     runFeed(cases, { ...options, onRun: run => step(nameOf(run)) }),
   )

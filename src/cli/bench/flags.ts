@@ -10,6 +10,11 @@ export function within(text: string, min: number, max: number): number {
   return value
 }
 
+/** Largest message that a group accepts by default. */
+export const SIZE_MAX = 16_777_216
+
+export const membersOf = (text: string): number => within(text, 2, 32)
+
 /** Parses a comma-separated list, and drops repetitions. */
 export function listWithin(text: string, min: number, max: number): number[] {
   return [...new Set(text.split(',').map(each => within(each.trim(), min, max)))]
@@ -20,13 +25,15 @@ export const releaseIn = (dir: string): Promise<Release> =>
     throw new TuttiError('ERR_TUTTI_OPTION', cause.message, { cause })
   })
 
-/** Rejects the options of `bench`. It accepts them anywhere on the line, but they would have no effect here. */
-export function refuseFlagsOfParent(command: Command): void {
+/** `bench` parses its options anywhere on the line. This passes them on, and rejects those that `command` lacks. */
+export function takeFlagsOfParent(command: Command): void {
   const bench = command.parent!
   for (const option of bench.options) {
-    const isShared = command.options.some(({ long }) => long === option.long)
-    if (!isShared && bench.getOptionValueSource(option.attributeName()) === 'cli')
+    const key = option.attributeName()
+    if (bench.getOptionValueSource(key) !== 'cli') continue
+    if (!command.options.some(({ long }) => long === option.long))
       throw new TuttiError('ERR_TUTTI_OPTION', `${option.long} is not an option of \`tutti bench ${command.name()}\``)
+    command.setOptionValueWithSource(key, bench.getOptionValue(key), 'cli')
   }
 }
 

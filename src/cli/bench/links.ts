@@ -11,11 +11,11 @@ import {
   simulateLinks,
   whyNoShapedLinks,
 } from 'tutti/bench'
+import { version } from '../../base/version.js'
 import { positiveNumber, wholeNumber } from '../member-options.js'
-import { version } from '../version.js'
 import { releaseIn } from './flags.js'
 import { linksList, linksTable } from './links-table.js'
-import { machine, withProgress } from './output.js'
+import { machine, warnIfBusy, withProgress } from './output.js'
 
 interface LinksFlags {
   readonly list?: boolean
@@ -92,6 +92,7 @@ async function measure(scenarios: readonly LinkScenario[], flags: LinksFlags): P
   if (flags.list) return print({ scenarios }, linksList(scenarios))
   const [runner, playable] = flags.real ? [realRunner(), scenarios] : await simulatedRunner(scenarios, flags)
   const seconds = flags.real ? 2 * (SET_UP_SECONDS + flags.seconds) : SCENARIO_SECONDS
+  if (flags.real) await warnIfBusy()
   const links = await withProgress('links', playable.length, seconds * playable.length, step =>
     runLinks(playable, runner, ({ name }) => step(name)),
   )

@@ -1,7 +1,9 @@
 /* What `tutti bench` and its subcommands share in printing progress and results. */
 import { cpus } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { BenchOutput } from 'tutti/bench'
-import { columns, thousands } from '../columns.js'
+import { columns } from '../../base/columns.js'
+import { thousands } from '../columns.js'
 import { styler } from '../terminal.js'
 
 /** Reports one run of a workload. */
@@ -24,6 +26,24 @@ export async function withProgress<T>(
   if (stderr.isTTY) stderr.write('\r\x1b[K')
   return result
 }
+
+const SAMPLE_MS = 300
+const BUSY_SHARE = 0.25
+
+/** Samples the processors, because the load average is a minute old, and Windows has none. */
+export async function warnIfBusy(): Promise<void> {
+  const before = cpuTimes()
+  await sleep(SAMPLE_MS)
+  const [usedMs, idleMs] = cpuTimes().map((ms, i) => ms - before[i])
+  const share = usedMs / (usedMs + idleMs)
+  if (share >= BUSY_SHARE)
+    process.stderr.write(
+      `warning: this machine is ${Math.round(100 * share)} % busy already, so the results may be far too low\n`,
+    )
+}
+
+const cpuTimes = (): number[] =>
+  cpus().reduce(([used, idle], { times }) => [used + times.user + times.nice + times.sys, idle + times.idle], [0, 0])
 
 export function machine(): BenchOutput['machine'] & { readonly platform: string } {
   const [cpu] = cpus()

@@ -28,9 +28,21 @@ import {
   whyNoNamespaces,
 } from 'tutti/bench'
 import { thousands } from '../columns.js'
-import { type ReportRun, withProgress } from './output.js'
+import { type ReportRun, warnIfBusy, withProgress } from './output.js'
 
-export const WORKLOADS = ['w0', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w7', 'w8', 'w9'] as const
+/** Their aliases are w0 to w9. */
+export const WORKLOADS = [
+  'api',
+  'throughput',
+  'order',
+  'latency',
+  'failover',
+  'loss',
+  'logs',
+  'transactions',
+  'byzantine',
+  'encryption',
+] as const
 export type WorkloadName = (typeof WORKLOADS)[number] | 'scale'
 
 export interface BenchFlags {
@@ -55,38 +67,40 @@ const WARM_UP_SECONDS_MAX = 3
 /** Time to start and to stop the processes of a run. */
 const START_SECONDS = 1
 const ONE_TO_ONE_BYTES = 1000
-/** The number of runs in one round of W0, W1 and W2, including that of the ceiling. */
-const W0_RUNS = 4
-const W1_RUNS = 2
-const W2_RUNS = 5
+/** The number of runs in one round of these workloads, including that of the ceiling. */
+const API_RUNS = 4
+const THROUGHPUT_RUNS = 2
+const ORDER_RUNS = 5
 const LATENCY_LOADS = 4
 const LATENCY_SECONDS = 6
-/** Duration of one repetition of W4. */
+/** Duration of one repetition of failover. */
 const FAILOVER_SECONDS = 8
 const FAILOVER_REPETITIONS = 10
 const FAILOVER_EVENTS = 5
 const LOSS_ORDERS = 2
 const LOG_BYTES = 1000
 const LOG_LEVELS = 4
-const W7_RUNS = 4
-const W9_RUNS = 4
+const TRANSACTION_RUNS = 4
+const ENCRYPTION_RUNS = 4
 const SEALED_BYTES = 1000
 /** The approximate time that it takes to simulate one member. */
 const MEMBER_SECONDS = 0.7
 
-/** Runs workloads in the order of their numbers. */
+/** Runs workloads in the order of WORKLOADS. */
 export async function runWorkloads(workloads: readonly WorkloadName[], flags: BenchFlags): Promise<BenchReport> {
+  if (workloads.some(name => name !== 'scale')) await warnIfBusy()
   const report: BenchReport = { programs: [], results: [] }
-  if (workloads.includes('w0')) report.programs = await bySize('W0', W0_RUNS, PROGRAM_SIZES, flags, runW0)
-  if (workloads.includes('w1')) report.results.push(...(await throughput(flags)))
-  if (workloads.includes('w2')) report.results.push(...(await orders(flags)))
-  if (workloads.includes('w3')) report.latency = await latency(flags)
-  if (workloads.includes('w4')) report.failover = await failover(flags)
-  if (workloads.includes('w5')) report.loss = await loss(flags)
-  if (workloads.includes('w6')) report.logs = await bySize('W6', LOG_LEVELS, [LOG_BYTES], flags, runW6)
-  if (workloads.includes('w7')) report.transactions = await transactions(flags)
-  if (workloads.includes('w8')) report.byzantine = await byzantine(flags)
-  if (workloads.includes('w9')) report.sealing = await bySize('W9', W9_RUNS, [SEALED_BYTES], flags, runW9)
+  if (workloads.includes('api')) report.programs = await bySize('api', API_RUNS, PROGRAM_SIZES, flags, runW0)
+  if (workloads.includes('throughput')) report.results.push(...(await throughput(flags)))
+  if (workloads.includes('order')) report.results.push(...(await orders(flags)))
+  if (workloads.includes('latency')) report.latency = await latency(flags)
+  if (workloads.includes('failover')) report.failover = await failover(flags)
+  if (workloads.includes('loss')) report.loss = await loss(flags)
+  if (workloads.includes('logs')) report.logs = await bySize('logs', LOG_LEVELS, [LOG_BYTES], flags, runW6)
+  if (workloads.includes('transactions')) report.transactions = await transactions(flags)
+  if (workloads.includes('byzantine')) report.byzantine = await byzantine(flags)
+  if (workloads.includes('encryption'))
+    report.sealing = await bySize('encryption', ENCRYPTION_RUNS, [SEALED_BYTES], flags, runW9)
   if (workloads.includes('scale')) report.scale = await scale(flags)
   return report
 }
@@ -125,11 +139,11 @@ function bySize<Result>(
 
 async function throughput(flags: BenchFlags): Promise<WorkloadResult[]> {
   const { sizes = SIZES, members, repetitions = REPETITIONS } = flags
-  const runs = (sizes.length + 1) * repetitions * (W1_RUNS + (flags.api === 'batch' ? 1 : 0))
-  return withProgress('W1', runs, secondsOf(runs, flags), async step => {
+  const runs = (sizes.length + 1) * repetitions * (THROUGHPUT_RUNS + (flags.api === 'batch' ? 1 : 0))
+  return withProgress('throughput', runs, secondsOf(runs, flags), async step => {
     const results: WorkloadResult[] = []
     for (const bytes of sizes)
-      results.push(...(await runW1({ ...optionsOf(flags, 'W1', bytes, step), ...waysOf(flags), members })))
+      results.push(...(await runW1({ ...optionsOf(flags, 'throughput', bytes, step), ...waysOf(flags), members })))
     results.push(
       ...(await runOneToOne({ ...optionsOf(flags, 'one to one', ONE_TO_ONE_BYTES, step), ...waysOf(flags) })),
     )
@@ -138,7 +152,7 @@ async function throughput(flags: BenchFlags): Promise<WorkloadResult[]> {
 }
 
 const orders = (flags: BenchFlags): Promise<WorkloadResult[]> =>
-  bySize('W2', W2_RUNS, SIZES, flags, options => runW2({ ...options, ...waysOf(flags) }))
+  bySize('order', ORDER_RUNS, SIZES, flags, options => runW2({ ...options, ...waysOf(flags) }))
 
 type SizeOptions = Omit<W1Options, 'trains' | 'api'>
 
@@ -153,21 +167,21 @@ function optionsOf(flags: BenchFlags, label: string, bytes: number, step: Report
 async function latency(flags: BenchFlags): Promise<LatencyResult> {
   const { members, seconds, samples, repetitions = REPETITIONS } = flags
   const runs = repetitions * (1 + LATENCY_LOADS)
-  return withProgress('W3', runs, secondsOf(repetitions, flags) + runs * LATENCY_SECONDS, step =>
+  return withProgress('latency', runs, secondsOf(repetitions, flags) + runs * LATENCY_SECONDS, step =>
     runW3({
       members,
       seconds,
       samples,
       repetitions,
       api: flags.api,
-      onRun: (name, { p50Ms, p99Ms }) => step(`W3, ${name}: p50 ${p50Ms.toFixed(3)}, p99 ${p99Ms.toFixed(3)} ms`),
+      onRun: (name, { p50Ms, p99Ms }) => step(`latency, ${name}: p50 ${p50Ms.toFixed(3)}, p99 ${p99Ms.toFixed(3)} ms`),
     }),
   )
 }
 
 async function failover({ members, repetitions = FAILOVER_REPETITIONS }: BenchFlags): Promise<FailoverResult> {
-  return withProgress('W4', repetitions * FAILOVER_EVENTS, repetitions * FAILOVER_SECONDS, step =>
-    runW4({ members, repetitions, onRun: (event, viewMs) => step(`W4, ${event}: ${viewMs.toFixed(0)} ms`) }),
+  return withProgress('failover', repetitions * FAILOVER_EVENTS, repetitions * FAILOVER_SECONDS, step =>
+    runW4({ members, repetitions, onRun: (event, viewMs) => step(`failover, ${event}: ${viewMs.toFixed(0)} ms`) }),
   )
 }
 
@@ -176,32 +190,39 @@ async function loss(flags: BenchFlags): Promise<LossResult | { readonly skipped:
   const skipped = whyNoNamespaces()
   if (skipped !== undefined) return { skipped }
   const runs = repetitions * LOSS_ORDERS * flags.loss.length
-  return withProgress('W5', runs, secondsOf(runs, flags), step =>
+  return withProgress('loss', runs, secondsOf(runs, flags), step =>
     runW5({
       members,
       lossPercents: flags.loss,
       ...lengthOf(flags),
       api: flags.api,
-      onRun: (name, figures) => step(`W5, ${name}: ${rate(figures)}`),
+      onRun: (name, figures) => step(`loss, ${name}: ${rate(figures)}`),
     }),
   )
 }
 
 async function transactions(flags: BenchFlags): Promise<TransactionResult[]> {
   const { seconds, repetitions = REPETITIONS } = flags
-  const runs = repetitions * W7_RUNS
-  return withProgress('W7', runs, secondsOf(W7_RUNS, flags) + (runs - W7_RUNS) * (seconds + 1), step =>
-    runW7({ ...lengthOf(flags), onRun: (subject, calls) => step(`W7, ${subject}: ${thousands(calls)} calls/s`) }),
+  const runs = repetitions * TRANSACTION_RUNS
+  return withProgress(
+    'transactions',
+    runs,
+    secondsOf(TRANSACTION_RUNS, flags) + (runs - TRANSACTION_RUNS) * (seconds + 1),
+    step =>
+      runW7({
+        ...lengthOf(flags),
+        onRun: (subject, calls) => step(`transactions, ${subject}: ${thousands(calls)} calls/s`),
+      }),
   )
 }
 
-/** Runs W8 with the largest group of 3k + 1 that `members` allows, and at least four. */
+/** Uses the largest group of 3k + 1 that `members` allows, and at least four. */
 function byzantine(flags: BenchFlags): Promise<ByzantineResult[]> {
   const length = lengthOf(flags)
   const runs = length.repetitions * BYZANTINE_CASES.length
   const members = Math.max(4, flags.members - ((flags.members - 1) % 3))
-  return withProgress('W8', runs, runs * (length.seconds + length.warmUpSeconds), step =>
-    runW8({ ...length, members, onRun: ({ name }) => step(`W8, N = ${members}: ${name}`) }),
+  return withProgress('byzantine', runs, runs * (length.seconds + length.warmUpSeconds), step =>
+    runW8({ ...length, members, onRun: ({ name }) => step(`byzantine, N = ${members}: ${name}`) }),
   )
 }
 

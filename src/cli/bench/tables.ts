@@ -35,7 +35,7 @@ export function tablesOf(report: BenchReport): string[] {
   if (results.length > 0) tables.push(throughputTable(results))
   if (latency !== undefined) tables.push(latencyTable(latency))
   if (failover !== undefined) tables.push(failoverTable(failover))
-  if (loss !== undefined) tables.push('skipped' in loss ? `W5 was skipped: ${loss.skipped}\n` : lossTable(loss))
+  if (loss !== undefined) tables.push('skipped' in loss ? `loss was skipped: ${loss.skipped}\n` : lossTable(loss))
   if (logs !== undefined) tables.push(logTable(logs))
   if (transactions !== undefined) tables.push(transactionTable(transactions))
   if (byzantine !== undefined) tables.push(byzantineTable(byzantine))
@@ -44,23 +44,25 @@ export function tablesOf(report: BenchReport): string[] {
   return tables
 }
 
-/** W0: one row for each message size and program. */
+/** One row for each message size and program. */
 function programTable(results: readonly ProgramResult[]): string {
   const rows = results.map(({ members, bytes, program, tutti, ofBatch }) => [
     `N = ${members}, ${PROGRAM_NAMES[program]}`,
     `${bytes} B`,
     ...rateCells(tutti, ofBatch),
   ])
-  return tableText(['W0', 'size', 'messages/s', 'MB/s', 'of batches', 'CPU us'], rows)
+  return tableText(['api', 'size', 'messages/s', 'MB/s', 'of batches', 'CPU us'], rows)
 }
 
-/** W1, W2 and one to one: one row for each message size and message class. */
+const WORKLOAD_NAMES = { W1: 'throughput', W2: 'order', 'one to one': 'one to one' }
+
+/** One row for each message size and message class. */
 function throughputTable(results: readonly WorkloadResult[]): string {
   const hasOrders = results.some(({ order }) => order !== 'fifo')
   const rows = results.map(result => {
     const { workload, members, bytes, tutti, ceiling, ratio, cpuRatio, ofFifo, stats } = result
     return [
-      `${workload}, N = ${members}, ${nameOf(result)}`,
+      `${WORKLOAD_NAMES[workload]}, N = ${members}, ${nameOf(result)}`,
       `${bytes} B`,
       thousands(tutti.messagesPerSecond),
       tutti.megabytesPerSecond.toFixed(0),
@@ -91,7 +93,7 @@ function latencyTable({ members, bytes, echo, points, ofEcho, ...result }: Laten
   const reference = ['bare port, round trip', echo.p50Ms.toFixed(3), echo.p99Ms.toFixed(3), echo.samples, '', '']
   const max = thousands(result.messagesPerSecondMax)
   const note = `without load ${ofEcho.toFixed(1)} times the bare port; 100 % load is ${max} messages/s of ${bytes} B`
-  return tableText(['W3, ms', 'p50', 'p99', 'samples', 'offered/s', 'delivered/s'], [reference, ...rows], note)
+  return tableText(['latency, ms', 'p50', 'p99', 'samples', 'offered/s', 'delivered/s'], [reference, ...rows], note)
 }
 
 function lossTable({ members, bytes, points }: LossResult): string {
@@ -102,20 +104,23 @@ function lossTable({ members, bytes, points }: LossResult): string {
     thousands(point.dropped.packets),
     point.dropped.bytesMean.toFixed(0),
   ])
-  return tableText(['W5', 'loss', 'messages/s', 'MB/s', 'of lossless', 'CPU us', 'packets dropped', 'mean bytes'], rows)
+  return tableText(
+    ['order', 'loss', 'messages/s', 'MB/s', 'of lossless', 'CPU us', 'packets dropped', 'mean bytes'],
+    rows,
+  )
 }
 
-/** W6: one row for each message size and level of `sync`. */
+/** One row for each message size and level of `sync`. */
 function logTable(results: readonly LogResult[]): string {
   const rows = results.map(({ members, bytes, sync, tutti, ofNone }) => [
     `N = ${members}, ${sync === 'none' ? 'without logs' : `sync: '${sync}'`}`,
     `${bytes} B`,
     ...rateCells(tutti, ofNone),
   ])
-  return tableText(['W6', 'size', 'messages/s', 'MB/s', 'of no logs', 'CPU us'], rows)
+  return tableText(['logs', 'size', 'messages/s', 'MB/s', 'of no logs', 'CPU us'], rows)
 }
 
-/** W7: one row for `map.set`, and one for each commit protocol. */
+/** One row for `map.set`, and one for each commit protocol. */
 function transactionTable(results: readonly TransactionResult[]): string {
   const rows = results.map(({ subject, perSecond, ofMapSet, cpuMicros, latencyMs, heapBytes }) => [
     subject,
@@ -125,12 +130,12 @@ function transactionTable(results: readonly TransactionResult[]): string {
     latencyMs.toFixed(2),
     [heapBytes[0], heapBytes.at(-1)!].map(bytes => (bytes / 1e6).toFixed(0)).join(' to '),
   ])
-  return tableText(['W7', 'calls/s', 'of map.set', 'CPU us', 'alone, ms', 'heap, MB'], rows)
+  return tableText(['transactions', 'calls/s', 'of map.set', 'CPU us', 'alone, ms', 'heap, MB'], rows)
 }
 
 const cells = ({ median, worst }: Spread): string[] => [median.toFixed(0), worst.toFixed(0)]
 
-/** Table of W4. Times are in milliseconds. */
+/** Times are in milliseconds. */
 function failoverTable(result: FailoverResult): string {
   const { members, repetitions, failovers, quietGapMs, falseExclusions } = result
   const rows = failovers.map(({ event, viewMs, votersMs, gapMs, views }) => [
@@ -140,7 +145,7 @@ function failoverTable(result: FailoverResult): string {
     ...cells(gapMs),
     ...cells(views),
   ])
-  const head = ['W4, ms', 'new view', 'worst', 'voters', 'worst', 'gap', 'worst', 'views', 'worst']
+  const head = ['failover, ms', 'new view', 'worst', 'voters', 'worst', 'gap', 'worst', 'views', 'worst']
   return tableText(
     head,
     rows,
@@ -159,7 +164,7 @@ function byzantineTable(results: readonly ByzantineResult[]): string {
     },
   )
   const legend = 'gap: longest time without a delivery; MB: peak memory in each half of a run'
-  return tableText(['W8, 1,000 B', 'messages/s', 'of row above', 'CPU µs', 'gap, ms', 'MB'], rows, legend)
+  return tableText(['byzantine, 1,000 B', 'messages/s', 'of row above', 'CPU µs', 'gap, ms', 'MB'], rows, legend)
 }
 
 function sealingTable(results: readonly SealingResult[]): string {
@@ -170,7 +175,7 @@ function sealingTable(results: readonly SealingResult[]): string {
     cpuMicrosPerMessage.toFixed(2),
     cpuRatio.toFixed(2),
   ])
-  return tableText(['W9', 'bytes', 'messages/s', 'CPU µs', 'CPU / plain'], rows)
+  return tableText(['encryption', 'bytes', 'messages/s', 'CPU µs', 'CPU / plain'], rows)
 }
 
 function scaleTable(points: readonly ScalePoint[]): string {

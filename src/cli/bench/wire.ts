@@ -1,10 +1,10 @@
 import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { runWire, type WireCase, type WireResult, whyNoWire } from 'tutti/bench'
+import { version } from '../../base/version.js'
 import { thousands } from '../columns.js'
-import { version } from '../version.js'
 import { addComparisonOptions, type ComparisonFlags, listWithin, releaseIn, within } from './flags.js'
-import { fixed, machine, percent, tableText, withProgress } from './output.js'
+import { fixed, machine, percent, tableText, warnIfBusy, withProgress } from './output.js'
 
 interface WireFlags extends ComparisonFlags {
   readonly mbit: readonly number[]
@@ -43,7 +43,7 @@ Examples:
   sudo tutti bench wire --mbit 1000 --receivers 5
   sudo tutti bench wire --mbit 100 --peers --sealed --baseline ../tutti-0.3`,
     )
-  return addComparisonOptions(command, WARM_UP_SECONDS).action(() => measure(command.optsWithGlobals()))
+  return addComparisonOptions(command, WARM_UP_SECONDS).action(measure)
 }
 
 async function measure(flags: WireFlags): Promise<void> {
@@ -59,6 +59,7 @@ async function measure(flags: WireFlags): Promise<void> {
   const cases = flags.mbit.flatMap(mbit => systems.map(system => ({ system, mbit, receivers })))
   const runs = repetitions * cases.length
   const options = { bytes, hasPeers, isSealed, baseline, warmUpSeconds, seconds, repetitions }
+  await warnIfBusy()
   const wire = await withProgress('wire', runs, runs * (SET_UP_SECONDS + warmUpSeconds + seconds), step =>
     runWire(cases, { ...options, onRun: run => step(nameOf(run)) }),
   )

@@ -1,5 +1,6 @@
 import type { WriteStream } from 'node:tty'
-import { columns, shortened, thousands, wrapped } from '../columns.js'
+import { columns } from '../../base/columns.js'
+import { shortened, thousands, wrapped } from '../columns.js'
 import { LiveBlock, type Style, styler } from '../terminal.js'
 import type { DemoMember } from './member.js'
 import type { Account, DemoProof } from './proof.js'

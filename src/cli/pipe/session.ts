@@ -12,7 +12,7 @@ import {
   type ViewChange,
 } from 'tutti'
 import { deferred } from '../../base/async.js'
-import { version } from '../version.js'
+import { version } from '../../base/version.js'
 import { PipeAsides } from './asides.js'
 import {
   type CheckpointCommand,

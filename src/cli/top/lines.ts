@@ -1,6 +1,7 @@
 import type { MemberReport, ReportedCounter, Sending } from 'tutti'
 import type { Alert, MemberOverview, Overview, Wait } from 'tutti/observe'
-import { columns, LINE_CHARS_MAX, shortened, thousands, wrapped } from '../columns.js'
+import { columns } from '../../base/columns.js'
+import { LINE_CHARS_MAX, shortened, thousands, wrapped } from '../columns.js'
 import { healthTable } from '../health-table.js'
 import { rateText } from '../rates.js'
 import { printable, styler } from '../terminal.js'

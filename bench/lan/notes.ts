@@ -1,0 +1,16 @@
+import type { LanFigures } from './meter.js'
+
+/** What members tell each other besides the load, as JSON. */
+export type LanNote =
+  /** From the senior member, once all are there: their names, senders first. */
+  | { readonly kind: 'start'; readonly names: readonly string[] }
+  /** To a process that joins afterwards. */
+  | { readonly kind: 'late' }
+  | { readonly kind: 'ping'; readonly to: string; readonly atMs: number }
+  | { readonly kind: 'pong'; readonly atMs: number }
+  /** Each second, so that all have a result however the run ends. */
+  | { readonly kind: 'figures'; readonly figures: LanFigures }
+  /** Follows a member's last message of the load. */
+  | { readonly kind: 'end'; readonly sender: number; readonly sent: number }
+  /** The member has had the `end` of all others. */
+  | { readonly kind: 'checked'; readonly digest: number; readonly fault?: string }
