@@ -8,7 +8,12 @@ const TURN_SECONDS = 0.3
 
 type Members = readonly Forked<Sample>[]
 
-export interface Compared extends ThroughputFigures {
+interface TurnFigures extends ThroughputFigures {
+  /** The smallest share of the messages that a sender had. */
+  readonly shareMin: number
+}
+
+export interface Compared extends TurnFigures {
   /** CPU time for one delivery, relative to the first group in the same turn. */
   readonly cpuRatio: number
 }
@@ -17,13 +22,19 @@ export interface Compared extends ThroughputFigures {
 export class Contest {
   readonly #shape: Shape
   readonly #groups: Members[] = []
+  readonly #turnSeconds: number
 
-  constructor(shape: Shape) {
+  constructor(shape: Shape, turnSeconds = TURN_SECONDS) {
+    this.#turnSeconds = turnSeconds
     this.#shape = shape
   }
 
-  async add(way: Way, warmUpSeconds: number): Promise<void> {
-    const members = forkMembers(this.#shape, way)
+  add(way: Way, warmUpSeconds: number): Promise<void> {
+    return this.enter(forkMembers(this.#shape, way), warmUpSeconds)
+  }
+
+  /** Adds a group of processes that have just been started. */
+  async enter(members: Members, warmUpSeconds: number): Promise<void> {
     this.#groups.push(members)
     await Promise.all(members.map(member => member.next()))
     await runTurn(members, this.#shape.senders, warmUpSeconds)
@@ -31,12 +42,13 @@ export class Contest {
 
   /** The medians of each group's turns, which last `seconds` together. */
   async measure(seconds: number, senders = this.#shape.senders): Promise<Compared[]> {
-    const turns = Math.max(1, Math.round(seconds / TURN_SECONDS))
-    const runs: ThroughputFigures[][] = this.#groups.map(() => [])
+    const turns = Math.max(1, Math.round(seconds / this.#turnSeconds))
+    const runs: TurnFigures[][] = this.#groups.map(() => [])
     for (let turn = 0; turn < turns; turn++)
       for (const [i, members] of this.#groups.entries()) runs[i].push(await runTurn(members, senders, seconds / turns))
     return runs.map(own => ({
       ...mediansOf(own),
+      shareMin: median(own.map(run => run.shareMin)),
       cpuRatio: median(own.map((run, turn) => run.cpuMicrosPerMessage / runs[0][turn].cpuMicrosPerMessage)),
     }))
   }
@@ -47,7 +59,7 @@ export class Contest {
 }
 
 /** A turn ends when all members have delivered the same messages. */
-async function runTurn(members: Members, senders: number, seconds: number): Promise<ThroughputFigures> {
+async function runTurn(members: Members, senders: number, seconds: number): Promise<TurnFigures> {
   const sample = () => Promise.all(members.map(member => member.ask('sample')))
   const before = await sample()
   for (const member of members.slice(0, senders)) member.tell('send')
@@ -57,7 +69,9 @@ async function runTurn(members: Members, senders: number, seconds: number): Prom
     const after = await sample()
     if (after.some(({ stats }) => stats.exclusions > 0))
       throw new Error('a member of the benchmark was excluded: the machine is too busy')
-    if (after.every(({ messages }) => messages === after[0].messages && messages > before[0].messages))
-      return rates({ members: members.length, senders }, before, after)
+    if (!after.every(({ messages }) => messages === after[0].messages && messages > before[0].messages)) continue
+    const sent = after.slice(0, senders).map(({ stats }, i) => stats.messagesOut - before[i].stats.messagesOut)
+    const shareMin = Math.min(...sent) / sent.reduce((sum, count) => sum + count)
+    return { ...rates({ members: members.length, senders }, before, after), shareMin }
   }
 }

@@ -32,6 +32,10 @@ export abstract class NetworkDecorator<Inner extends NetworkPort = NetworkPort> 
     return this.inner.readPath
   }
 
+  get hasBacklog(): boolean | undefined {
+    return this.inner.hasBacklog
+  }
+
   get linkProblem(): string | undefined {
     return this.inner.linkProblem
   }
@@ -56,8 +60,8 @@ export abstract class NetworkDecorator<Inner extends NetworkPort = NetworkPort> 
     this.inner.hurry?.()
   }
 
-  reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
-    this.inner.reach(endpoints, packetBytes)
+  reach(endpoints: readonly Endpoint[], packetBytes?: number, takesCopies?: boolean): void {
+    this.inner.reach(endpoints, packetBytes, takesCopies)
   }
 
   waitedMs(packet?: number): number {

@@ -106,6 +106,8 @@ export interface NetworkPort {
   readonly path: 'trains' | 'datagrams'
   /** How the port reads its sockets. Default: 'datagrams'. */
   readonly readPath?: ReadPath | undefined
+  /** Datagrams wait that the port can read only in the next turn of the event loop. Default: false. */
+  readonly hasBacklog?: boolean | undefined
   /** While the link of this host is down, and a moment longer: a sentence that says so, with the remedy. */
   readonly linkProblem?: string | undefined
   /** Starts receiving. Called once. */
@@ -142,8 +144,9 @@ export interface NetworkPort {
    * On a network without multicast, `multicast` sends to each of these endpoints. A port may also look for the group on
    * other interfaces while the member is alone.
    * @param packetBytes  the size of a full packet in that view. Default: the port's
+   * @param takesCopies  members with this port's address may get data by unicast, which other multicasts can overtake
    */
-  reach(endpoints: readonly Endpoint[], packetBytes?: number): void
+  reach(endpoints: readonly Endpoint[], packetBytes?: number, takesCopies?: boolean): void
   /** Sends what the port has copied, then closes the sockets. */
   close(): Promise<void>
 }

@@ -2,8 +2,9 @@ import type { Socket } from 'node:dgram'
 import { getSystemErrorName } from 'node:util'
 import type { Endpoint } from '../base/types.js'
 import { textOf } from '../wire/endpoints.js'
+import { TRAIN_BYTES_MAX } from '../wire/limits.js'
 import { FanOut, type SocketAddress } from './fan-out.js'
-import type { InterfaceAddress } from './interfaces.js'
+import { type InterfaceAddress, scoped } from './interfaces.js'
 import { MSG_DONTWAIT, type NativeSocket, sockaddr } from './native-socket.js'
 
 /** Errors by which the system refuses to cut trains: no checksum offload, or an MTU smaller than a packet. */
@@ -15,6 +16,9 @@ const FULL = new Set(['EAGAIN', 'ENOBUFS'])
 const REFUSED_MS = 1_000
 /** Datagrams that may wait in dgram for room in the send buffer: more than a window of full packets. */
 export const QUEUED_MAX = 4096
+
+/** The longest datagram within a host. macOS and the BSDs limit it by `net.inet.udp.maxdgram`. */
+const localBytesMax = (): number => (['linux', 'win32'].includes(process.platform) ? TRAIN_BYTES_MAX : 9_216)
 
 interface NativeDestination extends SocketAddress {
   /** Until then the trains to this destination are cut here; 0: the system cuts them. */
@@ -50,6 +54,10 @@ export class DatagramSender {
   #cutBytes: number
   #lastBytes: Uint8Array | undefined
   #lastAddress = 0
+  /** Without FFI, a train to this address is one datagram, because it crosses no link. */
+  readonly #localAddress: string | undefined
+  #copies = new ArrayBuffer(0)
+  #copiedBytes = 0
 
   constructor(
     socket: Socket,
@@ -66,6 +74,7 @@ export class DatagramSender {
     this.#cutBytes = this.#usesTrains ? packetBytes : 0
     this.path = this.#usesTrains ? 'trains' : 'datagrams'
     this.#failed = failed
+    if (trains && !native) this.#localAddress = scoped(at.address, at)
   }
 
   /**
@@ -165,18 +174,31 @@ export class DatagramSender {
   #queueEach(bytes: Uint8Array, offset: number, length: number, packetBytes: number, to: Endpoint): void {
     // The system would cut a queued packet that is longer than those of the last train, or refuse it if the MTU falls.
     if (this.#cutBytes > 0) this.#cutInto(0)
-    const end = offset + length
-    for (let at = offset; at < end; at += packetBytes) {
+    const isWhole = to.address === this.#localAddress
+    const step = isWhole ? packetBytes * Math.max(1, Math.floor(localBytesMax() / packetBytes)) : packetBytes
+    const from = this.#copy(bytes.subarray(offset, offset + length))
+    for (let at = 0; at < length; at += step) {
       if (this.#isQueueFull) {
         this.#refuse('ENOBUFS', to)
         continue
       }
       this.pending++
       this.sent++
-      // A copy, because dgram reads the bytes after the caller may have written to them again.
-      const copy = bytes.slice(at, Math.min(at + packetBytes, end))
-      this.#socket.send(copy, 0, copy.length, to.port, to.address, this.#done)
+      const datagram = Buffer.from(this.#copies, from + at, Math.min(step, length - at))
+      this.#socket.send(datagram, to.port, to.address, this.#done)
     }
+  }
+
+  /** dgram may read the bytes after the caller has written to them again. Returns the offset of their copy. */
+  #copy(bytes: Uint8Array): number {
+    let at = this.#socket.getSendQueueCount() === 0 ? 0 : this.#copiedBytes
+    if (at + bytes.length > this.#copies.byteLength) {
+      this.#copies = new ArrayBuffer(TRAIN_BYTES_MAX)
+      at = 0
+    }
+    new Uint8Array(this.#copies).set(bytes, at)
+    this.#copiedBytes = at + bytes.length
+    return at
   }
 
   /** `pending` also counts datagrams that dgram has sent at once, until their callbacks run. */

@@ -83,7 +83,10 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   #handler: NetworkHandler | undefined
   #stopLooking: (() => void) | undefined
   /** The arguments of `reach` for the last view, and whether the member still has it. */
-  #view: { endpoints: readonly Endpoint[]; packetBytes?: number; isLost: boolean } = { endpoints: [], isLost: true }
+  #view: { endpoints: readonly Endpoint[]; packetBytes?: number; takesCopies?: boolean; isLost: boolean } = {
+    endpoints: [],
+    isLost: true,
+  }
   #company: Company = 'nowhere'
   /** Where the member has last met other hosts. */
   #home: InterfaceAddress | undefined
@@ -127,11 +130,12 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     this.inner.setPeers(peers)
   }
 
-  override reach(endpoints: readonly Endpoint[], packetBytes?: number): void {
-    this.#view = endpoints.length > 0 ? { endpoints, packetBytes, isLost: false } : { ...this.#view, isLost: true }
+  override reach(endpoints: readonly Endpoint[], packetBytes?: number, takesCopies?: boolean): void {
+    this.#view =
+      endpoints.length > 0 ? { endpoints, packetBytes, takesCopies, isLost: false } : { ...this.#view, isLost: true }
     this.#company = this.#companyIn(endpoints)
     this.#resolver?.viewChanged(this.#company === 'nowhere')
-    this.inner.reach(endpoints, packetBytes)
+    this.inner.reach(endpoints, packetBytes, takesCopies)
     // Before the start, the view is that of the log.
     if (this.#company !== 'on other hosts' || this.#handler === undefined) return
     if (!this.inner.at.loopback) this.#home = this.inner.at
@@ -288,7 +292,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     this.#formerAddress = last.at.address
     this.#quietLooks = 0
     this.#startCurrent(handler)
-    next.reach(this.#view.endpoints, this.#view.packetBytes)
+    next.reach(this.#view.endpoints, this.#view.packetBytes, this.#view.takesCopies)
     if (this.#view.isLost) next.reach([])
     handler.resized?.()
     if (!isSame(next.endpoint, last.endpoint)) handler.moved?.(next.endpoint)

@@ -3,9 +3,10 @@ import type { NetworkHandler, NetworkPort } from '../base/ports.js'
 import type { Slab } from '../base/slab.js'
 import type { Endpoint, ReadPath } from '../base/types.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../wire/limits.js'
-import { PREFIX_BYTES } from '../wire/packer.js'
 import { isSearch } from '../wire/sealed.js'
+import { DataRoute } from './data-route.js'
 import { DatagramSender } from './datagram-sender.js'
+import { DgramReceiver } from './dgram-receiver.js'
 import { everySecond } from './every-second.js'
 import { FailureReports } from './failure-reports.js'
 import { addressFor } from './interface-choice.js'
@@ -32,8 +33,6 @@ const RECEIVE_BUFFER_BYTES_LOW = 1 << 20
 const UNSUBSCRIBED_MS = 50
 /** Errors of a socket that will not work again: macOS has made it defunct, or its device was deleted. */
 const BROKEN = new Set(['EPIPE', 'EBADF', 'ENOTSOCK', 'ENOTCONN', 'ENODEV', 'ENXIO'])
-/** dgram reads a datagram that was waiting within this time after the one before it. */
-const TOGETHER_MS = 0.05
 /** How long `close` waits for datagrams that are not sent yet. */
 const CLOSE_MS_MAX = 1000
 
@@ -120,6 +119,9 @@ export class UdpNetwork implements NetworkPort {
   readonly #size: PacketSize
   readonly #sender: DatagramSender
   readonly #receivers: NativeReceiver[] = []
+  /** That of the group's socket comes last. */
+  readonly #dgramReceivers: DgramReceiver[] = []
+  readonly #route: DataRoute | undefined
   readonly #failures: FailureReports
   readonly #probes: ProbeSockets
   readonly #warn: UdpNetworkOptions['warn']
@@ -196,6 +198,7 @@ export class UdpNetwork implements NetworkPort {
     this.#group = options.peers ? undefined : options.address
     this.#targets = this.#group === undefined ? [] : [{ address: scoped(this.#group, at), port: options.port }]
     this.#memberTargets = this.#targets
+    if (receiving && !this.#ownFiltered) this.#route = new DataRoute(sending.promised.socket, at, this.#targets)
     const goal = options.isObserver ? 'survey' : options.findsEveryMember ? 'every' : 'any'
     this.#search = options.peers && new PeerSearch(this.endpoint, options.port, goal)
     this.setPeers(options.peers ?? [])
@@ -219,6 +222,10 @@ export class UdpNetwork implements NetworkPort {
     return this.#receivers.some(each => each.isPolling) ? 'polling' : 'batches'
   }
 
+  get hasBacklog(): boolean {
+    return this.#isReadByDgram && this.#dgramReceivers.some(each => each.hasBacklog)
+  }
+
   start(handler: NetworkHandler): void {
     this.#handler = handler
     this.#listen(this.#sending, false)
@@ -236,7 +243,8 @@ export class UdpNetwork implements NetworkPort {
     const targets = isData ? this.#memberTargets : this.#targets
     if (this.#search === undefined) {
       const sent = this.#sender.sent
-      this.#sender.sendToAll(bytes, offset, length, packetBytes, targets)
+      const routed = this.#route?.prepare(isData, this.#dgramReceivers.at(-1)?.backlogMs ?? 0)
+      this.#sender.sendToAll(bytes, offset, length, packetBytes, routed ?? targets)
       if (this.#ownFiltered && this.#resubscribing === undefined) this.#multicasts += this.#sender.sent - sent
       return
     }
@@ -327,8 +335,9 @@ export class UdpNetwork implements NetworkPort {
     for (const each of this.#receivers) each.hurry(nowMs)
   }
 
-  reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes): void {
-    for (const each of this.#receivers) each.packetBytes = packetBytes
+  reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes, takesCopies = false): void {
+    for (const each of [...this.#receivers, ...this.#dgramReceivers]) each.packetBytes = packetBytes
+    if (endpoints.length > 0) this.#route?.setMembers(this.#others(endpoints), takesCopies)
     if (this.#areMembersProbed) this.#silent.setMembers(endpoints)
     if (this.#search === undefined) return
     this.#search.isAlone = endpoints.length <= 1
@@ -391,12 +400,15 @@ export class UdpNetwork implements NetworkPort {
   #listen(socket: UdpSocket, multicast: boolean): void {
     const { promised, native, watcher } = socket
     const unfiltered = multicast && !this.#ownFiltered
-    const deliver = (bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLast: boolean): void => {
-      this.#delivering = slab && receiver
+    const pass = (bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLast: boolean): void => {
       if (unfiltered && this.#isOwn(from)) return
       this.#silent.onHeard(from, now())
       const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now, this.#handler)
       if (packets !== undefined) this.#handler?.datagram(packets, from, multicast, slab, isLast)
+    }
+    const deliver: typeof pass = (bytes, from, slab, isLast) => {
+      this.#delivering = receiver
+      pass(bytes, from, slab, isLast)
     }
     const refused = (): void => {
       this.#isReadByDgram = true
@@ -404,14 +416,12 @@ export class UdpNetwork implements NetworkPort {
     }
     const shape = { at: this.at, packetBytes: this.packetBytes, bufferBytes: this.receiveBufferBytes }
     const receiver = watcher && new NativeReceiver(native!, watcher, shape, { deliver, refused })
-    let readAtMs = 0
-    promised.socket.on('message', (bytes, from) => {
-      // A plain Uint8Array, because V8 compiles slower code for functions that see both it and Buffer.
-      const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
-      // dgram does not tell whether more is waiting. More usually follows a full packet, or two that came together.
-      deliver(plain, from, undefined, bytes.length < this.packetBytes - PREFIX_BYTES && now() - readAtMs > TOGETHER_MS)
-      readAtMs = now()
+    const fallback = new DgramReceiver(this.packetBytes, (bytes, from, slab, isLast) => {
+      this.#delivering = undefined
+      pass(bytes, from, slab, isLast)
     })
+    this.#dgramReceivers.push(fallback)
+    promised.socket.on('message', fallback.onMessage)
     promised.socket.on('error', error => this.#onError(error))
     if (receiver === undefined) return
     this.#receivers.push(receiver)

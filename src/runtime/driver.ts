@@ -24,6 +24,8 @@ const SUSPENDED_MS = 50
 const PROBE_MS = 2_000
 /** If a timer fires this late, the sockets are read first, so that no member is wrongly suspected. */
 const LATE_MS = 10
+/** How long a turn waits for the port to empty its sockets. Otherwise a sender would write more than it reads. */
+const BACKLOG_MS_MAX = 5
 
 const earlierOf = (one: number | undefined, other: number | undefined): number | undefined =>
   one === undefined || other === undefined ? undefined : Math.min(one, other)
@@ -79,7 +81,14 @@ export class Driver {
   #alarms: { readonly atMs: number; readonly fire: () => void }[] = []
   readonly #scheduled = new Set<() => void>()
   readonly #probes = new Set<{ readonly endpoint: Endpoint; readonly refused: () => void }>()
-  readonly #turn = () => {
+  #backlogUntilMs: number | undefined
+  readonly #turn = (): void => {
+    const { network, clock } = this.#ports
+    if (network.hasBacklog) {
+      this.#backlogUntilMs ??= clock.now() + BACKLOG_MS_MAX
+      if (clock.now() < this.#backlogUntilMs) return clock.defer(this.#turn)
+    }
+    this.#backlogUntilMs = undefined
     this.#isTurnScheduled = false
     this.#endTurn()
   }
@@ -430,7 +439,7 @@ export class Driver {
   }
 
   #handle(event: EngineEvent): void {
-    if (event.type === 'reach') return this.#ports.network.reach(event.endpoints, event.packetBytes)
+    if (event.type === 'reach') return this.#ports.network.reach(event.endpoints, event.packetBytes, event.takesCopies)
     if (event.type === 'blocked' || event.type === 'unblocked') this.#isBlocked = event.type === 'blocked'
     this.#sink.onEvent(event)
   }

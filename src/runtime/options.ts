@@ -221,6 +221,7 @@ export function engineConfigOf(
     packetBytes: packetBytesOf(options, network),
     overheadBytes,
     receiveBufferBytes,
+    usesDgram: network.readPath === 'datagrams',
     checkBodies: payloadChecksum,
     messageBytesMax,
     windowBytesMax,

@@ -82,7 +82,10 @@ export const SHORT_BEATS = 1 << 23
 /** In a bare majority of the seats, locks outlast the stall of another server (membership/leases/pledges.ts). */
 export const PLEDGES = 1 << 24
 
-/** A member keeps its place in the view when its address changes (membership/move-announcer.ts). */
+/**
+ * A member keeps its place in the view when its address changes (membership/move-announcer.ts). Members with the same
+ * address may send each other their data by unicast (node/data-route.ts).
+ */
 export const MOVES = 1 << 25
 
 /**

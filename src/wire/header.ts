@@ -5,6 +5,7 @@ import { finish, mix, mixWords } from './checksum.js'
  * below read fields in place and allocate nothing.
  */
 export const HEADER_BYTES = 32
+export const LENGTH_AT = 14
 export const MAGIC = 0x7475
 export const VERSION = 3
 /** The rank of a sender that is not in the view. */
@@ -75,7 +76,7 @@ export const viewTagOf = (b: Uint8Array, at: number): number => readU32(b, at + 
 export const signedViewTagOf = (b: Uint8Array, at: number): number => readI32(b, at + 8)
 export const rankOf = (b: Uint8Array, at: number): number => readU16(b, at + 12)
 /** Bytes of this packet, header included. */
-export const lengthOf = (b: Uint8Array, at: number): number => readU16(b, at + 14)
+export const lengthOf = (b: Uint8Array, at: number): number => readU16(b, at + LENGTH_AT)
 /**
  * DATA, TELL: the packet's number in its stream. CONTROL: the hash of the whole control message, which identifies it.
  */

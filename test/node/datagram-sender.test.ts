@@ -56,8 +56,8 @@ describe('a datagram sender', () => {
     }
     const socket = {
       getSendQueueCount: () => flush.length,
-      send(bytes: Uint8Array, offset: number, length: number, _port: number, _address: string, done: () => void) {
-        queued.push(bytes.subarray(offset, offset + length))
+      send(bytes: Uint8Array, _port: number, _address: string, done: () => void) {
+        queued.push(bytes)
         flush.push(done)
       },
     }

@@ -13,6 +13,8 @@ export interface EngineConfig {
   /** What the network adds to each packet. Default: 0. */
   readonly overheadBytes?: number
   readonly receiveBufferBytes: number
+  /** The port has no FFI. Default: false. */
+  readonly usesDgram?: boolean
   readonly checkBodies: boolean
   readonly messageBytesMax: number
   readonly windowBytesMax: number

@@ -69,7 +69,12 @@ export type EngineEvent =
   /** The status of another process does not fit this member's Byzantine options. */
   | { readonly type: 'mismatch'; readonly cause: 'key' | 'roster'; readonly at: Endpoint; readonly name?: string }
   /** The endpoints of the new view. */
-  | { readonly type: 'reach'; readonly endpoints: readonly Endpoint[]; readonly packetBytes: number }
+  | {
+      readonly type: 'reach'
+      readonly endpoints: readonly Endpoint[]
+      readonly packetBytes: number
+      readonly takesCopies?: boolean
+    }
   /**
    * The group excluded this member, whose packets count up to `upTo`. This is the last event of this incarnation.
    * `isCausalKnown`: its causal messages depend on nothing that the others lack.

@@ -1,6 +1,7 @@
 import { invariant } from '../../base/errors.js'
 import type { Endpoint, ExclusionReason } from '../../base/types.js'
 import type { ControlBody } from '../../wire/control-codec.js'
+import { hasFeature, MOVES } from '../../wire/features.js'
 import { distance } from '../../wire/seqno.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { Counters } from '../contract/counters.js'
@@ -94,7 +95,12 @@ export class Views {
     outbox.deliveries.push(viewEvent(streams.published, change, view, gone))
     outbox.hasView = true
     const endpoints = view.members.map(member => member.endpoint)
-    outbox.events.push({ type: 'reach', endpoints, packetBytes: view.packetBytes })
+    outbox.events.push({
+      type: 'reach',
+      endpoints,
+      packetBytes: view.packetBytes,
+      takesCopies: hasFeature(view, MOVES),
+    })
     this.#direct.install(view, streams.published, streams.roundTrip)
     this.#resume(before?.out.pending ?? this.#pending, streams)
     streams.out.flow.isAwaited ||= this.isAwaited || (last?.out.flow.isAwaited ?? false)

@@ -161,8 +161,8 @@ export class SealedNetwork extends NetworkDecorator {
     this.inner.probe(to, sealed)
   }
 
-  override reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes): void {
-    this.inner.reach(endpoints, packetBytes + (this.#keyring.plaintext === 'send' ? 0 : SEAL_BYTES))
+  override reach(endpoints: readonly Endpoint[], packetBytes = this.packetBytes, takesCopies = false): void {
+    this.inner.reach(endpoints, packetBytes + (this.#keyring.plaintext === 'send' ? 0 : SEAL_BYTES), takesCopies)
   }
 
   close(): Promise<void> {

@@ -21,6 +21,14 @@ import type { ParkedBytes } from './parked-bytes.js'
 /** Size and number of the slabs in which messages are assembled that arrive in several packets. */
 const ASSEMBLY_BYTES = 262_144
 const ASSEMBLY_SLABS_MAX = 64
+/**
+ * What the streams between hosts may have in flight together, at a sender without FFI. A larger window takes so long to
+ * send that the other senders' packets wait in its socket. It cannot time that wait, so they see a queue and back off.
+ */
+const DGRAM_FLIGHT_BYTES = 524_288
+
+const areOnOneHost = (ends: readonly Peer[]): boolean =>
+  ends.every(({ endpoint }) => endpoint.address === ends[0].endpoint.address)
 
 /** The parts that all streams of one member share, in every view. */
 export interface Environment {
@@ -32,6 +40,7 @@ export interface Environment {
   readonly hostDelay: HostDelay
   /** Whether the option `peers` turns each multicast into one unicast per member. */
   readonly hasPeers: boolean
+  readonly usesDgram: boolean
   readonly counters: Counters
   readonly outbox: Outbox
   readonly parked: ParkedBytes
@@ -57,6 +66,7 @@ export function environmentOf(
     bulkStreams: new BulkStreams(),
     hostDelay: new HostDelay(config.waitedMs),
     hasPeers,
+    usesDgram: config.usesDgram ?? false,
     counters,
     outbox,
     parked,
@@ -78,8 +88,7 @@ export function throttleOf(
   packetBytes: number,
   copies = 1,
 ): Throttle {
-  const isLocal = ends.every(({ endpoint }) => endpoint.address === ends[0].endpoint.address)
-  return new Throttle(rateLimit && new Allowance(rateLimit, packetBytes, copies), isLocal)
+  return new Throttle(rateLimit && new Allowance(rateLimit, packetBytes, copies), areOnOneHost(ends))
 }
 
 /**
@@ -91,11 +100,12 @@ export function congestionControlOf(
   rank: number,
   packets: SendWindow,
   { bufferBytes, windowBytes }: WindowShape,
-  { bulkStreams, path: last }: Environment & { readonly path: Path | undefined },
+  { bulkStreams, usesDgram, path: last }: Environment & { readonly path: Path | undefined },
 ): CongestionControl | null {
   const { members, packetBytes } = view
   const receivers = members.length
   if (receivers === 1 || !hasFeature(view, CONGESTION)) return null
+  if (usesDgram && !areOnOneHost(members)) bufferBytes = Math.min(bufferBytes, DGRAM_FLIGHT_BYTES)
   // A window that was never used is sized anew for this view.
   const path = last?.estimate.roundTripMs ? last : new Path(bufferBytes / receivers, packetBytes)
   if (last !== undefined) path.estimate.updateMin(last.estimate.leastMs)

@@ -286,7 +286,9 @@ export class ViewStreams {
     if (rank === this.rank || (last === BEFORE && this.incoming.of(rank) === undefined)) return
     const incoming = this.incoming.open(rank)
     const before = incoming.window.last
-    incoming.onAnnounced(last, isFromSender)
+    // On one host, data may come through another socket than the frame, which can then overtake it.
+    const { endpoints } = this.contacts
+    incoming.onAnnounced(last, isFromSender && endpoints[rank].address !== endpoints[this.rank].address)
     if (incoming.isBroken) this.isBroken = true
     if (incoming.window.last !== before) this.#feedback.onActivity(rank)
   }
@@ -419,6 +421,7 @@ export class ViewStreams {
       type: 'reach',
       endpoints: [...endpoints],
       packetBytes: this.view.packetBytes,
+      takesCopies: true,
     })
   }
 
