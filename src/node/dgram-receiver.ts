@@ -1,3 +1,4 @@
+import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { type Slab, SlabPool } from '../base/slab.js'
 import type { Endpoint } from '../base/types.js'
 import { HEADER_BYTES, LENGTH_AT } from '../wire/header.js'
@@ -8,6 +9,12 @@ import { PREFIX_BYTES } from '../wire/packer.js'
 const TURN_DATAGRAMS = 32
 /** dgram reads a datagram that was waiting within this time after the one before it. */
 const TOGETHER_MS = 0.05
+/** So many turns read a full receive buffer of trains. */
+const TURNS_MAX = 8
+/** After a train from this host, more are expected for this long. */
+const STREAM_MS = 1_000
+/** A longer datagram is worth a call that frees it. */
+const LONG_BYTES = 16_384
 const SLAB_BYTES = 1 << 18
 const SLABS_MAX = 64
 
@@ -15,6 +22,17 @@ type Deliver = (bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLas
 
 /** V8 compiles slower code for functions that see both Uint8Array and Buffer. */
 const plain = ({ buffer, byteOffset, length }: Buffer): Uint8Array => new Uint8Array(buffer, byteOffset, length)
+
+let closedPort: MessagePort | undefined
+
+/** Frees the memory of a datagram now. Left to V8, trains would cause one major collection after another. */
+function free({ buffer, length }: Buffer): void {
+  if (closedPort === undefined) {
+    closedPort = new MessageChannel().port1
+    closedPort.close()
+  }
+  if (buffer.byteLength === length) closedPort.postMessage(null, [buffer as ArrayBuffer])
+}
 
 /** Takes the datagrams that dgram reads from a socket, joins packets into trains, and infers whether more wait. */
 export class DgramReceiver {
@@ -31,6 +49,9 @@ export class DgramReceiver {
   /** Datagrams of this turn. */
   #count = 0
   #isTurnOpen = false
+  #turn = 0
+  readonly #waiting: { readonly pass: () => void; readonly turn: number }[] = []
+  #trainAtMs = Number.NEGATIVE_INFINITY
   #readAtMs = 0
   #backlogSinceMs: number | undefined
 
@@ -40,7 +61,7 @@ export class DgramReceiver {
   }
 
   get hasBacklog(): boolean {
-    return this.#count >= TURN_DATAGRAMS || this.#backlogSinceMs !== undefined
+    return this.#count >= TURN_DATAGRAMS || this.#backlogSinceMs !== undefined || this.#waiting.length > 0
   }
 
   /** For how long no turn has emptied the socket. */
@@ -63,8 +84,22 @@ export class DgramReceiver {
     // Only whole packets are joined, so that a malformed datagram cannot take the next one with it.
     const isFull = !isShort && length >= HEADER_BYTES && buffer.readUInt16BE(LENGTH_AT) === length
     if (!isFull || !this.#continuesTrain(length, from)) this.#flush()
-    if (isFull) this.#append(buffer, from)
-    else this.#deliver(plain(buffer), from, undefined, false)
+    if (isShort) return this.#deliver(plain(buffer), from, undefined, false)
+    this.#append(buffer, from)
+    if (length > LONG_BYTES) free(buffer)
+    if (isFull) return
+    this.#trainAtMs = performance.now()
+    this.#flush()
+  }
+
+  /**
+   * Calls `pass` after the trains that may wait in this socket. A heartbeat from the other socket that overtook them
+   * would make the member request them all again.
+   */
+  afterTrains(pass: () => void): void {
+    if (this.#waiting.length === 0 && performance.now() - this.#trainAtMs > STREAM_MS) return pass()
+    this.#waiting.push({ pass, turn: this.#turn + TURNS_MAX })
+    this.#openTurn()
   }
 
   #continuesTrain(length: number, { address, port }: Endpoint): boolean {
@@ -106,5 +141,8 @@ export class DgramReceiver {
     this.#isTurnOpen = false
     if (hasBacklog) this.#openTurn()
     this.#flush(!hasBacklog)
+    this.#turn++
+    const waiting = this.#waiting
+    while (waiting.length > 0 && (!hasBacklog || waiting[0].turn <= this.#turn)) waiting.shift()!.pass()
   }
 }

@@ -418,7 +418,8 @@ export class UdpNetwork implements NetworkPort {
     const receiver = watcher && new NativeReceiver(native!, watcher, shape, { deliver, refused })
     const fallback = new DgramReceiver(this.packetBytes, (bytes, from, slab, isLast) => {
       this.#delivering = undefined
-      pass(bytes, from, slab, isLast)
+      if (!multicast || slab !== undefined || from.address !== this.endpoint.address) pass(bytes, from, slab, isLast)
+      else this.#dgramReceivers[0].afterTrains(() => pass(bytes, from, slab, false))
     })
     this.#dgramReceivers.push(fallback)
     promised.socket.on('message', fallback.onMessage)

@@ -28,3 +28,16 @@ it('a network port without FFI sends each packet as its own datagram', async () 
   expect(a.path).toBe('datagrams')
   await Promise.all([a.close(), b.close()])
 })
+
+it.runIf(process.platform === 'linux')('a member on the same host gets a train of data as one unicast', async () => {
+  const { a, b } = await pairOf({})
+  const datagram = vi.fn()
+  b.start({ datagram, failed: vi.fn(), refused: vi.fn(), overflowed: vi.fn() })
+  a.reach([a.endpoint, b.endpoint], a.packetBytes, true)
+  const train = new Uint8Array(40 * a.packetBytes)
+  for (const mark of [1, 2]) a.multicast(train.fill(mark), 0, train.length, a.packetBytes, true)
+  await expect
+    .poll(() => datagram.mock.calls.map(([bytes, , isMulticast]) => [bytes.length, bytes.at(-1), isMulticast]))
+    .toEqual([1, 2].map(mark => [train.length, mark, false]))
+  await Promise.all([a.close(), b.close()])
+})

@@ -75,6 +75,11 @@ const STEPS = {
     await group.leave()
   },
 
+  async 'two bulk senders get all messages of each other'() {
+    const args = ['bench', 'lan', ...flags, '--warm-up', '0.2', '--seconds', '0.5']
+    for (const output of await Promise.all([tutti(args), tutti(args)])) assert.match(output, /every message, in order/)
+  },
+
   async 'the demo ends with equal digests'() {
     assert.match(await tutti(['demo', '--members', '3', '--seconds', '2']), /equal/i)
   },
