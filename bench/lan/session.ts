@@ -16,7 +16,7 @@ export interface LanListeners {
 export interface LanResult {
   /** Those that have reported figures. */
   readonly members: readonly LanMember[]
-  /** Null in a partial result that lacks a member, because that one may have been the limit. */
+  /** Null in a partial result, whose figures cover different times. */
   readonly limit: LanLimit | null
   /** Why the result is partial. Empty if it is complete. */
   readonly partial: readonly string[]
@@ -76,7 +76,6 @@ export class LanSession {
       .on('message', message => this.#onMessage(message))
       .on('told', message => this.#onMessage(message))
       .on('rejoining', () => this.#onExcluded())
-      .on('lost', () => this.#onExcluded())
       .on('error', ({ message }) => listeners.onNotice?.(message))
       .on('left', () => this.abort(new TuttiError('ERR_TUTTI_LEFT', 'this member had to leave the group')))
   }
@@ -262,7 +261,7 @@ export class LanSession {
       else if (settings.order === 'total' && this.#partial.size === 0 && digest !== this.#tally.digest)
         faults.push(`${name} and ${this.#group.self.name} got the messages in different orders`)
     }
-    const limit = members.length === settings.members ? limitOf(settings, members) : null
+    const limit = this.#partial.size === 0 ? limitOf(settings, members) : null
     this.#resolve({ members, limit, partial: [...this.#partial], faults })
   }
 
