@@ -72,5 +72,5 @@ export function limitOf({ rate, log, peers }: LanSettings, members: readonly Lan
   const mbit = Math.max(...members.flatMap(({ mbitIn, mbitOut }) => [mbitIn, mbitOut]))
   const isCopied = peers && members.length > 2 && senders.length < members.length
   const remedy = `use a faster one${isCopied ? ', or multicast, which sends each message once' : ''}`
-  return limit('link', null, `the slowest link, at ${Number(mbit.toPrecision(3))} Mbit/s of payload`, remedy)
+  return limit('link', null, `the slowest link, at ${Number(mbit.toPrecision(3))} Mbit/s`, remedy)
 }

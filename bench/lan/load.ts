@@ -1,8 +1,8 @@
 import type { Group } from 'tutti'
-import type { Tally } from './tally.js'
+import type { LanTally } from './tally.js'
 
 /** Sends numbered messages at that rate, or as fast as the group takes them, until the returned function is called. */
-export function sendLoad(group: Group, tally: Tally, sender: number, perSecond: number | undefined): () => void {
+export function sendLoad(group: Group, tally: LanTally, sender: number, perSecond: number | undefined): () => void {
   const startMs = performance.now()
   const offerDue = (): void => {
     const due = perSecond === undefined ? Number.POSITIVE_INFINITY : (perSecond * (performance.now() - startMs)) / 1_000

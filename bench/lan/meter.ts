@@ -1,6 +1,5 @@
 import { createHistogram } from 'node:perf_hooks'
 import type { Group, SendLimit } from 'tutti'
-import type { LanSettings } from './settings.js'
 
 /** What one member has measured. */
 export interface LanFigures {
@@ -8,7 +7,7 @@ export interface LanFigures {
   readonly sentPerSecond: number
   /** Deliveries from all senders, the member itself included. */
   readonly messagesPerSecond: number
-  /** Payload from and to the other members. With `peers`, each copy counts. */
+  /** Packets with messages or repairs, without UDP and IP headers. With `peers`, each copy counts. */
   readonly mbitIn: number
   readonly mbitOut: number
   /** From a send to the group until one member's answer. Null if none has come. */
@@ -33,30 +32,28 @@ export interface LanFigures {
 export interface LanCounts {
   readonly sent: number
   readonly delivered: number
-  readonly fromOthers: number
+  readonly bytesIn: number
   /** By how much a periodic timer has been late. */
   readonly lateMs: number
 }
 
 function totalsOf(group: Group, counts: LanCounts) {
   const { user, system } = process.cpuUsage()
-  const { packetsOut, repairsSent, nacksSent, exclusions } = group.stats()
+  const { bytesOut, packetsOut, repairsSent, nacksSent, exclusions } = group.stats()
   const times = { ms: performance.now(), cpuMs: (user + system) / 1_000, ...performance.eventLoopUtilization() }
-  return { packetsOut, repairsSent, nacksSent, exclusions, ...times, ...counts }
+  return { bytesOut, packetsOut, repairsSent, nacksSent, exclusions, ...times, ...counts }
 }
 
 /** Measures a member from its construction on. */
 export class LanMeter {
   readonly #group: Group
-  readonly #settings: LanSettings
   readonly #before: ReturnType<typeof totalsOf>
   readonly #roundTripsMicros = createHistogram()
   readonly #limits = new Map<SendLimit | null, number>()
   readonly #slowReaders = new Map<string, number>()
 
-  constructor(group: Group, settings: LanSettings, counts: LanCounts) {
+  constructor(group: Group, counts: LanCounts) {
     this.#group = group
-    this.#settings = settings
     this.#before = totalsOf(group, counts)
   }
 
@@ -65,12 +62,11 @@ export class LanMeter {
   }
 
   read(counts: LanCounts): LanFigures {
-    const { size, peers, members } = this.#settings
     const { limitedBy, slowReaders } = this.#group.stats()
     const totals = totalsOf(this.#group, counts)
     const more = (key: keyof typeof totals): number => totals[key] - this.#before[key]
     const seconds = more('ms') / 1_000
-    const mbit = (messages: number): number => (8 * size * messages) / seconds / 1e6
+    const mbit = (bytes: number): number => (8 * bytes) / seconds / 1e6
     const trips = this.#roundTripsMicros
     // A process that waits for a processor as it wakes up still counts as idle, but its timers are late.
     const busyMs = Math.max(more('active'), more('lateMs') + Math.min(more('active'), more('cpuMs')))
@@ -78,8 +74,8 @@ export class LanMeter {
       seconds,
       sentPerSecond: more('sent') / seconds,
       messagesPerSecond: more('delivered') / seconds,
-      mbitIn: mbit(more('fromOthers')),
-      mbitOut: mbit(more('sent') * (peers ? members - 1 : 1)),
+      mbitIn: mbit(more('bytesIn')),
+      mbitOut: mbit(more('bytesOut')),
       p50Ms: trips.count > 0 ? trips.percentile(50) / 1_000 : null,
       p99Ms: trips.count > 0 ? trips.percentile(99) / 1_000 : null,
       packets: more('packetsOut'),

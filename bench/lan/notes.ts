@@ -6,7 +6,8 @@ export type LanNote =
   | { readonly kind: 'start'; readonly names: readonly string[] }
   /** To a process that joins afterwards. */
   | { readonly kind: 'late' }
-  | { readonly kind: 'ping'; readonly to: string; readonly atMs: number }
+  /** `bytes`: what its sender has sent to each member since its last ping. */
+  | { readonly kind: 'ping'; readonly bytes: number; readonly to: string; readonly atMs: number }
   | { readonly kind: 'pong'; readonly atMs: number }
   /** Each second, so that all have a result however the run ends. */
   | { readonly kind: 'figures'; readonly figures: LanFigures }

@@ -4,7 +4,7 @@ import { sendLoad } from './load.js'
 import { type LanCounts, type LanFigures, LanMeter } from './meter.js'
 import type { LanNote } from './notes.js'
 import { differences, type LanSettings } from './settings.js'
-import { isLoad, Tally } from './tally.js'
+import { isLoad, LanTally } from './tally.js'
 
 export interface LanListeners {
   /** Whom the member waits for, who has come or gone, and errors that do not end the run. */
@@ -46,7 +46,7 @@ export class LanSession {
   readonly #group: Group
   readonly #settings: LanSettings
   readonly #listeners: LanListeners
-  readonly #tally: Tally
+  readonly #tally: LanTally
   /** By name: every member with equal settings that has been in a view. */
   readonly #known = new Map<string, Participant>()
   readonly #partial = new Set<string>()
@@ -55,7 +55,8 @@ export class LanSession {
   #present: readonly string[] = []
   /** Of the whole measurement and of this second. Empty during the warm-up. */
   #meters: LanMeter[] = []
-  #fromOthers = 0
+  #bytesIn = 0
+  #bytesOut = 0
   #lateMs = 0
   #timer: NodeJS.Timeout | undefined
   #stopLoad: (() => void) | undefined
@@ -66,7 +67,7 @@ export class LanSession {
     this.#group = group
     this.#settings = settings
     this.#listeners = listeners
-    this.#tally = new Tally(settings)
+    this.#tally = new LanTally(settings)
     this.result = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
@@ -141,7 +142,6 @@ export class LanSession {
     if (this.#phase === 'ending' || this.#phase === 'checked') this.#timer!.refresh()
     if (!isLoad(data)) return this.#onNote(from, data)
     this.#tally.onMessage(from.name, data)
-    if (from.name !== this.#group.self.name) this.#fromOthers++
   }
 
   #onNote(from: Member, data: Buffer): void {
@@ -156,6 +156,7 @@ export class LanSession {
         if (note.kind === 'start' && note.names.includes(name)) return this.#start(note.names)
         return this.abort(new Error(`${from.name} is in a run that has begun: wait for its end, or use another --port`))
       case 'ping':
+        if (from.name !== name) this.#bytesIn += note.bytes
         if (note.to === name) this.#say({ kind: 'pong', atMs: note.atMs }, from)
         return
       case 'pong':
@@ -191,7 +192,7 @@ export class LanSession {
       const elapsed = Math.min(seconds, (atMs - fromMs) / 1_000)
       this.#lateMs += Math.max(0, atMs - tickAtMs - TICK_MS - SLACK_MS)
       tickAtMs = atMs
-      if (++ticks % pingTicks === 0) this.#say({ kind: 'ping', to: others[(ticks / pingTicks) % others.length], atMs })
+      if (++ticks % pingTicks === 0) this.#ping(others[(ticks / pingTicks) % others.length])
       if (elapsed < dueSeconds) return
       dueSeconds = Math.min(seconds, Math.floor(elapsed) + 1)
       if (this.#meters.length === 0) return void this.#meters.push(this.#newMeter(), this.#newMeter())
@@ -204,13 +205,21 @@ export class LanSession {
     this.#noteAbsences()
   }
 
+  #ping(to: string): void {
+    const { peers, members } = this.#settings
+    const { bytesOut } = this.#group.stats()
+    const bytes = (bytesOut - this.#bytesOut) / (peers ? members - 1 : 1)
+    this.#bytesOut = bytesOut
+    this.#say({ kind: 'ping', to, bytes, atMs: performance.now() })
+  }
+
   get #counts(): LanCounts {
     const { sent, delivered } = this.#tally
-    return { sent, delivered, fromOthers: this.#fromOthers, lateMs: this.#lateMs }
+    return { sent, delivered, bytesIn: this.#bytesIn, lateMs: this.#lateMs }
   }
 
   #newMeter(): LanMeter {
-    return new LanMeter(this.#group, this.#settings, this.#counts)
+    return new LanMeter(this.#group, this.#counts)
   }
 
   #publish(): void {

@@ -7,7 +7,7 @@ export const LAN_SIZE_MIN = 12
 export const isLoad = (data: Buffer): boolean => data[0] === 0
 
 /** Numbers the messages of a run, and checks their count and order at one member. */
-export class Tally {
+export class LanTally {
   sent = 0
   delivered = 0
   /** Of the sequence of senders. In total order, it ends up equal at all members. */

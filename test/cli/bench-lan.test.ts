@@ -44,8 +44,8 @@ test('a run waits for its members, refuses other settings, and gives all the res
   await b.says('refused x')
   const result = JSON.parse((await start('a', '--json').ended).stdout)
   const members = [
-    { name: 'a', mbitIn: 0 },
-    { name: 'b', mbitOut: 0 },
+    { name: 'a', isSender: true },
+    { name: 'b', sentPerSecond: 0 },
   ]
   expect(result).toMatchObject({ partial: [], faults: [], members })
   expect(result.members[0].mbitOut).toBeGreaterThan(0)

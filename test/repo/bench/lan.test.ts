@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { type LanMember, limitOf } from '../../../bench/lan/limit.js'
 import type { LanSettings } from '../../../bench/lan/settings.js'
-import { Tally } from '../../../bench/lan/tally.js'
+import { LanTally } from '../../../bench/lan/tally.js'
 
 const SETTINGS: LanSettings = {
   members: 2,
@@ -15,8 +15,8 @@ const SETTINGS: LanSettings = {
 }
 
 /** a sends three messages. b sends one after the first of them. */
-function tallyOf(sequence: string): Tally {
-  const [a, b, reader] = [0, 1, 2].map(() => new Tally(SETTINGS))
+function tallyOf(sequence: string): LanTally {
+  const [a, b, reader] = [0, 1, 2].map(() => new LanTally(SETTINGS))
   const messages: Record<string, Buffer> = { aX: Buffer.alloc(5) }
   for (; a.sent < 3; a.sent++) messages[`a${a.sent}`] = Buffer.from(a.next(0))
   b.onMessage('a', messages.a0)
