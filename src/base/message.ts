@@ -1,9 +1,11 @@
-import { FastBuffer, type MessageMemory, SpanCopier } from './copies.js'
+import { FastBuffer, type MessageMemory, NO_MEMORY, reservable, reserve } from './copies.js'
 import { INSPECT, type Inspect, print } from './inspect.js'
 import type { Member, Order } from './types.js'
 
 /** Size of the length prefix that precedes each message of a delivery. */
 export const PREFIX_BYTES = 4
+/** A gap before a span is copied along if the span is this many times as long. */
+const SPAN_PER_GAP_MIN = 16
 
 /**
  * Whether a message was delivered as safe. `true` means that every member of its view holds it, and 'close' that every
@@ -38,14 +40,17 @@ export class MessageReader {
   #index: number | undefined
   readonly #bytes: Uint8Array
   readonly #spans: readonly number[]
-  readonly #copier: SpanCopier
+  readonly #spansEnd: number
+  readonly #messageBytes: number
   /** Index in `#spans` of the next span. */
   #span = 0
   /** Offset in `#bytes` of the next message, and of the end of its span. */
   #at = 0
   #end = 0
-  /** Offset of the copy of the next message. */
-  #copyAt = 0
+  /** The spans before this index are copied. Those of the last run lie in `#memory`, at their offsets plus `#shift`. */
+  #copied = 0
+  #memory = NO_MEMORY
+  #shift = 0
 
   /** @param spans  the start and the end of each packet's messages in `bytes`, up to index `spansEnd` */
   constructor(delivery: DeliveryHeader, bytes: Uint8Array, spans: readonly number[], spansEnd: number) {
@@ -54,7 +59,8 @@ export class MessageReader {
     this.#index = delivery.index
     this.#bytes = bytes
     this.#spans = spans
-    this.#copier = new SpanCopier(bytes, spans, spansEnd, delivery.bytes / delivery.count)
+    this.#spansEnd = spansEnd
+    this.#messageBytes = (delivery.bytes / delivery.count) | 0
   }
 
   /** Returns the next message, or null after the last. */
@@ -63,22 +69,40 @@ export class MessageReader {
     this.left--
     if (this.#at === this.#end) this.#beginSpan()
     const length = lengthAt(this.#bytes, this.#at)
-    const offset = this.#copyAt + PREFIX_BYTES
+    const offset = this.#at + this.#shift + PREFIX_BYTES
     this.#at += PREFIX_BYTES + length
-    this.#copyAt = offset + length
     const index = this.#index
     if (index !== undefined) this.#index = index + 1
-    return new Message<'message'>(this.#delivery, index, this.#copier.memory, offset, length)
+    return new Message<'message'>(this.#delivery, index, this.#memory, offset, length)
   }
 
   #beginSpan(): void {
-    const copier = this.#copier
-    if (this.#span === copier.next) {
-      copier.copyRun()
-      this.#copyAt = copier.offset
-    }
+    if (this.#span === this.#copied) this.#copyRun()
     this.#at = this.#spans[this.#span++]
     this.#end = this.#spans[this.#span++]
+  }
+
+  /**
+   * Copies the next span, and as many of the following ones as lie close behind it and fit into its block. One long
+   * copy takes much less time than one for each packet, so the headers between them are copied along.
+   */
+  #copyRun(): void {
+    const spans = this.#spans
+    const from = spans[this.#span]
+    let to = spans[this.#span + 1]
+    const lengthMax = reservable(to - from, this.#messageBytes)
+    let next = this.#span + 2
+    for (; next < this.#spansEnd; next += 2) {
+      // A repaired packet can lie before its predecessor, and the packets of other senders in between.
+      const gap = spans[next] - to
+      const end = spans[next + 1]
+      if (gap < 0 || gap * SPAN_PER_GAP_MIN > end - spans[next] || end - from > lengthMax) break
+      to = end
+    }
+    this.#copied = next
+    this.#memory = reserve(to - from)
+    this.#shift = this.#memory.used - to
+    this.#memory.bytes.set(this.#bytes.subarray(from, to), from + this.#shift)
   }
 }
 

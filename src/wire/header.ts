@@ -123,6 +123,14 @@ export function writeHeader(
   b[at + 27] = flags
 }
 
+/** Like `writeHeader`, but faster. The other fields are those of the header in `template`. */
+export function copyHeader(template: DataView, view: DataView, at: number, seq: number, stable: number, order: number, flags: number): void {
+  for (let i = 0; i < 16; i += 4) view.setInt32(at + i, template.getInt32(i))
+  view.setInt32(at + 16, seq)
+  view.setInt32(at + 20, stable)
+  view.setInt32(at + 24, template.getInt32(24) | (order << 8) | flags)
+}
+
 /** Completes a packet: writes its length, and the checksum over the header and, if the flags require it, the body. */
 export function finishPacket(b: Uint8Array, at: number, length: number): void {
   writeU16(b, at + 14, length)

@@ -7,8 +7,7 @@ import {
   HEADER_BYTES,
   NO_FIRST,
   writeHeader,
-  writeU16,
-  writeU32,
+  copyHeader,
 } from './header.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from './limits.js'
 import { flagsOfClass, orderOfClass } from './order.js'
@@ -22,6 +21,9 @@ export const PADDING = -1
  * costs both ends more than sending that much unused space (figures: docs/internals/reliable-multicast.md).
  */
 const PADDED_SHARE_MAX = 1 / 3
+
+/** Rounding a stride up to this keeps it steady while the sizes of messages vary a little. */
+const STRIDE_STEP_BYTES = 16
 
 const ZEROS = new Uint8Array(TRAIN_BYTES_MAX)
 
@@ -40,9 +42,9 @@ export interface PackerFrame {
  * train, and stay in the slab until no receiver can request them any more. A message is copied once on its way to the
  * network.
  *
- * Every packet of a train but the last has exactly `packetBytes`, because the kernel cuts the train there. A message
- * that does not fit into the rest of a packet continues in the next one. If too little is left, the packet is padded
- * instead. The length of a message is never split.
+ * Every packet of a train but the last has the same length, the stride, because the kernel cuts the train there. A
+ * message that does not fit into the rest of a packet continues in the next one. If too little is left, the packet is
+ * padded to the stride instead. The length of a message is never split.
  */
 export class Packer {
   slab: Slab = NOT_REUSED
@@ -54,7 +56,14 @@ export class Packer {
   readonly #frame: PackerFrame
   readonly #pool: SlabPool
   readonly #bodyBytes: number
+  readonly #strideBytesMin: number
+  #strideBytes: number
+  /** The longest packet in the slab, without its padding. */
+  #longestBytes: number
+  /** The fields of the header that all packets share. */
+  readonly #template: DataView
   #bytes = this.slab.bytes
+  #view = this.slab.view
   /** Highest offset in the slab at which a packet may begin. */
   #lastPacketAt = -1
   /** Offset of the train that was begun last. */
@@ -62,14 +71,23 @@ export class Packer {
   #body = 0
   #at = 0
   #end = 0
+  #paddingBytes = 0
   #hasFirst = false
   /** The last padding. Messages of one size leave the same room in each packet. */
   #zeros = ZEROS
 
-  /** @param pool  has slabs for one train each: `trainSlabs` */
-  constructor(frame: PackerFrame, pool: SlabPool) {
-    // Signed tags: V8 allocates an object for a number of more than 31 bits at each call.
-    this.#frame = { ...frame, groupTag: frame.groupTag | 0, tag: frame.tag | 0 }
+  /**
+   * @param pool  has slabs for one train each: `trainSlabs`
+   * @param fitsStride  shorten the stride of each slab to what the packets of the last one needed
+   */
+  constructor(frame: PackerFrame, pool: SlabPool, fitsStride = false) {
+    const { kind, groupTag, tag, rank, packetBytes } = frame
+    const header = new Uint8Array(HEADER_BYTES)
+    writeHeader(header, 0, kind, groupTag, tag, rank, 0, 0, NO_FIRST, 0, 0)
+    this.#template = new DataView(header.buffer)
+    this.#frame = frame
+    this.#strideBytes = this.#longestBytes = packetBytes
+    this.#strideBytesMin = fitsStride ? strideBytesMin(packetBytes) : packetBytes
     this.#pool = pool
     this.#bodyBytes = frame.packetBytes - HEADER_BYTES
   }
@@ -89,7 +107,7 @@ export class Packer {
 
   /** Number of packets that have not been sent. */
   get trainPackets(): number {
-    return Math.ceil((this.packetAt - this.trainAt) / this.#frame.packetBytes) + (this.isOpen ? 1 : 0)
+    return Math.ceil((this.packetAt - this.trainAt) / this.#strideBytes) + (this.isOpen ? 1 : 0)
   }
 
   /**
@@ -98,7 +116,8 @@ export class Packer {
    */
   append(packet: Uint8Array): boolean {
     const { trainPackets } = this
-    if (trainPackets === 0 || trainPackets === TRAIN_PACKETS_MAX || packet.length > RIDER_BYTES_MAX) return false
+    if (trainPackets === 0 || trainPackets === TRAIN_PACKETS_MAX) return false
+    if (packet.length > Math.min(RIDER_BYTES_MAX, this.#strideBytes)) return false
     if (this.packetAt - this.trainAt + packet.length > TRAIN_BYTES_MAX) return false
     this.#bytes.set(packet, this.packetAt)
     this.packetAt += packet.length
@@ -107,27 +126,34 @@ export class Packer {
 
   /** Opens packet `seq` for messages of one class. The caller has already sent the packets of a full slab. */
   open(seq: number, stable: number, messageClass: number): void {
-    const beginsTrain = this.trainAt === this.packetAt
-    // The end of a slab cuts a train in two. A small window yields trains of equal length, so expect one like the last.
-    const isTight = this.packetAt - this.#begunAt > this.#lastPacketAt + this.#frame.packetBytes - this.packetAt
-    if (this.slabIsFull || (beginsTrain && isTight)) {
-      if (this.slab !== NOT_REUSED) this.slab.release()
-      this.slab = this.#pool.take()
-      this.#bytes = this.slab.bytes
-      this.#lastPacketAt = trainBytes(this.#frame.packetBytes) - this.#frame.packetBytes
-      this.trainAt = 0
-      this.packetAt = 0
-    }
-    if (beginsTrain) this.#begunAt = this.packetAt
-    const { kind, groupTag, tag, rank, packetBytes } = this.#frame
-    const order = orderOfClass(messageClass)
-    const flags = this.#frame.flags | flagsOfClass(messageClass)
-    writeHeader(this.#bytes, this.packetAt, kind, groupTag, tag, rank, seq, stable, NO_FIRST, order, flags)
-    this.#at = this.packetAt + HEADER_BYTES
-    this.#body = this.#at
-    this.#end = this.packetAt + packetBytes
+    if (this.trainAt === this.packetAt) this.#beginTrain()
+    const { packetAt } = this
+    const { flags, packetBytes } = this.#frame
+    copyHeader(this.#template, this.#view, packetAt, seq, stable, orderOfClass(messageClass), flags | flagsOfClass(messageClass))
+    this.#body = this.#at = packetAt + HEADER_BYTES
+    this.#end = packetAt + packetBytes
+    this.#paddingBytes = 0
     this.#hasFirst = false
     this.isOpen = true
+  }
+
+  #beginTrain(): void {
+    // The end of a slab cuts a train in two. A small window yields trains of equal length, so expect one like the last.
+    const isTight = this.packetAt - this.#begunAt > this.#lastPacketAt + this.#frame.packetBytes - this.packetAt
+    if (this.slabIsFull || isTight) this.#renewSlab()
+    this.#begunAt = this.packetAt
+  }
+
+  #renewSlab(): void {
+    const { packetBytes } = this.#frame
+    if (this.slab !== NOT_REUSED) this.slab.release()
+    this.slab = this.#pool.take()
+    this.#bytes = this.slab.bytes
+    this.#view = this.slab.view
+    this.#lastPacketAt = trainBytes(packetBytes) - packetBytes
+    const neededBytes = (this.#longestBytes + STRIDE_STEP_BYTES - 1) & -STRIDE_STEP_BYTES
+    this.#strideBytes = Math.min(Math.max(neededBytes, this.#strideBytesMin), packetBytes)
+    this.trainAt = this.packetAt = this.#longestBytes = 0
   }
 
   /** Adds flags to the header of the open packet. */
@@ -152,10 +178,13 @@ export class Packer {
 
   /** Leaves the rest of the open packet unused. The packet is then a full one. */
   pad(): void {
+    if (this.#at - this.packetAt <= this.#strideBytes) this.#end = this.packetAt + this.#strideBytes
+    this.#paddingBytes = this.room
     if (this.room >= PREFIX_BYTES) {
-      writeU32(this.#bytes, this.#at, PADDING)
+      this.#view.setInt32(this.#at, PADDING)
       this.#at += PREFIX_BYTES
     }
+    if (this.room === 0) return
     // `fill` calls into V8's runtime, and takes several times as long as a copy.
     if (this.#zeros.length !== this.room) this.#zeros = ZEROS.subarray(0, this.room)
     this.#bytes.set(this.#zeros, this.#at)
@@ -165,7 +194,7 @@ export class Packer {
   /** Writes the length of a message. The caller has checked `room` for it. */
   begin(length: number): void {
     if (!this.#hasFirst) this.#markFirst()
-    writeU32(this.#bytes, this.#at, length)
+    this.#view.setInt32(this.#at, length)
     this.#at += PREFIX_BYTES
   }
 
@@ -179,7 +208,7 @@ export class Packer {
 
   #markFirst(): void {
     this.#hasFirst = true
-    writeU16(this.#bytes, this.packetAt + 24, this.#at - this.#body)
+    this.#view.setUint16(this.packetAt + 24, this.#at - this.#body)
   }
 
   /**
@@ -195,9 +224,14 @@ export class Packer {
     return count
   }
 
-  /** The length that the open packet has if it is closed now. */
-  get closedBytes(): number {
-    return (this.room < PREFIX_BYTES ? this.#end : this.#at) - this.packetAt
+  /** What the open packet counts for in the windows. A full one counts as `packetBytes`, whatever the stride. */
+  get countedBytes(): number {
+    return this.room < PREFIX_BYTES ? this.#frame.packetBytes : this.#at - this.packetAt
+  }
+
+  /** Whether the open packet is too long for its train. The caller must then send that train before `close`. */
+  get exceedsStride(): boolean {
+    return this.#at - this.packetAt > this.#strideBytes
   }
 
   /** Closes the open packet and returns its length. A packet without room for another message becomes a full one. */
@@ -206,7 +240,9 @@ export class Packer {
     if (room > 0 && room < PREFIX_BYTES) this.pad()
     const length = this.#at - this.packetAt
     if (this.#frame.flags & BODY_CHECKED) finishPacket(this.#bytes, this.packetAt, length)
-    else finishHeader(this.slab.view, this.packetAt, length)
+    else finishHeader(this.#view, this.packetAt, length)
+    if (length > this.#strideBytes) this.#strideBytes = this.#frame.packetBytes
+    this.#longestBytes = Math.max(this.#longestBytes, length - this.#paddingBytes)
     this.packetAt += length
     this.isOpen = false
     return length
@@ -226,6 +262,10 @@ const FULL_TRAIN_PACKETS_MAX = 46
 export function trainBytes(packetBytes: number): number {
   return Math.min(FULL_TRAIN_PACKETS_MAX, Math.floor(TRAIN_BYTES_MAX / packetBytes)) * packetBytes
 }
+
+/** With a shorter stride, a full train and its control packet would be too many packets. */
+export const strideBytesMin = (packetBytes: number): number =>
+  Math.ceil((packetBytes * FULL_TRAIN_PACKETS_MAX) / (TRAIN_PACKETS_MAX - 1))
 
 /** How many free slabs a pool keeps: enough for the packets in flight of a window of some megabytes. */
 const SLABS_MAX = 96

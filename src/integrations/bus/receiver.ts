@@ -189,7 +189,8 @@ export class Receiver {
     const isPaused = isFull || this.#isMissedDue
     const resume = this.#resume
     this.#resume = isPaused ? (resume ?? this.channel.events.pause()) : undefined
-    if (!isPaused) resume?.()
+    // Otherwise each message would enter the scope by itself.
+    if (!isPaused && resume !== undefined) this.channel.group.scope.run(resume)
     if (this.#hasLeft && this.#resume === undefined) queueMicrotask(() => this.#endIfRead())
   }
 

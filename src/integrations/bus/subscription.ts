@@ -117,7 +117,7 @@ export class TopicSubscription implements Subscription {
 
   next(): Promise<Result> {
     // A loop that always finds a message would never let the event loop run.
-    if (!this.#isResting && !this.#isEnded && this.#hasUnread && this.#feed.context().budget.spend()) void this.#rest()
+    if (!this.#isResting && !this.#isEnded && this.#hasUnread() && this.#feed.context().budget.spend()) void this.#rest()
     const result = this.#readers.size === 0 && !this.#isResting ? this.#take() : undefined
     if (result === undefined) {
       const reader = deferred<Result>()
@@ -165,8 +165,8 @@ export class TopicSubscription implements Subscription {
     const ahead = this.#ahead
     if (ahead !== undefined) ahead.bytesLeft -= bytesOf(publication)
     if (this.#readers.size > 0) this.#serve()
-    if (this.#isFull || this.#size < this.#highWaterMark) return false
-    if (ahead !== undefined && this.#size < ahead.size && ahead.bytesLeft > 0) return false
+    if (this.#isFull || this.#size() < this.#highWaterMark) return false
+    if (ahead !== undefined && this.#size() < ahead.size && ahead.bytesLeft > 0) return false
     this.#isFull = this.slowsPublishers || this.#catchUps > this.#laggedAt
     return this.#isFull
   }
@@ -185,7 +185,7 @@ export class TopicSubscription implements Subscription {
   readAhead(bytesMax: number): boolean {
     const bytesLeft = this.#ahead?.bytesLeft ?? bytesMax
     if (bytesLeft <= 0) return false
-    this.#ahead = { size: 2 * this.#size, bytesLeft }
+    this.#ahead = { size: 2 * this.#size(), bytesLeft }
     this.#isFull = false
     this.#feed.progressed(this, true)
     return true
@@ -231,12 +231,13 @@ export class TopicSubscription implements Subscription {
     this.close()
   }
 
-  get #size(): number {
+  /** Not a getter: on Node.js 20, a private one calls into V8's runtime. */
+  #size(): number {
     return this.#earlier.size + this.#backlog.size
   }
 
-  get #hasUnread(): boolean {
-    return this.#size > 0 || this.#retainedRead < (this.#retained?.found.length ?? 0)
+  #hasUnread(): boolean {
+    return this.#size() > 0 || this.#retainedRead < (this.#retained?.found.length ?? 0)
   }
 
   get #isOverloaded(): boolean {
@@ -312,7 +313,7 @@ export class TopicSubscription implements Subscription {
     const publication = backlog.shift()
     if (this.#ahead === undefined || publication === undefined) return publication
     this.#ahead.bytesLeft += bytesOf(publication)
-    if (this.#size <= this.#highWaterMark / 2) this.#ahead = undefined
+    if (this.#size() <= this.#highWaterMark / 2) this.#ahead = undefined
     return publication
   }
 
@@ -337,7 +338,7 @@ export class TopicSubscription implements Subscription {
   #reportProgress(): void {
     if (!this.#isFull) return
     // A subscription that drops messages has room only once its reader has caught up, which `watchLag` relies on.
-    const hasRoom = this.slowsPublishers ? this.#size <= this.#highWaterMark / 2 : this.isAwaited && !this.#isResting
+    const hasRoom = this.slowsPublishers ? this.#size() <= this.#highWaterMark / 2 : this.isAwaited && !this.#isResting
     this.#isFull = !hasRoom
     this.#feed.progressed(this, hasRoom)
   }

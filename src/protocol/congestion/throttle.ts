@@ -29,12 +29,12 @@ export class Throttle {
   #requestedAtMs = Number.NEGATIVE_INFINITY
   #requestedBeforeMs = Number.NEGATIVE_INFINITY
 
-  readonly #isLocal: boolean
+  readonly isLocal: boolean
 
   /** @param isLocal  all receivers are on this host, so trains reach them whole */
   constructor(allowance: Allowance | null, isLocal = false) {
     this.allowance = allowance
-    this.#isLocal = isLocal
+    this.isLocal = isLocal
     this.isBandwidthLimited = allowance !== null
   }
 
@@ -124,7 +124,7 @@ export class Throttle {
     this.isLinkLimited = congestion?.path.isLinkLimited === true
     // Packets from another host arrive one by one, so even a CPU-bound receiver gains nothing from padding.
     this.isBandwidthLimited =
-      allowance !== null || (this.#isLocal ? this.isLinkLimited : congestion?.path.isSlow === true)
+      allowance !== null || (this.isLocal ? this.isLinkLimited : congestion?.path.isSlow === true)
   }
 
   /** Called when the turn's packets have been sent. */

@@ -3,7 +3,7 @@ import type { Endpoint } from '../../base/types.js'
 import { gapsOf } from '../../wire/control-codec.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { lengthOf } from '../../wire/header.js'
-import { trainBytes } from '../../wire/packer.js'
+import { strideBytesMin, trainBytes } from '../../wire/packer.js'
 import type { Throttle } from '../congestion/throttle.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
@@ -186,8 +186,8 @@ interface RepairTrain {
   readonly to: Endpoint | null
   slab: Slab
   length: number
-  /** The last packet was a short one, so no other may follow. */
-  isEnded: boolean
+  /** The longest packet that may follow: as long as the first, or 0 after a shorter one. */
+  strideBytes: number
 }
 
 /**
@@ -195,7 +195,7 @@ interface RepairTrain {
  * many slabs, and copying one costs a fraction of a system call.
  */
 class RepairTrains {
-  readonly #packetBytes: number
+  readonly #strideBytesMin: number
   readonly #trainBytes: number
   readonly #outbox: Outbox
   readonly #pool: SlabPool
@@ -205,7 +205,7 @@ class RepairTrains {
   #left: Slab[] = []
 
   constructor(packetBytes: number, outbox: Outbox, pool: SlabPool) {
-    this.#packetBytes = packetBytes
+    this.#strideBytesMin = strideBytesMin(packetBytes)
     this.#trainBytes = trainBytes(packetBytes)
     this.#outbox = outbox
     this.#pool = pool
@@ -217,17 +217,17 @@ class RepairTrains {
     if (isSingle) return this.#outbox.send(to, new Uint8Array(bytes.subarray(at, at + length)), 0, length)
     let train = this.#trains.get(to)
     if (train === undefined) {
-      train = { to, slab: this.#pool.take(), length: 0, isEnded: false }
+      train = { to, slab: this.#pool.take(), length: 0, strideBytes: length }
       this.#trains.set(to, train)
-    } else if (train.isEnded || train.length + length > this.#trainBytes) {
+    } else if (length > train.strideBytes || train.length + length > this.#trainBytes) {
       this.#send(train)
       train.slab = this.#pool.take()
       train.length = 0
-      train.isEnded = false
+      train.strideBytes = length
     }
     train.slab.bytes.set(bytes.subarray(at, at + length), train.length)
     train.length += length
-    if (length < this.#packetBytes) train.isEnded = true
+    if (length < Math.max(train.strideBytes, this.#strideBytesMin)) train.strideBytes = 0
   }
 
   /** Sends the collected trains. Called at the end of every turn. */

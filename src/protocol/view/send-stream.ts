@@ -119,7 +119,8 @@ export class SendStream {
     this.#lanes = new LaneGate(this, options.frame.packetBytes)
     this.throttle = options.throttle
     this.to = options.to
-    this.#packer = new Packer(options.frame, options.pool)
+    // Between hosts, packets arrive one by one, and receivers recognize a train by their full size.
+    this.#packer = new Packer(options.frame, options.pool, options.throttle.isLocal)
     this.#packetBytes = options.frame.packetBytes
     this.#outbox = outbox
     this.#effects = effects
@@ -462,9 +463,10 @@ export class SendStream {
     const at = packer.packetAt
     if (this.share?.requestsReport()) packer.addFlags(REPORT_REQUEST)
     const { window, throttle } = this
-    const counted = orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.closedBytes
+    const counted = orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.countedBytes
     if (counted > 0 && throttle.onPacketClosed(counted)) packer.addFlags(ARRIVAL_REQUEST)
     if (counted === this.#packetBytes && throttle.isLinkLimited) packer.addFlags(BULK)
+    if (packer.exceedsStride) this.emit()
     packer.close()
     window.push(packer.slab, at, counted)
     if (this.#class & SAFE_CLASS && !this.commitsByMajority) this.lastSafe = window.last

@@ -160,8 +160,8 @@ export const orderMutants = [
   {
     name: 'orders: counts order runs against the window',
     file: 'src/protocol/view/send-stream.ts',
-    find: 'orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.closedBytes',
-    replace: 'packer.closedBytes',
+    find: 'orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.countedBytes',
+    replace: 'packer.countedBytes',
     tests: ['test/protocol/view/send-stream.test.ts'],
   },
   {
