@@ -1,8 +1,9 @@
 // Compiles the TypeScript sources to JavaScript twice: dist/ is the bundle that the package ships, and build/ has a
 // module for each source file, so that tests and benchmark scripts can import what the package does not export.
-import { chmodSync, cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
 import { build, transform } from 'esbuild'
+import { enclose } from './enclose.mjs'
 import { commands, entryPoints, manifest, sourceOfImport } from './entry-points.mjs'
 
 /** Files that are loaded by their path: in a process or thread of their own, or by another release's simulator. */
@@ -73,6 +74,8 @@ export async function bundle() {
     sourcesContent: false,
     plugins: [ownImports, compactGenerated],
   })
+  for (const path of filesIn('dist/chunks'))
+    if (path.endsWith('.js')) writeFileSync(path, enclose(readFileSync(path, 'utf8')))
   for (const path of Object.values(manifest.bin)) chmodSync(path, 0o755)
 }
 

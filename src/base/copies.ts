@@ -16,6 +16,9 @@ const BLOCK_MESSAGES = 64
 export const FastBuffer: new (memory: ArrayBufferLike, offset: number, length: number) => Buffer =
   Buffer[Symbol.species as never]
 
+/** `Buffer.isBuffer`, without the calls of the global getter `Buffer` and the lookup in its properties. */
+export const isBuffer = (value: unknown): value is Buffer => value instanceof FastBuffer
+
 /** A block of memory for messages that the application may keep. */
 export class MessageMemory {
   readonly buffer: ArrayBuffer

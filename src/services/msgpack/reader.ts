@@ -1,5 +1,5 @@
 import { decode, decodeTimestampExtension, ExtData } from '@msgpack/msgpack'
-import { FastBuffer } from '../../base/copies.js'
+import { FastBuffer, isBuffer } from '../../base/copies.js'
 import { type Container, DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, Tag, VIEWS } from './types.js'
 
 /** The bytes end within a value. */
@@ -23,7 +23,7 @@ export class ValueReader {
 
   constructor(bytes: Uint8Array, binaries: Binaries, offset = 0) {
     this.#at = offset
-    this.#buffer = Buffer.isBuffer(bytes) ? bytes : bufferOf(bytes)
+    this.#buffer = isBuffer(bytes) ? bytes : bufferOf(bytes)
     this.#binaries = binaries
   }
 
@@ -184,10 +184,10 @@ export class ValueReader {
     return text.includes('\ufffd') ? (decode(this.#buffer.subarray(start, this.#at)) as string) : text
   }
 
-  #binary(size: number, isBuffer: boolean): Uint8Array {
+  #binary(size: number, asBuffer: boolean): Uint8Array {
     const view = this.#slice(size)
     if (this.#binaries === 'view') return view
-    if (!isBuffer) return new Uint8Array(view)
+    if (!asBuffer) return new Uint8Array(view)
     // A small Buffer from the pool would keep the pool's whole block in memory.
     const copy = Buffer.allocUnsafeSlow(size)
     copy.set(view)

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { ExtData, encode, encodeDateToTimeSpec, encodeTimeSpecToTimestamp } from '@msgpack/msgpack'
-import { FastBuffer, reserve } from '../../base/copies.js'
+import { FastBuffer, isBuffer, reserve } from '../../base/copies.js'
 import { messageOf, TuttiError } from '../../base/errors.js'
 import { hidesContents } from './instances.js'
 import { DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, RESERVED, Tag, VIEWS } from './types.js'
@@ -226,7 +226,7 @@ export class Writer {
   }
 
   #view(view: ArrayBufferView): void {
-    if (Buffer.isBuffer(view)) this.#extension(Extension.buffer, view)
+    if (isBuffer(view)) this.#extension(Extension.buffer, view)
     else if (types.isUint8Array(view)) this.#binary(view)
     else {
       const type = Reflect.get(view, Symbol.toStringTag)
