@@ -6,9 +6,12 @@ import { pathToFileURL } from 'node:url'
 
 const OFFERS_PER_TURN = 256
 const FILL = 7
+const TOPICS = Array.from({ length: 1_000 }, (_, i) => `quotes.${i}`)
 
 const { build, reader, ...options } = JSON.parse(process.argv[2])
+const load = name => import(pathToFileURL(createRequire(`${build}/package.json`).resolve(name)).href)
 let group
+let bus
 let delivered = 0
 /** Sum of the first bytes of all messages. */
 let sum = 0
@@ -25,12 +28,30 @@ const READERS = {
   async iterator() {
     for await (const event of group) if (event.type === 'message') read(event.data[0])
   },
+  async topics() {
+    for await (const { data } of bus.subscribe('quotes.*')) read(data[0])
+  },
+}
+
+/** Like `publishBurst`, it returns the number of messages. */
+async function offerBurst(data) {
+  let taken = 0
+  while (taken < OFFERS_PER_TURN && group.offer(data)) taken++
+  await (taken < OFFERS_PER_TURN ? once(group, 'drain') : nextTurn())
+  return taken
+}
+
+async function publishBurst(data) {
+  const value = Buffer.from(data)
+  for (const topic of TOPICS) await bus.publish(topic, value, { order: 'fifo', safe: false })
+  return TOPICS.length
 }
 
 const commands = {
   async open() {
-    const { join } = await import(pathToFileURL(createRequire(`${build}/package.json`).resolve('tutti')).href)
-    group = await join('listener', { ...options, order: 'fifo', waiting: () => {} })
+    const { join } = await load('tutti')
+    group = await join('listener', { ...options, waiting: () => {} })
+    if (reader === 'topics') bus = new (await load('tutti/bus')).TopicBus(group)
     READERS[reader]()
   },
   /** Sends as fast as flow control permits. */
@@ -38,12 +59,7 @@ const commands = {
     const data = new Uint8Array(bytes).fill(FILL)
     const endMs = performance.now() + seconds * 1_000
     let sent = 0
-    while (performance.now() < endMs) {
-      let taken = 0
-      while (taken < OFFERS_PER_TURN && group.offer(data)) taken++
-      sent += taken
-      await (taken < OFFERS_PER_TURN ? once(group, 'drain') : nextTurn())
-    }
+    while (performance.now() < endMs) sent += await (bus ? publishBurst : offerBurst)(data)
     return { sent }
   },
   /** Waits until this member has delivered `total` messages since it joined, and returns its CPU time so far. */

@@ -28,6 +28,7 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
     safe,
     secret: settings.secret,
     log: log && { checkpointBytes: Number.POSITIVE_INFINITY, ...log, dir: `${log.dir}/${rank}` },
+    ...(settings.majority && { servers: members, confirm: 'majority', failureTimeoutMs: 3_000 }),
   })
   // These are fields rather than closure variables, because V8 allocates an object whenever such a variable gets a
   // value above 31 bits.

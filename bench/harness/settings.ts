@@ -31,6 +31,8 @@ export interface Way extends ApiOption {
   readonly log?: LogOptions
   /** A throwaway secret: it is visible in the arguments of the member processes. */
   readonly secret?: string
+  /** If true, all members are `servers`, with `confirm: 'majority'` and a failure timeout of 3 s. It needs `log`. */
+  readonly majority?: boolean
   /** If false, the members cannot load koffi. Default true. */
   readonly addons?: boolean
   /** If true, the members use `peers` instead of multicast. This works only on loopback. */
