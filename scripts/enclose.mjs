@@ -11,7 +11,10 @@ const EXPORT = /^export \{[\w$\s,]+\};$/m
 
 /** The names in the braces of a statement, each as `[name]` or `[name, alias]`. */
 const specifiersOf = statement =>
-  /\{(.*)\}/s.exec(statement)?.[1].split(',').map(each => each.trim().split(' as ')) ?? []
+  /\{(.*)\}/s
+    .exec(statement)?.[1]
+    .split(',')
+    .map(each => each.trim().split(' as ')) ?? []
 
 /**
  * Moves the code of a chunk, as esbuild prints it, into a function. The code keeps its lines and columns, so the source
@@ -24,7 +27,8 @@ export function enclose(chunk) {
   const own = imports.filter(statement => statement.includes(' from "./'))
   const parameters = own.flatMap(specifiersOf).map(names => names.at(-1))
   const results = new Set(specifiersOf(exports).map(([name]) => name))
-  for (const name of imports.flatMap(statement => statement.match(/[\w$]+(?=,|\s+(\}|from ))/g) ?? [])) results.delete(name)
+  for (const name of imports.flatMap(statement => statement.match(/[\w$]+(?=,|\s+(\}|from ))/g) ?? []))
+    results.delete(name)
   const body = chunk
     .replace(IMPORT, statement => statement.replace(/.+/g, ''))
     .replace(EXPORT, () => `return { ${[...results]} }; })(${parameters});\n${exports}`)

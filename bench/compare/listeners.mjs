@@ -25,7 +25,11 @@ class Members {
     const production = { servers: members, peers: HOST, secret: randomBytes(32).toString('hex'), confirm: 'majority' }
     this.#processes = Array.from({ length: members }, (_, i) => {
       const log = { dir: `${this.#dir}/${i}`, checkpointBytes: Number.MAX_SAFE_INTEGER }
-      return new Forked(MEMBER, { ...options, name: `member-${i}`, ...(isProduction ? { ...production, log } : { order: 'fifo' }) })
+      return new Forked(MEMBER, {
+        ...options,
+        name: `member-${i}`,
+        ...(isProduction ? { ...production, log } : { order: 'fifo' }),
+      })
     })
   }
 
@@ -65,15 +69,15 @@ export async function* compare(builds, { bytes, warmUpSeconds, turns, turnSecond
     for (let turn = 0; turn < WARM_UP_TURNS; turn++) {
       for (const group of groups) await group.turn(bytes, warmUpSeconds / WARM_UP_TURNS)
     }
-for (;;) {
-    const taken = new Map(groups.map(group => [group, []]))
-    for (let turn = 0; turn < turns; turn++) {
-      for (const group of turn % 2 === 0 ? groups : groups.toReversed()) {
-        taken.get(group).push(await group.turn(bytes, turnSeconds))
+    for (;;) {
+      const taken = new Map(groups.map(group => [group, []]))
+      for (let turn = 0; turn < turns; turn++) {
+        for (const group of turn % 2 === 0 ? groups : groups.toReversed()) {
+          taken.get(group).push(await group.turn(bytes, turnSeconds))
+        }
       }
+      yield [...taken.values()].map(each => figuresOf(each, shape.members))
     }
-    yield [...taken.values()].map(each => figuresOf(each, shape.members))
-}
   } finally {
     await Promise.all(groups.map(group => group.stop()))
   }

@@ -12,20 +12,27 @@ const THIS_BUILD = fileURLToPath(new URL('../..', import.meta.url))
 const FULL = { warmUpSeconds: 6, turns: 8, turnSeconds: 0.3, calls: 25_000, objects: 50_000 }
 const SMOKE = { ...FULL, warmUpSeconds: 0.05, turns: 1, turnSeconds: 0.05, calls: 300, objects: 100 }
 
-const reading = shape => async function* (other, settings) {
-  for await (const [theirs, ours] of compare([other, THIS_BUILD], { members: 4, bytes: 1_000, ...shape, ...settings }))
-  yield {
-    rate: ours.messagesPerSecond / theirs.messagesPerSecond,
-    'CPU per delivery': ours.cpuUsPerDelivery / theirs.cpuUsPerDelivery,
+const reading = shape =>
+  async function* (other, settings) {
+    for await (const [theirs, ours] of compare([other, THIS_BUILD], {
+      members: 4,
+      bytes: 1_000,
+      ...shape,
+      ...settings,
+    }))
+      yield {
+        rate: ours.messagesPerSecond / theirs.messagesPerSecond,
+        'CPU per delivery': ours.cpuUsPerDelivery / theirs.cpuUsPerDelivery,
+      }
   }
-}
 
-const timing = stepOf => async function* (other, settings) {
-  const race = async (...groups) =>
-    alternate(settings.turns, await Promise.all(groups.map(members => stepOf(members, settings))))
-  const [theirMs, ourMs] = await withMachines(theirs => withMachines(ours => race(theirs, ours)), other)
-  yield { rate: theirMs / ourMs }
-}
+const timing = stepOf =>
+  async function* (other, settings) {
+    const race = async (...groups) =>
+      alternate(settings.turns, await Promise.all(groups.map(members => stepOf(members, settings))))
+    const [theirMs, ourMs] = await withMachines(theirs => withMachines(ours => race(theirs, ours)), other)
+    yield { rate: theirMs / ourMs }
+  }
 
 const calling = call => timing((members, { calls }) => callStep(members, call, calls))
 
@@ -49,7 +56,11 @@ program
   .argument('<dir>', 'a built checkout of another commit')
   .addArgument(new Argument('[workloads...]').choices(Object.keys(WORKLOADS)).default(['message', 'map.set']))
   .option('--rounds <n>', 'number of rounds, each with new processes', Number, 5)
-  .option('--warm-up <seconds>', 'warm up the readers of each build for this long, and keep them for all rounds', Number)
+  .option(
+    '--warm-up <seconds>',
+    'warm up the readers of each build for this long, and keep them for all rounds',
+    Number,
+  )
   .option('--smoke', 'run tiny rounds')
   .parse()
 

@@ -1,7 +1,7 @@
 import type { AgreedView } from '../wire/view-codec.js'
 import { INSPECT, type Inspect, print } from './inspect.js'
 import { lengthAt, Message, MessageReader, PREFIX_BYTES, type Safe } from './message.js'
-import { Slab } from './slab.js'
+import type { Slab, SlabPool } from './slab.js'
 import type { ExcludedEvent, Member, MergedEvent, Order, RecoveredEvent, ViewEvent } from './types.js'
 
 export { Message, MessageReader, type Safe }
@@ -208,11 +208,14 @@ export class Delivery {
     }
   }
 
-  /** @internal Copies the messages to memory of their own, so that they can be read after `release`. */
-  moveOut(): void {
+  /**
+   * @internal Copies the messages to memory of their own, so that they can be read after `release`. The caller
+   * releases the result once they have been read.
+   */
+  moveOut(pool: SlabPool): Slab | undefined {
+    const copy = pool.takeFor(this.bytes)
     const { bytes } = this.#slab
     const spans = this.#spans
-    const copy = new Slab(new Uint8Array(this.bytes), null)
     let at = 0
     for (let i = 0; i < 2 * this.#packets; i += 2) {
       copy.bytes.set(bytes.subarray(spans[i], spans[i + 1]), at)
@@ -226,6 +229,7 @@ export class Delivery {
       this.#slab.release()
     }
     this.#slab = copy
+    return copy
   }
 
   /**

@@ -68,6 +68,14 @@ export class SlabPool {
     return slab
   }
 
+  /** Like `take`, unless `bytes` would not fit or would leave over a quarter unused: then the slab has that size. */
+  takeFor(bytes: number): Slab {
+    if (bytes <= this.slabBytes && bytes >= 0.75 * this.slabBytes) return this.take()
+    const slab = new Slab(this.#allocate(bytes), null)
+    slab.hold()
+    return slab
+  }
+
   put(slab: Slab): void {
     if (this.#free.length < this.#slabsMax) this.#free.push(slab)
   }

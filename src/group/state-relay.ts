@@ -201,7 +201,7 @@ class RelayedChange extends Delivery {
     return this.#message.length
   }
 
-  override moveOut(): void {}
+  override moveOut(): undefined {}
 
   override messages(): Message<'message'>[] {
     return [this.#message]

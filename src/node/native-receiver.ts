@@ -2,7 +2,7 @@ import { type Slab, SlabPool } from '../base/slab.js'
 import type { Endpoint } from '../base/types.js'
 import { HEADER_BYTES, lengthOf } from '../wire/header.js'
 import { TRAIN_BYTES_MAX } from '../wire/limits.js'
-import { PREFIX_BYTES } from '../wire/packer.js'
+import { PREFIX_BYTES, strideBytesMin } from '../wire/packer.js'
 import { BatchReader, DATAGRAM_BYTES_MAX, SLOTS } from './batch-reader.js'
 import type { InterfaceAddress } from './interfaces.js'
 import type { NativeSocket } from './native-socket.js'
@@ -146,7 +146,7 @@ export class NativeReceiver {
     const slab = this.#slab!
     const at = this.#slabAt
     const name = reader.nameAt(first)
-    const packetBytes = firstBytes < this.packetBytes - PREFIX_BYTES ? 0 : lengthOf(slab.bytes, at)
+    const packetBytes = firstBytes < strideBytesMin(this.packetBytes) ? 0 : lengthOf(slab.bytes, at)
     let last = first
     let length = firstBytes
     // Only whole packets are joined, so that a malformed datagram cannot take the next one with it.
@@ -159,9 +159,9 @@ export class NativeReceiver {
       slab.bytes.set(next, at + length)
       length += lastBytes
     }
-    this.#endsFull =
-      firstBytes <= LONG_BYTES && packetBytes >= this.packetBytes - PREFIX_BYTES && length % packetBytes === 0
-    this.#full += last - first + (this.#endsFull ? 1 : 0)
+    const isFull = packetBytes >= this.packetBytes - PREFIX_BYTES
+    this.#endsFull = isFull && firstBytes <= LONG_BYTES && length % packetBytes === 0
+    if (isFull) this.#full += last - first + (this.#endsFull ? 1 : 0)
     this.#bytes += length
     if (firstBytes > LONG_BYTES && firstBytes !== packetBytes) this.#longReads = LONG_READS
     this.#first = first

@@ -124,7 +124,15 @@ export function writeHeader(
 }
 
 /** Like `writeHeader`, but faster. The other fields are those of the header in `template`. */
-export function copyHeader(template: DataView, view: DataView, at: number, seq: number, stable: number, order: number, flags: number): void {
+export function copyHeader(
+  template: DataView,
+  view: DataView,
+  at: number,
+  seq: number,
+  stable: number,
+  order: number,
+  flags: number,
+): void {
   for (let i = 0; i < 16; i += 4) view.setInt32(at + i, template.getInt32(i))
   view.setInt32(at + 16, seq)
   view.setInt32(at + 20, stable)

@@ -1,14 +1,6 @@
 import { NOT_REUSED, type Slab, SlabPool } from '../base/slab.js'
 import { SWITCH, SWITCH_BYTES, writeTag } from './channel-tags.js'
-import {
-  BODY_CHECKED,
-  finishHeader,
-  finishPacket,
-  HEADER_BYTES,
-  NO_FIRST,
-  writeHeader,
-  copyHeader,
-} from './header.js'
+import { BODY_CHECKED, copyHeader, finishHeader, finishPacket, HEADER_BYTES, NO_FIRST, writeHeader } from './header.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from './limits.js'
 import { flagsOfClass, orderOfClass } from './order.js'
 
@@ -129,7 +121,15 @@ export class Packer {
     if (this.trainAt === this.packetAt) this.#beginTrain()
     const { packetAt } = this
     const { flags, packetBytes } = this.#frame
-    copyHeader(this.#template, this.#view, packetAt, seq, stable, orderOfClass(messageClass), flags | flagsOfClass(messageClass))
+    copyHeader(
+      this.#template,
+      this.#view,
+      packetAt,
+      seq,
+      stable,
+      orderOfClass(messageClass),
+      flags | flagsOfClass(messageClass),
+    )
     this.#body = this.#at = packetAt + HEADER_BYTES
     this.#end = packetAt + packetBytes
     this.#paddingBytes = 0

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { Delivery, type Message } from '../../src/base/delivery.js'
 import { Slab } from '../../src/base/slab.js'
 import type { Member } from '../../src/base/types.js'
+import { UnreadLedger } from '../../src/runtime/unread/ledger.js'
 import { SeededRandom } from '../../src/sim/random.js'
 
 const PREFIX_BYTES = 4
@@ -89,4 +90,27 @@ test('a kept message keeps at most 64 KiB alive, 16 KiB among small ones, and a 
   expect(largestBlock(train(100, [4_000], 4_004))).toBeLessThanOrEqual(65_536)
   expect(largestBlock(train(300, new Array(13).fill(100)))).toBe(16_384)
   expect(largestBlock(train(3, [100_000], 100_004))).toBe(100_000 + PREFIX_BYTES)
+})
+
+test('the copies of unread messages reuse memory, but only once they have been read', () => {
+  const driver = { engine: { park() {}, unpark() {} }, consume() {}, wake() {} }
+  const ledger = new UnreadLedger(driver as never)
+  const parked = (packets: number, size: number) => {
+    const { delivery, sent } = deliveryOf(train(packets, [size]))
+    ledger.park(delivery)
+    let memory!: Uint8Array
+    delivery.forEach(bytes => {
+      memory = bytes
+    })
+    return { delivery, sent, memory }
+  }
+  const first = parked(45, 1_300)
+  ledger.countAsRead(first.delivery)
+  const second = parked(45, 1_301)
+  const kept = first.delivery.messages()
+  ledger.consume(first.delivery)
+  expect(parked(2, 1_000).memory.length).toBe(2_008)
+  expect(parked(45, 1_302).memory === first.memory).toBe(true)
+  expect(differing(kept, first.sent)).toEqual([])
+  expect(differing(second.delivery.messages(), second.sent)).toEqual([])
 })

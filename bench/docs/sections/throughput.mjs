@@ -25,8 +25,7 @@ export default {
   columns: { messagesPerSecond: 'messages/s', cpuMicrosPerMessage: 'CPU per delivery, µs' },
   method: ({ seconds, warmUpSeconds }) => `Each run lasts ${seconds} s after a warm-up of ${warmUpSeconds} s.`,
   async *round(periods) {
-    const run = (way, shape) =>
-      runTutti({ ...SHAPE, ...shape }, { ...FIFO, ...way }, periods).then(figuresOf)
+    const run = (way, shape) => runTutti({ ...SHAPE, ...shape }, { ...FIFO, ...way }, periods).then(figuresOf)
     yield ['FIFO, 100 B', await run({}, { bytes: 100 })]
     yield ['FIFO, `batch` listener, 100 B', await run({ program: 'batch' }, { bytes: 100 })]
     yield ['FIFO, 1,000 B', await run({})]

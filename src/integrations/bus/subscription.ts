@@ -117,7 +117,8 @@ export class TopicSubscription implements Subscription {
 
   next(): Promise<Result> {
     // A loop that always finds a message would never let the event loop run.
-    if (!this.#isResting && !this.#isEnded && this.#hasUnread() && this.#feed.context().budget.spend()) void this.#rest()
+    if (!this.#isResting && !this.#isEnded && this.#hasUnread() && this.#feed.context().budget.spend())
+      void this.#rest()
     const result = this.#readers.size === 0 && !this.#isResting ? this.#take() : undefined
     if (result === undefined) {
       const reader = deferred<Result>()

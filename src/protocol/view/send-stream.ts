@@ -119,7 +119,7 @@ export class SendStream {
     this.#lanes = new LaneGate(this, options.frame.packetBytes)
     this.throttle = options.throttle
     this.to = options.to
-    // Between hosts, packets arrive one by one, and receivers recognize a train by their full size.
+    // Between hosts, packets arrive one by one, and receivers read only full ones in batches.
     this.#packer = new Packer(options.frame, options.pool, options.throttle.isLocal)
     this.#packetBytes = options.frame.packetBytes
     this.#outbox = outbox

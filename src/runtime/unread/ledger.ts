@@ -1,4 +1,6 @@
 import type { Delivery } from '../../base/delivery.js'
+import type { Slab } from '../../base/slab.js'
+import { trainSlabs } from '../../wire/packer.js'
 import type { Driver } from '../driver.js'
 
 /** Memory that a delivery needs besides its messages, which may be empty. */
@@ -26,7 +28,9 @@ export class UnreadLedger {
   /** Called when the application has read a delivery that was charged to an allowance. */
   onRefund = (): void => {}
   readonly #driver: Driver
-  readonly #entries = new Map<Delivery, Entry>()
+  readonly #entries = new Map<Delivery, Entry & { readonly copy: Slab | undefined }>()
+  /** Copies outlive V8's young generation, so new memory for each would cause one major collection after another. */
+  readonly #pool = trainSlabs()
   readonly #charged: Record<ReadAllowance, number> = { general: 0, own: 0, awaited: 0 }
 
   constructor(driver: Driver) {
@@ -66,10 +70,11 @@ export class UnreadLedger {
   #move(delivery: Delivery, to: Entry | undefined): void {
     const driver = this.#driver
     const from = this.#entries.get(delivery)
-    if (to === undefined) this.#entries.delete(delivery)
-    else {
-      if (from === undefined) delivery.moveOut()
-      this.#entries.set(delivery, to)
+    if (to === undefined) {
+      this.#entries.delete(delivery)
+      from?.copy?.release()
+    } else {
+      this.#entries.set(delivery, { copy: from === undefined ? delivery.moveOut(this.#pool) : from.copy, ...to })
       if (to.state === 'parked') driver.engine.park!(delivery, to.bytes)
       else this.#charged[to.allowance] += to.bytes
     }

@@ -28,7 +28,7 @@ class Bench {
   readonly out: SendStream
   readonly #causal = { delivered: new Float64Array(SIZE), deliveredCount: 0 }
 
-  constructor(windowBytes = 1_048_576, capacity = 4_096) {
+  constructor(windowBytes = 1_048_576, capacity = 4_096, isLocal = false) {
     const frame = { kind: wire.DATA, groupTag: 1, tag: 1, rank: 0, packetBytes: PACKET_BYTES, flags: 0 }
     this.out = new SendStream(
       {
@@ -39,7 +39,7 @@ class Bench {
         capacity,
         to: null,
         pool: trainSlabs(),
-        throttle: new Throttle(null),
+        throttle: new Throttle(null, isLocal),
       },
       this.outbox,
       { onClosed: () => {}, lastConsumed: () => this.out.window.last },
@@ -63,12 +63,13 @@ class Bench {
     const packets: Uint8Array[] = []
     for (const [i, slab] of bytes.entries()) {
       const end = offsets[i] + lengths[i]
-      expect(lengths[i]).toBeLessThanOrEqual(TRAIN_PACKETS_MAX * PACKET_BYTES)
-      for (let at = offsets[i]; at < end; at += PACKET_BYTES) {
+      const stride = this.out.throttle.isLocal ? wire.lengthOf(slab, offsets[i]) : PACKET_BYTES
+      expect(lengths[i]).toBeLessThanOrEqual(TRAIN_PACKETS_MAX * stride)
+      for (let at = offsets[i]; at < end; at += stride) {
         // Where the kernel cuts a packet begins, and ends.
         expect(wire.judge(slab, at, end, 1)).toBe(wire.OK)
         const length = wire.lengthOf(slab, at)
-        expect(length === PACKET_BYTES || at + length === end).toBe(true)
+        expect(length === stride || (length < stride && at + length === end)).toBe(true)
         packets.push(slab.slice(at, at + length))
       }
     }
@@ -118,6 +119,52 @@ function read(packets: readonly Uint8Array[]) {
   }
   return { messages, sums, runs }
 }
+
+describe('a stream within one host', () => {
+  const lengthsOf = (bench: Bench, sizes: readonly number[]): number[] => {
+    for (const size of sizes) bench.out.submit(new Uint8Array(size), 0)
+    bench.out.closePacket(true)
+    bench.out.emit()
+    return bench.takePackets().map(({ length }) => length)
+  }
+
+  test('pads only as far as its recent messages need, but counts full packets', () => {
+    const bench = new Bench(undefined, undefined, true)
+    const sizes = new Array(60).fill(360)
+    expect(lengthsOf(bench, [...sizes, 420, 360]).slice(-3)).toEqual([400, 512, 512])
+    expect(bench.out.window.packedBytes).toBe(62 * PACKET_BYTES)
+    expect(lengthsOf(bench, [...sizes, ...sizes, ...sizes]).at(-1)).toBe(400)
+    expect(lengthsOf(new Bench(), sizes).at(-1)).toBe(PACKET_BYTES)
+  })
+
+  test('has trains that the kernel cuts into its packets, however the sizes change', () => {
+    const burst = fc.record({
+      count: fc.constantFrom(1, 2, 70, 130),
+      length: fc.oneof(fc.integer({ min: 315, max: 480 }), fc.nat(600)),
+      classes: fc.constantFrom([0], [0], [1], [0, 2]),
+      end: fc.constantFrom('none', 'turn', 40, 470),
+    })
+    const property = fc.property(fc.array(burst, { minLength: 3, maxLength: 6 }), bursts => {
+      const bench = new Bench(undefined, undefined, true)
+      const { out } = bench
+      const sent = new Map<number, string[]>()
+      for (const { count, length, classes, end } of bursts) {
+        for (let i = 0; i < count; i++) {
+          const [text, of] = [String(i % 10).repeat(length + (i % 5)), classes[i % classes.length]]
+          out.submit(Buffer.from(text), of)
+          sent.set(of, [...(sent.get(of) ?? []), text])
+        }
+        if (end === 'none') continue
+        out.closePacket(end !== 'turn')
+        if (end !== 'turn') out.piggyback(control(end))
+        out.emit()
+      }
+      out.wedge()
+      expect(read(bench.takePackets().filter(packet => wire.kindOf(packet, 0) === wire.DATA)).messages).toEqual(sent)
+    })
+    fc.assert(property, { numRuns: byTier(30, 200) })
+  })
+})
 
 describe('messages of all classes in one stream', () => {
   const classes = [0, 1, 2, SAFE_CLASS, 1 + SAFE_CLASS, 2 + SAFE_CLASS]
