@@ -12,6 +12,8 @@ export type GroupEvent = ViewEvent | Message<'message'> | Message<'told'> | Excl
 /** The same events, with the messages of one train in one object. */
 export type DeliveredEvent = ViewEvent | Delivery | ExcludedEvent | MergedEvent | RecoveredEvent
 
+export const isView = (event: { readonly type: string }): event is ViewEvent => event.type === 'view'
+
 /** Precedes a view in which members exchange the application's state. It is not for the application itself. */
 export interface StateEvent {
   readonly type: 'state'

@@ -32,6 +32,7 @@ import {
 import { Reachability } from '../runtime/reachability.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
+import { Stint } from '../runtime/stint.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
 import type { TurnBudget } from '../runtime/turn-budget.js'
 import type { AwaitedCall } from '../runtime/unread/loop-calls.js'
@@ -104,7 +105,7 @@ export class Group extends Messenger<GroupEvents> {
   /** By tag: the open channels, and the event queues of these channels and of the group (tag 0). */
   readonly #channels = new Map<number, Channel>()
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
-  /** The installed view has too few members for `join` to resolve. */
+  /** The stint has no view yet, or too few members for `join` to resolve. */
   #lacksMembers = true
   /** The installed view gives this member a vote, or makes it a follower. */
   #isEnrolled = false
@@ -168,7 +169,6 @@ export class Group extends Messenger<GroupEvents> {
         context.waits.begin()
       },
       onDrain: () => drains.emit(),
-      isViewHeld: () => this.#gate?.holdsView === true,
     })
     const parking = new Parking(
       context,
@@ -586,7 +586,7 @@ export class Group extends Messenger<GroupEvents> {
 
   /** Resolves `join` once all of its conditions hold. */
   #begin(): void {
-    if (this.#lifecycle.hasJoined) return
+    if (this.#lifecycle.hasJoined || this.#lifecycle.isClosed) return
     // In a group with logs, a member without one never votes.
     const neverVotes = !this.#context.options.voter || (this.#context.engine.isLogged && !this.hasLog)
     const hasRights = this.#isEnrolled || (this.#context.view !== null && neverVotes)
@@ -633,7 +633,7 @@ export class Group extends Messenger<GroupEvents> {
 
   #handle(event: EngineEvent): void {
     if (event.type === 'stored') return this.#services.trusting!.durability.onStored(event.tag, event.rank, event.index)
-    if (event.type === 'abandoned' || event.type === 'excluded') this.#gate?.end(event.lineage)
+    if (event.type === 'abandoned' || event.type === 'excluded') this.#gate?.end()
     if (event.type === 'quorum') this.#reachability.onLease(event.hasQuorum, this.#ports.clock.now())
     this.#diagnostics.lost(this.#sends.handle(event), this.#ports.clock)
     this.#diagnostics.handle(event)
@@ -643,27 +643,30 @@ export class Group extends Messenger<GroupEvents> {
       this.#messaging.releases.onReport(event.report)
       this.#services.trusting?.healer?.onReport(event.report)
     } else if (event.type === 'lapsed') this.#lapsed()
-    else if (event.type === 'abandoned') this.#endIncarnation()
-    else if (event.type === 'excluded') this.#rejoin(event.reason)
+    else if (event.type === 'abandoned') this.#endStint(event.lineage)
+    else if (event.type === 'excluded') this.#rejoin(event.lineage, event.reason)
     else if (event.type === 'closed') this.#close(event.error)
     else if (event.type === 'removed' && !this.#lifecycle.isLeaving)
       this.#leaveBecause(new TuttiError('ERR_TUTTI_REMOVED', `an operator has removed this member from ${this.name}`))
   }
 
-  #endIncarnation(exclusion?: ExclusionReason): void {
+  #endStint(lineage: string, exclusion?: ExclusionReason): void {
+    this.#context.stint.end(lineage)
+    this.#context.stint = new Stint()
+    this.#lacksMembers = true
     this.#lifecycle.renew(exclusion)
     this.#registry.abandon()
     this.#context.journal?.undoReplacement()
   }
 
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */
-  #rejoin(reason: ExclusionReason): void {
+  #rejoin(lineage: string, reason: ExclusionReason): void {
     const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.memory) }
     const engine = this.#mode.newEngine(config, this.#ports.clock.now(), this.#context.engine)
     const { incarnation } = engine.self
     this.#driver.restart(engine)
     // This comes after the restart, so that services see that this member has no view.
-    this.#endIncarnation(reason)
+    this.#endStint(lineage, reason)
     this.#diagnostics.excluded(incarnation, reason)
     this.#context.waits.begin()
     this.#transfer.abandon()
@@ -688,6 +691,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#gate?.end()
     const isUnexpected = this.#lifecycle.phase === 'joined'
     this.#lifecycle.close(error)
+    this.#context.stint.end()
     void this.#windDown.stop()
     this.#sends.close(this.#lifecycle.error)
     this.#registry.close(this.#lifecycle.error)

@@ -1,4 +1,5 @@
 import type { DeliveredEvent } from '../base/delivery.js'
+import { isView } from '../base/delivery.js'
 import type { ViewEvent } from '../base/types.js'
 import { changeOf, viewEvent } from '../protocol/view/published.js'
 
@@ -31,8 +32,6 @@ export function condense<T extends QueuedEvent>(held: readonly T[]): (T | ViewEv
   }
   return condensed
 }
-
-const isView = (event: QueuedEvent): event is ViewEvent => event.type === 'view'
 
 /**
  * An application acts differently on a merge that it has lost, so a later merge that it has won must not replace it.

@@ -7,6 +7,7 @@ import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
 import { Lifecycle } from './lifecycle.js'
 import type { CheckedOptions } from './options.js'
+import { Stint } from './stint.js'
 import { TurnBudget } from './turn-budget.js'
 import { UnreadLedger } from './unread/ledger.js'
 import { type Pending, TaskMonitor, type Waiting, WaitMonitor } from './wait-monitor.js'
@@ -35,7 +36,8 @@ export class MemberContext {
   readonly tasks: TaskMonitor
   readonly budget: TurnBudget
   readonly unread: UnreadLedger
-  /** The last installed view. The engine's view can be ahead of it. */
+  stint = new Stint()
+  /** The application's view, which outlasts its stint. The engine's view can be ahead of it. */
   view: View | null = null
   /** This member's place in `view`, or -1. */
   rank = -1

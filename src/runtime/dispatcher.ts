@@ -54,8 +54,10 @@ export class Dispatcher {
         else this.#toChannel(event)
       } else {
         for (const queue of this.#queues.values()) if (queue !== this.#events) this.#pushTo(queue, event)
-        if (event.type === 'view') this.#services.push(event)
         own.push(event)
+        if (event.type !== 'view') continue
+        this.#readAhead.onView(event.agreed)
+        this.#services.push(event)
       }
     }
     this.#toGroup(own)

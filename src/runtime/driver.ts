@@ -1,5 +1,6 @@
 import { AsyncScope } from '../base/async-scope.js'
 import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
+import { isView } from '../base/delivery.js'
 import { optionError, TuttiError } from '../base/errors.js'
 import type { Ports } from '../base/ports.js'
 import type { Slab } from '../base/slab.js'
@@ -29,6 +30,8 @@ const BACKLOG_MS_MAX = 5
 
 const earlierOf = (one: number | undefined, other: number | undefined): number | undefined =>
   one === undefined || other === undefined ? undefined : Math.min(one, other)
+
+const isEnd = ({ type }: EngineEvent): boolean => type === 'abandoned'
 
 /** Receives deliveries and events: the group, or a test. */
 export interface DriverSink {
@@ -387,17 +390,29 @@ export class Driver {
   }
 
   #deliver(outbox: Outbox): void {
-    const { hasView } = outbox
+    const { hasView, events, ends } = outbox
+    const batch = outbox.takeDeliveries()
     this.#isDelivering = this.#hasShortPath
     try {
-      this.#sink.deliver(outbox.takeDeliveries(), hasView)
-      if (outbox.events.length > 0) for (const event of outbox.events.splice(0)) this.#handle(event)
+      if (ends.length > 0) this.#deliverEnds(batch, outbox)
+      this.#sink.deliver(batch, hasView && batch.some(isView))
+      // If a listener has called `reform`, that end belongs to the next batch.
+      const count = ends.length > 0 ? events.findIndex(isEnd) : events.length
+      if (count > 0) for (const event of events.splice(0, count)) this.#handle(event)
       while (this.#isReleaseDue) {
         this.#isReleaseDue = false
         this.#sink.release?.()
       }
     } finally {
       this.#isDelivering = false
+    }
+  }
+
+  /** Takes what precedes each end out of `batch`. Handled later, an end would abort work of the next lineage. */
+  #deliverEnds(batch: (DeliveredEvent | StateEvent)[], { events, ends }: Outbox): void {
+    for (const part of ends.splice(0).map((end, i, all) => batch.splice(0, end - (all[i - 1] ?? 0)))) {
+      this.#sink.deliver(part, part.some(isView))
+      for (const event of events.splice(0, events.findIndex(isEnd) + 1)) this.#handle(event)
     }
   }
 

@@ -20,8 +20,6 @@ export interface SendListener {
   onHeld(isForReaders: boolean): void
   /** The window is open again after a refused offer. */
   onDrain(): void
-  /** Whether a view waits behind a change that is not durable yet. */
-  isViewHeld(): boolean
 }
 
 /** The sends of one member by destination: the whole group, or one other member. */
@@ -40,8 +38,6 @@ export class SendManager {
   #isDrainDue = false
   /** Number of the messages of protocols that the engine has accepted. */
   #controlSent = 0
-  /** The tag of the last view that the services have seen. */
-  #dispatchedTag: number | undefined
 
   constructor(context: MemberContext, listener: SendListener) {
     this.#context = context
@@ -94,7 +90,7 @@ export class SendManager {
       case 'abandoned':
         return this.#lost({ ...event, upTo: event.stable, isKnown: false, isCausalKnown: true })
       case 'excluded':
-        return this.#lost({ ...event, isKnown: true })
+        return this.#lost(event)
       case 'parted':
         return this.#onParted(event.incarnation, event.stable)
       default:
@@ -132,12 +128,8 @@ export class SendManager {
     return sum
   }
 
-  /**
-   * Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. Call it only
-   * when the engine's deliveries have been dispatched.
-   */
+  /** Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. */
   pump(): void {
-    if (!this.#listener.isViewHeld()) this.#dispatchedTag = this.#context.viewTag
     for (const queue of this.#queues.values()) queue.pump()
     if (this.#isDrainDue && this.toGroup.length === 0) this.#drain()
   }
@@ -231,8 +223,8 @@ export class SendManager {
    * they may have to withdraw some, such as a change that an older joiner cannot apply.
    */
   get #isViewUnseen(): boolean {
-    const { viewTag } = this.#context
-    return viewTag !== undefined && viewTag !== this.#dispatchedTag
+    const { viewTag, stint } = this.#context
+    return viewTag !== undefined && viewTag !== stint.view?.tag
   }
 
   #isUnreported(messageClass: number): boolean {

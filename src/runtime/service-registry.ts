@@ -57,7 +57,10 @@ export class ServiceRegistry {
     for (const event of this.#events.splice(0)) {
       if (event instanceof Delivery) this.#deliver(event)
       else if (typeof event === 'function') event()
-      else for (const { service } of this.#services.values()) service.onView?.(event)
+      else {
+        for (const { service } of this.#services.values()) service.onView?.(event)
+        this.#context.stint.onView(event)
+      }
     }
   }
 
@@ -66,7 +69,7 @@ export class ServiceRegistry {
   }
 
   abandon(): void {
-    for (const { service } of this.#services.values()) service.abandon()
+    for (const { service } of this.#services.values()) service.abandon?.()
   }
 
   /** Calls `done` when every service is ready for the member to leave. */

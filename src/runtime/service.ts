@@ -19,11 +19,8 @@ export interface Service {
   onJoined?(): void
   /** The call that waits for this service, or null. */
   readonly pending?: Pending | null
-  /**
-   * The member was excluded, its lineage ended, or it has closed. The first view of its next incarnation may have come
-   * just before.
-   */
-  abandon(): void
+  /** The member's stint has ended. This comes after its last message, and before the first view of the next one. */
+  abandon?(): void
   /** The member wants to leave, and does so when each service has called `done`. */
   leave?(done: () => void): void
   /** The member has left. */

@@ -1,4 +1,4 @@
-import { type DeliveredEvent, Delivery, type StateEvent } from '../base/delivery.js'
+import { type DeliveredEvent, Delivery, isView, type StateEvent } from '../base/delivery.js'
 import type { MemberContext } from '../runtime/context.js'
 import { Fifo } from '../runtime/fifo.js'
 import { channelTag } from '../wire/channel-tags.js'
@@ -40,7 +40,6 @@ export class DurableGate {
   readonly #held = new Fifo<Event>()
   /** The direct messages among them. */
   readonly #told = new Fifo<Delivery>()
-  #heldViews = 0
   /** The view of the latest event. */
   #view: AgreedView | undefined
 
@@ -56,10 +55,6 @@ export class DurableGate {
     return first?.type === 'messages' ? first : undefined
   }
 
-  get holdsView(): boolean {
-    return this.#heldViews > 0
-  }
-
   /** Returns `others`, followed by the held direct messages. */
   withTold(others: readonly unknown[]): readonly unknown[] {
     return this.#told.size === 0 ? others : [...others, ...this.#told.peek()]
@@ -72,11 +67,6 @@ export class DurableGate {
     const passed: Event[] = []
     let expected: number | undefined
     for (const event of batch) {
-      if (isFreshStart(event)) {
-        expected = undefined
-        if (this.#held.size > 0) this.#outlet.pass(passed.splice(0), hasView)
-        this.end()
-      }
       if (event.type === 'view') this.#view = event.agreed
       expected = this.#lastIndexOf(event) ?? expected
       if (this.#held.size === 0 ? this.#mayPass(event) : this.#isExempt(event)) passed.push(event)
@@ -95,22 +85,19 @@ export class DurableGate {
     const mayPass = (): boolean => this.#held.size > 0 && this.#mayPass(this.#held.first!)
     while (mayPass()) {
       // Within a batch, listeners and states take turns. So changes and other events go into different ones.
-      const views = this.#heldViews
       const passed = [this.#shift()]
       while (mayPass() && isOfStates(this.#held.first!) === isOfStates(passed[0])) passed.push(this.#shift())
-      this.#outlet.pass(passed, this.#heldViews < views)
+      this.#outlet.pass(passed, passed.some(isView))
     }
   }
 
   /**
-   * This member has lost its view in that lineage, and cannot learn whether the held changes become durable. It drops
+   * This member has lost its view, and cannot learn whether the held changes become durable. It drops
    * them, and passes the other events on. Its copies catch up if it returns.
    */
-  end(lineage = this.#view?.lineage): void {
-    if (lineage !== this.#view?.lineage) return
+  end(): void {
     this.release()
     if (this.#held.size === 0) return
-    const { holdsView } = this
     const decided = this.#held.peek()
     const passed: Event[] = []
     while (this.#held.size > 0) {
@@ -120,7 +107,7 @@ export class DurableGate {
       else passed.push(event)
     }
     this.#outlet.onGap()
-    this.#outlet.pass(passed, holdsView, decided)
+    this.#outlet.pass(passed, passed.some(isView), decided)
   }
 
   /** Before 0.5: members apply a change on delivery, and only its sender waits for the disks. */
@@ -149,19 +136,13 @@ export class DurableGate {
   #hold(event: Event): void {
     this.#held.push(event)
     if (event.type === 'told') this.#told.push(event)
-    else if (event.type === 'view') this.#heldViews++
   }
 
   #shift(): Event {
     const event = this.#held.shift()!
     if (event.type === 'told') this.#told.shift()
-    else if (event.type === 'view') this.#heldViews--
     return event
   }
 }
 
 const isOfStates = (event: Event): boolean => event instanceof Delivery && event.channel === GATED
-
-/** Whether the event belongs to a view that does not follow this member's last one. */
-const isFreshStart = (event: Event): boolean =>
-  event.type === 'state' ? event.isFirst : event.type === 'view' && event.change.stayed.length === 0

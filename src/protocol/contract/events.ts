@@ -77,12 +77,13 @@ export type EngineEvent =
     }
   /**
    * The group excluded this member, whose packets count up to `upTo`. This is the last event of this incarnation.
-   * `isCausalKnown`: its causal messages depend on nothing that the others lack.
+   * `isKnown`: later ones do not. `isCausalKnown`: its causal messages depend on nothing that the others lack.
    */
   | {
       readonly type: 'excluded'
       readonly lineage: string
       readonly upTo: number
+      readonly isKnown: boolean
       readonly isCausalKnown: boolean
       readonly reason: ExclusionReason
     }

@@ -34,6 +34,8 @@ export class Outbox {
   /** The deliveries contain a view. */
   hasView = false
   readonly events: EngineEvent[] = []
+  /** For each 'abandoned' among the events: the number of deliveries before it. The later ones wait for it. */
+  readonly ends: number[] = []
   /** Votes that must be on disk before they count, in the order in which they were cast. */
   pendingVotes: PendingVote[] = []
   readonly tally = new DataTally()

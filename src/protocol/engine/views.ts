@@ -140,7 +140,9 @@ export class Views {
     const { view, out, isOver, settled } = current
     this.#direct.close()
     const stable = isOver ? out.window.last : settled
-    this.#environment.outbox.events.push({ type: 'abandoned', lineage: view.lineage, stable })
+    const { events, ends, deliveries } = this.#environment.outbox
+    events.push({ type: 'abandoned', lineage: view.lineage, stable })
+    ends.push(deliveries.length)
     this.#last = current
     this.#pending = out.pending
     this.current = null
@@ -154,12 +156,11 @@ export class Views {
     const { lineage } = view
     this.#direct.close()
     this.#pending = out.pending
-    if (cut === null) events.push({ type: 'abandoned', lineage, stable: settled })
     // This member holds no packet of another one beyond the cut.
     const isCausalKnown =
       cut === null || incoming.all.every(each => distance(each.window.received, cut[each.rank]) <= 0)
-    const upTo = cut?.[rank] ?? out.window.last
-    events.push({ type: 'excluded', lineage, upTo, isCausalKnown, reason })
+    const upTo = cut === null ? settled : (cut[rank] ?? out.window.last)
+    events.push({ type: 'excluded', lineage, upTo, isKnown: cut !== null, isCausalKnown, reason })
   }
 
   /** The state for the next incarnation of this excluded member. */

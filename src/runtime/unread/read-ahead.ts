@@ -4,6 +4,7 @@ import { TuttiError } from '../../base/errors.js'
 import { windowOf } from '../../protocol/multicast/flow-control.js'
 import { DIRECT_WINDOW_BYTES } from '../../protocol/view/direct-stream.js'
 import { hasFeature, MACHINES } from '../../wire/features.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 import type { MemberContext } from '../context.js'
 import type { EventQueue } from '../event-queue.js'
 import type { SendManager } from '../send-manager.js'
@@ -44,6 +45,8 @@ export class ReadAhead {
   readonly #calls: LoopCalls
   /** By stalled call: for how long the bound has kept it waiting. */
   #fullMs = new Map<AwaitedCall, number>()
+  /** The windows of the last view, and the least that a joiner keeps there. */
+  #windows = { windowBytes: 0, totalBytes: 0, keptBytesMin: 0 }
   /** The current size of each allowance. */
   #allowedBytes = 0
   /** Something is unread that would count if more bytes were allowed. */
@@ -72,15 +75,20 @@ export class ReadAhead {
     this.#calls = new LoopCalls(queues)
   }
 
+  onView(view: AgreedView): void {
+    const keptBytesMin = hasFeature(view, MACHINES) ? ALLOWANCES * 2 * windowOf(view, 0).totalBytes : 0
+    this.#windows = { keptBytesMin, ...windowOf(view, this.#context.options.windowBytesMax) }
+    this.#allowedBytes ||= this.#windows.totalBytes
+  }
+
   /** A send or a call has to wait, perhaps for this member's reader. */
   begin(): void {
     // Without a quorum nothing is sent, however much counts as read.
     if (this.#isWatching || this.#context.engine.isStranded) return
     this.#stalledMs = 0
     this.#progress = this.#progressNow
-    const windowsBytes = this.#windowsBytes
-    if (this.#ledger.countedBytes === 0) this.#allowedBytes = windowsBytes
-    this.#ledger.sharedBytesMax = SHARED_PACKETS_WINDOWS * windowsBytes
+    if (this.#ledger.countedBytes === 0) this.#allowedBytes = this.#windows.totalBytes
+    this.#ledger.sharedBytesMax = SHARED_PACKETS_WINDOWS * this.#windows.totalBytes
     this.#watch()
   }
 
@@ -126,12 +134,12 @@ export class ReadAhead {
   }
 
   get #allowedBytesMax(): number {
-    return Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windowsBytes)
+    return Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windows.totalBytes)
   }
 
-  /** The most that this member reads ahead, in all allowances together. Without a view, no window waits for it. */
+  /** The most that this member reads ahead, in all allowances together. */
   get bytesMax(): number {
-    return this.#context.engine.status.hasView ? ALLOWANCES * this.#allowedBytesMax : 0
+    return ALLOWANCES * this.#allowedBytesMax
   }
 
   readonly #pollCalls = (): void => {
@@ -155,13 +163,12 @@ export class ReadAhead {
     const hasNews = this.#polledBytes !== this.#ledger.countedBytes
     this.#polledBytes = this.#ledger.countedBytes
     const stopped = hasNews ? [] : this.#stoppedByJoiner
-    const { view } = this.#context.engine
-    const { windowBytes } = windowOf(view, this.#context.options.windowBytesMax)
+    const { windowBytes } = this.#windows
     const isHeld = (type: Delivery['type'], sender: string): boolean =>
       (type === 'messages' && stopped.includes(sender)) ||
       (this.#isFull && this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2)
     return stalled.filter(call =>
-      view.members.some(({ incarnation }) => isHeld(call.behind, incarnation) && this.#awaits(call, incarnation)),
+      this.#senders.some(sender => isHeld(call.behind, sender) && this.#awaits(call, sender)),
     )
   }
 
@@ -171,14 +178,15 @@ export class ReadAhead {
    */
   get #stoppedByJoiner(): string[] {
     const kept = [...this.#queues.values()].flatMap(queue => queue.keptByJoiner)
-    if (kept.length === 0) return []
-    const { view } = this.#context.engine
-    const { windowBytes } = windowOf(view, this.#context.options.windowBytesMax)
-    const keptBytesMin = hasFeature(view, MACHINES) ? ALLOWANCES * 2 * windowOf(view, 0).totalBytes : 0
-    if (bytesOf(kept) < keptBytesMin) return []
-    return view.members
-      .map(({ incarnation }) => incarnation)
-      .filter(sender => bytesOf(kept.filter(({ from }) => from.incarnation === sender)) >= windowBytes / 2)
+    const { windowBytes, keptBytesMin } = this.#windows
+    if (kept.length === 0 || bytesOf(kept) < keptBytesMin) return []
+    return this.#senders.filter(
+      sender => bytesOf(kept.filter(({ from }) => from.incarnation === sender)) >= windowBytes / 2,
+    )
+  }
+
+  get #senders(): string[] {
+    return this.#context.engine.view?.members.map(({ incarnation }) => incarnation) ?? []
   }
 
   #awaits(call: AwaitedCall, sender: string): boolean {
@@ -199,12 +207,6 @@ export class ReadAhead {
     let taken = 0
     for (const queue of this.#queues.values()) taken += queue.taken
     return taken + this.#sends.progress
-  }
-
-  /** Size of the windows of all senders together. */
-  get #windowsBytes(): number {
-    const { view } = this.#context.engine
-    return windowOf(view, this.#context.options.windowBytesMax).totalBytes
   }
 
   #countAll(): void {
@@ -245,9 +247,8 @@ export class ReadAhead {
 
   /** Whether these messages count against the windows of all members, because their sender has gone. */
   #holdsAllWindows(delivery: Delivery): boolean {
-    const { parked, view } = this.#context.engine
-    if (!this.#ledger.isParked(delivery) || parked!.excess === 0) return false
-    return !view.members.some(({ incarnation }) => incarnation === delivery.from.incarnation)
+    if (!this.#ledger.isParked(delivery) || this.#context.engine.parked!.excess === 0) return false
+    return !this.#senders.includes(delivery.from.incarnation)
   }
 
   /** Counts the messages that have entered `queue` since the last call as read, whatever their size. */

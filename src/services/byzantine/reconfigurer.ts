@@ -61,13 +61,9 @@ export class Reconfigurer implements Service {
     await call.promise.finally(detach)
   }
 
-  onView(): void {}
-
   onTold(): void {
     this.#channel.countMalformed()
   }
-
-  abandon(): void {}
 
   close(error: TuttiError): void {
     this.#engine.changes.fail(error)

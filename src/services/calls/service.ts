@@ -134,7 +134,7 @@ export class Calls implements Service, ResponderHost {
 
   onView(event: ViewEvent): void {
     const { change, agreed: view } = event
-    if (change.stayed.length === 0) this.#endEnrollment()
+    if (change.stayed.length === 0) this.abandon()
     const isFirst = this.#enrollment === undefined
     this.#enrollment ??= {
       incarnation: this.context.self.incarnation,
@@ -186,7 +186,11 @@ export class Calls implements Service, ResponderHost {
   }
 
   abandon(): void {
-    if (this.context.viewTag !== this.#enrollment?.view.tag) this.#endEnrollment()
+    const enrollment = this.#enrollment
+    this.#enrollment = undefined
+    enrollment?.ended.abort()
+    this.#caller.abandon()
+    for (const { responder } of this.#responders.values()) responder.abandon()
   }
 
   leave(done: () => void): void {
@@ -299,14 +303,6 @@ export class Calls implements Service, ResponderHost {
     entry?.detach()
     entry?.responder.stop(reason)
     return entry !== undefined
-  }
-
-  #endEnrollment(): void {
-    const enrollment = this.#enrollment
-    this.#enrollment = undefined
-    enrollment?.ended.abort()
-    this.#caller.abandon()
-    for (const { responder } of this.#responders.values()) responder.abandon()
   }
 }
 

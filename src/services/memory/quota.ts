@@ -95,8 +95,6 @@ export class MemoryQuota implements Service, GaugeListener {
   }
 
   /** The refusal outlasts an exclusion, or the writes that pile up meanwhile would all pass. */
-  abandon(): void {}
-
   close(): void {
     this.#gauge?.stop()
   }

@@ -62,7 +62,6 @@ export class DirectoryLocator implements Locator {
   /** By name: the copies that this member held in its last directory. */
   #held: ReadonlyMap<string, number> = new Map()
   #isProbing = false
-  #hasView = false
 
   constructor(states: LocalStates, notices: NoticeStream) {
     this.#states = states
@@ -89,7 +88,6 @@ export class DirectoryLocator implements Locator {
     }
     if (!hasStayed) {
       this.#last = { ...this.#last, hasStayed }
-      this.#hasView = false
       this.#haveLoadedTables.clear()
       this.#absences.clear()
       this.#haveLastDirectory = new Set()
@@ -108,9 +106,8 @@ export class DirectoryLocator implements Locator {
   }
 
   /** There is a new view. @param gone  incarnations of the members that have left as requested */
-  begin(view: View, gone: readonly string[]): void {
-    this.#formerMembers.onView(this.#states.position.view, !this.#hasView)
-    this.#hasView = true
+  begin(view: View, gone: readonly string[], hasStayed: boolean): void {
+    this.#formerMembers.onView(this.#states.position.view, !hasStayed)
     const present = view.members.map(({ incarnation }) => incarnation)
     this.#haveLoadedTables = new Set(present.filter(each => this.#haveLoadedTables.has(each)))
     this.#haveLastDirectory = new Set(present.filter(each => this.#haveLastDirectory.has(each)))

@@ -1,6 +1,6 @@
 import { type Deferred, deferred } from '../../base/async.js'
 import type { Message } from '../../base/delivery.js'
-import { optionError, TuttiError } from '../../base/errors.js'
+import { invariant, optionError, TuttiError } from '../../base/errors.js'
 import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
@@ -18,7 +18,7 @@ import { BorrowedSnapshots } from './borrowed-snapshots.js'
 import { builtInMachine, isKept, TRAILING_STATES, traitsOf } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
 import { ChangeHold } from './change-hold.js'
-import type { Copy } from './copy.js'
+import type { Copy, SequencePosition } from './copy.js'
 import { CustomMachine, machineOf } from './custom-machine.js'
 import { DirectoryLocator } from './directory-locator.js'
 import { Loads } from './loads.js'
@@ -65,8 +65,6 @@ export class ReplicaManager implements Service, StateRegistry {
   /** Undefined without a log. */
   readonly collector: StateCollector | undefined
   readonly administration: StateAdministration
-  /** No state is open before the first view. */
-  readonly position = { view: undefined as unknown as AgreedView, index: 0 }
   locator: Locator | undefined
   hasEnoughVoters = true
   /** By name of the state. */
@@ -77,6 +75,7 @@ export class ReplicaManager implements Service, StateRegistry {
   readonly #notices: NoticeStream
   readonly #search = new SearchLocator(this)
   readonly #borrowed = new BorrowedSnapshots(this)
+  #position: { view: AgreedView; index: number } | undefined
   #incarnation = ''
   #lastId = 0
   #refreshed: Deferred<void> | undefined
@@ -97,6 +96,11 @@ export class ReplicaManager implements Service, StateRegistry {
     this.directory = new DirectoryLocator(this, this.#notices)
     this.collector = this.log && new StateCollector(this, this.log, this.directory, this.#borrowed)
     this.administration = new StateAdministration(this, this.directory, this.#notices)
+  }
+
+  get position(): SequencePosition {
+    invariant(this.#position !== undefined, 'no state is open before the first view')
+    return this.#position
   }
 
   /** See `Group.replicate`. */
@@ -190,7 +194,7 @@ export class ReplicaManager implements Service, StateRegistry {
   onView(event: ViewEvent): void {
     const { view, change, agreed, gone } = event
     const hasStayed = change.stayed.length > 0 && this.locator !== undefined
-    if (!hasStayed) this.#suspendAll()
+    if (!hasStayed) this.abandon()
     const locator = hasFeature(agreed, SHARED_STATE) ? this.directory : this.#search
     this.#incarnation = this.context.self.incarnation
     for (const copy of this.copies()) {
@@ -206,15 +210,16 @@ export class ReplicaManager implements Service, StateRegistry {
     this.directory.end(hasStayed)
     this.#notices.reset()
     this.#borrowed.cancelAll()
-    this.position.view = agreed
+    this.#position ??= { view: agreed, index: 0 }
+    this.#position.view = agreed
     this.loads.onView(agreed)
     this.pace.pauses.onView()
-    if (!hasStayed) this.position.index = 0
+    if (!hasStayed) this.#position.index = 0
     this.hasEnoughVoters = !lacksVoters(agreed) && agreed.expect === 0
     this.locator = locator
     if (locator === this.directory) {
       this.#search.reset()
-      this.directory.begin(view, gone)
+      this.directory.begin(view, gone, hasStayed)
       this.administration.resume()
     } else {
       this.#search.begin(change.left)
@@ -240,7 +245,7 @@ export class ReplicaManager implements Service, StateRegistry {
     const content: ToAll | null = change ? ['change', this.#envelope!.name, change] : TO_ALL.read(message.data)
     if (content?.[0] === 'pause') return this.loads.onPause(from.incarnation, content[1])
     if (content === null || index === undefined) return this.channel.countMalformed()
-    this.position.index = index
+    this.#position!.index = index
     if (content[0] === 'change') this.#onChange(content[1], content[2], message)
     else if (content[0] === 'barrier') this.#onBarrier(content[1], message)
     else if (content[0] === 'initial') {
@@ -278,8 +283,26 @@ export class ReplicaManager implements Service, StateRegistry {
     this.hold.whenReady(act)
   }
 
+  /** Suspends all copies, because they will miss changes. The next view's report offers them to the group. */
   abandon(): void {
-    if (this.locator !== undefined && this.context.viewTag !== this.position.view.tag) this.#suspendAll()
+    if (this.locator === undefined) return
+    this.hold.flush()
+    if (this.locator === this.#search) this.directory.inherit()
+    this.locator = undefined
+    this.directory.end(false)
+    this.#search.reset()
+    this.sender.cancelAll()
+    this.#borrowed.cancelAll()
+    this.log?.invalidate()
+    for (const { copy, writes } of this.#open.values()) {
+      // In the next view, a custom change would come before the copy is current, and so have no result. A retained
+      // value may be obsolete there.
+      if (copy.machine instanceof CustomMachine || this.taps.has(copy.name)) writes.takeBack()
+      copy.suspend()
+      // A copy that was still loading does not suspend its writes.
+      writes.suspend()
+      writes.abandon()
+    }
   }
 
   close(error: TuttiError): void {
@@ -348,12 +371,7 @@ export class ReplicaManager implements Service, StateRegistry {
 
   #isKept(name: string): boolean {
     const { voter, witness } = this.context.options
-    return (
-      voter &&
-      this.position.view !== undefined &&
-      isKept(name, witness, this.position.view) &&
-      !this.#leavesToCore(name)
-    )
+    return voter && isKept(name, witness, this.position.view) && !this.#leavesToCore(name)
   }
 
   /** Whether this member is a follower, and so has that state only while its application does. */
@@ -415,30 +433,6 @@ export class ReplicaManager implements Service, StateRegistry {
     else state?.close(new TuttiError('ERR_TUTTI_STATE', `the replicated state ${name} was dropped`))
     this.directory.onDropped(name, view)
     this.administration.resume()
-  }
-
-  /**
-   * Suspends all copies after an exclusion or the end of a lineage. The next view's report offers them to the group.
-   */
-  #suspendAll(): void {
-    if (this.locator === undefined) return
-    this.hold.flush()
-    if (this.locator === this.#search) this.directory.inherit()
-    this.locator = undefined
-    this.directory.end(false)
-    this.#search.reset()
-    this.sender.cancelAll()
-    this.#borrowed.cancelAll()
-    this.log?.invalidate()
-    for (const { copy, writes } of this.#open.values()) {
-      // In the next view, a custom change would come before the copy is current, and so have no result. A retained
-      // value may be obsolete there.
-      if (copy.machine instanceof CustomMachine || this.taps.has(copy.name)) writes.takeBack()
-      copy.suspend()
-      // A copy that was still loading does not suspend its writes.
-      writes.suspend()
-      writes.abandon()
-    }
   }
 
   #stateBlocker({ name, incoming, isLoading }: Copy): StateBlocker {

@@ -30,7 +30,7 @@ export interface LogSenderHost {
   failed(error: unknown): void
 }
 
-/** Sends this member's log to joiners. */
+/** Sends this member's log to the joiners of one stint. */
 export class LogSender {
   readonly #journal: Journal
   readonly #checkpoints: Checkpointer
@@ -56,11 +56,10 @@ export class LogSender {
    * There is a new view.
    * @param joiners  incarnations of the members to which this one sends its log
    * @param boundary  number of the record of that view
-   * @param isFirst  the view does not follow this member's last one, so its joiners begin anew too
    */
-  installed(joiners: readonly string[], boundary: number, isFirst: boolean): void {
+  installed(joiners: readonly string[], boundary: number): void {
     for (const [gone, { release }] of this.#joiners) {
-      if (!isFirst && joiners.includes(gone)) continue
+      if (joiners.includes(gone)) continue
       this.#joiners.delete(gone)
       release()
     }

@@ -35,12 +35,12 @@ export class LogTransfer implements Transfer {
   readonly #events: EventQueue
   readonly #listener: TransferListener
   readonly #replay: Replay
-  readonly #sender: LogSender
+  readonly #durability: Durability
   readonly #exchange: CheckpointExchange
+  /** Null between stints. */
+  #sender: LogSender | null = null
   /** Null while this member receives no log. */
   #receiver: LogReceiver | null = null
-  /** Number of transfers that have begun or were abandoned. */
-  #transfers = 0
   /** Whether the application receives events as they arrive. Otherwise it reads them from the log. */
   #isLive = false
   /** Events other than messages that have arrived while the application reads the log. */
@@ -66,8 +66,8 @@ export class LogTransfer implements Transfer {
     this.#context = context
     this.#events = events
     this.#listener = listener
-    const failed = (error: unknown) => this.#fail(error)
-    this.#replay = new Replay(context, events, { onReset: listener.onReset, onError: failed })
+    this.#durability = durability
+    this.#replay = new Replay(context, events, { onReset: listener.onReset, onError: error => this.#fail(error) })
     const warnings = new LogWarnings(options)
     this.checkpoints = new Checkpointer(context, replicas, warnings, {
       position: () => this.#position(),
@@ -78,11 +78,20 @@ export class LogTransfer implements Transfer {
     const fetcher = options.witness ? this.#exchange.fetcher : undefined
     const policy = new CheckpointPolicy(journal, this.checkpoints, fetcher, warnings, options.log?.checkpointBytes)
     journal.onAppend(() => policy.poll())
-    this.#sender = new LogSender(journal, this.checkpoints, {
+  }
+
+  #beginStint(): LogSender {
+    const sender = new LogSender(this.#journal, this.checkpoints, {
       link: (to, isWanted) => this.#linkToJoiner(to, isWanted),
-      confirm: () => succeeds(durability.confirm()),
-      failed: error => (journal.heals(error) && !this.#isSoleProvider) || failed(error),
+      confirm: () => succeeds(this.#durability.confirm()),
+      failed: error => (this.#journal.heals(error) && !this.#isSoleProvider) || this.#fail(error),
     })
+    this.#context.stint.signal.addEventListener('abort', () => {
+      sender.installed([], 0)
+      this.#sender = null
+      this.#stopReceiving()
+    })
+    return sender
   }
 
   get provider(): Member | undefined {
@@ -125,7 +134,8 @@ export class LogTransfer implements Transfer {
   onStateEvent({ view, provider, receivers, index, isFirst }: StateEvent): void {
     this.#features = view.features
     const boundary = this.#journal.persisted.viewWithTag(view.tag)?.number ?? 0
-    this.#sender.installed(receivers, boundary, isFirst)
+    this.#sender ??= this.#beginStint()
+    this.#sender.installed(receivers, boundary)
     this.#exchange.fetcher.installed(view)
     if (provider === null) return this.#complete()
     this.#limitThrottle()
@@ -176,7 +186,7 @@ export class LogTransfer implements Transfer {
       const message = FORMAT.read(data)
       if (message === null) this.#channel.countMalformed()
       else if (message[0] === 'after' || message[0] === 'since' || message[0] === 'more')
-        this.#sender.requested(incarnation, message)
+        this.#sender?.requested(incarnation, message)
       else arrivals.push([message, data.length])
     }
     const release = (): void => this.#channel.consume(delivery)
@@ -190,11 +200,10 @@ export class LogTransfer implements Transfer {
   }
 
   get isGiving(): boolean {
-    return this.#sender.isGiving
+    return this.#sender?.isGiving ?? false
   }
 
   abandon(): void {
-    this.#transfers++
     this.#isLive = false
     this.#replay.stop()
     this.checkpoints.abandon()
@@ -204,7 +213,6 @@ export class LogTransfer implements Transfer {
 
   /** This member is closing. Resolves when no checkpoint is under way. */
   close(): Promise<unknown> {
-    this.#receiver?.stop()
     this.#exchange.abandon()
     return this.checkpoints.close()
   }
@@ -244,10 +252,10 @@ export class LogTransfer implements Transfer {
     this.#stopReceiving()
     const journal = this.#journal
     journal.release()
-    const transfers = this.#transfers
+    const { signal } = this.#context.stint
     // Also at each later view: without it, a member would wait after a crash for others that have left since then.
     journal.sync(() => {
-      if (transfers === this.#transfers) this.#listener.onRestored()
+      if (!signal.aborted) this.#listener.onRestored()
     })
     if (this.#isLive) return
     this.#replay.begin(() => {

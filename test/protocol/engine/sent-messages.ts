@@ -56,7 +56,7 @@ export class SentMessages {
       const waiting = this.#partialOf(event.to).shift()
       if (waiting !== undefined) this.#unconfirmedOf(event.to).add(waiting, event.progress)
     } else if (event.type === 'unfit') this.#partialOf(null).shift()
-    else if (event.type === 'excluded') this.#lose(null, { ...event, isKnown: true })
+    else if (event.type === 'excluded') this.#lose(null, event)
     else if (event.type === 'abandoned') this.#lose(null, { ...event, upTo: event.stable, ...UNKNOWN })
     else if (event.type === 'parted') {
       this.#partial.delete(event.incarnation)

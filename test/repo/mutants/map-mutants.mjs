@@ -262,7 +262,7 @@ export const mapMutants = [
   {
     name: 'maps: sends waiting changes before it has seen the new view',
     file: 'src/runtime/send-manager.ts',
-    find: 'viewTag !== undefined && viewTag !== this.#dispatchedTag',
+    find: 'viewTag !== undefined && viewTag !== stint.view?.tag',
     replace: 'viewTag === null',
     tests: ['test/compat/map-entries.test.ts'],
   },
