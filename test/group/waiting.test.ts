@@ -3,6 +3,7 @@ import pino from 'pino'
 import type { Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { INVITED, joinBlockerOf } from '../../src/protocol/membership/discovery/join-blockers.js'
+import { Sightings } from '../../src/protocol/membership/sightings.js'
 import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: ReturnType<typeof newWorld>
@@ -77,8 +78,11 @@ test('tell names the member that does not read', async () => {
 })
 
 test('a joiner blames the packet size only if the invitation has not arrived', () => {
-  const wait = { reason: INVITED, members: [], atMs: 5_000 }
-  const reasonOf = (invitedAtMs: number) =>
-    joinBlockerOf({ group: true, answerAtMs: 5_000, refusedAtMs: 0, invitedAtMs, wait }, 0, 0, 5_010).reason
+  const seen = new Sightings()
+  seen.note('wait', 5_000, { wait: { reason: INVITED } })
+  const reasonOf = (invitedAtMs: number) => {
+    seen.note('invitation', invitedAtMs)
+    return joinBlockerOf(seen, 0, 0, 5_010).reason
+  }
   expect([reasonOf(0), reasonOf(5_000)]).toEqual(['packet-size', 'view-change'])
 })

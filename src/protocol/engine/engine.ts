@@ -30,6 +30,7 @@ import { RestartDelay } from '../membership/leases/restart-delay.js'
 import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
 import { highestBallot } from '../membership/restart/restart-rules.js'
+import { Sightings } from '../membership/sightings.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { environmentOf } from '../view/environment.js'
 import type { EventLoopWatch } from '../view/event-loop-watch.js'
@@ -176,6 +177,7 @@ export class Engine {
         ...this.#history,
         memory,
         disk: config.disk ?? SOUND_DISK,
+        sightings: new Sightings(),
         hasPeers: config.hasPeers ?? false,
         counters,
         random,

@@ -13,6 +13,7 @@ import type { FailureTimeouts, SignsOfLife } from './failure/failure-detector.js
 import type { RestartDelay } from './leases/restart-delay.js'
 import type { Tokens } from './leases/tokens.js'
 import type { LoggedKnowledge } from './restart/group-restart.js'
+import type { Sightings } from './sightings.js'
 
 /** What a view change needs of the closing view's streams. */
 export interface ClosableStreams {
@@ -129,6 +130,7 @@ export interface MembershipOptions extends MembershipHistory {
   /** What this member knows from its log; undefined if it has no log. */
   readonly memory: LoggedKnowledge | undefined
   readonly disk: DiskHealth
+  readonly sightings: Sightings
   readonly counters: MembershipCounters
   /** Returns 32 random bits as an unsigned integer. */
   readonly random: () => number

@@ -19,11 +19,12 @@ import { DecisionRelay, LINGER_MS } from './agreement/decision-relay.js'
 import { departuresFrom, UNDECIDED } from './agreement/departures.js'
 import { aloneAfter, firstView } from './agreement/next-view.js'
 import { isSoleKeeper, isSoleProvider } from './agreement/state-holders.js'
+import type { Searcher } from './choice.js'
+import { choose, leadIn, MEETING, noteMeeting, STRANDED } from './choice.js'
 import { Admission, joinRequest } from './discovery/admission.js'
-import { Beacons } from './discovery/beacons.js'
-import { Discovery, type SearchReason } from './discovery/discovery.js'
+import { Beacons, rivalry } from './discovery/beacons.js'
+import { Discovery } from './discovery/discovery.js'
 import type { JoinBlocker } from './discovery/join-blockers.js'
-import { rivalry } from './discovery/rivals.js'
 import type { MembershipEffects, MembershipOptions } from './effects.js'
 import { NEVER } from './failure/failure-detector.js'
 import { Pauses } from './failure/pauses.js'
@@ -227,10 +228,7 @@ export class Membership {
     const { watch } = this
     if (watch !== null) this.#moves.due(watch, nowMs)
     const mayGo = this.#relay.due(watch, nowMs)
-    if (watch !== null && this.#beacons.isDue(nowMs)) {
-      const { quorumLoss } = watch
-      this.#beacons.send(watch, { survivor: quorumLoss.survivor, newer: quorumLoss.newerSurvivor(nowMs) }, nowMs)
-    }
+    if (watch !== null && this.#beacons.isDue(nowMs)) this.#beacons.send(watch, nowMs)
     if (mayGo || (this.#phase.is === 'discovering' && nowMs >= this.#phase.giveUpAtMs)) this.#close()
     // The last member needs no decision to leave.
     if (!this.isLeaving || watch === null || this.#relay.isResending) return
@@ -257,14 +255,14 @@ export class Membership {
     if (this.#phase.is !== 'in view' || this.#phase.watch !== watch) return
     if (watch.mustDropOut(nowMs)) return this.#onExcluded(null, null, nowMs)
     if (watch.hasQuorum) return
-    const { quorumLoss } = watch
-    const isPresumed = quorumLoss.mayContinueOnPresumption(nowMs)
+    const { act, reason } = choose(STRANDED, watch.quorumLoss.situation(nowMs), this.#options.sightings, nowMs)
+    const isPresumed = reason === 'presumed'
     if (isPresumed) this.#effects.presumed(watch.waiting(nowMs))
     // The others may have decided on another next view, so this one is not a decision.
-    if (isPresumed || quorumLoss.shouldFork(nowMs)) {
+    if (act === 'found') {
       this.#refound(aloneAfter(watch, isPresumed ? 0 : 1, this.#options), watch.streams.index, nowMs)
       this.#beacons.sendSoon(nowMs)
-    } else if (quorumLoss.shouldStartOver(nowMs)) this.#startOver(watch, nowMs)
+    } else if (act === 'start over') this.#startOver(watch, nowMs)
   }
 
   /** Detects a pause of this process. It runs before any packet is evaluated, because packets are stale after one. */
@@ -313,7 +311,8 @@ export class Membership {
     return true
   }
 
-  #discovering(past: SearchReason, nowMs: number): Phase {
+  #discovering(past: Searcher['past'], nowMs: number): Phase {
+    this.#options.sightings.reset()
     const discovery = new Discovery(this.#options, past, this.#lineage, this.#effects, nowMs)
     return { is: 'discovering', discovery, giveUpAtMs: Number.POSITIVE_INFINITY }
   }
@@ -371,9 +370,10 @@ export class Membership {
   ): void {
     const { self, decisions } = this.#options
     const rank = view.members.findIndex(({ incarnation }) => incarnation === self.incarnation)
-    const agreedAtMs = this.watch?.closingFromMs ?? this.#discovery?.invitation?.atMs ?? NEVER
+    const agreedAtMs = this.watch?.closingFromMs ?? this.#discovery?.invitation?.sinceMs ?? NEVER
     invariant(rank >= 0, 'a member installs only views that have it')
     this.#lineage = view.lineage
+    this.#options.sightings.reset()
     decisions.onInstalled(view, rank)
     const streams = this.#effects.install(view, index, departures)
     this.#options.restartDelay.onInstalled(view, streams.contacts.receivedAtMs, nowMs)
@@ -481,7 +481,7 @@ export class Membership {
   #onInvite(invite: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
     if (this.watch !== null) {
       const into = toHex(invite.lineage ?? new Uint8Array())
-      const step = this.#beacons.onInvite(into, this.watch, this.watch.quorumLoss.areMissingDead, nowMs)
+      const step = this.#beacons.onInvite(into, this.watch, nowMs)
       if (typeof step === 'object' && !this.#admission.hasInvited(into, nowMs)) this.watch.giveWay(step, nowMs)
       if (step !== 'go') return
       this.#giveWay(into, null, nowMs)
@@ -493,17 +493,20 @@ export class Membership {
     const { watch } = this
     if (watch === null) return this.#discovery?.onBeacon(beacon, from, nowMs)
     if (beacon.lineage?.length !== 8) return this.#beacons.onIgnored(from, watch, nowMs)
-    const { quorumLoss } = watch
-    if (!watch.hasQuorum) quorumLoss.onBeacon(beacon, this.#beacons.leadOver(beacon, watch), from, nowMs)
-    const step = this.#beacons.onBeacon(beacon, watch, quorumLoss.areMissingDead, nowMs)
-    if (step === 'excluded') return this.#onExcluded(null, null, nowMs)
-    if (step === 'give up' && this.#phase.is === 'in view') return this.#giveWay(toHex(beacon.lineage), null, nowMs)
-    if (step === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
-    if (step === 'rival') this.#effects.rival(rivalry(from, 'that'))
-    if (step === 'conflict') this.#effects.conflict(from)
-    if (step === 'outdated') this.#effects.outdated(from)
-    if (step === 'join') this.#effects.send(from, 0, 0, joinRequest(this.#options, this.#lineage))
-    else this.#beacons.onIgnored(from, watch, nowMs)
+    const { sightings } = this.#options
+    const meeting = this.#beacons.meeting(beacon, watch, nowMs)
+    const { lineage } = meeting.theirs
+    if (!watch.hasQuorum) watch.quorumLoss.onBeacon(beacon, leadIn(meeting), from, nowMs)
+    noteMeeting(meeting, sightings, nowMs)
+    const { act, reason } = choose(MEETING, meeting, sightings, nowMs)
+    if (act === 'start over') return this.#onExcluded(null, null, nowMs)
+    if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(lineage, null, nowMs)
+    if (act === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
+    if (reason === 'rival' && this.#beacons.mayReport(nowMs)) this.#effects.rival(rivalry(from, 'that'))
+    if ((reason === 'conflict' || reason === 'outdated') && this.#beacons.mayReport(nowMs)) this.#effects[reason](from)
+    if (act !== 'join') return this.#beacons.onIgnored(from, watch, nowMs)
+    sightings.note('winner', nowMs, { lineage, beacon })
+    this.#effects.send(from, 0, 0, joinRequest(this.#options, this.#lineage))
   }
 
   /**

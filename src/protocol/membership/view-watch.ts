@@ -123,7 +123,11 @@ export class ViewWatch {
       isLeaving: () => this.#isLeaving,
       proposers: () => this.#agreement.proposers,
     }
-    this.quorumLoss = new QuorumLoss({ ...voterContacts, ...state, view, streams, role: profile.role }, nowMs)
+    this.quorumLoss = new QuorumLoss(
+      { ...voterContacts, ...state, view, streams, role: profile.role },
+      options.sightings,
+      nowMs,
+    )
     this.#options = options
     this.isFollower = streams.topology.isFollower(rank)
     // As for a voter, agreeing to the view begins a lease, unless that needs the echoes of `quorumMin` voters.

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { LogEntry } from '../../../src/base/ports.js'
 import { RestartDelay } from '../../../src/protocol/membership/leases/restart-delay.js'
 import { GroupRestart } from '../../../src/protocol/membership/restart/group-restart.js'
+import { Sightings } from '../../../src/protocol/membership/sightings.js'
 import { ballotOf } from '../../../src/protocol/paxos/ballot.js'
 import { fromHex } from '../../../src/wire/bytes.js'
 import { tutti } from '../../../src/wire/generated/control.js'
@@ -21,6 +22,7 @@ function start(life: string, log: LogEntry[]) {
       profile: { features: 0 },
       memory: standingOf(...log),
       tokens: { base: 0 },
+      sightings: new Sightings(),
       restartDelay: new RestartDelay(0),
       random: () => 7,
       send: (_, { revive }) => sent.push(revive!),

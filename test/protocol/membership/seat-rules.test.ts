@@ -4,6 +4,7 @@ import { nextSeating } from '../../../src/protocol/membership/quorum/seating.js'
 import { electorateOf } from '../../../src/protocol/membership/quorum/voters.js'
 import { GroupRestart } from '../../../src/protocol/membership/restart/group-restart.js'
 import { type AnnouncedLog, isRestartQuorum } from '../../../src/protocol/membership/restart/restart-rules.js'
+import { Sightings } from '../../../src/protocol/membership/sightings.js'
 import { ballotOf } from '../../../src/protocol/paxos/ballot.js'
 import { FEATURES } from '../../../src/wire/features.js'
 import { tutti } from '../../../src/wire/generated/control.js'
@@ -88,7 +89,14 @@ test('a log that has voted for an era enters no view with seats of an older one 
   const memory = standingOf(installed('b1', view), voted('b1', { ...view, id: 9, era }))
   const parts = { profile: { features: 0 }, hasPeers: false, random: () => 7, send() {}, persistVote() {} }
   const restart = new GroupRestart(
-    { self: peerOf('b2'), memory, tokens: { base: 0 }, restartDelay: new RestartDelay(0), ...parts },
+    {
+      self: peerOf('b2'),
+      memory,
+      tokens: { base: 0 },
+      sightings: new Sightings(),
+      restartDelay: new RestartDelay(0),
+      ...parts,
+    },
     0,
   )
   expect([0, era].map(era => restart.forbids({ ...view, id: 10, era }))).toEqual([true, false])
@@ -115,6 +123,7 @@ test('a server that has pledged neither begins nor promises a restart until the 
         memory: standingOf(installed(`${name}1`, view)),
         hasPeers: false,
         tokens: { base: 0 },
+        sightings: new Sightings(),
         restartDelay: new RestartDelay(nowMs),
         random: () => 7,
         send: (_, { revive }) => sent.push(revive!),

@@ -36,8 +36,8 @@ export const followerMutants = [
   {
     name: 'followers: starts over as a follower without a quorum',
     file: 'src/protocol/membership/quorum/quorum-loss.ts',
-    find: '!isEnrolled(view, self)',
-    replace: '!view.members[self].voter',
+    find: 'isEnrolled: isEnrolled(view, self)',
+    replace: 'isEnrolled: view.members[self].voter',
     tests,
   },
   {

@@ -30,9 +30,9 @@ export const groupMutants = [
   },
   {
     name: 'never founds a group again after it has given up its lineage',
-    file: 'src/protocol/membership/discovery/discovery.ts',
-    find: '(memory?.index ?? 0) > 0',
-    replace: 'true',
+    file: 'src/protocol/membership/choice.ts',
+    find: "s.log === 'messages'",
+    replace: "s.log === 'messages' || s.past === 'given up'",
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
   {
@@ -226,9 +226,9 @@ export const groupMutants = [
   },
   {
     name: 'joiners: founds no group after an exclusion before `join` has resolved',
-    file: 'src/protocol/membership/discovery/discovery.ts',
-    find: 'mayStartOver && !hasHistory ?',
-    replace: 'false ?',
+    file: 'src/protocol/membership/choice.ts',
+    find: ' && !s.mayStartOver',
+    replace: '',
     tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
   },
   {

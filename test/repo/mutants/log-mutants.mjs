@@ -109,8 +109,8 @@ export const logMutants = [
   mutant(
     'keeps a hung server although a log without a seat has returned',
     'protocol/membership/quorum/quorum-loss.ts',
-    ', this.#logNeededUntilMs)',
-    ')',
+    " || this.#seen.has('returned log', nowMs)",
+    '',
     'protocol/recovery/failed-disks',
   ),
   mutant(
@@ -186,15 +186,15 @@ export const logMutants = [
   mutant(
     'ends a lineage with messages for one of another history',
     'protocol/membership/discovery/beacons.ts',
-    'if (isForeign && hasLoggedMessages(watch)) {',
-    'if (isForeign && hasLoggedMessages(watch) && beacon.view === 0) {',
+    'hasHistory: hasLoggedMessages(watch),',
+    'hasHistory: false,',
     'services/log',
   ),
   mutant(
     'keeps a young lineage without messages',
     'protocol/membership/discovery/beacons.ts',
-    '(isEmpty || !isForeign)',
-    '!isForeign',
+    'hasHistory: !isEmpty',
+    'hasHistory: true',
     'services/log',
   ),
   mutant(

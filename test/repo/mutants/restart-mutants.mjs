@@ -60,7 +60,7 @@ export const restartMutants = [
   mutant(
     'a log without messages defers to waiting members without logs',
     'protocol/membership/discovery/discovery.ts',
-    'this.#heedsOnlyBeacons = true',
+    "this.#seen.note('group without logs', nowMs)",
     '',
     'protocol/recovery/durable-sends',
   ),

@@ -70,9 +70,9 @@ export const scalingMutants = [
   ),
   mutant(
     'a server begins a restart despite its pledge',
-    'protocol/membership/restart/group-restart',
-    ' || this.awaited(nowMs).length > 0',
-    '',
+    'protocol/membership/choice',
+    's => s.isPledged',
+    '() => false',
     'protocol/membership/seat-rules',
   ),
   mutant(

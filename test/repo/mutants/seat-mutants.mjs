@@ -142,7 +142,7 @@ export const seatMutants = [
   mutant(
     'returning servers flood a running group with announcements',
     'protocol/membership/restart/group-restart.ts',
-    'Math.max(atMs, this.#deferUntilMs)',
+    "Math.max(atMs, this.#options.sightings.untilMs('quorum'))",
     'atMs',
     MOVES,
   ),

@@ -63,9 +63,9 @@ export const storageMutants = [
   mutant(
     'stops the side without the copy (S7)',
     DAMAGED,
-    'src/protocol/membership/discovery/rivals.ts',
-    'own > theirs',
-    'own < theirs',
+    'src/protocol/membership/choice.ts',
+    's.era - (s.beacon.era ?? s.era)',
+    '(s.beacon.era ?? s.era) - s.era',
   ),
   mutant(
     'lets a joiner stop a majority (M4)',

@@ -213,7 +213,8 @@ export class Admission {
     if (toHex(incarnation ?? new Uint8Array()) !== member.incarnation) return watch.detector.onPortClosed(rank, nowMs)
     // A member in another view has not installed this one yet, or has left it.
     if (view === watch.view.tag) watch.detector.onProbeAnswered(rank, nowMs)
-    else if (view && member.voter && !this.#options.decisions.knows(view)) watch.quorumLoss.hasVoterMovedOn = true
+    else if (view && member.voter && !this.#options.decisions.knows(view))
+      this.#options.sightings.note('voter elsewhere', nowMs)
     if (namesake !== undefined) this.#refuseName(namesake.name, member, namesake.incarnation, namesake.from)
   }
 

@@ -5,23 +5,22 @@ import type { ControlBody } from '../../../wire/control-codec.js'
 import { isSame, textOf } from '../../../wire/endpoints.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { VERSION } from '../../../wire/header.js'
-import { JOIN_MS_MAX, JOIN_MS_MIN, OWN_LINEAGE_MS, SEARCH_MS } from '../../../wire/timing.js'
+import { JOIN_MS_MAX, JOIN_MS_MIN, SEARCH_MS } from '../../../wire/timing.js'
 import type { AgreedView, Peer } from '../../../wire/view-codec.js'
+import type { Searcher } from '../choice.js'
+import { choose, FOUNDING, JOINING } from '../choice.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { PROVISIONAL_FORKS } from '../quorum/precedence.js'
 import { AnnouncedLogs, announcedLogOf } from '../restart/announced-logs.js'
 import { GroupRestart, originIn } from '../restart/group-restart.js'
 import { isBlank, missing } from '../restart/restart-rules.js'
+import type { Sighting, Sightings } from '../sightings.js'
 import { joinRequest } from './admission.js'
-import { type JoinBlocker, joinBlockerOf, REACHED, type Signs } from './join-blockers.js'
+import { type JoinBlocker, joinBlockerOf, REACHED } from './join-blockers.js'
 import { WitnessFounding } from './witness-founding.js'
 
-/** How long a sign of an established group, or of a joiner with precedence, delays founding. */
-const DEFER_MS = 1_000
-/**
- * A member that has given up its lineage, or an excluded joiner, founds a group after this time without a sign of one.
- */
-const GIVEN_UP_MS = 10_000
+/** How long the request of another joiner counts. */
+const JOINER_MS = 1_000
 /** A timer that is this late shows that the process has paused. */
 const LISTEN_PAUSE_MS = 100
 /**
@@ -29,33 +28,17 @@ const LISTEN_PAUSE_MS = 100
  * multicasts may go to members only.
  */
 const DEAF_MS_MAX = 60_000
-/** How long a sign of a group shows that it still runs. */
-const GROUP_MS = 2_000
 /** A former member answers a new process within this time, so that the latter knows of it when it founds a group. */
 const REMINDER_MS = SEARCH_MS / 3
-/** How long a joiner that has accepted an invitation refuses those of other lineages. */
-const INVITATION_MS = 1_000
 /** A joiner skips its next multicast request after hearing this many joiners with precedence. */
 const CROWD = 32
 const LINEAGE_BYTES = 8
 /** What an endpoint adds to a frame besides the text of its address: two tags, a length and the port. */
 const ENDPOINT_FIELDS_BYTES = 6
-const RESTARTING =
+const UNDER_WAY =
   'enough logs are there, and the group is restarting from them: if this lasts, check whether their disks are slow, and whether each member receives the others'
 const PLEDGED =
   'the group restarts once the locks of its absent servers have ended, within `failureTimeoutMs`: wait, or start those servers'
-
-export interface Invitation {
-  readonly lineage: string
-  /** When the lineage first invited this member. */
-  readonly atMs: number
-}
-
-/**
- * Why a member has no view: it has just started, it has given up its lineage for another one, or the group has excluded
- * it.
- */
-export type SearchReason = 'new' | 'given up' | 'excluded'
 
 /**
  * Looks for a group, or founds one. It repeats its request to join, with randomized exponential back-off, until a view
@@ -66,8 +49,6 @@ export type SearchReason = 'new' | 'given up' | 'excluded'
 export class Discovery {
   /** The view that continues the group of this member's log, once it is chosen. */
   revived: AgreedView | null = null
-  /** The lineage whose invitation this member has accepted. */
-  invitation: Invitation | null = null
   /** Why this member must not found a group, or null. */
   conflict: string | null = null
   readonly #options: MembershipOptions
@@ -79,14 +60,9 @@ export class Discovery {
   /** Others that try to restart the group, if this member has no log that could help them. */
   readonly #returned = new AnnouncedLogs()
   #deadlineMs: number
-  readonly #fromMs: number
-  readonly #deferMs: number
+  readonly #searcher: Searcher
+  readonly #seen: Sightings
   #intervalMs = JOIN_MS_MIN
-  #foundAtMs: number
-  /** When the last sign of a group arrived. */
-  #groupAtMs = Number.NEGATIVE_INFINITY
-  /** The lineage that has excluded this member, and when it was last seen to have a quorum. */
-  readonly #excludedBy: { readonly lineage: string | null; seenAtMs: number } | undefined
   /** When this member last sent a request in response to a member's status. */
   #answeredAtMs = Number.NEGATIVE_INFINITY
   /** Incarnations of the joiners with precedence that this member has heard since its last request. */
@@ -95,17 +71,6 @@ export class Discovery {
   readonly #formerAtMs = new LRUCache<string, number>({ max: CROWD })
   /** By incarnation: when any other joiner was last heard. */
   readonly #heardAtMs = new LRUCache<string, number>({ max: CROWD })
-  /** The last member that has invited this one or sent a beacon. */
-  #coordinator: Endpoint | undefined
-  /** Other frames may come from a lineage that must not delay this member's restart. */
-  #heedsOnlyBeacons = false
-  readonly #signs: Signs = {
-    group: false,
-    answerAtMs: Number.NEGATIVE_INFINITY,
-    invitedAtMs: Number.NEGATIVE_INFINITY,
-    refusedAtMs: Number.NEGATIVE_INFINITY,
-    wait: null,
-  }
   /** Before this time the member accepts an invitation only if it has received multicast of a group. */
   readonly #deafUntilMs: number
   /** `Exclusions.unreached`, without the members that have answered since. */
@@ -114,7 +79,7 @@ export class Discovery {
   /** @param lineage  the one that this member knows, or null */
   constructor(
     options: MembershipOptions,
-    past: SearchReason,
+    past: Searcher['past'],
     lineage: string | null,
     effects: MembershipEffects,
     nowMs: number,
@@ -126,37 +91,27 @@ export class Discovery {
     this.#lineage = lineage
     this.#effects = effects
     this.#deafUntilMs = wasExcluded && isDeaf ? fromMs + DEAF_MS_MAX : 0
-    this.#excludedBy = wasExcluded ? { lineage, seenAtMs: rejoinAtMs } : undefined
     this.#unreached = wasExcluded ? unreached : []
-    this.#deferMs = past === 'new' ? DEFER_MS : GIVEN_UP_MS
-    this.#fromMs = fromMs
+    this.#seen = options.sightings
     this.#deadlineMs = fromMs
-    const { self, memory, random, decisions, profile } = options
-    // A joiner whose `join` has not resolved holds no state of its group, which may have ended since.
+    const { self, memory, decisions, profile } = options
     const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
-    const hasHistory = this.#hasHistory
-    // Any other excluded member founds no group (C7): its lineage continues. A lineage that was given up is over,
-    // but only a restart or a re-form can continue the messages in a log.
-    const foundAfterMs = {
-      new: hasHistory ? Number.POSITIVE_INFINITY : SEARCH_MS,
-      'given up': (memory?.index ?? 0) > 0 ? Number.POSITIVE_INFINITY : GIVEN_UP_MS,
-      excluded: mayStartOver && !hasHistory ? GIVEN_UP_MS : Number.POSITIVE_INFINITY,
-    }
+    const log = (memory?.index ?? 0) > 0 ? 'messages' : this.#hasHistory ? 'views' : 'nothing'
     if (profile.role === 'witness' && self.hasLog && profile.servers !== undefined)
       this.#witnesses = new WitnessFounding(self.incarnation, profile.servers)
     const mayFound = profile.role === undefined || this.#witnesses !== undefined
-    this.#foundAtMs = mayFound ? fromMs + foundAfterMs[past] : Number.POSITIVE_INFINITY
+    this.#searcher = { past, fromMs, mayFound, log, mayStartOver }
     // A blank log takes part in restarts too: it keeps its promises, and a later view may need it for a quorum.
     if (memory?.last === undefined) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
     const persistVote: MembershipEffects['persistVote'] = (...args) => effects.persistVote(...args)
-    const { hasPeers, tokens, restartDelay } = options
-    this.#groupRestart = new GroupRestart(
-      { self, profile, memory, hasPeers, tokens, restartDelay, random, send, persistVote },
-      nowMs,
-    )
+    this.#groupRestart = new GroupRestart({ ...options, memory, send, persistVote }, nowMs)
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
-    if (past === 'given up' || (wasExcluded && this.hasBlankLog)) this.#groupRestart.onGroupFound(nowMs)
+    if (past === 'given up' || (wasExcluded && this.hasBlankLog)) this.#seen.note('quorum', nowMs)
+  }
+
+  get invitation(): Sighting | undefined {
+    return this.#seen.last('accepted invitation')
   }
 
   /** Whether this member's log has views, but counts as empty. */
@@ -178,7 +133,7 @@ export class Discovery {
   onRevive(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
     const returned = announcedLogOf(revive, from)
     if (returned === undefined || !isBlank(returned)) {
-      this.#defer(nowMs)
+      this.#seen.note('better founder', nowMs)
       if (returned !== undefined && this.#groupRestart === undefined) this.#returned.add(returned, nowMs)
     }
     if (!this.#options.disk.isHung) this.#groupRestart?.onRevive(revive, from, nowMs)
@@ -186,22 +141,16 @@ export class Discovery {
 
   /** A lineage invites this member, which accepts unless it expects a view of another one. */
   onInvite({ nonce, lineage, padding }: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
-    this.#signs.answerAtMs = this.#signs.invitedAtMs = nowMs
-    if (this.#options.disk.hasFailed || (!this.#signs.group && nowMs < this.#deafUntilMs)) return
+    const { disk, exclusions } = this.#options
     const into = toHex(lineage ?? new Uint8Array())
-    // 1. b restarts behind a partition, and waits for a second member. 2. The group excludes c. 3. b invites c first.
-    // 4. They confirm writes, which the merge with the group discards.
-    const own = this.#excludedBy
-    if (own !== undefined && own.lineage !== into && nowMs < own.seenAtMs + OWN_LINEAGE_MS) return
-    // Two groups that do not reach each other may both invite this member. One would then wait for a member that never
-    // comes.
-    const { invitation } = this
-    const isElsewhere = invitation !== null && invitation.lineage !== into
-    if (isElsewhere && nowMs - invitation.atMs < INVITATION_MS) return
-    if (invitation?.lineage !== into) this.invitation = { lineage: into, atMs: nowMs }
-    this.#defer(nowMs)
+    const rejoinAtMs = this.#searcher.past === 'excluded' && into !== this.#lineage ? exclusions.rejoinAtMs : undefined
+    const invited = { into, rejoinAtMs, hasDiskFailed: disk.hasFailed, deafUntilMs: this.#deafUntilMs }
+    this.#seen.note('invitation', nowMs)
+    if (choose(JOINING, invited, this.#seen, nowMs).act === 'wait') return
+    this.#seen.note('accepted invitation', nowMs, { lineage: into })
+    this.#seen.note('better founder', nowMs)
     if (this.#origin !== undefined) this.#groupRestart?.onInvite(into, nowMs)
-    this.#coordinator = from
+    this.#seen.note('coordinator', nowMs, { from })
     const { address, port } = from
     const willing = this.#options.hasPeers
       ? { nonce, padding: padding?.subarray(address.length + ENDPOINT_FIELDS_BYTES), address, port }
@@ -213,12 +162,8 @@ export class Discovery {
   onWait(wait: tutti.Wait.$Properties, from: Endpoint, nowMs: number): void {
     if (!this.#isFor(wait)) return
     if (wait.reason === REACHED) return this.#onReached(from)
-    const members = wait.members ?? []
-    const silent = members.filter((_, at) => wait.silent?.includes(at))
-    const outage = wait.needed ? { silent, needed: wait.needed } : undefined
-    this.#signs.answerAtMs = nowMs
-    this.#signs.wait = { reason: wait.reason ?? '', members, outage, atMs: nowMs }
-    this.#defer(nowMs)
+    this.#seen.note('wait', nowMs, { wait })
+    this.#seen.note('better founder', nowMs)
   }
 
   #onReached(from: Endpoint): void {
@@ -234,10 +179,11 @@ export class Discovery {
   onRefuse(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
     if (!this.#isFor(refuse)) return false
     // Members without logs may have started first. Only a beacon shows whether this member has to fit their group.
-    const isHeeded = this.#coordinator !== undefined && isSame(this.#coordinator, from)
+    const coordinator = this.#seen.last('coordinator')?.from
+    const isHeeded = coordinator !== undefined && isSame(coordinator, from)
     if (refuse.code === 'ERR_TUTTI_OPTION' && !isHeeded && (this.#hasHistory || this.#origin !== undefined))
       return false
-    this.#signs.refusedAtMs = nowMs
+    this.#seen.note('refusal', nowMs)
     return this.#lineage === null || this.#options.decisions.lastMembers.some(({ endpoint }) => isSame(endpoint, from))
   }
 
@@ -251,18 +197,17 @@ export class Discovery {
    * member's log.
    */
   onGroupFrame(nowMs: number): void {
-    if (this.#origin === undefined && !this.#heedsOnlyBeacons) this.#onGroupFound(true, nowMs)
+    if (this.#origin === undefined && !this.#seen.has('group without logs', nowMs)) this.#onGroupFound(true, nowMs)
   }
 
   #onGroupFound(canDecide: boolean, nowMs: number): void {
-    this.#defer(nowMs)
-    this.#groupRestart?.onGroupFound(nowMs, canDecide)
-    const isNews = nowMs - this.#groupAtMs >= GROUP_MS
-    this.#groupAtMs = nowMs
+    this.#seen.note('better founder', nowMs)
+    if (canDecide) this.#seen.note('quorum', nowMs)
+    const isNews = !this.#seen.has('group', nowMs)
+    this.#seen.note('group', nowMs)
     if (!isNews) return
-    this.#signs.group = true
     this.#intervalMs = JOIN_MS_MIN
-    this.#deadlineMs = Math.max(nowMs, this.#fromMs)
+    this.#deadlineMs = Math.max(nowMs, this.#searcher.fromMs)
   }
 
   /**
@@ -272,22 +217,19 @@ export class Discovery {
   onBeacon(beacon: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
     const { lineage, origin, canDecide, forks, substance } = beacon
     // Members without logs that still wait for their group join this one's as soon as it has restarted.
-    if (this.#hasHistory && forks === PROVISIONAL_FORKS && !substance?.logged) {
-      this.#heedsOnlyBeacons = true
-      return
-    }
+    if (this.#hasHistory && forks === PROVISIONAL_FORKS && !substance?.logged)
+      return this.#seen.note('group without logs', nowMs)
     const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
     if (this.#origin !== undefined && this.#origin !== theirs) return
-    const own = this.#excludedBy
-    if (canDecide && lineage && toHex(lineage) === own?.lineage) own.seenAtMs = Math.max(own.seenAtMs, nowMs)
+    if (canDecide && lineage && toHex(lineage) === this.#lineage) this.#seen.note('own quorum', nowMs)
     this.#onGroupFound(canDecide === true, nowMs)
-    this.#coordinator = from
-    if (nowMs >= this.#fromMs) this.#request(from)
+    this.#seen.note('coordinator', nowMs, { from })
+    if (nowMs >= this.#searcher.fromMs) this.#request(from)
   }
 
   /** A member of a group has sent its status. It may be the only one that has this process among its peers. */
   onStatus(from: Endpoint, nowMs: number): void {
-    if (!this.#options.hasPeers || nowMs < Math.max(this.#fromMs, this.#answeredAtMs + JOIN_MS_MAX)) return
+    if (!this.#options.hasPeers || nowMs < Math.max(this.#searcher.fromMs, this.#answeredAtMs + JOIN_MS_MAX)) return
     this.#answeredAtMs = nowMs
     this.#request(from)
   }
@@ -310,21 +252,21 @@ export class Discovery {
       if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerAtMs.set(incarnation, nowMs)
       return
     }
-    if (this.#lineage !== null && nowMs - this.#groupAtMs >= GROUP_MS)
-      this.#deadlineMs = Math.min(this.#deadlineMs, Math.max(this.#fromMs, nowMs + REMINDER_MS))
+    if (this.#lineage !== null && !this.#seen.has('group', nowMs))
+      this.#deadlineMs = Math.min(this.#deadlineMs, Math.max(this.#searcher.fromMs, nowMs + REMINDER_MS))
     if (incarnation >= this.#options.self.incarnation) return
-    this.#defer(nowMs)
+    this.#seen.note('better founder', nowMs)
     if (this.#crowd.size < CROWD) this.#crowd.add(incarnation)
   }
 
   /** The number of other joiners that receive the same beacons. With `peers`, each one gets a datagram of its own. */
   otherJoiners(nowMs: number): number {
-    return this.#options.hasPeers ? 0 : [...this.#heardAtMs.values()].filter(atMs => nowMs - atMs < DEFER_MS).length
+    return this.#options.hasPeers ? 0 : [...this.#heardAtMs.values()].filter(atMs => nowMs - atMs < JOINER_MS).length
   }
 
   /** Incarnations of the joiners that have been in a group, and so may hold replicated states that a founder lacks. */
   formerMembers(nowMs: number): string[] {
-    return [...this.#formerAtMs].filter(([, atMs]) => nowMs - atMs < DEFER_MS).map(([incarnation]) => incarnation)
+    return [...this.#formerAtMs].filter(([, atMs]) => nowMs - atMs < JOINER_MS).map(([incarnation]) => incarnation)
   }
 
   /** Whether this member may install a decided view. A lineage that has not invited it may be one that it has left. */
@@ -339,15 +281,16 @@ export class Discovery {
     this.revived = this.#groupRestart?.due(nowMs) ?? null
     if (this.revived !== null) return true
     if (nowMs < this.#deadlineMs) return false
-    // While this process paused, others may have founded the group. Their packets are still to be read.
-    if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#foundAtMs = Math.max(this.#foundAtMs, nowMs + SEARCH_MS)
-    if (this.#options.disk.isDamaged) this.#defer(nowMs)
-    if (nowMs >= this.#foundAtMs && (this.#witnesses?.due(nowMs) ?? true)) return true
+    if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#seen.note('own pause', nowMs)
+    if (this.#options.disk.isDamaged) this.#seen.note('better founder', nowMs)
+    const { act, untilMs } = choose(FOUNDING, this.#searcher, this.#seen, nowMs)
+    if (act === 'found' && (this.#witnesses?.due(nowMs) ?? true)) return true
     this.#deadlineMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
     this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)
-    if (this.#deadlineMs > this.#foundAtMs && nowMs < this.#foundAtMs) this.#deadlineMs = this.#foundAtMs
+    if (untilMs !== undefined) this.#deadlineMs = Math.min(this.#deadlineMs, untilMs)
+    const coordinator = this.#seen.last('coordinator')?.from
     if (this.#crowd.size < CROWD) this.#request(null)
-    else if (this.#coordinator !== undefined) this.#request(this.#coordinator)
+    else if (coordinator !== undefined) this.#request(coordinator)
     for (const { endpoint } of this.#unreached) this.#request(endpoint)
     this.#crowd.clear()
     return false
@@ -360,14 +303,13 @@ export class Discovery {
     const returned = this.#returned.present(nowMs)
     const members = this.#groupRestart?.missing(nowMs) ?? (returned.length > 0 ? missing(returned) : [])
     // A group that has answered earlier may have stopped since.
-    const isAlone = !this.#signs.group || nowMs - this.#groupAtMs >= GROUP_MS
+    const isAlone = !this.#seen.has('group', nowMs)
     if (isAlone && this.#groupRestart?.hasQuorum(nowMs)) {
       const awaited = this.#groupRestart.awaited(nowMs)
-      return { reason: 'view-change', members: awaited, remedy: awaited.length > 0 ? PLEDGED : RESTARTING }
+      return { reason: 'view-change', members: awaited, remedy: awaited.length > 0 ? PLEDGED : UNDER_WAY }
     }
     if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
-    const obstacle = joinBlockerOf(this.#signs, this.#fromMs, this.#deafUntilMs, nowMs)
-    return obstacle.reason === 'answers' && isAlone ? { reason: 'search', members: [] } : obstacle
+    return joinBlockerOf(this.#seen, this.#searcher.fromMs, this.#deafUntilMs, nowMs)
   }
 
   /** The origin of the lineage to which this member's log belongs, or undefined. */
@@ -382,9 +324,5 @@ export class Discovery {
 
   #request(to: Endpoint | null): void {
     if (!this.#options.disk.hasFailed) this.#send(to, joinRequest(this.#options, this.#lineage, this.#unreached))
-  }
-
-  #defer(nowMs: number): void {
-    this.#foundAtMs = Math.max(this.#foundAtMs, nowMs + this.#deferMs)
   }
 }

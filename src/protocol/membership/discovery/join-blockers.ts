@@ -1,4 +1,5 @@
-import { type Outage, outageRemedy } from '../quorum/quorum-loss.js'
+import { outageRemedy } from '../quorum/quorum-loss.js'
+import type { Sightings } from '../sightings.js'
 
 /**
  * Why a request to join is not fulfilled yet:
@@ -37,32 +38,11 @@ export interface JoinBlocker {
   readonly remedy?: string
 }
 
-/** The signs of a group that a joiner has received. */
-export interface Signs {
-  /** A frame of an established group has arrived. */
-  group: boolean
-  /** When the last answer to this member's own request arrived. */
-  answerAtMs: number
-  /** When the last invitation arrived. */
-  invitedAtMs: number
-  /** When the last refusal arrived. */
-  refusedAtMs: number
-  /** The last answer that was not an invitation. */
-  wait: {
-    readonly reason: string
-    readonly members: readonly string[]
-    readonly outage: Outage | undefined
-    readonly atMs: number
-  } | null
-}
-
 /** The reason in the Wait with which a coordinator accompanies each invitation. */
 export const INVITED = 'invited'
 /** Reasons in a Wait. REACHED confirms a formerly broken link; UNREACHED says that such confirmations are missing. */
 export const REACHED = 'reached'
 export const UNREACHED = 'unreached'
-/** How long an answer counts. A joiner repeats its request about every 400 ms. */
-const ANSWER_MS = 2_000
 const PROVISIONAL =
   'the group still waits for its servers (`servers`, `expect` or `quorumMin`), and admits members without a vote afterwards: start the other servers'
 
@@ -70,20 +50,22 @@ const brokenLink = (members: readonly string[]): string =>
   `the link between this member and ${members.join(', ')} is broken, and would stall the group: check the routes and firewalls of both hosts`
 
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
-export function joinBlockerOf(signs: Signs, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
-  const { group, answerAtMs, invitedAtMs, refusedAtMs, wait } = signs
+export function joinBlockerOf(seen: Sightings, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
+  const isAnswered = seen.has('invitation', nowMs) || seen.has('wait', nowMs)
   // Without any answer, the group may have ended.
-  if (nowMs < deafUntilMs && !group && nowMs - answerAtMs < ANSWER_MS) return { reason: 'multicast', members: [] }
+  if (nowMs < deafUntilMs && !seen.last('group') && isAnswered) return { reason: 'multicast', members: [] }
   if (nowMs < fromMs) return { reason: 'excluded', members: [] }
-  if (nowMs - refusedAtMs < ANSWER_MS) return { reason: 'refused', members: [] }
-  if (wait !== null && nowMs - wait.atMs < ANSWER_MS) {
-    const { reason, members, outage } = wait
+  if (seen.has('refusal', nowMs)) return { reason: 'refused', members: [] }
+  if (seen.has('wait', nowMs)) {
+    const { reason, members: names, needed, silent } = seen.last('wait')!.wait!
+    const members = names ?? []
+    const outage = needed && { needed, silent: members.filter((_, at) => silent?.includes(at)) }
     if (reason === 'members') return { reason, members, remedy: PROVISIONAL }
     if (reason === UNREACHED) return { reason: 'network', members, remedy: brokenLink(members) }
     if (reason === 'no-quorum' && outage) return { reason, members, remedy: outageRemedy(members, outage) }
     if (reason === 'no-quorum' || reason === 'view-change' || reason === 'name') return { reason, members }
     if (reason === INVITED)
-      return { reason: nowMs - invitedAtMs < ANSWER_MS ? 'view-change' : 'packet-size', members: [] }
+      return { reason: seen.has('invitation', nowMs) ? 'view-change' : 'packet-size', members: [] }
   }
-  return { reason: group && nowMs - answerAtMs >= ANSWER_MS ? 'answers' : 'search', members: [] }
+  return { reason: seen.has('group', nowMs) && !isAnswered ? 'answers' : 'search', members: [] }
 }

@@ -3,26 +3,22 @@ import { toHex } from '../../../wire/bytes.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { decodeProfile, type Role } from '../../../wire/profile.js'
 import { decodeSeatId, holdsSeat } from '../../../wire/seats.js'
-import { PRESENT_MS, SURVIVOR_LISTEN_MS } from '../../../wire/timing.js'
+import { SURVIVOR_LISTEN_MS } from '../../../wire/timing.js'
 import { isEnrolled } from '../../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../../wire/view-codec.js'
+import type { Stranded } from '../choice.js'
 import type { ClosableStreams } from '../effects.js'
 import type { FailureDetector } from '../failure/failure-detector.js'
+import type { Sighting, Sightings } from '../sightings.js'
 import { Census } from './census.js'
 import { PROVISIONAL_FORKS } from './precedence.js'
 import { isSurvivor, type VoterContacts } from './survivor.js'
 
-/** How long a member waits for a quorum before it continues although others may have continued too. */
-const FORK_MS = 2_000
 /**
  * Followers do not know which others are on their side. Each waits this much longer than the one before, whose lineage
  * it can then join.
  */
 const FORK_STAGGER_MS = 20
-/** How long a joiner without a vote waits for a quorum before it looks for a group again. */
-const START_OVER_MS = 2_500
-/** How long a restart announcement counts. Its sender repeats it several times in this period. */
-const SEAT_NEEDED_MS = 400
 /** Interval at which a survivor counts the reachable processes. */
 const COUNT_MS = 50
 
@@ -40,33 +36,23 @@ export interface QuorumContext extends VoterContacts {
 }
 
 /**
- * Decides whether a member whose view has lost its quorum does anything other than wait. Without logs, the group
+ * Gathers the evidence on which a member acts whose view has lost its quorum. Without logs, the group
  * continues once every missing voter is dead: for *certain* if they cannot have decided anything, and otherwise on a
  * *presumption*. docs/internals/membership.md has the rules.
  */
 export class QuorumLoss {
-  /** Whether other members have restarted from their logs, and need this one. */
-  hasRestartedPeers = false
-  /** Whether a voter has answered from a later view or another lineage. It will neither return nor count as dead. */
-  hasVoterMovedOn = false
-  /** Until when a restart could use this member's seat. */
-  #seatNeededUntilMs = 0
-  /** Like `#seatNeededUntilMs` for groups without seats, where a restarted server sends only requests to join. */
-  #logNeededUntilMs = 0
   /** When the view last had a quorum. */
   quorumAtMs: number
   readonly #context: QuorumContext
+  readonly #seen: Sightings
   /** Few views lose their quorum, so the census is created on demand. */
   #census: Census | undefined
-  /** The newest survivor that has sent a beacon lately, if it is newer than this member. */
-  #newer: { readonly endpoint: Endpoint; readonly place: Place; readonly untilMs: number } | undefined
   /** Since when nothing but a newer survivor would keep this member from continuing. */
   #readyFromMs = Number.POSITIVE_INFINITY
   #countAtMs = 0
-  /** Until when a lighter lineage is known to run, and to confirm writes. */
-  #lighterRunsUntilMs = 0
 
-  constructor(context: QuorumContext, nowMs: number) {
+  constructor(context: QuorumContext, seen: Sightings, nowMs: number) {
+    this.#seen = seen
     this.#context = context
     this.quorumAtMs = nowMs
   }
@@ -82,56 +68,46 @@ export class QuorumLoss {
     return ![...proposers()].some(rank => detector.suspects.has(rank))
   }
 
-  /**
-   * Whether this member continues alone, and lets the others join it, although the dead may have gone on without it.
-   */
-  mayContinueOnPresumption(nowMs: number): boolean {
+  situation(nowMs: number): Stranded {
+    const { view, self, role } = this.#context
+    const member = { isLogged: view.logged, isEnrolled: isEnrolled(view, self), neverVotes: role === 'non-voter' }
+    return { forMs: nowMs - this.quorumAtMs, isReady: this.#isReady(nowMs), forkDelayMs: this.#forkDelayMs, ...member }
+  }
+
+  #isReady(nowMs: number): boolean {
     if (nowMs < this.#countAtMs) return false
     this.#countAtMs = nowMs + COUNT_MS
     const isReady = this.#isCandidate && this.#silent(nowMs).length === 0 && this.#areEnough(nowMs)
     if (!isReady) this.#readyFromMs = Number.POSITIVE_INFINITY
     else if (this.#readyFromMs > nowMs || this.#readyFromMs <= this.quorumAtMs) this.#readyFromMs = nowMs
-    const isDue = nowMs >= Math.max(this.quorumAtMs + FORK_MS, this.#readyFromMs + SURVIVOR_LISTEN_MS)
-    return isDue && this.newerSurvivor(nowMs) === undefined
+    return nowMs >= this.#readyFromMs + SURVIVOR_LISTEN_MS
   }
 
-  /** Whether this member founds a new lineage for its side of a network partition. */
-  shouldFork(nowMs: number): boolean {
-    const { view, streams, self, role, detector, hasQuorum } = this.#context
-    if (role === 'non-voter' || !view.continues || hasQuorum() || nowMs - this.quorumAtMs < FORK_MS) return false
+  get #forkDelayMs(): number {
+    const { view, streams, self, detector, hasQuorum } = this.#context
+    if (!view.continues || hasQuorum()) return Number.POSITIVE_INFINITY
     const { coreSize } = streams.topology
     const senior = [...Array(coreSize).keys()].find(rank => !detector.suspects.has(rank))
-    if (senior !== undefined) return senior === self
-    return nowMs - this.quorumAtMs >= FORK_MS + FORK_STAGGER_MS * (self - coreSize)
+    if (senior !== undefined) return senior === self ? 0 : Number.POSITIVE_INFINITY
+    return FORK_STAGGER_MS * (self - coreSize)
   }
 
   /** Handles a frame from a server that is trying to restart the group from its log. */
   onRevive({ view: last, profile }: tutti.Revive.$Properties, nowMs: number): void {
     const { view, self, detector } = this.#context
-    this.hasRestartedPeers = true
+    this.#seen.note('restarted peer', nowMs)
     const seat = decodeSeatId(profile?.seat)
     if (view.seats === undefined || seat === undefined || toHex(last?.lineage ?? new Uint8Array()) !== view.lineage)
       return
     const restarted = view.members.findIndex(member => member.seat === seat)
     if (restarted >= 0 && restarted !== self) detector.verify(restarted, nowMs)
     const counts = holdsSeat(view, { seat }) || (last?.id ?? 0) > view.id
-    if (counts && view.members[self].hasLog) this.#seatNeededUntilMs = nowMs + SEAT_NEEDED_MS
+    if (counts && view.members[self].hasLog) this.#seen.note('returned seat', nowMs)
   }
 
   /** Whether a server of this group has just come back with its log, and could take part in a restart. */
   hasLogReturned(nowMs: number): boolean {
-    return nowMs < Math.max(this.#seatNeededUntilMs, this.#logNeededUntilMs)
-  }
-
-  /**
-   * Whether to give up the view: a restart needs this member's seat, or the quorum is long gone while this member is
-   * still joining, could never continue the group, or others have restarted from their logs.
-   */
-  shouldStartOver(nowMs: number): boolean {
-    const { view, self, role } = this.#context
-    if (nowMs < this.#seatNeededUntilMs) return true
-    const mayStartOver = (view.logged ? this.hasRestartedPeers : role === 'non-voter') || !isEnrolled(view, self)
-    return mayStartOver && nowMs - this.quorumAtMs >= START_OVER_MS
+    return this.#seen.has('returned seat', nowMs) || this.#seen.has('returned log', nowMs)
   }
 
   get areMissingDead(): boolean {
@@ -149,17 +125,17 @@ export class QuorumLoss {
     return this.#isCandidate ? { index: streams.index, rank: self } : undefined
   }
 
-  /** The endpoint of the member that continues the group in place of this one. */
-  newerSurvivor(nowMs: number): Endpoint | undefined {
-    return this.#newer !== undefined && nowMs < this.#newer.untilMs ? this.#newer.endpoint : undefined
+  /** The member that continues the group in place of this one. */
+  newerSurvivor(nowMs: number): Sighting | undefined {
+    return this.#seen.has('newer survivor', nowMs) ? this.#seen.last('newer survivor') : undefined
   }
 
   onJoin({ name, hasLog }: Peer, join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
     const { view, streams, hasQuorum } = this.#context
     const { seats, origin } = view
     // The group has lost its quorum during its first start, perhaps with the disks. This view would block a new start.
-    if (view.logged && view.expect > 0 && streams.index === 0 && !hasQuorum()) this.hasRestartedPeers = true
-    if (seats === undefined && join.origin && toHex(join.origin) === origin) this.#logNeededUntilMs = nowMs + PRESENT_MS
+    if (view.logged && view.expect > 0 && streams.index === 0 && !hasQuorum()) this.#seen.note('restarted peer', nowMs)
+    if (seats === undefined && join.origin && toHex(join.origin) === origin) this.#seen.note('returned log', nowMs)
     if (!this.#isStranded || hasLog || decodeProfile(join.profile).role === 'non-voter') return
     this.#counted.add(from, { size: 1, isOutsider: true, name }, nowMs)
   }
@@ -175,16 +151,14 @@ export class QuorumLoss {
       this.#counted.add(from, { size, isOutsider: !isOurs }, nowMs)
     }
     if (!isOurs && lead > 0 && beacon.canDecide && beacon.forks !== PROVISIONAL_FORKS)
-      this.#lighterRunsUntilMs = nowMs + PRESENT_MS
+      this.#seen.note('lighter group', nowMs)
     const id = beacon.view ?? 0
     // The dead may have continued in another lineage, and left a survivor there.
     const isHeir = survivor && lead <= 0 && beacon.origin && toHex(beacon.origin) === view.origin
     if (id === view.id ? !(isOurs && survivor) : !(isOurs || isHeir)) return
-    const place = { id, index: survivor?.index ?? 0, rank: survivor?.rank ?? 0 }
-    const own = { id: view.id, index: streams.index, rank: self }
-    const best = this.newerSurvivor(nowMs) === undefined ? own : this.#newer!.place
-    if (compare(place, best) >= 0 && compare(place, own) > 0)
-      this.#newer = { endpoint: from, place, untilMs: nowMs + PRESENT_MS }
+    const own = { view: view.id, survivor: { index: streams.index, rank: self } }
+    if (compare(beacon, this.newerSurvivor(nowMs)?.beacon ?? own) >= 0 && compare(beacon, own) > 0)
+      this.#seen.note('newer survivor', nowMs, { from, beacon })
   }
 
   get #counted(): Census {
@@ -235,7 +209,7 @@ export class QuorumLoss {
     const { view, self, streams, detector } = this.#context
     if (this.#areOnlyWitnessesLeft && this.#counted.outsiders(nowMs).length > 0) return true
     // A second group is running already, and each write that it confirms while this one waits is lost in the merge.
-    if (view.quorumMin === 1 && nowMs < this.#lighterRunsUntilMs) return true
+    if (view.quorumMin === 1 && this.#seen.has('lighter group', nowMs)) return true
     // No member watches all followers, so the census counts them by their beacons.
     const isThere = (rank: number) =>
       rank === self ||
@@ -245,15 +219,11 @@ export class QuorumLoss {
   }
 }
 
-/** How far a survivor has come: its view, its last message in total order, and its rank. */
-interface Place {
-  readonly id: number
-  readonly index: number
-  readonly rank: number
-}
-
-/** Positive if `a` is newer. Between equals, seniority decides. */
-const compare = (a: Place, b: Place): number => a.id - b.id || a.index - b.index || b.rank - a.rank
+/** Positive if survivor `a` is newer, by its view and its last message. Between equals, seniority decides. */
+const compare = (a: tutti.Hail.$Properties, b: tutti.Hail.$Properties): number =>
+  (a.view ?? 0) - (b.view ?? 0) ||
+  (a.survivor?.index ?? 0) - (b.survivor?.index ?? 0) ||
+  (b.survivor?.rank ?? 0) - (a.survivor?.rank ?? 0)
 
 /** What a group without logs waits for after it has lost its quorum. */
 export interface Outage {

@@ -4,7 +4,6 @@ import type { ControlBody } from '../../../wire/control-codec.js'
 import { tutti } from '../../../wire/generated/control.js'
 import { encodeProfile, type Profile } from '../../../wire/profile.js'
 import { holdsSeat } from '../../../wire/seats.js'
-import { SEATS_DEFER_MS } from '../../../wire/timing.js'
 import {
   type AgreedView,
   compareViews,
@@ -15,9 +14,11 @@ import {
 } from '../../../wire/view-codec.js'
 import type { Vote } from '../../paxos/acceptor.js'
 import { type Ballot, ballotOf, roundOf } from '../../paxos/ballot.js'
+import { choose, RESTARTING } from '../choice.js'
 import type { RestartDelay } from '../leases/restart-delay.js'
 import type { Tokens } from '../leases/tokens.js'
 import { RESTART_RANKS } from '../quorum/seating.js'
+import type { Sightings } from '../sightings.js'
 import { AnnouncedLogs, announcedLogOf, FRESH_MS } from './announced-logs.js'
 import { FounderChoice } from './founder-choice.js'
 import {
@@ -82,6 +83,7 @@ export interface GroupRestartOptions {
   readonly hasPeers: boolean
   readonly tokens: Pick<Tokens, 'base'>
   readonly restartDelay: RestartDelay
+  readonly sightings: Sightings
   readonly random: () => number
   readonly send: (to: Endpoint | null, body: ControlBody) => void
   /** Stores a promise or a vote, and calls `act` when it is on disk. */
@@ -117,8 +119,6 @@ export class GroupRestart {
   readonly #votes = new Set<string>()
   /** The view that this member proposes. */
   #next: AgreedView | null = null
-  /** No ballot begins before this time, because a running group has been heard. */
-  #deferUntilMs = 0
   #promised: Ballot
   /**
    * The last ballot of another member that this one has promised in this incarnation. Two members could have the same
@@ -153,19 +153,13 @@ export class GroupRestart {
     return this.#options.restartDelay.awaited(this.#present(nowMs), nowMs).map(({ name }) => name)
   }
 
-  /** Defers the restart, because a group is running. @param canDecide  its beacon says that it has a quorum */
-  onGroupFound(nowMs: number, canDecide = true): void {
-    if (this.#self.view.seats === undefined) this.#deferUntilMs = nowMs + FRESH_MS
-    else if (canDecide) this.#deferUntilMs = nowMs + SEATS_DEFER_MS
-  }
-
   /**
    * Aborts the restart when a re-formed lineage invites this member. That lineage needs none of the old seats, so
    * promises do not stop it, and the restart would finish before its next beacon.
    */
   onInvite(lineage: string, nowMs: number): void {
     if (lineage === this.#self.view.lineage) return
-    this.onGroupFound(nowMs)
+    this.#options.sightings.note('quorum', nowMs)
     this.#ballot = 0
   }
 
@@ -220,7 +214,8 @@ export class GroupRestart {
   #nextAnnouncementMs(nowMs: number): number {
     const atMs = nowMs + ANNOUNCE_MS * (0.5 + this.#options.random() / 2 ** 32)
     // Without seats, this member also defers to a group that has lost its quorum, and needs to hear of the log.
-    return this.#ballot === 0 && this.#self.view.seats !== undefined ? Math.max(atMs, this.#deferUntilMs) : atMs
+    if (this.#ballot > 0 || this.#self.view.seats === undefined) return atMs
+    return Math.max(atMs, this.#options.sightings.untilMs('quorum'))
   }
 
   get #step(): tutti.Revive.Step {
@@ -254,7 +249,8 @@ export class GroupRestart {
       this.#gatheredAtMs = Number.POSITIVE_INFINITY
       this.#ballotMs = BALLOT_MS_MIN
     }
-    if (!hasQuorum || nowMs < this.#deferUntilMs || this.awaited(nowMs).length > 0) {
+    const [hasSeats, isPledged] = [this.#self.view.seats !== undefined, this.awaited(nowMs).length > 0]
+    if (choose(RESTARTING, { hasSeats, hasQuorum, isPledged }, this.#options.sightings, nowMs).act === 'wait') {
       this.#founder.reset()
       return null
     }
