@@ -19,7 +19,7 @@ export function pendingCall(
 ): Pending | null {
   const { phase } = context.lifecycle
   if (phase === 'closed') return null
-  const call = phase === 'leaving' ? 'leave' : phase === 'joined' && context.engine.status.hasView ? 'send' : 'join'
+  const call = phase === 'leaving' ? 'leave' : phase === 'joined' && context.engine.view ? 'send' : 'join'
   return (
     blocked(call, context, transfer) ??
     tooFewVoters(call, context) ??
@@ -72,7 +72,7 @@ export const blamingDamage = (pending: Pending | null): Pending | null =>
 
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. */
 function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending | null {
-  if (call !== 'send') return null
+  if (call !== 'send' || engine.view === null) return null
   if (!lacksVoters(engine.view)) {
     const remedy = `this member is in a new group with fewer than ${engine.view.expect} members (\`expect\`), so it has no leader, and locks and writes wait: start or reconnect the others`
     return engine.view.expect > 0 ? { call, reason: 'members', members: [], remedy } : null
@@ -89,16 +89,16 @@ function blocked(
 ): Pending | null {
   const { phase } = lifecycle
   const { port } = options
-  const expect = engine.status.hasView ? expectedBy(options, engine.view) : options.expect
+  const expect = engine.view ? expectedBy(options, engine.view) : options.expect
   const engineBlocker = driver.blocker
   if (engineBlocker?.remedy !== undefined) return { call, ...engineBlocker, remedy: engineBlocker.remedy }
-  const lacksMembers = phase === 'joining' && (!engine.status.hasView || headcount(engine.view) < expect)
+  const lacksMembers = phase === 'joining' && (!engine.view || headcount(engine.view) < expect)
   const { provider, receivedBytes } = transfer
   if (engineBlocker === null && provider !== undefined && phase !== 'leaving') {
     const remedy = `${provider.name} sends the group's state, ${Math.round(receivedBytes / 1e6)} MB so far`
     return { call: 'join', reason: 'state', members: [provider.name], remedy }
   }
-  const seatless = engineBlocker === null && phase === 'joining' && engine.status.hasView ? withoutSeat(engine) : null
+  const seatless = engineBlocker === null && phase === 'joining' ? withoutSeat(engine) : null
   if (seatless !== null) return seatless
   const blocker = engineBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
   if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine))) {
@@ -129,6 +129,7 @@ function blocked(
 
 /** This member has the log, but its join waits for the seats. */
 function withoutSeat({ view, self }: MemberEngine): Pending | null {
+  if (view === null) return null
   const rank = view.members.findIndex(({ incarnation }) => incarnation === self.incarnation)
   if (!awaitsSeat(view, rank)) return null
   if (view.seats === undefined && headcount(view) < view.servers!) {
@@ -180,7 +181,7 @@ function unanswered(call: Waiting['call'], { driver, options }: MemberContext, s
 
 /** Whether the member does not have the group's state yet. */
 const isReceiving = (name: string, { view }: MemberEngine): boolean =>
-  view.members.some(member => member.name === name && member.state === 'awaited')
+  view?.members.some(member => member.name === name && member.state === 'awaited') ?? false
 
 /** The number of ports from which the members of one host take theirs; see src/node/udp-network.ts. */
 const PORTS = 16

@@ -3,6 +3,7 @@ import type { ClockPort } from '../base/ports.js'
 import type { Member, View } from '../base/types.js'
 import type { MemberEngine } from '../protocol/engine/member-engine.js'
 import { hasFeature, PARKING } from '../wire/features.js'
+import type { AgreedView } from '../wire/view-codec.js'
 import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
 import { Lifecycle } from './lifecycle.js'
@@ -83,9 +84,9 @@ export class MemberContext {
     return { name, incarnation: this.#incarnation, endpoint, voter, ...(meta && { meta }) }
   }
 
-  /** Tag of the engine's view; undefined while the member has none. */
-  get viewTag(): number | undefined {
-    return !this.lifecycle.isClosed && this.engine.status.hasView ? this.engine.view.tag : undefined
+  /** The engine's view; null while the member has none, and once it has closed. */
+  get latestView(): AgreedView | null {
+    return this.lifecycle.isClosed ? null : this.engine.view
   }
 
   /**
@@ -95,16 +96,13 @@ export class MemberContext {
    */
   get hasParking(): boolean {
     const { engine } = this
-    return engine.park !== undefined && engine.status.hasView && hasFeature(engine.view, PARKING)
+    return engine.park !== undefined && engine.view !== null && hasFeature(engine.view, PARKING)
   }
 
   /** The member with that incarnation in the installed view, or in the engine's. */
   member(incarnation: string): Member | undefined {
     const isWanted = (member: Member): boolean => member.incarnation === incarnation
-    return (
-      this.view?.members.find(isWanted) ??
-      (this.viewTag === undefined ? undefined : this.engine.view.members.find(isWanted))
-    )
+    return this.view?.members.find(isWanted) ?? this.latestView?.members.find(isWanted)
   }
 
   /** Handles the failure of a send that no caller awaits. A departure of either member is no error. */

@@ -268,7 +268,7 @@ export class Driver {
     const sending = { ...this.#engine.sending(clock.now()), slowReaders: [...slowReaders] }
     const disks = { diskFault: this.#sink.disk?.fault ?? null, awaitedDisks: status.awaitedDisks?.(clock.now()) ?? [] }
     const health = this.#engine.health?.(clock.now()) ?? null
-    const lags = this.#engine.lagsMs?.(clock.now())?.map((ms, rank) => [this.#engine.view.members[rank].name, ms])
+    const lags = this.#engine.lagsMs?.(clock.now())?.map((ms, rank) => [this.#engine.view!.members[rank].name, ms])
     const drops = { dropped: { ...dropped }, droppedFrom: { ...droppedFrom } }
     return {
       ...counters,

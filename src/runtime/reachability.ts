@@ -18,9 +18,9 @@ export class Reachability {
     this.#leaseDueMs = Math.max(this.#leaseDueMs, nowMs + LEASE_WAIT_MS)
   }
 
-  reachesQuorum(engine: MemberEngine, nowMs: number): boolean {
-    if (engine.isStranded || nowMs >= this.#leaseDueMs) return false
+  reachesQuorum({ view, isStranded }: MemberEngine, nowMs: number): boolean {
+    if (view === null || isStranded || nowMs >= this.#leaseDueMs) return false
     // Servers that are still catching up are about to vote.
-    return !lacksVoters(engine.view) || headcount(engine.view) >= engine.view.quorumMin
+    return !lacksVoters(view) || headcount(view) >= view.quorumMin
   }
 }

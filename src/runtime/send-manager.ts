@@ -175,7 +175,7 @@ export class SendManager {
   /** Leaves the group once the queued messages are sent. @param isGiving  see `Engine.leave` */
   leave(isGiving: () => boolean): void {
     // Nothing is ever sent in a view without a majority of the seats, and nobody there needs the messages of protocols.
-    const isIdle = () => this.#context.viewTag !== undefined && lacksSeats(this.#context.engine.view)
+    const isIdle = () => this.#context.latestView !== null && lacksSeats(this.#context.latestView)
     this.#context.driver.leave(() => (isIdle() ? this.toGroup.applicationLength : this.toGroup.length) > 0, isGiving)
   }
 
@@ -210,8 +210,8 @@ export class SendManager {
       if (isSafeClass(waiting.class)) this.#listener.onHeld(!this.#context.hasParking)
       if (progress !== undefined && !this.#isUnreported(waiting.class))
         return this.#inFlightOf(incarnation).add(waiting, progress)
-      const { engine } = this.#context
-      const sent = progress ?? { lineage: engine.view.lineage, view: engine.view.id }
+      const view = this.#context.engine.view ?? this.#context.view!
+      const sent = progress ?? { lineage: view.lineage, view: view.id }
       waiting.resolve(sent)
       return sent
     }
@@ -223,8 +223,8 @@ export class SendManager {
    * they may have to withdraw some, such as a change that an older joiner cannot apply.
    */
   get #isViewUnseen(): boolean {
-    const { viewTag, stint } = this.#context
-    return viewTag !== undefined && viewTag !== stint.view?.tag
+    const { latestView, stint } = this.#context
+    return latestView !== null && latestView.tag !== stint.view?.tag
   }
 
   #isUnreported(messageClass: number): boolean {

@@ -185,7 +185,7 @@ export class Durability implements Service {
     if (journal === undefined || rank === undefined || this.#announcingIn === view) return
     this.#announcingIn = view
     journal.whenStored(index, () => {
-      if (context.viewTag !== view.tag || view !== this.#view) return
+      if (context.latestView?.tag !== view.tag || view !== this.#view) return
       this.#announcingIn = null
       context.engine.announceStored!(index)
       this.onStored(view.tag, rank, index)
@@ -196,7 +196,7 @@ export class Durability implements Service {
   /** Asks for the expected messages if their announcements are late. */
   #watch(): void {
     const index = this.#expected
-    if (this.#isWatching || index <= this.#index || this.#context.viewTag === undefined) return
+    if (this.#isWatching || index <= this.#index || this.#context.latestView === null) return
     this.#isWatching = true
     const again = (): void => {
       this.#isWatching = false
@@ -213,7 +213,7 @@ export class Durability implements Service {
     const isNew = this.#waiting.at(-1)?.index !== index
     if (isNew) this.#waiting.push({ index, ...deferred<void>() })
     const { promise } = this.#waiting.at(-1)!
-    if (this.#context.viewTag === undefined) this.abandon()
+    if (this.#context.latestView === null) this.abandon()
     else if (isNew) {
       this.#context.waits.begin()
       // The answers to a subscription can precede the delivery here.

@@ -115,7 +115,7 @@ export class LogHealer {
     const isDispensable = sound.some(report => isMajority(sound, report))
     if (this.#phase.is === 'starting') return isDispensable ? void this.#renew(journal!.persisted) : undefined
     // Only a member of a view can be excluded.
-    this.#enter({ is: isDispensable && engine.status.hasView ? 'stepping out' : 'serving' })
+    this.#enter({ is: isDispensable && engine.view !== null ? 'stepping out' : 'serving' })
     if (sound.length > 0) engine.handOverJoiners!(clock.now())
   }
 

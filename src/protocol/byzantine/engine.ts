@@ -97,7 +97,6 @@ export class ByzantineEngine implements MemberEngine {
   readonly counters = newCounters()
   readonly self: { readonly name: string; incarnation: string; endpoint: Endpoint }
   readonly status = {
-    hasView: false,
     formerLeasesEndMs: Number.POSITIVE_INFINITY,
     hasQuorum: () => this.#hasQuorum,
     leader: () => undefined,
@@ -178,8 +177,8 @@ export class ByzantineEngine implements MemberEngine {
     this.surveys = new ByzantineSurveys(this, config)
   }
 
-  get view(): AgreedView {
-    return this.#publisher.view!
+  get view(): AgreedView | null {
+    return this.#publisher.view
   }
 
   get position(): CheckpointPosition {
@@ -230,7 +229,7 @@ export class ByzantineEngine implements MemberEngine {
 
   progress(): SendProgress {
     const { filling, decided } = this.#claimant
-    const { lineage, id } = this.view
+    const { lineage, id } = this.view!
     return { lineage, view: id, takenUpTo: filling | 0, stable: decided | 0, spansViews: true }
   }
 
@@ -304,9 +303,9 @@ export class ByzantineEngine implements MemberEngine {
     this.#repair(reachable)
     if (nowMs >= this.#statusDueMs) {
       this.#sendStatus(reachable)
-      this.outbox.events.push(...this.#health.look(this.#ownState, this.status.hasView, nowMs))
+      this.outbox.events.push(...this.#health.look(this.#ownState, this.view !== null, nowMs))
     }
-    if (this.status.hasView) this.#report(reachable)
+    if (this.view !== null) this.#report(reachable)
     this.#depart(reachable)
     this.#meter.endTurn(this.#sendLimit(reachable), this.#setup.roster.size, nowMs)
   }
@@ -383,7 +382,7 @@ export class ByzantineEngine implements MemberEngine {
    */
   #identify(): boolean {
     const own = this.#ledger.membersAfter(this.#ledger.position).find(({ name }) => name === this.self.name)
-    if (this.status.hasView) return own?.incarnation === this.self.incarnation
+    if (this.view !== null) return own?.incarnation === this.self.incarnation
     this.self.incarnation = own?.incarnation ?? this.#session
     return true
   }
@@ -412,7 +411,7 @@ export class ByzantineEngine implements MemberEngine {
 
   /** Goes to the later epoch that the others report, if batches do not lead there. Returns whether it did. */
   #follow(): boolean {
-    const roster = this.#handover.destination(this.#isBusy, this.status.hasView, this.#nowMs)
+    const roster = this.#handover.destination(this.#isBusy, this.view !== null, this.#nowMs)
     if (roster === undefined) return false
     if (this.#isIn(roster)) this.#enter(roster)
     else {
@@ -437,7 +436,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #closeRemoved(): void {
-    if (!this.status.hasView) return this.#close(removal(this.#config.group))
+    if (this.view === null) return this.#close(removal(this.#config.group))
     this.outbox.events.push({ type: 'removed' })
     this.#close()
   }
@@ -578,7 +577,7 @@ export class ByzantineEngine implements MemberEngine {
   /** The members that keep this one from joining, because they have another roster. */
   get #strangers(): string[] | undefined {
     const nowMs = this.#nowMs
-    if (this.status.hasView || this.#setup.roster.epoch.number > 0) return undefined
+    if (this.view !== null || this.#setup.roster.epoch.number > 0) return undefined
     // Some members may have begun this member's epoch while the others have not yet.
     if (this.#peers.inReach(nowMs).some(({ status }) => status!.epoch)) return undefined
     const isOverdue = nowMs - this.#startedMs >= 2 * HANDOVER_MS
@@ -636,7 +635,7 @@ export class ByzantineEngine implements MemberEngine {
 
   get #isBacklogFull(): boolean {
     const bytesMax = 2 * this.#setup.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
-    return !this.status.hasView && this.#ledger.weight > bytesMax
+    return this.view === null && this.#ledger.weight > bytesMax
   }
 
   /** Whether the sender of a block that is under way fills a link. */
@@ -658,11 +657,11 @@ export class ByzantineEngine implements MemberEngine {
     if (this.#isBusy || this.#handover.isRetired) return
     const checkpoint = this.#agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
     // A member that has joined must be able to deliver what it decides.
-    if (checkpoint === null && (this.status.hasView || !this.#agreement.open(reachable, this.#nowMs))) return
+    if (checkpoint === null && (this.view !== null || !this.#agreement.open(reachable, this.#nowMs))) return
     this.#noteEpoch()
     if (this.#handover.isRetired || !this.#identify()) return this.#closeRemoved()
     this.#claimant.settle(this.#ledger.position, this.#nowMs)
-    if (this.status.hasView) this.#publisher.skip(this.self.incarnation, this.#claimant.decided | 0, checkpoint!)
+    if (this.view !== null) this.#publisher.skip(this.self.incarnation, this.#claimant.decided | 0, checkpoint!)
   }
 
   #advance(reachable: readonly ByzantinePeer[]): void {
@@ -680,7 +679,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#claimant.settle(entry.position, this.#nowMs)
       this.#transmitter.rests.advanced(entry.position.height, this.#nowMs)
       this.#claimant.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
-      if (this.status.hasView) this.#deliver(entry, 'live')
+      if (this.view !== null) this.#deliver(entry, 'live')
     }
   }
 
@@ -688,7 +687,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#noteEpoch()
     if (this.#handover.isRetired) return
     this.#identify()
-    if (this.status.hasView) this.#deliver(entry, 'live')
+    if (this.view !== null) this.#deliver(entry, 'live')
   }
 
   #mayVote(reachable: readonly ByzantinePeer[]): boolean {
@@ -743,14 +742,13 @@ export class ByzantineEngine implements MemberEngine {
 
   /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
   #join(reachable: readonly ByzantinePeer[]): void {
-    if (this.status.hasView || !this.#agreement.isOpen || this.#ledger.lacksState) return
+    if (this.view !== null || !this.#agreement.isOpen || this.#ledger.lacksState) return
     const hasCaughtUp = this.#claimant.decided > 0 && 1 + reachable.length >= this.#expect
     if (!hasCaughtUp && !this.#owesCheckpoint(reachable)) return
     const { journal, roster, listed } = this.#setup
     const ledger = this.#ledger
     const checkpoint = ledger.checkpoints.at(-1)
     const index = checkpoint?.position.index ?? 0
-    this.status.hasView = true
     if (this.#setup.isFirstStart && ledger.position.numbers[this.#rank] > this.#claimant.decided)
       this.outbox.events.push({ type: 'started-before' })
     if (roster.digest !== listed.digest) this.outbox.events.push({ type: 'relisted', names: roster.names })
@@ -924,7 +922,7 @@ export class ByzantineEngine implements MemberEngine {
       roster: this.#setup.roster,
       reachable,
       self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
-      expect: this.status.hasView ? 0 : this.#expect,
+      expect: this.view !== null ? 0 : this.#expect,
       primary,
     })
   }

@@ -16,7 +16,7 @@ import type { MemberEngine } from '../engine/member-engine.js'
 import { SurveyProtocol } from '../engine/survey-protocol.js'
 import type { CheckpointPosition } from './messages.js'
 
-interface SurveyedEngine extends Pick<MemberEngine, 'self' | 'status' | 'counters' | 'outbox' | 'sending'> {
+interface SurveyedEngine extends Pick<MemberEngine, 'self' | 'view' | 'status' | 'counters' | 'outbox' | 'sending'> {
   readonly position: CheckpointPosition
   health(nowMs: number): Health
   approve(request: ApprovalRequest, nowMs: number): ApprovalAnswer
@@ -77,7 +77,7 @@ export class ByzantineSurveys extends SurveyProtocol {
       ...this.#config.sealing?.(),
       ...(diskFault && { diskFault }),
       atMs: nowMs,
-      place: status.hasView ? { lineage, view: 1, size: names.length, rank, next, leader: null } : null,
+      place: this.#engine.view ? { lineage, view: 1, size: names.length, rank, next, leader: null } : null,
       waiting: blocker && { reason: blocker.reason, members: blocker.members },
       sending: this.#engine.sending(nowMs),
       standing: { hasQuorum: status.hasQuorum(nowMs), isWitness: false, history },

@@ -392,8 +392,8 @@ export class Engine {
     return this.#views.isLogged ?? this.#config.rules.logged
   }
 
-  get view(): AgreedView {
-    return this.#current!.view
+  get view(): AgreedView | null {
+    return this.#views.current?.view ?? null
   }
 
   /** The position of the stream to the group (`to` null) or to a member; undefined if there is none. */

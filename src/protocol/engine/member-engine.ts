@@ -45,9 +45,6 @@ export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick
   /** Only in a Byzantine group. */
   health?(nowMs: number): Health
   lagsMs?: Engine['lagsMs']
-  readonly status: Pick<
-    MemberStatus,
-    'hasView' | 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'
-  > &
+  readonly status: Pick<MemberStatus, 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'> &
     Partial<Pick<MemberStatus, 'awaitedDisks'>>
 }

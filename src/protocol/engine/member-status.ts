@@ -46,10 +46,6 @@ export class MemberStatus {
     this.#views = views
   }
 
-  get hasView(): boolean {
-    return this.#views.current !== null
-  }
-
   /** Why this member has no view, or cannot send or leave now; null if nothing blocks it. */
   blocker(nowMs: number): Blocker | null {
     const { current } = this.#views

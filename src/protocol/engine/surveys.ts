@@ -14,7 +14,7 @@ const LAGGARDS_MAX = 16
 /** The parts of the engine that surveys use. */
 interface SurveyedEngine {
   readonly self: Peer
-  readonly view: AgreedView
+  readonly view: AgreedView | null
   readonly status: MemberStatus
   readonly counters: Counters
   readonly outbox: Outbox
@@ -48,12 +48,11 @@ export class Surveys extends SurveyProtocol {
   }
 
   report(nowMs: number): MemberReport {
-    const { self, counters, diskFault, memoryUse } = this.#engine
+    const { self, counters, diskFault, memoryUse, view } = this.#engine
     const { name, incarnation, endpoint } = self
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
-    const { voter = false, meta } = (place && this.#engine.view.members[place.rank]) ?? {}
+    const { voter = false, meta } = (place && view?.members[place.rank]) ?? {}
     const changes = place === null ? [] : this.#changes.report(nowMs)
-    const expected = place === null ? undefined : this.#engine.view.servers
     const laggards = this.#engine.lagsMs(nowMs)?.flatMap((ms, rank) => (ms > 0 ? { rank, ms } : []))
     return {
       name,
@@ -71,7 +70,7 @@ export class Surveys extends SurveyProtocol {
       sending: this.#engine.sending(nowMs),
       standing: this.#engine.standing,
       ...this.#engine.seats,
-      ...(expected !== undefined && { servers: { expected, present: headcount(this.#engine.view) } }),
+      ...(view?.servers !== undefined && { servers: { expected: view.servers, present: headcount(view) } }),
       ...(laggards && { laggards: laggards.sort((a, b) => b.ms - a.ms).slice(0, LAGGARDS_MAX) }),
       ...(changes.length > 0 && { changes }),
       counters: reportedCounters(counters),
@@ -84,15 +83,14 @@ export class Surveys extends SurveyProtocol {
   }
 
   protected override get otherVoters(): readonly Peer[] {
-    const { status, self } = this.#engine
-    const members = status.hasView ? this.#engine.view.members : []
-    return members.filter(({ voter, incarnation }) => voter && incarnation !== self.incarnation)
+    const { view, self } = this.#engine
+    return view?.members.filter(({ voter, incarnation }) => voter && incarnation !== self.incarnation) ?? []
   }
 
   #place(nowMs: number): MemberReport['place'] {
-    const { status, self } = this.#engine
-    if (!status.hasView) return null
-    const { lineage, id, members } = this.#engine.view
+    const { status, self, view } = this.#engine
+    if (view === null) return null
+    const { lineage, id, members } = view
     const rankOf = (incarnation: string | undefined) => members.findIndex(member => member.incarnation === incarnation)
     const rank = rankOf(self.incarnation)
     const leader = rankOf(status.leader(nowMs)?.incarnation)
@@ -102,7 +100,7 @@ export class Surveys extends SurveyProtocol {
 
   #waiting(nowMs: number): MemberReport['waiting'] {
     const { status, slowReaders } = this.#engine
-    if (!status.hasView) return withoutRemedy(status.blocker(nowMs))
+    if (this.#engine.view === null) return withoutRemedy(status.blocker(nowMs))
     const disks = status.awaitedDisks(nowMs)
     if (disks.length > 0) return { reason: 'log', members: disks }
     const { reported } = this.#blocks

@@ -219,7 +219,7 @@ export class ReadAhead {
   /** Counts an unread delivery as read, if that is allowed. */
   #count(delivery: Delivery): void {
     const engine = this.#context.engine
-    if (!engine.status.hasView) return
+    if (engine.view === null) return
     // No window waits for messages of a view that has ended, unless they are parked.
     const isOver = delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view
     if (isOver && !this.#ledger.isParked(delivery)) return

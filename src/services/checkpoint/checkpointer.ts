@@ -258,8 +258,8 @@ export class Checkpointer {
 
   /** Whether no server of the group has an application that could replay messages. */
   get #isServing(): boolean {
-    const { viewTag, engine } = this.#context
-    return this.#options.witness && viewTag !== undefined && isServed(engine.view)
+    const { latestView } = this.#context
+    return this.#options.witness && latestView !== null && isServed(latestView)
   }
 
   get #deliveredIndex(): number {

@@ -57,7 +57,7 @@ export class PauseAnnouncer {
   }
 
   get #isUnderstood(): boolean {
-    return this.#context.viewTag !== undefined && hasFeature(this.#context.engine.view, LARGE_STATES)
+    return this.#context.latestView !== null && hasFeature(this.#context.latestView, LARGE_STATES)
   }
 
   #send(): void {

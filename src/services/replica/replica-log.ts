@@ -205,7 +205,7 @@ export class ReplicaLog {
   ): Promise<ReadonlyMap<string, LastEvent>> {
     const journal = this.#journal
     const upTo = Math.min(journal.persisted.index, this.#context.deliveredIndex)
-    const isFinal = !journal.isIncomplete && this.#context.viewTag !== undefined
+    const isFinal = !journal.isIncomplete && this.#context.latestView !== null
     const events = isFinal ? this.#lastEvents : new Map(this.#lastEvents)
     await journal.whenWritten(journal.last)
     await this.#scan(firstRecordAfter(checkpoint), upTo, event => {

@@ -207,7 +207,7 @@ export class WriteQueue {
     const { locator, hasEnoughVoters, context, position } = this.#states
     if (this.#copy.traits.trailsOtherWrites && this.#states.hasUnsentWrites) return false
     // The engine may be in a view that this member's copy knows nothing of.
-    const isInView = context.viewTag === position.view.tag
+    const isInView = context.latestView?.tag === position.view.tag
     return this.#copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.#copy.name) === true
   }
 

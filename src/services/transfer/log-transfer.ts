@@ -103,16 +103,15 @@ export class LogTransfer implements Transfer {
   }
 
   get #isSoleProvider(): boolean {
-    const { viewTag, engine } = this.#context
-    return viewTag !== undefined && engine.view.members.filter(({ state }) => state === 'held').length === 1
+    return this.#context.latestView?.members.filter(({ state }) => state === 'held').length === 1
   }
 
   /** A joiner slows the senders down to catch up. Where a majority confirms, it must not stop them (M4). */
   readonly #limitThrottle = (): void => {
-    const { viewTag, engine, driver } = this.#context
-    if (viewTag === undefined || engine.view.confirm === undefined || !this.#journal.isIncomplete) return
+    const { latestView, driver } = this.#context
+    if (latestView?.confirm === undefined || !this.#journal.isIncomplete) return
     this.#journal.unthrottle()
-    driver.schedule(engine.view.failureTimeoutMs / 3, this.#limitThrottle)
+    driver.schedule(latestView.failureTimeoutMs / 3, this.#limitThrottle)
   }
 
   /** Index of the last message that the application's state can contain now. */

@@ -262,8 +262,8 @@ export const mapMutants = [
   {
     name: 'maps: sends waiting changes before it has seen the new view',
     file: 'src/runtime/send-manager.ts',
-    find: 'viewTag !== undefined && viewTag !== stint.view?.tag',
-    replace: 'viewTag === null',
+    find: 'latestView.tag !== stint.view?.tag',
+    replace: 'false',
     tests: ['test/compat/map-entries.test.ts'],
   },
 ]
