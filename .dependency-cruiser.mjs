@@ -1,7 +1,7 @@
 // The import rules of the architecture. `npm run lint` checks them. Imports of types count like all others.
 import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
 
-const BASICS = ['types', 'health', 'errors', 'inspect', 'slab', 'delivery', 'wire']
+const BASICS = ['recent', 'types', 'health', 'errors', 'inspect', 'slab', 'delivery', 'wire']
 const BELOW_RUNTIME = [...BASICS, 'async', 'async-scope', 'unknown-options', 'ports', 'log', 'contract', 'view']
 
 /**
@@ -17,6 +17,7 @@ const LAYERS = {
   inspect: {},
   columns: {},
   version: { node: true },
+  recent: {},
   'package-files': { node: true },
   copies: { node: true },
   async: { layers: ['errors'], node: true },
@@ -38,13 +39,13 @@ const LAYERS = {
   congestion: { layers: ['wire', 'multicast'] },
   ordering: { layers: ['wire'] },
   paxos: { layers: ['errors'] },
-  commit: {},
+  commit: { layers: ['recent'] },
   seal: {
     layers: ['types', 'errors', 'slab', 'ports', 'network-decorator', 'mismatches', 'wire'],
     node: ['crypto'],
     packages: ['lru-cache'],
   },
-  membership: { layers: ['types', 'errors', 'wire', 'paxos'], packages: ['lru-cache'] },
+  membership: { layers: ['recent', 'types', 'errors', 'wire', 'paxos'], packages: ['lru-cache'] },
   log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
   contract: { layers: [...BASICS, 'membership'] },
   view: { layers: [...BASICS, 'contract', 'multicast', 'congestion', 'ordering', 'membership'] },
@@ -185,6 +186,7 @@ const LAYERS = {
   },
   cli: {
     layers: [
+      'recent',
       'package-files',
       'columns',
       'version',

@@ -1,3 +1,4 @@
+import { Recent } from '../../base/recent.js'
 import { keyOf } from '../../wire/endpoints.js'
 import type { ByzantineStatus, SignedStatus } from './messages.js'
 import { SILENCE_MS, statusText } from './peers.js'
@@ -17,13 +18,12 @@ interface Application {
  */
 export class Applicants {
   /** By endpoint, oldest first. */
-  readonly #latest = new Map<string, Application>()
+  readonly #latest = new Recent<string, Application>(APPLICANTS_MAX)
 
   hear(signed: SignedStatus, status: ByzantineStatus, nowMs: number): void {
     const key = keyOf(status)
-    this.#latest.delete(key)
-    if (!status.hasLeft) this.#latest.set(key, { signed, roster: status.roster, atMs: nowMs })
-    if (this.#latest.size > APPLICANTS_MAX) this.#latest.delete(this.#latest.keys().next().value!)
+    if (status.hasLeft) this.#latest.delete(key)
+    else this.#latest.set(key, { signed, roster: status.roster, atMs: nowMs })
   }
 
   /** Whether a process runs with that roster, and with the key that it has for that name. */

@@ -1,3 +1,4 @@
+import { Recent } from '../../base/recent.js'
 import type { ListedMember, Succession } from './messages.js'
 import type { Roster } from './roster.js'
 import { approvalText, approvedBy, listDigest } from './succession.js'
@@ -23,7 +24,7 @@ export class Approvals {
 
   constructor(roster: Roster) {
     this.#roster = roster
-    this.#approvals = roster.names.map(() => new Map())
+    this.#approvals = roster.names.map(() => new Recent(LISTS_PER_SIGNER_MAX))
   }
 
   /** Returns false if an approval is forged. */
@@ -37,9 +38,7 @@ export class Approvals {
       const known = lists.get(list)?.signature
       const isKnown = known !== undefined && Buffer.compare(known, signature) === 0
       if (!isKnown && !signatures.verify(names[signer], approvalText(scope, lineage, list), signature)) return false
-      lists.delete(list)
       lists.set(list, { members, signature, atMs: nowMs })
-      if (lists.size > LISTS_PER_SIGNER_MAX) lists.delete(lists.keys().next().value!)
     }
     const signers = this.signersOf(list, nowMs).slice(0, quorum)
     if (signers.length < quorum) return true

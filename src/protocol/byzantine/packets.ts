@@ -1,6 +1,7 @@
 // Frames travel in CONTROL packets, blocks and checkpoints in DATA packets. Both have the usual header, with a group
 // tag of their own, so that a crash-tolerant group of the same name ignores them.
 
+import { Recent } from '../../base/recent.js'
 import type { Endpoint } from '../../base/types.js'
 import { hash32 } from '../../wire/checksum.js'
 import {
@@ -190,7 +191,7 @@ export class PacketWriter {
 
 /** Assembles the frames of one sender. Fragments of a resent frame complete those that arrived before. */
 export class FrameReader {
-  readonly #partials = new Map<number, (Uint8Array | null)[]>()
+  readonly #partials = new Recent<number, (Uint8Array | null)[]>(PARTIALS_MAX)
 
   /** Returns undefined while fragments are missing, and null for a malformed frame. */
   read(bytes: Uint8Array, at: number): ByzantineFrame | null | undefined {
@@ -207,7 +208,6 @@ export class FrameReader {
     parts[index] = new Uint8Array(body)
     if (parts.every(part => part !== null)) return FRAME.decode(Buffer.concat(parts))
     this.#partials.set(id, parts)
-    if (this.#partials.size > PARTIALS_MAX) this.#partials.delete(this.#partials.keys().next().value!)
     return undefined
   }
 }

@@ -1,3 +1,4 @@
+import { Recent } from '../../base/recent.js'
 import { distance } from '../../wire/seqno.js'
 
 /** A receiver's port has a queue of its own if this many reports in a row are this late. A stall delays only one. */
@@ -25,7 +26,7 @@ interface Receiver {
 /** Finds the receivers of a stream that fare much worse than the quorum. */
 export class StragglerWatch {
   /** The latest requests, by packet number. */
-  readonly #requests = new Map<number, Request>()
+  readonly #requests = new Recent<number, Request>(REQUESTS_KEPT)
   /** The requests that the quorum has not seen, oldest first. */
   readonly #open: Request[] = []
   /** By rank. */
@@ -38,7 +39,6 @@ export class StragglerWatch {
     const request = { number, sentAtMs: nowMs, seenAtMs: Number.POSITIVE_INFINITY }
     this.#requests.set(number, request)
     this.#open.push(request)
-    if (this.#requests.size > REQUESTS_KEPT) this.#requests.delete(this.#requests.keys().next().value!)
   }
 
   get awaitsQuorum(): boolean {

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../base/recent.js'
 import { type Decision, departureOf, type Outcome, outcomeOf, type Protocol } from './decision.js'
 import { isBusy, type Site, siteOf, type TransactionEntry } from './entry.js'
 import { OUTCOMES_KEPT, RecentOutcomes, type SavedOutcomes } from './recent-outcomes.js'
@@ -217,7 +218,7 @@ export class TransactionTable {
 
   #lose(id: string): void {
     this.entries.delete(id)
-    if (this.lost.add(id).size > OUTCOMES_KEPT) this.lost.delete(this.lost.values().next().value!)
+    evictOldest(this.lost.add(id), OUTCOMES_KEPT)
   }
 
   #decide(entry: TransactionEntry, decision: Decision): void {

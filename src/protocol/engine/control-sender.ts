@@ -1,3 +1,4 @@
+import { Recent } from '../../base/recent.js'
 import type { Endpoint } from '../../base/types.js'
 import { fromHex } from '../../wire/bytes.js'
 import { type ControlBody, ControlReader, encodeControl } from '../../wire/control-codec.js'
@@ -33,7 +34,7 @@ export class ControlSender {
   #packetBytes!: number
   readonly #outbox: Outbox
   /** By source: how many bytes of limited answers it may still receive. */
-  readonly #allowances = new Map<string, number>()
+  readonly #allowances = new Recent<string, number>(BEACON_SOURCES_MAX)
   /** The arguments of `limitAnswers` while it runs. */
   #limited: { readonly kind: LimitedAnswer; readonly bytes: number } | undefined
   /** An idle member repeats one probe and one answer, so it keeps their packets. */
@@ -80,7 +81,6 @@ export class ControlSender {
     const allowance = (this.#allowances.get(keyOf(to)) ?? 0) + BEACON_RETURN_MAX * bytes
     const rest = packets.reduce((bytes, { length }) => bytes - length, allowance)
     this.#allowances.set(keyOf(to), rest >= 0 ? rest : allowance)
-    if (this.#allowances.size > BEACON_SOURCES_MAX) this.#allowances.delete(this.#allowances.keys().next().value!)
     return rest >= 0
   }
 

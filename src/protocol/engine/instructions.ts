@@ -1,3 +1,4 @@
+import { evictOldest } from '../../base/recent.js'
 import type { Endpoint, Standing } from '../../base/types.js'
 import { fromHex, randomId, toHex } from '../../wire/bytes.js'
 import { keyOf } from '../../wire/endpoints.js'
@@ -72,7 +73,7 @@ export class Instructions {
     const tickets = this.#tickets
     for (const [each, { untilMs }] of tickets) if (nowMs >= untilMs) tickets.delete(each)
     const ticket = tickets.get(key) ?? { id: randomId(this.#random), untilMs: nowMs + TICKET_MS }
-    if (tickets.set(key, ticket).size > TICKETS_MAX) tickets.delete(tickets.keys().next().value!)
+    evictOldest(tickets.set(key, ticket), TICKETS_MAX)
     return ticket
   }
 

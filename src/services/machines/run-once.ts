@@ -1,3 +1,4 @@
+import { evictOldest } from '../../base/recent.js'
 import type { ReplicaOptions } from '../replica/options.js'
 
 export const RUN_ONCE_STATE = 'tutti/run-once'
@@ -18,8 +19,7 @@ export const RUN_ONCE_MACHINE: ReplicaOptions<RunWinners, RunClaim> = { initial:
 
 function apply(winners: RunWinners, { key, id }: RunClaim): undefined {
   if (winners.has(key)) return
-  winners.set(key, id)
-  if (winners.size > KEYS_MAX) winners.delete(winners.keys().next().value!)
+  evictOldest(winners.set(key, id), KEYS_MAX)
 }
 
 /** A job that ran in either of two lineages must not run again after their merge. */

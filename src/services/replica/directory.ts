@@ -1,3 +1,4 @@
+import { evictOldest } from '../../base/recent.js'
 import type { Member, View } from '../../base/types.js'
 import { hasFeature } from '../../wire/features.js'
 import { traitsOf } from './built-in.js'
@@ -248,8 +249,7 @@ export class Directory {
   /** Remembers a state that is gone, so that the member that opens it next can report the loss. */
   #addTombstone(name: string, version: Version): void {
     if (this.#isLogged || version.count === 0) return
-    this.#tombstones.set(name, version)
-    if (this.#tombstones.size > TOMBSTONES_MAX) this.#tombstones.delete(this.#tombstones.keys().next().value!)
+    evictOldest(this.#tombstones.set(name, version), TOMBSTONES_MAX)
   }
 
   /** If no member holds the state, it continues from the best copy in the view, unless a better one may be alive. */

@@ -1,3 +1,4 @@
+import { Recent } from '../../base/recent.js'
 import { messagesHead } from '../../log/messages-record.js'
 import { RECORD_TYPES } from '../../log/record.js'
 import type { CommitStep } from '../../protocol/commit/two-phase.js'
@@ -26,7 +27,6 @@ import { CAUSAL, ORDER_RUNS } from '../../wire/order.js'
 import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { beatPositionsOf } from '../../wire/short-beat.js'
 import type { PacketType } from './marks.js'
-import { Recent } from './recent.js'
 
 /** A packet in the stream of a member, which counts from 1 in each view. */
 export interface StreamPosition {

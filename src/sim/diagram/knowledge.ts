@@ -1,7 +1,7 @@
+import { Recent } from '../../base/recent.js'
 import type { View } from '../../base/types.js'
 import { type Dissected, type ProtocolStep, viewKey } from './dissector.js'
 import type { KnownFact } from './marks.js'
-import { Recent } from './recent.js'
 
 /** What a member has of one view. Its packets can arrive before the member installs it. */
 class ViewHoldings {

@@ -1,8 +1,8 @@
+import { Recent } from '../../base/recent.js'
 import { hash32 } from '../../wire/checksum.js'
 import type { Wiretap } from '../sim-network.js'
 import type { Dissected, Dissector } from './dissector.js'
 import type { PacketMark, PacketType } from './marks.js'
-import { Recent } from './recent.js'
 
 /** The scene, as far as the tap needs it. */
 export interface TapHost {

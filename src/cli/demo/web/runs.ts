@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
+import { Recent } from '../../../base/recent.js'
 import { CHAPTERS, perform } from '../../../sim/diagram/chapters/index.js'
 import type { AudienceAct, DiagramPanel, Mark } from '../../../sim/diagram/marks.js'
 import { NAMES } from '../../../sim/diagram/names.js'
 import * as playground from '../../../sim/diagram/playground.js'
-import { Recent } from '../../../sim/diagram/recent.js'
 
 /** Opening one more playground ends the one that has been idle the longest. */
 export const RUNS_MAX = 32

@@ -1,3 +1,4 @@
+import { evictOldest, Recent } from '../../../base/recent.js'
 import type { Endpoint } from '../../../base/types.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
 import { isEnrolled } from '../../../wire/topology.js'
@@ -49,7 +50,7 @@ interface DecisionAnswer extends KnownDecision {
 export class DecisionLog {
   readonly #entries = new Map<number, LoggedDecision>()
   /** By lineage: the last view that this member was in, and its incarnation there. */
-  readonly #entered = new Map<string, { readonly id: number; readonly incarnation: string }>()
+  readonly #entered = new Recent<string, { readonly id: number; readonly incarnation: string }>(DECISIONS_MAX)
   /** `join` resolves only once a member is enrolled. Before that, its application has received nothing. */
   wasEnrolled = false
   /** The last view that this process was in. */
@@ -62,8 +63,7 @@ export class DecisionLog {
   /** Records the decision that ends the view `closed`, in which this member had `rank`. */
   add(closed: AgreedView, rank: number, decision: ViewDecision): void {
     const answeredAtMs = new Float64Array(closed.members.length).fill(Number.NEGATIVE_INFINITY)
-    this.#entries.set(closed.tag, { closed, rank, decision, answeredAtMs, index: null })
-    if (this.#entries.size > DECISIONS_MAX) this.#entries.delete(this.#entries.keys().next().value!)
+    evictOldest(this.#entries.set(closed.tag, { closed, rank, decision, answeredAtMs, index: null }), DECISIONS_MAX)
   }
 
   /** Records the decision that admitted this member, which it received from `rank` of the closed view. */
@@ -77,9 +77,7 @@ export class DecisionLog {
     const { lineage, id } = view
     this.wasEnrolled ||= isEnrolled(view, rank)
     this.lastView = view
-    this.#entered.delete(lineage)
     this.#entered.set(lineage, { id, incarnation: view.members[rank].incarnation })
-    if (this.#entered.size > DECISIONS_MAX) this.#entered.delete(this.#entered.keys().next().value!)
   }
 
   /**

@@ -1,4 +1,5 @@
 import { LRUCache } from 'lru-cache'
+import { evictOldest, Recent } from '../../../base/recent.js'
 import type { Endpoint } from '../../../base/types.js'
 import { fromHex, toHex } from '../../../wire/bytes.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
@@ -187,8 +188,7 @@ export class Admission {
   /** Whether a third party has replayed a joiner's request, in order to receive and alter the joiner's packets. */
   #isReplayed({ incarnation, endpoint }: Peer, from: Endpoint): boolean {
     if (!isSame(endpoint, from)) return !this.#options.hasPeers || this.#direct.has(incarnation)
-    if (this.#direct.size >= MEMBERS_MAX) this.#direct.delete(this.#direct.keys().next().value!)
-    this.#direct.add(incarnation)
+    evictOldest(this.#direct.add(incarnation), MEMBERS_MAX)
     return false
   }
 
@@ -302,7 +302,7 @@ interface Namesake {
  */
 class Namesakes {
   readonly #random: () => number
-  readonly #open = new Map<number, Namesake>()
+  readonly #open = new Recent<number, Namesake>(PROBES_MAX)
   readonly #shares = new Shares(this.#open, ENDPOINT_PROBES_MAX)
 
   constructor(random: () => number) {
@@ -313,7 +313,6 @@ class Namesakes {
   probe(rank: number, name: string, incarnation: string, from: Endpoint): number {
     const nonce = NONCE_MIN + (this.#random() % (2 ** 32 - NONCE_MIN))
     this.#shares.claim(from, nonce)
-    if (this.#open.size === PROBES_MAX) this.#open.delete(this.#open.keys().next().value!)
     this.#open.set(nonce, { rank, name, incarnation, from })
     return nonce
   }

@@ -1,3 +1,4 @@
+import { evictOldest } from '../../../base/recent.js'
 import type { Endpoint, Member } from '../../../base/types.js'
 import { fromHex, toHex } from '../../../wire/bytes.js'
 import { hash32 } from '../../../wire/checksum.js'
@@ -151,8 +152,7 @@ export class Beacons {
 
   #addUnknownPeer({ address, port }: Endpoint): void {
     const endpoint = { address, port }
-    this.#unknownPeers.set(keyOf(endpoint), endpoint)
-    if (this.#unknownPeers.size > MEMBERS_MAX) this.#unknownPeers.delete(this.#unknownPeers.keys().next().value!)
+    evictOldest(this.#unknownPeers.set(keyOf(endpoint), endpoint), MEMBERS_MAX)
   }
 
   /** Limits the reports about a lineage that cannot merge with this one. */

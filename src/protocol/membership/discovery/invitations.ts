@@ -1,3 +1,4 @@
+import { Recent } from '../../../base/recent.js'
 import type { Endpoint } from '../../../base/types.js'
 import { MEMBERS_MAX } from '../../../wire/limits.js'
 import { Shares } from '../../../wire/shares.js'
@@ -21,13 +22,12 @@ interface Invited extends Joiner {
  * have done so enter the next view (C6).
  */
 export class Invitations {
-  readonly #open = new Map<number, Invited>()
+  readonly #open = new Recent<number, Invited>(MEMBERS_MAX)
   readonly #shares = new Shares(this.#open, ENDPOINT_INVITATIONS_MAX)
   readonly #accepted = new Map<string, Invited>()
 
   invite(nonce: number, joiner: Joiner, nowMs: number): void {
     this.#shares.claim(joiner.peer.endpoint, nonce)
-    if (this.#open.size >= MEMBERS_MAX) this.#open.delete(this.#open.keys().next().value!)
     this.#open.set(nonce, { ...joiner, sinceMs: nowMs })
   }
 
