@@ -63,7 +63,7 @@ export class CrashTolerantMode implements Mode {
     this.persisted = this.#healer?.onExcluded() ?? this.persisted
     const config: EngineConfig = {
       ...common,
-      memory: this.persisted,
+      persisted: this.persisted,
       memoryUse: () => this.#replicas.quota.use,
       mayVote: incarnation => this.#replicas.directory.mayVote(incarnation),
       patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),

@@ -661,7 +661,7 @@ export class Group extends Messenger<GroupEvents> {
 
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */
   #rejoin(lineage: string, reason: ExclusionReason): void {
-    const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.memory) }
+    const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.persisted) }
     const engine = this.#mode.newEngine(config, this.#ports.clock.now(), this.#context.engine)
     const { incarnation } = engine.self
     this.#driver.restart(engine)

@@ -209,7 +209,7 @@ export const packetBytesOf = ({ packetBytes, keyring }: CheckedOptions, network:
 export function engineConfigOf(
   options: CheckedOptions,
   { network, random, clock, log }: Ports,
-  memory?: LoggedKnowledge,
+  persisted?: LoggedKnowledge,
 ): EngineConfig {
   const { group, name, payloadChecksum, messageBytesMax, windowBytesMax, bytesPerSecondMax } = options
   const { endpoint, receiveBufferBytes } = network
@@ -243,7 +243,7 @@ export function engineConfigOf(
     expect: options.expect,
     hasState: options.state !== undefined || log !== undefined,
     hasLog: log !== undefined,
-    memory,
+    persisted,
     // Multicast does not pass an address translator.
     hasPeers: options.peers !== undefined,
     timeOfDayMs: () => clock.timeOfDay(),

@@ -84,7 +84,7 @@ const LAG_HEIGHTS_MAX = 64
 /** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
 const BACKLOG_BYTES_MAX = 67_108_864
 /** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
-const HANDOVER_MS = 1_500
+const SUCCESSION_MS = 1_500
 const FORKED =
   'this member and others come from separate restores of one backup: choose one history, back it up, and restore that at all members'
 
@@ -580,7 +580,7 @@ export class ByzantineEngine implements MemberEngine {
     if (this.view !== null || this.#setup.roster.epoch.number > 0) return undefined
     // Some members may have begun this member's epoch while the others have not yet.
     if (this.#peers.inReach(nowMs).some(({ status }) => status!.epoch)) return undefined
-    const isOverdue = nowMs - this.#startedMs >= 2 * HANDOVER_MS
+    const isOverdue = nowMs - this.#startedMs >= 2 * SUCCESSION_MS
     return this.#peers.dissenters('roster', nowMs) ?? (isOverdue ? this.#peers.dissenters('epoch', nowMs) : undefined)
   }
 
@@ -778,7 +778,7 @@ export class ByzantineEngine implements MemberEngine {
     if (reachable.every(({ status }) => status!.level >= OPENING_LEVEL)) return false
     const passed = reachable.filter(peer => peer.height > epoch.base)
     const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
-    return this.#nowMs - this.#startedMs >= HANDOVER_MS && passed.length >= faultsMax && !isBehind
+    return this.#nowMs - this.#startedMs >= SUCCESSION_MS && passed.length >= faultsMax && !isBehind
   }
 
   #deliver(entry: ParsedEntry, source: 'live' | 'backlog' | 'log'): void {

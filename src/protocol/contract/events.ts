@@ -1,5 +1,6 @@
 import type { TuttiError } from '../../base/errors.js'
 import type { Endpoint, ExclusionReason, FaultyEvent, Health, Member, MemberReport } from '../../base/types.js'
+import type { LineageWarning } from '../membership/effects.js'
 
 export const BLOCK_REASONS = ['view-change', 'no-quorum', 'window', 'log', 'commit'] as const
 /** `commit`: a transaction waits for an absent member. */
@@ -40,14 +41,7 @@ export type EngineEvent =
   | { readonly type: 'stored'; readonly tag: number; readonly rank: number; readonly index: number }
   /** An operator has told this member to leave. */
   | { readonly type: 'removed' }
-  /** A group of the same name has another history. `at` is one of its members. */
-  | { readonly type: 'conflict'; readonly at: Endpoint }
-  /** This lineage runs twice, because two servers share a seat. */
-  | { readonly type: 'rival'; readonly problem: string }
-  /** A group of the same name cannot merge with this one, because it has members of an older release. */
-  | { readonly type: 'outdated'; readonly at: Endpoint }
-  /** This member continues the group, although these dead voters may have gone on without it. */
-  | { readonly type: 'presumed'; readonly dead: readonly string[] }
+  | LineageWarning
   /** The leader has changed. `leader` is undefined if there is none, as far as this member knows. */
   | { readonly type: 'leader'; readonly leader: Member | undefined }
   /** This member has lost the quorum, or has it again. */

@@ -59,7 +59,7 @@ const CAUGHT_UP_MS = 250
 
 export { SAFE_CLASS } from '../../wire/order.js'
 export type { DiskHealth } from '../membership/failure/disk-reports.js'
-export type { LoggedKnowledge } from '../membership/restart/group-restart.js'
+export type { LoggedKnowledge } from '../membership/restart/restart-rules.js'
 export { PENDING, REFUSED, TAKEN } from '../view/send-stream.js'
 export type { Blocker } from './member-status.js'
 
@@ -104,8 +104,7 @@ export class Engine {
    * @param before  the state of the last incarnation, if the group has excluded it
    */
   constructor(config: EngineConfig, incarnation: string, nowMs: number, before?: CarriedOver) {
-    const { random, endpoint, name, receiveBufferBytes, checkBodies, messageBytesMax, packetBytes, rules } = config
-    const { memory } = config
+    const { random, endpoint, name, receiveBufferBytes, packetBytes, persisted } = config
     this.#config = config
     this.#nowMs = nowMs
     this.#packetBytesMax = packetBytes
@@ -144,16 +143,15 @@ export class Engine {
     const newPacketBytes = () => (this.#isResized ? self.packetBytes : undefined)
     this.#membership = new Membership(
       {
+        ...config,
         self,
-        checkBodies,
-        messageBytesMax,
-        rules,
         profile: {
           ...(config.profile ?? { features: FEATURES }),
-          seat: config.hasLog ? (memory?.seat ?? incarnation) : undefined,
+          seat: config.hasLog ? (persisted?.seat ?? incarnation) : undefined,
           get promised() {
+            if (persisted === undefined) return undefined
             return (
-              (memory && highestBallot({ promised: memory.promised, vote: memory.vote, view: memory.last?.view })) ||
+              highestBallot({ promised: persisted.promised, vote: persisted.vote, view: persisted.last?.view }) ||
               undefined
             )
           },
@@ -175,12 +173,10 @@ export class Engine {
         writeIndex: config.writeIndex ?? (() => 0),
         lineage: before?.lineage ?? null,
         ...this.#history,
-        memory,
         disk: config.disk ?? SOUND_DISK,
         sightings: new Sightings(),
         hasPeers: config.hasPeers ?? false,
         counters,
-        random,
       },
       {
         send: (to, viewTag, rank, body) => sender.send(to, viewTag, viewTag === 0 ? NO_RANK : rank, body),
@@ -190,10 +186,7 @@ export class Engine {
           counters.merges++
           outbox.deliveries.push({ type: 'merged', lineage, won })
         },
-        conflict: at => outbox.events.push({ type: 'conflict', at }),
-        rival: problem => outbox.events.push({ type: 'rival', problem }),
-        outdated: at => outbox.events.push({ type: 'outdated', at }),
-        presumed: dead => outbox.events.push({ type: 'presumed', dead }),
+        warn: warning => outbox.events.push(warning),
         abandon: () => this.#abandon(),
         persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
         excluded: cut => this.#onExcluded(cut),

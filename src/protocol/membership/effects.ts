@@ -12,7 +12,7 @@ import type { DiskHealth } from './failure/disk-reports.js'
 import type { FailureTimeouts, SignsOfLife } from './failure/failure-detector.js'
 import type { RestartDelay } from './leases/restart-delay.js'
 import type { Tokens } from './leases/tokens.js'
-import type { LoggedKnowledge } from './restart/group-restart.js'
+import type { LoggedKnowledge } from './restart/restart-rules.js'
 import type { Sightings } from './sightings.js'
 
 /** What a view change needs of the closing view's streams. */
@@ -51,6 +51,16 @@ export interface ClosableStreams {
   close(cut: readonly number[]): boolean
 }
 
+export type LineageWarning =
+  /** A group of the same name has another history. `at` is one of its members. */
+  | { readonly type: 'conflict'; readonly at: Endpoint }
+  /** This lineage runs twice, because two servers share a seat. */
+  | { readonly type: 'rival'; readonly problem: string }
+  /** A group of the same name cannot merge with this one, because it has members of an older release. */
+  | { readonly type: 'outdated'; readonly at: Endpoint }
+  /** This member continues the group, although these dead voters may have gone on without it. */
+  | { readonly type: 'presumed'; readonly dead: readonly string[] }
+
 /** The parts of the engine that membership uses. */
 export interface MembershipEffects {
   /**
@@ -72,17 +82,7 @@ export interface MembershipEffects {
   persistVote(promised: Ballot, vote: Vote<AgreedView | null> | null, act: () => void): void
   /** Reports a merge with another lineage. @param isOurs  this member's lineage is the one that continues */
   merged(lineage: string, isOurs: boolean): void
-  /**
-   * Reports a group of the same name whose log has diverged, so that the two cannot merge.
-   * @param at  the endpoint of one of its members
-   */
-  conflict(at: Endpoint): void
-  /** This lineage runs twice. */
-  rival(problem: string): void
-  /** Reports a group of the same name that cannot merge with this one because it runs an older release. */
-  outdated(at: Endpoint): void
-  /** Reports that this member continues the group, although these dead voters may have advanced without it. */
-  presumed(dead: readonly string[]): void
+  warn(warning: LineageWarning): void
   /** Drops the current view without a decision. The member then looks for another one. */
   abandon(): void
   /** The group has excluded this member. `cut`: the last packet of each member that counts, by rank; null: unknown. */
@@ -128,7 +128,7 @@ export interface MembershipOptions extends MembershipHistory {
   /** Whether the option `peers` replaces IP multicast. Members may then be behind NAT. */
   readonly hasPeers: boolean
   /** What this member knows from its log; undefined if it has no log. */
-  readonly memory: LoggedKnowledge | undefined
+  readonly persisted?: LoggedKnowledge | undefined
   readonly disk: DiskHealth
   readonly sightings: Sightings
   readonly counters: MembershipCounters

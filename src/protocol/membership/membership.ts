@@ -37,7 +37,7 @@ import { ViewWatch } from './view-watch.js'
 
 const ANSWERING_FOLLOWERS = 8
 /** How long a leaving member stays for joiners that can get the state from nobody else. */
-const HANDOVER_MS = 2_000
+const LATE_JOINERS_MS = 2_000
 
 /**
  * One incarnation in the group: it joins or founds a group, goes from view to view, and leaves or is excluded
@@ -148,13 +148,13 @@ export class Membership {
    * lost for good.
    */
   reform(nowMs: number): void {
-    const { memory, self, decisions, hasChanges, writeIndex } = this.#options
+    const { persisted, self, decisions, hasChanges, writeIndex } = this.#options
     const delivered = self.state === 'held' ? this.watch?.streams.index : undefined
     const hasMessages = this.watch?.streams.hasMessages || undefined
     // The new lineage inherits the weight, because the other survivors would not join a lighter one.
     const weight = (decisions.lastView && weightOf(decisions.lastView, hasChanges())) || undefined
-    const index = memory ? (delivered ?? memory.reformBase.index) : 0
-    const reforms = memory && reformedAfter(memory.reformBase.view, index, writeIndex())
+    const index = persisted ? (delivered ?? persisted.reformBase.index) : 0
+    const reforms = persisted && reformedAfter(persisted.reformBase.view, index, writeIndex())
     this.#refound({ ...firstView(this.#options), expect: 0, hasMessages, weight, ...reforms }, index, nowMs)
   }
 
@@ -257,7 +257,7 @@ export class Membership {
     if (watch.hasQuorum) return
     const { act, reason } = choose(STRANDED, watch.quorumLoss.situation(nowMs), this.#options.sightings, nowMs)
     const isPresumed = reason === 'presumed'
-    if (isPresumed) this.#effects.presumed(watch.waiting(nowMs))
+    if (isPresumed) this.#effects.warn({ type: 'presumed', dead: watch.waiting(nowMs) })
     // The others may have decided on another next view, so this one is not a decision.
     if (act === 'found') {
       this.#refound(aloneAfter(watch, isPresumed ? 0 : 1, this.#options), watch.streams.index, nowMs)
@@ -323,7 +323,7 @@ export class Membership {
     if (this.isLeaving) this.#close()
     else if (conflict !== null) this.#close('ERR_TUTTI_VERSION', conflict)
     else if (revived === null) this.#found(discovery, nowMs)
-    else this.#restart(revived, this.#options.memory!.index, nowMs)
+    else this.#restart(revived, this.#options.persisted!.index, nowMs)
   }
 
   #found(discovery: Discovery, nowMs: number): void {
@@ -406,7 +406,7 @@ export class Membership {
     const { watch } = this
     if (watch === null) return
     this.#hasLateJoiners ||= isSoleKeeper(watch.view, watch.rank) && this.#options.hasChanges()
-    watch.leave(this.#hasLateJoiners || isProviding ? this.#leavingFromMs + HANDOVER_MS : nowMs, this.#leaveByMs)
+    watch.leave(this.#hasLateJoiners || isProviding ? this.#leavingFromMs + LATE_JOINERS_MS : nowMs, this.#leaveByMs)
   }
 
   #carryOut(watch: ViewWatch, decision: ViewDecision, nowMs: number): void {
@@ -502,8 +502,10 @@ export class Membership {
     if (act === 'start over') return this.#onExcluded(null, null, nowMs)
     if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(lineage, null, nowMs)
     if (act === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
-    if (reason === 'rival' && this.#beacons.mayReport(nowMs)) this.#effects.rival(rivalry(from, 'that'))
-    if ((reason === 'conflict' || reason === 'outdated') && this.#beacons.mayReport(nowMs)) this.#effects[reason](from)
+    if (reason === 'rival' && this.#beacons.mayReport(nowMs))
+      this.#effects.warn({ type: reason, problem: rivalry(from, 'that') })
+    if ((reason === 'conflict' || reason === 'outdated') && this.#beacons.mayReport(nowMs))
+      this.#effects.warn({ type: reason, at: from })
     if (act !== 'join') return this.#beacons.onIgnored(from, watch, nowMs)
     sightings.note('winner', nowMs, { lineage, beacon })
     this.#effects.send(from, 0, 0, joinRequest(this.#options, this.#lineage))

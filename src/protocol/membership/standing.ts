@@ -20,12 +20,12 @@ export function standingOf(options: MembershipOptions, watch: ViewWatch | null, 
 }
 
 function historyOf(
-  { self, memory, decisions }: MembershipOptions,
+  { self, persisted, decisions }: MembershipOptions,
   watch: ViewWatch | null,
   lineage: string | null,
 ): Standing['history'] {
-  if (memory !== undefined) {
-    const { view, index } = memory.reformBase
+  if (persisted !== undefined) {
+    const { view, index } = persisted.reformBase
     if (view === undefined || isUnused(view, index)) return null
     return { lineage: view.lineage, era: view.era, view: view.id, index, isLogged: true }
   }
@@ -41,10 +41,10 @@ const isUnused = ({ expect, logged }: AgreedView, index: number): boolean => exp
 
 /** The seats of this member's view, or of the last view in its log. */
 export function reportedSeats(
-  { memory, profile }: MembershipOptions,
+  { persisted, profile }: MembershipOptions,
   watch: ViewWatch | null,
 ): Pick<MemberReport, 'seat' | 'seats'> {
-  const view = watch?.view ?? memory?.last?.view
+  const view = watch?.view ?? persisted?.last?.view
   if (view?.seats === undefined) return {}
   const seats = allSeats(view).map(({ id, name }): ReportedSeat => {
     const holder = watch?.view.members.find(({ seat }, rank) => seat === id && !watch.detector.suspects.has(rank))

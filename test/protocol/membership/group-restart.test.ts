@@ -20,7 +20,7 @@ function start(life: string, log: LogEntry[]) {
     {
       self,
       profile: { features: 0 },
-      memory: standingOf(...log),
+      persisted: standingOf(...log),
       tokens: { base: 0 },
       sightings: new Sightings(),
       restartDelay: new RestartDelay(0),

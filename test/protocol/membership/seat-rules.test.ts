@@ -86,12 +86,12 @@ test('a restart needs the quorum of a view without seats, even if a later vote h
 test('a log that has voted for an era enters no view with seats of an older one (S3)', () => {
   const view = seated(7, 'abc', 'abc')
   const era = ballotOf(3, 1)
-  const memory = standingOf(installed('b1', view), voted('b1', { ...view, id: 9, era }))
+  const persisted = standingOf(installed('b1', view), voted('b1', { ...view, id: 9, era }))
   const parts = { profile: { features: 0 }, hasPeers: false, random: () => 7, send() {}, persistVote() {} }
   const restart = new GroupRestart(
     {
       self: peerOf('b2'),
-      memory,
+      persisted,
       tokens: { base: 0 },
       sightings: new Sightings(),
       restartDelay: new RestartDelay(0),
@@ -120,7 +120,7 @@ test('a server that has pledged neither begins nor promises a restart until the 
       {
         self: peerOf(`${name}2`),
         profile: { features: FEATURES, seat: idOf(name) },
-        memory: standingOf(installed(`${name}1`, view)),
+        persisted: standingOf(installed(`${name}1`, view)),
         hasPeers: false,
         tokens: { base: 0 },
         sightings: new Sightings(),

@@ -16,7 +16,7 @@ export const seatMutants = [
   mutant(
     'a restarted log has a new seat (S1)',
     'protocol/engine/engine.ts',
-    'memory?.seat ?? incarnation',
+    'persisted?.seat ?? incarnation',
     'incarnation',
     SCENARIOS,
   ),

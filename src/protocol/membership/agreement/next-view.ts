@@ -255,11 +255,11 @@ export function firstView(options: MembershipOptions): AgreedView {
   const { random } = options
   const founder = alone(options)
   const lineage = randomId(random)
-  const terms = soleTerms(founder, options.profile, options.memory?.last?.view)
+  const terms = soleTerms(founder, options.profile, options.persisted?.last?.view)
   const expect = Math.max(options.expect, terms.quorumMin)
   return {
     lineage,
-    origin: options.memory?.last?.view.origin ?? lineage,
+    origin: options.persisted?.last?.view.origin ?? lineage,
     id: 1,
     tag: random() || 1,
     ...terms,

@@ -16,7 +16,7 @@ import { decideFrame, REPEAT_MS } from '../agreement/decision-log.js'
 import { missingFeature } from '../agreement/negotiation.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import type { Outage } from '../quorum/quorum-loss.js'
-import { originIn } from '../restart/group-restart.js'
+import { originIn } from '../restart/restart-rules.js'
 import type { ViewWatch } from '../view-watch.js'
 import { isProvisional } from './beacons.js'
 import { UNREACHED_MAX } from './exclusions.js'
@@ -48,7 +48,7 @@ const NEVER_FOUNDS = new Uint8Array(1)
 
 /** The request to join. @param lineage  the one that this member knows, or null */
 export function joinRequest(
-  { self, checkBodies, tokens, memory, profile, expect }: MembershipOptions,
+  { self, checkBodies, tokens, persisted, profile, expect }: MembershipOptions,
   lineage: string | null,
   unreached: readonly Peer[] = [],
 ): ControlBody {
@@ -58,7 +58,7 @@ export function joinRequest(
   // The state of another lineage, or of an earlier incarnation, does not count.
   const state = self.state === 'none' ? 'none' : 'awaited'
   const member = identityOf({ ...self, state })
-  const origin = originIn(memory)
+  const origin = originIn(persisted)
   return {
     join: {
       member,

@@ -12,8 +12,8 @@ import { choose, FOUNDING, JOINING } from '../choice.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { PROVISIONAL_FORKS } from '../quorum/precedence.js'
 import { AnnouncedLogs, announcedLogOf } from '../restart/announced-logs.js'
-import { GroupRestart, originIn } from '../restart/group-restart.js'
-import { isBlank, missing } from '../restart/restart-rules.js'
+import { GroupRestart } from '../restart/group-restart.js'
+import { isBlank, missing, originIn } from '../restart/restart-rules.js'
 import type { Sighting, Sightings } from '../sightings.js'
 import { joinRequest } from './admission.js'
 import { type JoinBlocker, joinBlockerOf, REACHED } from './join-blockers.js'
@@ -94,18 +94,18 @@ export class Discovery {
     this.#unreached = wasExcluded ? unreached : []
     this.#seen = options.sightings
     this.#deadlineMs = fromMs
-    const { self, memory, decisions, profile } = options
+    const { self, persisted, decisions, profile } = options
     const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
-    const log = (memory?.index ?? 0) > 0 ? 'messages' : this.#hasHistory ? 'views' : 'nothing'
+    const log = (persisted?.index ?? 0) > 0 ? 'messages' : this.#hasHistory ? 'views' : 'nothing'
     if (profile.role === 'witness' && self.hasLog && profile.servers !== undefined)
       this.#witnesses = new WitnessFounding(self.incarnation, profile.servers)
     const mayFound = profile.role === undefined || this.#witnesses !== undefined
     this.#searcher = { past, fromMs, mayFound, log, mayStartOver }
     // A blank log takes part in restarts too: it keeps its promises, and a later view may need it for a quorum.
-    if (memory?.last === undefined) return
+    if (persisted?.last === undefined) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
     const persistVote: MembershipEffects['persistVote'] = (...args) => effects.persistVote(...args)
-    this.#groupRestart = new GroupRestart({ ...options, memory, send, persistVote }, nowMs)
+    this.#groupRestart = new GroupRestart({ ...options, persisted, send, persistVote }, nowMs)
     // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
     if (past === 'given up' || (wasExcluded && this.hasBlankLog)) this.#seen.note('quorum', nowMs)
   }
@@ -116,13 +116,16 @@ export class Discovery {
 
   /** Whether this member's log has views, but counts as empty. */
   get hasBlankLog(): boolean {
-    const { memory } = this.#options
-    return memory?.last !== undefined && isBlank({ view: memory.last.view, index: memory.index, vote: memory.vote })
+    const { persisted } = this.#options
+    return (
+      persisted?.last !== undefined &&
+      isBlank({ view: persisted.last.view, index: persisted.index, vote: persisted.vote })
+    )
   }
 
   /** Whether this member's log is that of an established group, even one without messages. */
   get #hasHistory(): boolean {
-    return this.#options.memory?.last !== undefined && !this.hasBlankLog
+    return this.#options.persisted?.last !== undefined && !this.hasBlankLog
   }
 
   get deadlineMs(): number {
@@ -314,7 +317,7 @@ export class Discovery {
 
   /** The origin of the lineage to which this member's log belongs, or undefined. */
   get #origin(): string | undefined {
-    return originIn(this.#options.memory)
+    return originIn(this.#options.persisted)
   }
 
   /** Sends nothing while the disk hangs: a restart would wait for this log, which cannot store a vote. */

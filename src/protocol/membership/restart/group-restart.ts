@@ -2,25 +2,17 @@ import type { Endpoint } from '../../../base/types.js'
 import { fromHex } from '../../../wire/bytes.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
 import { tutti } from '../../../wire/generated/control.js'
-import { encodeProfile, type Profile } from '../../../wire/profile.js'
+import { encodeProfile } from '../../../wire/profile.js'
 import { holdsSeat } from '../../../wire/seats.js'
-import {
-  type AgreedView,
-  compareViews,
-  decodeView,
-  encodeView,
-  identityOf,
-  type Peer,
-} from '../../../wire/view-codec.js'
+import { type AgreedView, compareViews, decodeView, encodeView, identityOf } from '../../../wire/view-codec.js'
 import type { Vote } from '../../paxos/acceptor.js'
 import { type Ballot, ballotOf, roundOf } from '../../paxos/ballot.js'
 import { choose, RESTARTING } from '../choice.js'
-import type { RestartDelay } from '../leases/restart-delay.js'
-import type { Tokens } from '../leases/tokens.js'
+import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { RESTART_RANKS } from '../quorum/seating.js'
-import type { Sightings } from '../sightings.js'
 import { AnnouncedLogs, announcedLogOf, FRESH_MS } from './announced-logs.js'
 import { FounderChoice } from './founder-choice.js'
+import type { LoggedKnowledge } from './restart-rules.js'
 import {
   type AnnouncedLog,
   best,
@@ -50,44 +42,10 @@ const TURN_MS = FRESH_MS + GATHER_MS + 500
 const ROUNDS_AHEAD = 1_000
 const ROUND_MS = 10
 
-/** What a member knows from its message log. */
-export interface LoggedKnowledge {
-  readonly last: { readonly view: AgreedView } | undefined
-  /** Index of the last message. */
-  readonly index: number
-  /** The view and the message after which a group continues that is re-formed from this log. */
-  readonly reformBase: { readonly view: AgreedView | undefined; readonly index: number }
-  /** Incarnations of the member since its last view. */
-  readonly lives: ReadonlySet<string>
-  /** The highest ballot of a restart that the member has promised. */
-  readonly promised: Ballot
-  /** The log's random id; undefined until it has a view or a vote of this release. */
-  readonly seat?: string | undefined
-  /** Its vote for the newest view. */
-  readonly vote: Vote<AgreedView> | null
-}
-
-/**
- * The origin of the history to which a log is bound, by its messages or by a seat; undefined: it may join any group.
- */
-export const originIn = (memory: LoggedKnowledge | undefined): string | undefined =>
-  memory?.last !== undefined && (memory.index > 0 || memory.last.view.seats !== undefined)
-    ? memory.last.view.origin
-    : undefined
-
-export interface GroupRestartOptions {
-  readonly self: Peer
-  readonly profile: Profile
-  readonly memory: LoggedKnowledge
-  /** Multicasts reach only the peers and the view; see `MembershipOptions`. */
-  readonly hasPeers: boolean
-  readonly tokens: Pick<Tokens, 'base'>
-  readonly restartDelay: RestartDelay
-  readonly sightings: Sightings
-  readonly random: () => number
+export interface GroupRestartOptions extends MembershipOptions {
+  readonly persisted: LoggedKnowledge
   readonly send: (to: Endpoint | null, body: ControlBody) => void
-  /** Stores a promise or a vote, and calls `act` when it is on disk. */
-  readonly persistVote: (promised: Ballot, vote: Vote<AgreedView> | null, act: () => void) => void
+  readonly persistVote: MembershipEffects['persistVote']
 }
 
 /**
@@ -133,8 +91,8 @@ export class GroupRestart {
   constructor(options: GroupRestartOptions, nowMs: number) {
     this.#options = options
     this.deadlineMs = nowMs
-    this.#promised = options.memory.promised
-    this.#vote = options.memory.vote
+    this.#promised = options.persisted.promised
+    this.#vote = options.persisted.vote
     this.#roundBase = roundOf(highestBallot(this.#self)) + ROUNDS_AHEAD - nowMs / ROUND_MS
   }
 
@@ -224,10 +182,10 @@ export class GroupRestart {
   }
 
   get #self(): AnnouncedLog {
-    const { self, memory, profile } = this.#options
+    const { self, persisted, profile } = this.#options
     const { incarnation } = self
     const [promised, vote] = [this.#promised, this.#vote]
-    const log = { lives: [...memory.lives], view: memory.last!.view, index: memory.index, promised, vote }
+    const log = { lives: [...persisted.lives], view: persisted.last!.view, index: persisted.index, promised, vote }
     return { incarnation, ...log, seat: profile.seat, peer: self, profile }
   }
 

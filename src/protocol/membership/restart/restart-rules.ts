@@ -11,6 +11,31 @@ import { isQuorum } from '../../paxos/quorum.js'
 import { soleTerms, withConfirm } from '../agreement/negotiation.js'
 import { votersOf } from '../quorum/voters.js'
 
+/** What a member knows from its message log. */
+export interface LoggedKnowledge {
+  readonly last: { readonly view: AgreedView } | undefined
+  /** Index of the last message. */
+  readonly index: number
+  /** The view and the message after which a group continues that is re-formed from this log. */
+  readonly reformBase: { readonly view: AgreedView | undefined; readonly index: number }
+  /** Incarnations of the member since its last view. */
+  readonly lives: ReadonlySet<string>
+  /** The highest ballot of a restart that the member has promised. */
+  readonly promised: Ballot
+  /** The log's random id; undefined until it has a view or a vote of this release. */
+  readonly seat?: string | undefined
+  /** Its vote for the newest view. */
+  readonly vote: Vote<AgreedView> | null
+}
+
+/**
+ * The origin of the history to which a log is bound, by its messages or by a seat; undefined: it may join any group.
+ */
+export const originIn = (persisted: LoggedKnowledge | undefined): string | undefined =>
+  persisted?.last !== undefined && (persisted.index > 0 || persisted.last.view.seats !== undefined)
+    ? persisted.last.view.origin
+    : undefined
+
 /** What a server that takes part in a restart announces about its log. */
 export interface AnnouncedLog {
   readonly incarnation: string
