@@ -1,3 +1,4 @@
+import { invariant } from '../../../base/errors.js'
 import type { Endpoint } from '../../../base/types.js'
 import { fromHex } from '../../../wire/bytes.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
@@ -42,6 +43,17 @@ const TURN_MS = FRESH_MS + GATHER_MS + 500
 const ROUNDS_AHEAD = 1_000
 const ROUND_MS = 10
 
+/** This member's own attempt to found the next view. Promises and votes are by incarnation. */
+type Attempt =
+  | { readonly is: 'waiting'; readonly ballot: 0 }
+  | ({ readonly is: 'preparing' } & Round)
+  | ({ readonly is: 'accepting'; readonly next: AgreedView; readonly votes: Set<string> } & Round)
+type Round = { readonly ballot: Ballot; readonly untilMs: number; readonly promises: Map<string, AnnouncedLog> }
+
+const WAITING: Attempt = { is: 'waiting', ballot: 0 }
+const { Step } = tutti.Revive
+const STEPS = { waiting: Step.STANDING, preparing: Step.PREPARE, accepting: Step.ACCEPT }
+
 export interface GroupRestartOptions extends MembershipOptions {
   readonly persisted: LoggedKnowledge
   readonly send: (to: Endpoint | null, body: ControlBody) => void
@@ -70,13 +82,8 @@ export class GroupRestart {
   /** The highest plausible round at the time 0. */
   readonly #roundBase: number
   #gatheredAtMs = Number.POSITIVE_INFINITY
-  #ballot: Ballot = 0
+  #attempt = WAITING
   #ballotMs = BALLOT_MS_MIN
-  #ballotUntilMs = 0
-  readonly #promises = new Map<string, AnnouncedLog>()
-  readonly #votes = new Set<string>()
-  /** The view that this member proposes. */
-  #next: AgreedView | null = null
   #promised: Ballot
   /**
    * The last ballot of another member that this one has promised in this incarnation. Two members could have the same
@@ -118,7 +125,7 @@ export class GroupRestart {
   onInvite(lineage: string, nowMs: number): void {
     if (lineage === this.#self.view.lineage) return
     this.#options.sightings.note('quorum', nowMs)
-    this.#ballot = 0
+    this.#enter(WAITING)
   }
 
   /**
@@ -146,25 +153,27 @@ export class GroupRestart {
     if (!this.#heard.add(sender, nowMs)) return
     // It may complete the majority, and has yet to hear of this member.
     if (isNew && holdsSeat(this.#self.view, sender)) this.deadlineMs = Math.min(this.deadlineMs, nowMs + ANSWER_MS)
-    const { Step } = tutti.Revive
     if ((message.step ?? Step.STANDING) !== Step.STANDING) this.#founder.onActive(sender.incarnation)
     if (this.awaited(nowMs).length > 0) return
+    const attempt = this.#attempt
     if (message.step === Step.PREPARE) this.#onPrepare(ballot, sender, from)
     else if (message.step === Step.ACCEPT) this.#onAccept(ballot, sender, proposed, from)
-    else if (ballot !== this.#ballot) return
-    else if (message.step === Step.PROMISE) this.#promises.set(sender.incarnation, sender)
-    else if (message.step === Step.ACCEPTED) this.#votes.add(sender.incarnation)
+    else if (attempt.is === 'waiting' || ballot !== attempt.ballot) return
+    else if (message.step === Step.PROMISE) attempt.promises.set(sender.incarnation, sender)
+    else if (message.step === Step.ACCEPTED && attempt.is === 'accepting') attempt.votes.add(sender.incarnation)
   }
 
   /** Returns the view that this member founds now, or null. */
   due(nowMs: number): AgreedView | null {
     const isDue = nowMs >= this.deadlineMs
     if (isDue) this.deadlineMs = this.#nextAnnouncementMs(nowMs)
-    else if (this.#ballot === 0) return null
-    const before = this.#step
+    else if (this.#attempt.is === 'waiting') return null
+    const before = this.#attempt.is
     const founded = this.#advance(nowMs)
     if (founded !== null) return founded
-    if (isDue || this.#step !== before) this.#options.send(null, this.#message(this.#step, this.#ballot, this.#next))
+    const { is, ballot } = this.#attempt
+    const next = this.#attempt.is === 'accepting' ? this.#attempt.next : null
+    if (isDue || is !== before) this.#options.send(null, this.#message(STEPS[is], ballot, next))
     return null
   }
 
@@ -172,13 +181,8 @@ export class GroupRestart {
   #nextAnnouncementMs(nowMs: number): number {
     const atMs = nowMs + ANNOUNCE_MS * (0.5 + this.#options.random() / 2 ** 32)
     // Without seats, this member also defers to a group that has lost its quorum, and needs to hear of the log.
-    if (this.#ballot > 0 || this.#self.view.seats === undefined) return atMs
+    if (this.#attempt.is !== 'waiting' || this.#self.view.seats === undefined) return atMs
     return Math.max(atMs, this.#options.sightings.untilMs('quorum'))
-  }
-
-  get #step(): tutti.Revive.Step {
-    const { Step } = tutti.Revive
-    return this.#ballot > 0 ? (this.#next === null ? Step.PREPARE : Step.ACCEPT) : Step.STANDING
   }
 
   get #self(): AnnouncedLog {
@@ -194,11 +198,12 @@ export class GroupRestart {
   }
 
   #advance(nowMs: number): AgreedView | null {
-    if (this.#ballot > 0) {
-      const founded = this.#tally()
-      if (founded !== null) return founded
-      if (nowMs < this.#ballotUntilMs) return null
-      this.#ballot = 0
+    const attempt = this.#attempt
+    if (attempt.is !== 'waiting') {
+      if (attempt.is === 'preparing') this.#propose(attempt)
+      else if (this.#isChosen(attempt, attempt.votes)) return attempt.next
+      if (nowMs < attempt.untilMs) return null
+      this.#enter(WAITING)
       this.#ballotMs = Math.min(2 * this.#ballotMs, BALLOT_MS_MAX)
     }
     const present = this.#present(nowMs)
@@ -232,36 +237,32 @@ export class GroupRestart {
     const round = 1 + roundOf(Math.max(...present.map(highestBallot)))
     const ballot = ballotOf(round, rank)
     this.#granted = null
-    this.#ballot = ballot
-    this.#ballotUntilMs = nowMs + this.#ballotMs
-    this.#next = null
-    this.#promises.clear()
-    this.#votes.clear()
-    this.#persistVote(ballot, this.#vote, () => this.#promises.set(this.#self.incarnation, this.#self))
+    const promises = new Map<string, AnnouncedLog>()
+    this.#enter({ is: 'preparing', ballot, untilMs: nowMs + this.#ballotMs, promises })
+    this.#persistVote(ballot, this.#vote, () => promises.set(this.#self.incarnation, this.#self))
   }
 
-  /** Counts the answers. Returns the view that this member founds, or null. */
-  #tally(): AgreedView | null {
-    const promised = [...this.#promises.values()]
-    const self = this.#self
-    if (this.#next === null) {
-      if (!this.#promises.has(self.incarnation) || !isRestartQuorum(promised)) return null
-      // A member with more messages has promised. It begins a ballot itself.
-      if (best(promised).incarnation !== self.incarnation) {
-        this.#ballot = 0
-        return null
-      }
-      const next = foundingView(self, promised, this.#ballot, this.#options.random() || 1, this.#options.tokens.base)
-      this.#next = next
-      const ballot = this.#ballot
-      if (self.promised > ballot) this.#ballot = 0
-      else this.#persistVote(ballot, { ballot, value: next }, () => this.#votes.add(self.incarnation))
-      return null
-    }
-    const voted = promised.filter(({ incarnation }) => this.#votes.has(incarnation))
-    if (!this.#votes.has(self.incarnation) || !isRestartQuorum(voted, promised)) return null
-    // This member has promised a higher ballot meanwhile, so another one may be the founder.
-    return self.promised > this.#ballot ? null : this.#next
+  #enter(attempt: Attempt): void {
+    const before = { waiting: this.#attempt.is, preparing: 'waiting', accepting: 'preparing' }[attempt.is]
+    invariant(this.#attempt.is === before, 'a restart prepares before it proposes')
+    this.#attempt = attempt
+  }
+
+  #propose({ ballot, untilMs, promises }: Round): void {
+    const [self, promised] = [this.#self, [...promises.values()]]
+    if (!promises.has(self.incarnation) || !isRestartQuorum(promised)) return
+    // A member with more messages has promised. It begins a ballot itself.
+    if (best(promised).incarnation !== self.incarnation) return this.#enter(WAITING)
+    const next = foundingView(self, promised, ballot, this.#options.random() || 1, this.#options.tokens.base)
+    const votes = new Set<string>()
+    this.#enter({ is: 'accepting', ballot, untilMs, promises, next, votes })
+    this.#persistVote(ballot, { ballot, value: next }, () => votes.add(self.incarnation))
+  }
+
+  #isChosen({ promises }: Round, votes: ReadonlySet<string>): boolean {
+    const promised = [...promises.values()]
+    const voted = promised.filter(({ incarnation }) => votes.has(incarnation))
+    return votes.has(this.#self.incarnation) && isRestartQuorum(voted, promised)
   }
 
   #onPrepare(ballot: Ballot, { incarnation, seat, view }: AnnouncedLog, from: Endpoint): void {
@@ -273,14 +274,14 @@ export class GroupRestart {
     const isRepeated = granted !== null && granted.ballot === ballot && granted.to === incarnation
     if (ballot <= highestBallot(self) && !isRepeated) return
     this.#granted = { ballot, to: incarnation }
-    this.#ballot = 0
-    this.#storeAndAnswer(from, tutti.Revive.Step.PROMISE, ballot, this.#vote)
+    this.#enter(WAITING)
+    this.#storeAndAnswer(from, Step.PROMISE, ballot, this.#vote)
   }
 
   #onAccept(ballot: Ballot, { incarnation }: AnnouncedLog, next: AgreedView | undefined, from: Endpoint): void {
     const granted = this.#granted
     if (next === undefined || granted?.ballot !== ballot || granted.to !== incarnation) return
-    this.#storeAndAnswer(from, tutti.Revive.Step.ACCEPTED, ballot, { ballot, value: next })
+    this.#storeAndAnswer(from, Step.ACCEPTED, ballot, { ballot, value: next })
   }
 
   /** Answers once the promise or the vote is on disk. A slow disk would fall behind if each repetition were stored. */
@@ -305,6 +306,8 @@ export class GroupRestart {
   }
 
   #persistVote(ballot: Ballot, vote: Vote<AgreedView> | null, act: () => void): void {
+    const isOwn = ballot === this.#attempt.ballot
+    invariant(isOwn || this.#attempt.is === 'waiting', 'a promise to another founder ends the own attempt')
     this.#promised = ballot
     this.#vote = vote
     this.#unstored++
