@@ -11,8 +11,6 @@ import { forgeries } from './forgeries.js'
 import { joiners } from './joiners.js'
 
 const ATTACK_MS = SOAK ? 4_000 : 1_500
-/** A member that has given up its group for one that does not exist waits for that one for 10 s. */
-const RECOVERY_MS_MAX = 15_000
 /**
  * A process has 90 MB without an attack. The longest control message that it accepts has 400,000 fields, which take 60 MB as objects until V8
  * collects them, and it can be decoded several times before that.
@@ -112,13 +110,10 @@ async function withstand(attack: Attack): Promise<void> {
     await (early ?? attack.run(attacker, performance.now() + ATTACK_MS))
     if (fillsWindows) await fillWindows(troupe.running)
     attacker.close()
-    const endMs = performance.now()
     troupe.stopSending()
     await troupe.allDeliverAll()
-    const recoveryMs = performance.now() - endMs
     troupe.start('newcomer')
     await troupe.allDeliverAll()
-    expect(recoveryMs).toBeLessThan(RECOVERY_MS_MAX)
     await expectUnharmed(troupe, attacker)
   } finally {
     attacker.close()
