@@ -54,6 +54,14 @@ export interface ViewNumbers {
   readonly tokenBase: number
 }
 
+/** @internal */
+type DeliveryHead = Pick<Delivery, 'type' | 'from' | 'order' | 'safe' | 'rank' | 'first'> &
+  Partial<Pick<Delivery, 'index' | 'isAssembled' | 'channel' | 'replay' | 'sharesPacket'>> & {
+    readonly view: ViewNumbers
+    readonly slab: Slab
+    readonly packetsMax?: number | undefined
+  }
+
 /**
  * If the number of packets in a delivery is not known in advance, it starts with room for this many, and has no limit.
  */
@@ -98,27 +106,14 @@ export class Delivery {
   /** Whether the messages are replayed from this member's log. */
   readonly replay: boolean
 
-  /** @param packetsMax  the most packets that this delivery can have; undefined if that is unknown */
-  constructor(
-    type: 'messages' | 'told',
-    from: Member,
-    { id, tokenBase }: ViewNumbers,
-    order: Order,
-    safe: Safe,
-    index: number | undefined,
-    rank: number,
-    first: number,
-    slab: Slab,
-    isAssembled: boolean,
-    packetsMax?: number,
-    channel = 0,
-    replay = false,
-    sharesPacket = false,
-  ) {
+  /** @internal */
+  constructor(head: DeliveryHead) {
+    const { type, from, view, order, safe, index, rank, first, slab, packetsMax } = head
+    const { isAssembled = false, channel = 0, replay = false, sharesPacket = false } = head
     this.type = type
     this.from = from
-    this.view = id
-    this.tokenBase = tokenBase
+    this.view = view.id
+    this.tokenBase = view.tokenBase
     this.order = order
     this.safe = safe
     this.#index = index

@@ -183,13 +183,15 @@ export class StateRelay<State, Change> {
 export const tooMany = (max: number): TuttiError =>
   new TuttiError('ERR_TUTTI_OVERFLOW', `${max} messages wait already (limits.waitingSendsMax): wait for \`publish\``)
 
+const NO_PACKETS = { type: 'messages', order: 'total', rank: 0, first: 0, slab: NOT_REUSED, packetsMax: 0 } as const
+
 /** A message that the service has consumed. Its bytes are a copy already, so it has nothing to move out of a packet. */
 class RelayedChange extends Delivery {
   readonly #message: Message<'message'>
 
   constructor(message: Message<'message'>, channel: number) {
     const { from, view, safe, index } = message
-    super('messages', from, { id: view, tokenBase: 0 }, 'total', safe, index, 0, 0, NOT_REUSED, false, 0, channel)
+    super({ from, view: { id: view, tokenBase: 0 }, safe, index, channel, ...NO_PACKETS })
     this.#message = message
   }
 

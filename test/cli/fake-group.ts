@@ -99,18 +99,17 @@ export class FakeGroup extends EventEmitter<GroupEvents> {
     const bytes = Uint8Array.of(0, 0, 0, data.length, ...data)
     const slab = new Slab(bytes, null)
     const from = this.self
-    const delivery = new Delivery(
-      'messages',
+    const delivery = new Delivery({
+      type: 'messages',
       from,
-      { id: this.viewId, tokenBase: 0 },
+      view: { id: this.viewId, tokenBase: 0 },
       order,
       safe,
       index,
-      0,
-      1,
+      rank: 0,
+      first: 1,
       slab,
-      false,
-    )
+    })
     delivery.add(1, 0, bytes.length, 1)
     this.delivered++
     for (const message of delivery.messages()) this.#push(message)

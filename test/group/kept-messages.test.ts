@@ -14,7 +14,16 @@ type Packet = readonly [offset: number, sizes: readonly number[]]
 /** Writes messages of different content into the slab. Returns their delivery, and a copy of each. */
 function deliveryOf(packets: readonly Packet[]): { delivery: Delivery; sent: Buffer[] } {
   const view = { id: 1, tokenBase: 0 }
-  const delivery = new Delivery('messages', {} as Member, view, 'fifo', false, undefined, 0, 1, slab, false)
+  const delivery = new Delivery({
+    type: 'messages',
+    from: {} as Member,
+    view,
+    order: 'fifo',
+    safe: false,
+    rank: 0,
+    first: 1,
+    slab,
+  })
   const bytes = Buffer.from(slab.bytes.buffer)
   const sent: Buffer[] = []
   for (const [seq, [offset, sizes]] of packets.entries()) {

@@ -43,7 +43,17 @@ function view(id: number, lineage = 'x', stayed: Member[] = [self]): DeliveredEv
 
 /** Delivers a message of this member in packet `seq`. */
 function own(id: number, seq: number, order: Order = 'total', safe = true): DeliveredEvent {
-  const delivery = new Delivery('messages', self, { id, tokenBase: 0 }, order, safe, 1, 0, seq, NOT_REUSED, false)
+  const delivery = new Delivery({
+    type: 'messages',
+    from: self,
+    view: { id, tokenBase: 0 },
+    order,
+    safe,
+    index: 1,
+    rank: 0,
+    first: seq,
+    slab: NOT_REUSED,
+  })
   delivery.add(seq, 0, 4, 1)
   return delivery
 }

@@ -54,7 +54,17 @@ it('records the index and safety of each delivery', () => {
   const bytes = Uint8Array.of(0, 0, 0, 1, ...new TextEncoder().encode('x'))
   const slab = new Slab(bytes, null)
   const deliver = (order: Order, index: number | undefined, safe: boolean | 'close') => {
-    const delivery = new Delivery('messages', self, { id: 1, tokenBase: 90 }, order, safe, index, 0, 1, slab, false)
+    const delivery = new Delivery({
+      type: 'messages',
+      from: self,
+      view: { id: 1, tokenBase: 90 },
+      order,
+      safe,
+      index,
+      rank: 0,
+      first: 1,
+      slab,
+    })
     delivery.add(1, 0, 5, 1)
     for (const message of delivery.messages()) group.emit('message', message)
   }

@@ -87,10 +87,11 @@ export class BatchPublisher {
   skip(incarnation: string, decided: number, { position, state }: LedgerCheckpoint): void {
     const rank = this.#members.findIndex(member => member.incarnation === incarnation)
     const [self, view] = [this.#members[rank], this.#numbers]
+    const empty = { first: decided, slab: NOT_REUSED, packetsMax: 0, channel: SETTLED }
     this.#counters.exclusions++
     this.#outbox.deliveries.push(
       // This delivery has no messages. It only settles the sends in those blocks.
-      new Delivery('messages', self, view, 'total', true, undefined, rank, decided, NOT_REUSED, false, 0, SETTLED),
+      new Delivery({ type: 'messages', from: self, view, order: 'total', safe: true, rank, ...empty }),
       { type: 'excluded', incarnation, reason: 'slow' },
     )
     this.begin(position.lineage, position, state)
@@ -126,21 +127,20 @@ export class BatchPublisher {
       const block = { bytes: blocks[i].length, unread: 0 }
       const slab = new Slab(blocks[i], null)
       for (const { channel, count, spans } of runs[i] ?? []) {
-        const delivery = new Delivery(
-          'messages',
-          this.#members[sender],
-          this.#numbers,
-          'total',
-          true,
+        const delivery = new Delivery({
+          type: 'messages',
+          from: this.#members[sender],
+          view: this.#numbers,
+          order: 'total',
+          safe: true,
           index,
-          sender,
-          decided,
+          rank: sender,
+          first: decided,
           slab,
-          false,
-          spans.length / 3,
+          packetsMax: spans.length / 3,
           channel,
-          source === 'log',
-        )
+          replay: source === 'log',
+        })
         for (let at = 0; at < spans.length; at += 3) delivery.add(decided, spans[at], spans[at + 1], spans[at + 2])
         index += count
         this.#outbox.deliveries.push(delivery)

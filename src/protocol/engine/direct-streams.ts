@@ -279,22 +279,19 @@ export class DirectStreams {
     const rank = members.findIndex(member => member.incarnation === incarnation)
     const from = members[rank]
     counters.messagesIn += count
-    const delivery = new Delivery(
-      'told',
+    const delivery = new Delivery({
+      type: 'told',
       from,
-      { id, tokenBase: 0 },
-      'fifo',
-      false,
-      undefined,
+      view: { id, tokenBase: 0 },
+      order: 'fifo',
+      safe: false,
       rank,
-      seq,
+      first: seq,
       slab,
       isAssembled,
-      undefined,
       channel,
-      false,
       sharesPacket,
-    )
+    })
     delivery.add(seq, offset, end, count)
     outbox.deliveries.push(delivery)
     return delivery

@@ -332,22 +332,21 @@ export class OrderedDelivery implements DeliverySink {
     if (before?.mayAdd(rank, order, safe, channel, slab)) {
       return before.add(seq, offset, end, count)
     }
-    const delivery = new Delivery(
-      'messages',
-      view.members[rank],
-      this.#numbers,
+    const delivery = new Delivery({
+      type: 'messages',
+      from: view.members[rank],
+      view: this.#numbers,
       order,
       safe,
       index,
       rank,
-      seq,
+      first: seq,
       slab,
       isAssembled,
-      isAssembled || hasSwitched ? undefined : this.#left,
+      packetsMax: isAssembled || hasSwitched ? undefined : this.#left,
       channel,
-      false,
-      hasSwitched,
-    )
+      sharesPacket: hasSwitched,
+    })
     delivery.add(seq, offset, end, count)
     this.#open.push(delivery)
     // The application reads a delivery as a whole. Until then its first packet is the one that counts as not consumed.

@@ -260,8 +260,8 @@ export class Replay {
     const { body } = count < messages.count ? firstMessagesOf(record, count) : record
     if (!this.#published.has(view)) this.#published.set(view, publish(view))
     const from = senderIn(this.#published.get(view)!, rank)
-    const slab = new Slab(body, null)
-    const delivery = new Delivery('messages', from, view, 'total', safe, index, rank, 0, slab, false, 1, 0, true)
+    const packet = { first: 0, slab: new Slab(body, null), packetsMax: 1, replay: true }
+    const delivery = new Delivery({ type: 'messages', from, view, order: 'total', safe, index, rank, ...packet })
     delivery.add(0, MESSAGES_HEAD_BYTES, body.length, count)
     if (index <= reading.position) delivery.keepLast(end - reading.position)
     reading.position = end
