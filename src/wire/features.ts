@@ -100,8 +100,17 @@ export const STORAGE = 1 << 26
  */
 export const LARGE_STATES = 1 << 27
 
+/**
+ * Above four members, the sequencer collects the reports on safe packets. Above eight, only a sender's limiting
+ * receivers answer each of its requests.
+ */
+export const FEW_REPORTS = 1 << 28
+
 /** A view records that all its seats belong to witnesses (served.ts). */
 export const SERVED = 1 << 29
+
+/** Members restore lost packets from parity (parity.ts). */
+export const PARITY_REPAIRS = 1 << 30
 
 /** The features of this release. */
 export const FEATURES =
@@ -127,6 +136,8 @@ export const FEATURES =
   SHORT_BEATS |
   PLEDGES |
   SERVED |
+  FEW_REPORTS |
+  PARITY_REPAIRS |
   MOVES |
   STORAGE |
   LARGE_STATES |

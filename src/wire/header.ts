@@ -17,6 +17,8 @@ export const NO_FIRST = 0xffff
 export const DATA = 1
 export const TELL = 2
 export const CONTROL = 3
+/** With the feature PARITY_REPAIRS: the XOR of several data packets (parity.ts). */
+export const PARITY = 4
 
 /** Flags. */
 export const BODY_CHECKED = 1
@@ -32,6 +34,8 @@ export const REPORT_REQUEST = 16
 export const ARRIVAL_REQUEST = 32
 /** DATA, with the same feature: the packet is part of a transfer that fills a link, so answers to it may be batched. */
 export const BULK = 64
+/** DATA, with the feature FEW_REPORTS: its ARRIVAL_REQUEST is for all receivers, and not only the limiting ones. */
+export const POLL = 128
 
 /** Results of `judge`, as an index of DROP_CAUSES. */
 export const OK = 0
@@ -94,7 +98,7 @@ export const flagsOf = (b: Uint8Array, at: number): number => b[at + 27]
 
 /** DATA: the packet begins with a message in FIFO order, and has no flag that concerns its delivery. */
 export const isPlain = (view: DataView, at: number): boolean =>
-  (view.getInt32(at + 24) & ~(BODY_CHECKED | ARRIVAL_REQUEST | BULK)) === 0
+  (view.getInt32(at + 24) & ~(BODY_CHECKED | ARRIVAL_REQUEST | BULK | POLL)) === 0
 
 /** Writes the header without its length and checksum. `finishPacket` adds these once the body is complete. */
 export function writeHeader(
@@ -176,5 +180,5 @@ export function judge(b: Uint8Array, at: number, end: number, groupTag: number):
   // After the checksum, which every version has: one flipped bit must not make a joiner give up.
   if (versionOf(b, at) !== VERSION) return OTHER_VERSION
   const kind = kindOf(b, at)
-  return kind >= DATA && kind <= CONTROL ? OK : UNKNOWN_KIND
+  return kind >= DATA && kind <= PARITY ? OK : UNKNOWN_KIND
 }

@@ -1,6 +1,8 @@
 import { SMALL_GROUP } from '../multicast/round-trip.js'
 import type { BulkStreams } from './bulk-streams.js'
+import type { ReportDetails } from './flight.js'
 import { Flight, type Measurement, type SentPackets } from './flight.js'
+import type { LimitingReceivers } from './limiting-receivers.js'
 import { Pacer } from './pacer.js'
 import type { Path } from './path.js'
 
@@ -28,6 +30,9 @@ const FLIGHT_PACKETS_MIN = 4
 const REQUEST_PACKETS = 8
 /** With NACK suppression, repairing a gap takes up to this many round trips. */
 const REPAIR_ROUND_TRIPS = 8
+/** With parity it takes up to this many, but the window never shrinks for that below what arrives in PARITY_QUEUE_MS. */
+const PARITY_ROUND_TRIPS = 24
+const PARITY_QUEUE_MS = 3
 /** The first packet of a burst measures the round trip without a queue, at most this often. */
 const BASE_PROBE_MS = 1_000
 
@@ -51,6 +56,8 @@ export interface CongestionControlOptions {
 export class CongestionControl {
   readonly path: Path
   readonly flight: Flight
+  /** Undefined: every receiver answers every request. */
+  limiting: LimitingReceivers | undefined
   /** Number of streams at the receiver, if there is only one and it has reported that. */
   streamsAtReceiver = 1
   /** Some receiver's application blocks its event loop. More packets would only bury the heartbeats in its socket. */
@@ -115,6 +122,17 @@ export class CongestionControl {
     if (this.#isBaseProbeDue && packedBytes === seenBytes) return 0
     const requestAtBytes = Math.max(this.#requestedBytes, seenBytes) + this.#spacingBytes
     return Math.max(0, Math.min(Math.min(this.#packedBytesMax, requestAtBytes) - packedBytes, this.#pacer.creditBytes))
+  }
+
+  /** See `Flight.onReport`. */
+  onReport(receiver: number, seen: number, details: ReportDetails | undefined, promptAtMs: number): void {
+    const taker = this.limiting ?? this.flight
+    taker.onReport(receiver, seen, details, promptAtMs)
+  }
+
+  /** The receivers whose answers the window waits for. */
+  get late(): number[] {
+    return this.flight.late.filter(receiver => this.limiting?.ranks?.includes(receiver) ?? true)
   }
 
   spend(bytes: number): void {
@@ -199,7 +217,7 @@ export class CongestionControl {
     const { path, flight } = this
     this.#turnAtMs = nowMs
     if (isHeld) this.#heldAtMs = nowMs
-    this.#wasAppLimited ||= this.#isAppLimited
+    this.#wasAppLimited ||= this.isAppLimited
     this.onSent(nowMs)
     this.#streams = Math.max(this.#options.streams.count(nowMs), this.streamsAtReceiver)
     this.#options.streams.arrivedBytes += flight.arrivedBytes - this.#arrivedBytes
@@ -227,7 +245,7 @@ export class CongestionControl {
     this.#roundArrivedBytes = arrivedBytes
   }
 
-  get #isAppLimited(): boolean {
+  get isAppLimited(): boolean {
     return this.#turnAtMs - this.#heldAtMs > this.path.estimate.delayMs + APP_LIMITED_MS
   }
 
@@ -249,7 +267,8 @@ export class CongestionControl {
     const { leastMs, delayMs } = this.path.estimate
     if (receivers <= SMALL_GROUP || randomLossRate * windowBytes <= this.#packetBytes) return bytesMax
     const pathBytes = (windowBytes * leastMs) / Math.max(ROUND_TRIP_MS_MIN, delayMs)
-    return Math.min(bytesMax, Math.max(bytesMax / REPAIR_ROUND_TRIPS, 2 * pathBytes))
+    const parityBytes = Math.max(bytesMax / PARITY_ROUND_TRIPS, PARITY_QUEUE_MS * this.path.deliveredBytesPerMs)
+    return Math.min(bytesMax, Math.max(Math.min(bytesMax / REPAIR_ROUND_TRIPS, parityBytes), 2 * pathBytes))
   }
 
   #resize(nowMs: number): void {
@@ -257,8 +276,9 @@ export class CongestionControl {
     const packetBytes = this.#packetBytes
     const bytes = Math.max(FLIGHT_PACKETS_MIN * packetBytes, Math.min(path.controller.windowBytes, this.#bytesMax))
     this.#flightBytesMax = bytes
+    const drainedBytes = Math.min(this.#drainedBytes(nowMs), this.limiting?.seenBytesMax ?? Number.POSITIVE_INFINITY)
     // New packets keep half of the window, because only their reports show that the repairs have arrived.
-    this.#packedBytesMax = this.#drainedBytes(nowMs) + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
+    this.#packedBytesMax = drainedBytes + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
     const packets = bytes / packetBytes
     this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS)))
   }
@@ -297,7 +317,7 @@ export class CongestionControl {
     const pathMs = Math.max(ROUND_TRIP_MS_MIN, isCpuBound ? 0 : delayMs)
     const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
     // Pacing by the round trip to the farthest member would delay each burst of a light feed for the near ones too.
-    const unpacedBytes = this.#isAppLimited ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
+    const unpacedBytes = this.isAppLimited ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
     this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, unpacedBytes), nowMs)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
     this.#repairPacer.refill(Math.min(windowBytes / windowMs, bytesPerMsMax), this.#flightBytesMax, nowMs)

@@ -37,6 +37,7 @@ interface CatchUp {
 export interface ReportDetails {
   readonly missed?: number | null | undefined
   readonly behind?: boolean | null | undefined
+  readonly section?: boolean | null | undefined
   readonly held?: number | null | undefined
 }
 

@@ -17,6 +17,8 @@ const STEP_MIN = 1 / 64
 const STEP_MAX = 1 / 2
 /** The cap is lifted once it is this many times the sending rate. */
 const UNUSED = 4
+/** The least share of the rate that one step keeps. A port that overflows can drop a whole interval. */
+const KEPT_MIN = 1 / 8
 /** 100 kbit/s. */
 const BYTES_PER_MS_MIN = 12.5
 
@@ -77,7 +79,7 @@ export class PolicerLimit {
 
   /** Lowers the cap. Under heavy loss, lost reports make the rate seem too low, so the next step up is larger. */
   #lower(lossRate: number, bytesPerMs: number): void {
-    this.bytesPerMs = Math.max(BYTES_PER_MS_MIN, bytesPerMs * (1 - lossRate))
+    this.bytesPerMs = Math.max(BYTES_PER_MS_MIN, bytesPerMs * Math.max(KEPT_MIN, 1 - lossRate))
     // Keep the step until the cap has risen once: the loss may concern packets that were sent before the cap.
     this.#step = Math.max(this.#hasRisen ? STEP_MIN : this.#step, lossRate ** 2 / 2)
     this.#hasRisen = false

@@ -13,6 +13,7 @@ import {
   lengthOf,
   OK,
   OTHER_VERSION,
+  PARITY,
   versionOf,
 } from '../../wire/header.js'
 import { Train } from '../../wire/train.js'
@@ -36,6 +37,7 @@ export interface PacketParserOptions {
   /** The train object is used again after this call. */
   data(train: Train): void
   control(bytes: Uint8Array, at: number, from: Endpoint): void
+  parity(bytes: Uint8Array, at: number, from: Endpoint): void
   tell(slab: Slab, at: number, from: Endpoint): void
   /** A packet of another group, or of another program. */
   foreign(bytes: Uint8Array, at: number, end: number, from: Endpoint): void
@@ -87,6 +89,7 @@ export class PacketParser {
         hostDelay.packet = packet
         if (kind === DATA) train.add(at)
         else if (kind === CONTROL) this.#options.control(bytes, at, from)
+        else if (kind === PARITY) this.#options.parity(bytes, at, from)
         else this.#options.tell(slab, at, from)
       } else if (flagsOf(bytes, at) & ARRIVAL_REQUEST) hostDelay.packet = packet
       at += lengthOf(bytes, at)

@@ -63,6 +63,7 @@ export class Router {
       received: (bytes, at, from) => this.#isAllowed(bytes, at, from),
       data: train => this.#onData(train),
       control: (bytes, at, from) => this.#onControl(bytes, at, from),
+      parity: (bytes, at, from) => this.#onParity(bytes, at, from),
       tell: (slab, at, from) => this.#onTell(slab, at, from),
       foreign: (bytes, at, end, from) => to.sender.answerForeign(bytes, at, end, incarnation, from),
       otherVersion: (version, from) => {
@@ -94,6 +95,13 @@ export class Router {
     // NO_RANK, because late data alone is no reason to send the decision to its sender. A sender that does not know the
     // next view sends control frames too.
     this.#to.membership.onOtherView(train.tag >>> 0, NO_RANK, this.#nowMs)
+  }
+
+  #onParity(bytes: Uint8Array, at: number, from: Endpoint): void {
+    const { current } = this.#to.views
+    if (current?.view.tag !== viewTagOf(bytes, at)) countDrop(this.#options.counters, 'view')
+    else if (!current.contacts.isFrom(rankOf(bytes, at), from)) countDrop(this.#options.counters, 'source')
+    else current.onParity(bytes, at, this.#nowMs)
   }
 
   #onTell(slab: Slab, at: number, from: Endpoint): void {

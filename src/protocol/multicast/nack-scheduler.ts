@@ -16,6 +16,12 @@ export interface GapSource {
   has(seq: number): boolean
 }
 
+/**
+ * The last round that a large view leaves to the sender. It repeats while full packets arrive at most PATIENCE_MS
+ * apart. The repairs then wait for a slow port, which the other members would flood.
+ */
+const PATIENT_ROUND = 3
+const PATIENCE_MS = 50
 /** After this many rounds without a repair, the loss is not random. */
 const STUCK_ROUNDS = 6
 
@@ -52,11 +58,13 @@ export type NackEmit = (rank: number, gaps: Gap[]) => void
  * each round, and a new gap never waits for the repair of an older one. The scheduler reads the missing numbers from
  * the window when it needs them, so arriving packets cost nothing here.
  *
- * In a small group, a member requests a gap at the end of the turn that found it, or one tick after its last NACK. It
- * requests the gap once more in the next NACK that it sends anyway, which costs little and makes up for a lost NACK. In
+ * In a small group, a member requests a gap at the end of the turn that found it, or one tick after its last NACK. In
  * a larger group, one random wait precedes the NACK, which then names everything that is missing from any origin. A
  * member that receives another member's NACK for a whole stretch waits as if it had sent that NACK itself (RFC 5401,
  * section 3.2.2; RFC 5740, section 5.3). A stretch that is not filled in time is requested again, with a higher round.
+ *
+ * A gap is named once more in the next NACK that leaves anyway. That makes up for a lost or suppressed one, and tells
+ * the sender which packets must not share a parity packet.
  */
 export class NackScheduler {
   /** When the caller must call `due`. */
@@ -110,6 +118,11 @@ export class NackScheduler {
   #originOf(rank: number, window: GapSource): Origin {
     this.#origins[rank] ??= new Origin(rank, window)
     return this.#origins[rank]
+  }
+
+  /** A packet of the full size has arrived, and has left a gap. */
+  onFullPacket(rank: number, nowMs: number): void {
+    if (this.#timing.suppresses) this.#origins[rank].arrivedAtMs = nowMs
   }
 
   /** Packet `seq` of origin `rank`, which was missing, arrived. */
@@ -214,7 +227,6 @@ export class NackScheduler {
         if (ranges.length > 0) {
           const asked = new MissingStretch(upTo, round)
           asked.onRequested(round, round === 0 ? nowMs : Number.NaN, nowMs + this.#timeoutMs(rank, round))
-          asked.isToRepeat = !this.#timing.suppresses
           stretches.push(asked)
         }
         if (upTo !== last) {
@@ -263,7 +275,7 @@ class MissingStretch {
   onRequested(round: number, askedMs: number, deadlineMs: number): void {
     this.round = round
     this.isWaiting = false
-    this.isToRepeat = false
+    this.isToRepeat = true
     this.askedMs = askedMs
     this.untilMs = deadlineMs
     this.deadlineMs = deadlineMs
@@ -277,6 +289,8 @@ class Origin {
   isActive = false
   /** Every missing packet up to this number belongs to a stretch. */
   scanned = 0
+  /** In a large view: when a full packet last arrived behind a gap. */
+  arrivedAtMs = Number.NEGATIVE_INFINITY
   /** The round in which a new gap is requested. */
   firstRound = 0
 
@@ -329,7 +343,8 @@ class Origin {
         stretch.isWaiting = true
         stretch.isToRepeat = false
         stretch.deadlineMs = Number.POSITIVE_INFINITY
-        stretch.round = Math.max(stretch.round + 1, this.firstRound)
+        if (stretch.round !== PATIENT_ROUND || nowMs - this.arrivedAtMs > PATIENCE_MS)
+          stretch.round = Math.max(stretch.round + 1, this.firstRound)
       }
       stretches[kept++] = stretch
       first = plus(stretch.last, 1)

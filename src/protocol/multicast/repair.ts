@@ -1,4 +1,5 @@
 import { LRUCache } from 'lru-cache'
+import { PARITY_SPAN } from '../../wire/parity.js'
 import { distance, plus } from '../../wire/seqno.js'
 
 /** Number of rounds in which only the packet's sender resends it. After them, any member may. */
@@ -22,6 +23,12 @@ export interface RepairSource {
   has(seq: number): boolean
 }
 
+/** See `ParityHold`. */
+export interface RepairHold {
+  pays(requester: number, last: number): boolean
+  msFor(age: number): number
+}
+
 export interface RepairTiming {
   /** Whether a member that misses a packet may stay silent because another member requested it. */
   readonly suppresses: boolean
@@ -31,9 +38,9 @@ export interface RepairTiming {
 
 /**
  * Resends packet `seq` of origin `rank`, which was requested in round `round`, to the member of rank `to`, or to the
- * whole group (null).
+ * whole group (null). If it has `partners`, later packets of the same origin, their parity goes to the whole group.
  */
-export type RepairEmit = (rank: number, seq: number, to: number | null, round: number) => void
+export type RepairEmit = (rank: number, seq: number, to: number | null, round: number, partners: number[]) => void
 
 /**
  * The repairs that one member may still request of one stream, and the time and the last packet of the stream at its
@@ -50,9 +57,13 @@ interface PendingRepair {
   readonly seq: number
   to: number | null
   round: number
+  /** Who has requested the packet, if it waits to share a parity packet. */
+  requesters: number[] | undefined
   /** When to resend the packet. After that: when it was resent. */
   atMs: number
 }
+
+const keyOf = (rank: number, seq: number): number => rank * 2 ** 32 + seq
 
 /**
  * Decides which packets to resend, to which member, and when.
@@ -61,6 +72,7 @@ interface PendingRepair {
  *   so the repair is multicast.
  * - After SENDER_ROUNDS rounds, every member that holds the packet waits for a random time and then resends it,
  *   unless another member was faster.
+ * - While a link is the limit and many members lose packets, first repairs wait, and leave as parity.
  * - In a flush, a stand-in takes the place of a sender that is being excluded.
  * - A repair is remembered for a round trip. Requests that were sent before it arrived are ignored. A request of a
  *   higher round means that the repair was lost.
@@ -71,6 +83,7 @@ export class Repair {
   deadlineMs = Number.POSITIVE_INFINITY
   /** The estimated transit time of a repair, or 0. A NACK within this time does not show that the repair was lost. */
   queuedMs = 0
+  readonly #hold: RepairHold | undefined
   readonly #self: number
   readonly #timing: RepairTiming
   /** Ranks of the origins for which this member stands in. */
@@ -81,7 +94,8 @@ export class Repair {
   // Recent repairs. They expire by `atMs`, because the cache's own time to live would read the real clock.
   #recent: LRUCache<number, PendingRepair> | null = null
 
-  constructor(self: number, timing: RepairTiming) {
+  constructor(self: number, timing: RepairTiming, hold?: RepairHold) {
+    this.#hold = hold
     this.#self = self
     this.#timing = timing
   }
@@ -93,6 +107,12 @@ export class Repair {
     for (const pending of this.#pending.values()) {
       if (ranks.includes(pending.rank)) this.deadlineMs = pending.atMs = Number.NEGATIVE_INFINITY
     }
+  }
+
+  /** Ends the wait for partners, because no more packets follow. */
+  release(): void {
+    for (const pending of this.#pending.values())
+      if (pending.requesters) this.deadlineMs = pending.atMs = Number.NEGATIVE_INFINITY
   }
 
   /** Whether this member is the sender of the packets of origin `rank`, or stands in for it. */
@@ -114,6 +134,7 @@ export class Repair {
     // One random wait for all packets of a NACK. With a wait for each packet, every holder would be the first for some
     // of them.
     const atMs = isSender ? Number.NEGATIVE_INFINITY : nowMs + this.#timing.repairBackoffMs()
+    const isHeld = rank === this.#self && round === 0 && this.#hold?.pays(requester, source.last)
     const isHeardByAll = this.#timing.suppresses || round >= SENDER_ROUNDS
     const to = isHeardByAll ? null : requester
     // Relative to this number, a range is limited to packets that exist before the loop walks through it. The numbers
@@ -128,7 +149,8 @@ export class Repair {
       for (from = Math.max(from, first); from < after && budget.repairs >= 1; from++) {
         const seq = plus(base, from)
         const before = this.#pending.size
-        if (source.has(seq)) this.#request(rank, seq, requester, to, round, atMs, nowMs)
+        const dueAtMs = isHeld ? nowMs + this.#hold!.msFor(distance(source.last, seq)) : atMs
+        if (source.has(seq)) this.#request(rank, seq, requester, to, round, dueAtMs, nowMs)
         budget.repairs -= this.#pending.size - before
       }
     }
@@ -154,11 +176,17 @@ export class Repair {
     atMs: number,
     nowMs: number,
   ): void {
-    const key = rank * 2 ** 32 + seq
+    const key = keyOf(rank, seq)
     const pending = this.#pending.get(key)
     if (pending !== undefined) {
       if (pending.to !== to) pending.to = null
       pending.round = Math.max(pending.round, round)
+      if (pending.requesters === undefined) return
+      if (!pending.requesters.includes(requester)) pending.requesters.push(requester)
+      if (round < SENDER_ROUNDS) return
+      // The requester's timeout is too short for the wait, and other members would soon resend the packet.
+      pending.requesters = undefined
+      this.deadlineMs = pending.atMs = Number.NEGATIVE_INFINITY
       return
     }
     const answered = this.#recent?.get(key)
@@ -168,7 +196,8 @@ export class Repair {
       to = null
     }
     if (this.#pending.size === REPAIRS_MAX) return
-    this.#pending.set(key, { rank, seq, to, round, atMs })
+    const requesters = rank === this.#self && atMs >= nowMs ? [requester] : undefined
+    this.#pending.set(key, { rank, seq, to, round, requesters, atMs })
     this.deadlineMs = Math.min(this.deadlineMs, atMs)
   }
 
@@ -182,7 +211,7 @@ export class Repair {
   /** Packet `seq` of origin `rank` arrived again, so another member has resent it. */
   onDuplicate(rank: number, seq: number, nowMs: number): void {
     if (this.#pending.size === 0) return
-    const key = rank * 2 ** 32 + seq
+    const key = keyOf(rank, seq)
     const answer = this.#pending.get(key)
     if (answer !== undefined) this.#markSent(key, answer, nowMs)
   }
@@ -199,13 +228,34 @@ export class Repair {
         this.deadlineMs = Math.min(this.deadlineMs, answer.atMs)
         continue
       }
-      if (admitsAtMs() > nowMs) {
-        this.deadlineMs = admitsAtMs()
-        return
+      while (this.#pending.has(key)) {
+        if (admitsAtMs() > nowMs) {
+          this.deadlineMs = admitsAtMs()
+          return
+        }
+        const repairs = answer.requesters ? this.#combine() : [answer]
+        for (const repair of repairs) this.#markSent(keyOf(repair.rank, repair.seq), repair, nowMs)
+        const [{ rank, seq, to, round }, ...partners] = repairs
+        emit(
+          rank,
+          seq,
+          to,
+          round,
+          partners.map(partner => partner.seq),
+        )
       }
-      this.#markSent(key, answer, nowMs)
-      emit(answer.rank, answer.seq, answer.to, answer.round)
     }
+  }
+
+  /** The earliest packet that waits for partners, and later ones such that no member has requested two. */
+  #combine(): PendingRepair[] {
+    const held = [...this.#pending.values()].filter(each => each.requesters).sort((a, b) => distance(a.seq, b.seq))
+    const served = new Set<number>()
+    return held.filter(({ seq, requesters }) => {
+      if (distance(seq, held[0].seq) > PARITY_SPAN || requesters!.some(each => served.has(each))) return false
+      for (const requester of requesters!) served.add(requester)
+      return true
+    })
   }
 
   #markSent(key: number, answer: PendingRepair, nowMs: number): void {

@@ -2,6 +2,8 @@ import { STATUS_MS } from '../../wire/timing.js'
 
 /** Longest random wait before a member resends another one's packet, in round trips: K of RFC 5401. */
 const REPAIR_ROUND_TRIPS = 4
+/** The least round trip in that wait in a large view. A bulk sender builds such a queue before heartbeats measure it. */
+const QUEUED_TRIP_MS = 5
 /** Up to this size of a group, a random wait before a NACK costs more than the duplicate NACKs that it saves. */
 export const SMALL_GROUP = 8
 
@@ -177,7 +179,7 @@ export class RoundTrip {
 
   /** The random wait before a repair for another member. It is longer, because a duplicate can be a whole window. */
   repairBackoffMs(): number {
-    return REPAIR_ROUND_TRIPS * this.#draw() * this.typicalMs
+    return REPAIR_ROUND_TRIPS * this.#draw() * Math.max(this.typicalMs, this.suppresses ? QUEUED_TRIP_MS : 0)
   }
 
   /**

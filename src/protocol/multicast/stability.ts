@@ -37,12 +37,16 @@ export class LowWater {
     this.min = min
     return true
   }
+
+  raiseAll(mark: number): void {
+    for (let rank = 0; rank < this.#marks.length; rank++) this.raise(rank, mark)
+  }
 }
 
 /**
  * Up to which packet all members hold each stream, as far as this member knows. It learns this from the stream's
- * sender, which writes it into its packets. In a group small enough for all members to report to all, it also learns it
- * from each member's own reports.
+ * sender, which writes it into its packets. In a small view, and at the sequencer, it also learns it from each member's
+ * own reports.
  */
 export class Stability {
   readonly #self: number
@@ -55,7 +59,7 @@ export class Stability {
 
   /**
    * @param before  the number before the first of every stream
-   * @param hearsAll  each member reports to all others
+   * @param hearsAll  this member follows the reports of all others
    */
   constructor(members: number, self: number, before: number, hearsAll: boolean) {
     this.#self = self
@@ -84,6 +88,11 @@ export class Stability {
     const self = this.#self
     const place = member - (member > origin ? 1 : 0) - (self !== origin && member > self ? 1 : 0)
     this.#held[origin]?.raise(place, upTo)
+  }
+
+  /** The last packet of `origin` that all others have reported. This member must hear all, of three or more. */
+  reportedOf(origin: number): number {
+    return this.#held![origin]!.min
   }
 
   /** Whether all others hold packet `seq` of `origin`. */

@@ -1,5 +1,12 @@
+import type { RunSpacing } from './run-spacing.js'
+
 /** How long acknowledgements of bulk packets are delayed. */
 const BULK_DELAY_MS = 2
+
+const NONE = 0
+const BULKY = 1
+const SPACED = 2
+const URGENT = 3
 
 /**
  * Delays order runs and reports on safe packets, like TCP's delayed ACK. They usually leave at the end of the turn. But
@@ -7,24 +14,31 @@ const BULK_DELAY_MS = 2
  */
 export class DelayedAck {
   deadlineMs = Number.POSITIVE_INFINITY
-  #isPending = false
-  #isUrgent = false
+  readonly #spacing: RunSpacing | undefined
+  /** The most urgent of the packets that `isDelaying` has not seen yet. */
+  #urgency = NONE
+
+  constructor(spacing?: RunSpacing) {
+    this.#spacing = spacing
+  }
 
   /** Schedules the acknowledgement of a packet. @param isBulk  it has the flag BULK */
-  schedule(isBulk: boolean): void {
-    this.#isPending = true
-    if (!isBulk) this.#isUrgent = true
+  schedule(isBulk: boolean, isSafeRun: boolean): void {
+    this.#urgency = Math.max(this.#urgency, isBulk ? BULKY : isSafeRun && this.#spacing ? SPACED : URGENT)
   }
 
   /** Whether acknowledgements are still delayed. If not, the caller must send all pending ones. */
   isDelaying(nowMs: number): boolean {
-    if (!this.#isPending) return false
-    if (!this.#isUrgent && nowMs < this.deadlineMs) {
-      this.deadlineMs = Math.min(this.deadlineMs, nowMs + BULK_DELAY_MS)
-      return true
-    }
-    this.#isPending = this.#isUrgent = false
+    if (this.#urgency !== NONE) this.deadlineMs = Math.min(this.deadlineMs, this.#dueAtMs(nowMs))
+    this.#urgency = NONE
+    if (nowMs < this.deadlineMs) return this.deadlineMs !== Number.POSITIVE_INFINITY
+    this.#spacing?.onSent(nowMs)
     this.deadlineMs = Number.POSITIVE_INFINITY
     return false
+  }
+
+  #dueAtMs(nowMs: number): number {
+    if (this.#urgency === SPACED) return this.#spacing!.onPacket(nowMs)
+    return this.#urgency === BULKY ? nowMs + BULK_DELAY_MS : nowMs
   }
 }

@@ -25,7 +25,9 @@ export interface Feedback {
   onActivity(origin: number): void
   /** Schedules a report to `origin` for when packet `seq` has been consumed. */
   reportWhenConsumed(origin: number, seq: number): void
-  /** Schedules an immediate report to `origin`: a packet has requested one, or its parked messages were read. */
+  /** Schedules an immediate report to `origin`, which has requested one on a packet's arrival. */
+  answerRequest(origin: number): void
+  /** Schedules an immediate report to `origin`, because its parked messages were read. */
   reportNow(origin: number): void
   /** Handles a control frame from member `rank`. Returns false if it is of another kind. */
   receive(rank: number, body: Control, nowMs: number): boolean
@@ -49,6 +51,10 @@ export interface FeedbackOptions {
   readonly reportsDirectly: boolean
   /** The view has the feature SHORT_BEATS. */
   readonly hasShortBeats: boolean
+  /** See `hasFewReports`. */
+  readonly hasFewReports: boolean
+  /** How long the sequencer may hold back the order run of a safe packet. */
+  readonly spacingMs: number
   readonly contacts: Contacts
   readonly out: SendStream
   readonly incoming: ReceiveStreams

@@ -4,10 +4,13 @@ import { gapsOf } from '../../wire/control-codec.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { lengthOf } from '../../wire/header.js'
 import { strideBytesMin, trainBytes } from '../../wire/packer.js'
+import { parityOf } from '../../wire/parity.js'
+
 import type { Throttle } from '../congestion/throttle.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
 import { type GapSource, NackScheduler } from '../multicast/nack-scheduler.js'
+import { ParityHold } from '../multicast/parity-hold.js'
 import type { ReceiveWindow } from '../multicast/receive-window.js'
 import { Repair, type RepairEmit, SENDER_ROUNDS } from '../multicast/repair.js'
 import { RoundTrip } from '../multicast/round-trip.js'
@@ -32,6 +35,8 @@ export interface LossRecoveryOptions {
   readonly throttle: Throttle
   /** The packets that this member holds of the stream of `rank`. */
   readonly windowOf: (rank: number) => ReceiveWindow | SendWindow
+  /** Whether the receivers read parity, and more packets are about to follow. Default: never. */
+  readonly mayHold?: () => boolean
   /** Requests packets from one member, or from the whole group (null). */
   readonly nack: (to: Endpoint | null, gaps: tutti.Gap.$Properties[]) => void
 }
@@ -43,6 +48,7 @@ export interface LossRecoveryOptions {
 export class LossRecovery {
   readonly roundTrip: RoundTrip
   readonly #nacks: NackScheduler
+  readonly #hold = new ParityHold()
   readonly #repair: Repair
   readonly #trains: RepairTrains
   #options: LossRecoveryOptions
@@ -52,7 +58,7 @@ export class LossRecovery {
     this.#options = options
     this.roundTrip = new RoundTrip(endpoints.length, random, options.beating)
     this.#nacks = new NackScheduler(this.roundTrip)
-    this.#repair = new Repair(rank, this.roundTrip)
+    this.#repair = new Repair(rank, this.roundTrip, this.#hold)
     this.#trains = new RepairTrains(packetBytes, outbox, pool)
   }
 
@@ -86,6 +92,11 @@ export class LossRecovery {
     for (const origin of origins) this.#nacks.skipTo(origin, windowOf(origin), SENDER_ROUNDS)
   }
 
+  /** See `NackScheduler.onFullPacket`. */
+  onFullPacket(rank: number, nowMs: number): void {
+    this.#nacks.onFullPacket(rank, nowMs)
+  }
+
   /** A missing packet arrived. */
   onFilled(rank: number, seq: number, nowMs: number): void {
     this.#nacks.onFilled(rank, seq, nowMs)
@@ -101,23 +112,36 @@ export class LossRecovery {
   onNack(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
     const { endpoints, counters, windowOf, throttle } = this.#options
     this.#repair.queuedMs = throttle.congestion?.repairMs ?? 0
+    this.#hold.packetMs = this.#packetMs
     const gaps = gapsOf(nack)
     if (gaps === null) return countDrop(counters, 'malformed')
+    let own = 0
     for (const { rank: origin, round, ranges } of gaps) {
       if (origin == null || ranges == null || origin >= endpoints.length) {
         countDrop(counters, 'malformed')
         continue
       }
+      if (origin === this.#options.rank) for (let i = 1; i < ranges.length; i += 2) own += ranges[i]
       if (this.#nacks.onNack(origin, round ?? 0, ranges, nowMs)) counters.nacksSuppressed++
       if (!this.#leavesToOthers(origin, round ?? 0)) {
         this.#repair.onNack(origin, windowOf(origin), rank, round ?? 0, ranges, nowMs)
       }
     }
+    throttle.congestion?.limiting?.onNack(rank, own)
+  }
+
+  get #packetMs(): number {
+    const { throttle, packetBytes, mayHold } = this.#options
+    return throttle.isLinkLimited && mayHold?.() ? packetBytes / throttle.congestion!.path.deliveredBytesPerMs : 0
   }
 
   /** Sends the NACKs and repairs that are due. Called at the end of every turn, and at `deadlineMs`. */
   due(nowMs: number): void {
     if (nowMs >= this.#nacks.deadlineMs) this.#request(nowMs)
+    if (this.#hold.packetMs > 0 && !this.#options.mayHold!()) {
+      this.#hold.packetMs = 0
+      this.#repair.release()
+    }
     if (nowMs >= this.#repair.deadlineMs) this.#resendDue(nowMs)
     this.#trains.flush()
   }
@@ -126,7 +150,8 @@ export class LossRecovery {
     const again: (() => void)[] = []
     const { throttle } = this.#options
     const admitsAtMs = (): number => throttle.repairAtMs(nowMs)
-    const emit: RepairEmit = (origin, seq, to, round) => {
+    const emit: RepairEmit = (origin, seq, to, round, partners) => {
+      if (partners.length > 0) return this.#sendParity([seq, ...partners])
       this.#resend(origin, seq, to, round)
       if (round > 0 && !throttle.isBandwidthLimited) again.push(() => this.#resend(origin, seq, to, round))
     }
@@ -137,13 +162,16 @@ export class LossRecovery {
   }
 
   /**
-   * Whether the sender, or its stand-in, leaves a repair to other members. After this many rounds, the requester may be
+   * Whether this member leaves a repair to other members. After this many rounds, the requester may be
    * cut off from the sender alone. But the others suppress their repairs when somebody is faster, as the sender always
-   * is. So the sender skips every second round.
+   * is. So the sender skips every second round. In a large view, chance often loses a packet twice, and several members
+   * would resend it. They leave the rounds before that to the sender.
    */
   #leavesToOthers(origin: number, round: number): boolean {
-    const hasOthers = this.#options.endpoints.length > 2
-    return this.#repair.answersFor(origin) && hasOthers && round >= 2 * SENDER_ROUNDS && round % 2 === 0
+    const { endpoints, throttle } = this.#options
+    const isLate = round >= 2 * SENDER_ROUNDS
+    if (this.#repair.answersFor(origin)) return isLate && endpoints.length > 2 && round % 2 === 0
+    return !isLate && this.roundTrip.suppresses && !throttle.isClosing
   }
 
   #request(nowMs: number): void {
@@ -163,6 +191,19 @@ export class LossRecovery {
   #nack(to: Endpoint | null, gaps: tutti.Gap.$Properties[]): void {
     this.#options.counters.nacksSent++
     this.#options.nack(to, gaps)
+  }
+
+  #sendParity(requested: number[]): void {
+    const { counters, rank, everyone, windowOf, throttle, outbox } = this.#options
+    const window = windowOf(rank)
+    const seqs = requested.filter(seq => window.has(seq))
+    if (seqs.length === 1) this.#resend(rank, seqs[0], null, 0)
+    if (seqs.length < 2) return
+    const parity = parityOf(window, seqs)
+    counters.repairsSent++
+    outbox.repairs++
+    throttle.onRepairSent(parity.length, true)
+    this.#trains.add(everyone, parity, 0, false)
   }
 
   /** @param to  rank of the only member that requested the packet; null: several did */

@@ -19,6 +19,7 @@ import { TotalOrder } from '../ordering/total.js'
 import { DelayedAck } from './delayed-ack.js'
 import { OpenDeliveries } from './open-deliveries.js'
 import { StreamReader } from './reader.js'
+import type { RunSpacing } from './run-spacing.js'
 
 /** The packets of one stream: the slab of each, and its offset there. */
 export interface PacketSource {
@@ -38,6 +39,8 @@ export interface OrderedDeliveryOptions {
   readonly assembly: Assembly
   /** See ReaderOptions. */
   readonly readsSwitches: boolean
+  /** Set if all members answer the order runs of safe packets, and not the packets themselves. */
+  readonly spacing: RunSpacing | undefined
   readonly counters: Counters
   readonly outbox: Outbox
   /** By rank. */
@@ -68,7 +71,7 @@ export class OrderedDelivery implements DeliverySink {
   hasSafeNews = false
   /** Whether a packet is queued for ordering, or has been since the last `endTurn`. */
   hasWaiting = false
-  readonly delayedAck = new DelayedAck()
+  readonly delayedAck: DelayedAck
   /** Becomes `hasSafeNews` once the delayed acknowledgement is due. */
   #hasSafeArrived = false
   readonly #options: OrderedDeliveryOptions
@@ -119,6 +122,7 @@ export class OrderedDelivery implements DeliverySink {
     this.#orders = ORDERS.map(order => classes[order])
     this.sequencer = new Sequencer(size)
     this.#isSequencer = rank === 0
+    this.delayedAck = new DelayedAck(options.spacing)
   }
 
   reader(rank: number): StreamReader {
@@ -218,11 +222,13 @@ export class OrderedDelivery implements DeliverySink {
       return
     }
     this.hasWaiting = true
-    // A seat acknowledges a packet together with its order run.
-    const awaitsRun = this.#options.view.confirm !== undefined && order === TOTAL && !this.#total.isPlaced(rank, seq)
+    const { view, spacing } = this.#options
+    const awaitsRun = (view.confirm ?? spacing) !== undefined && order === TOTAL && !this.#total.isPlaced(rank, seq)
     const isSafeNews = isSafe && rank !== this.#options.rank && !awaitsRun
-    if (isSafeNews) this.#hasSafeArrived = true
-    if (isSafeNews || (order === TOTAL && this.#isSequencer)) this.delayedAck.schedule((flags & BULK) !== 0)
+    // The sequencer gets no run from another member, but its section waits for its report too.
+    if (isSafeNews || (isSafe && awaitsRun && spacing && this.#isSequencer)) this.#hasSafeArrived = true
+    if (isSafeNews || (order === TOTAL && this.#isSequencer))
+      this.delayedAck.schedule((flags & BULK) !== 0, isSafe && awaitsRun)
     if (order === ORDER_RUNS) return this.#onOrderRuns(rank, seq, bytes, at)
     if (order >= ORDERS.length || (order === CAUSAL && behindVector(bytes, at) < 0)) return this.#countMalformed()
     reader.onQueued(seq)

@@ -1,9 +1,10 @@
 import { invariant } from '../../base/errors.js'
 import type { Slab } from '../../base/slab.js'
 import type { tutti } from '../../wire/generated/control.js'
-import { ARRIVAL_REQUEST } from '../../wire/header.js'
+import { ARRIVAL_REQUEST, POLL } from '../../wire/header.js'
 import { distance, earlier, plus } from '../../wire/seqno.js'
 import type { Train } from '../../wire/train.js'
+import { ArrivalRate } from '../congestion/arrival-rate.js'
 import { type HostDelay, UNTIMED } from '../congestion/host-delay.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import { BEYOND, DUPLICATE, ReceiveWindow } from '../multicast/receive-window.js'
@@ -35,10 +36,15 @@ export class ReceiveStream {
   wasRepaired = false
   /** The sender waits for a report. */
   isReportWanted = false
+  /** This member's part in the sender's `LimitingReceivers`. It is `equal` until the sender names any. */
+  role: 'equal' | 'limiting' | 'polled' = 'equal'
+  /** A poll has arrived since the last report. */
+  isPolled = false
   /** The sender has released packets that are missing here. No member can resend them. */
   isBroken = false
   /** The number of packets that were lost or overtaken. */
   missed = 0
+  readonly #rate = new ArrivalRate()
   readonly #options: ReceiveStreamOptions
   /** The highest packet that has arrived, or that a later packet of its sender shows to be lost. */
   #seen: number
@@ -58,17 +64,26 @@ export class ReceiveStream {
     this.#receivedAtTurnEnd = this.#seen = this.#reported
   }
 
-  /** Adds the packets of a train. */
-  receive(train: Train, nowMs: number): void {
+  /** Adds the packets of a train. Returns whether to report their arrival. */
+  receive(train: Train, nowMs: number): boolean {
     const { window } = this
     const { first, count, offsets, slab } = train
     this.onStable(train.stable)
-    if (train.flags & ARRIVAL_REQUEST) this.onReportRequest(plus(first, count - 1), nowMs)
+    if (train.flags & POLL) this.isPolled = true
+    const hasSlowed = this.role === 'polled' && this.#rate.add(count, nowMs)
+    const answers = (train.flags & (this.role === 'equal' || this.mayLimit ? ARRIVAL_REQUEST : POLL)) !== 0
+    if (answers) this.onReportRequest(plus(first, count - 1), nowMs)
     const appended = window.append(train)
     if (appended > 0) this.#seen = window.last
     if (first <= 0 && first + appended > 0) this.#options.counters.sequenceWraps++
     for (let i = appended; i < count; i++) this.#insert(plus(first, i), slab, offsets[i], nowMs)
     this.#requestGaps()
+    return answers || hasSlowed
+  }
+
+  /** Whether this member answers the requests between polls, and not through its section. */
+  get mayLimit(): boolean {
+    return this.role === 'limiting' || (this.role === 'polled' && this.#rate.hasDropped)
   }
 
   /** Packet `seq` is about to be added, and requests a report. A resent packet says nothing about the path's delay. */
@@ -153,7 +168,8 @@ export class ReceiveStream {
   }
 
   get isReportDue(): boolean {
-    return this.isReportWanted || this.#unreported >= this.#options.reportPackets
+    // The answers to polls are reports too, and suffice unless the application lags.
+    return this.isReportWanted || this.#unreported >= (this.role === 'polled' ? 2 : 1) * this.#options.reportPackets
   }
 
   /** A report will be due soon, so a train that leaves now may take it along. */
@@ -177,7 +193,7 @@ export class ReceiveStream {
   onReportSent(): void {
     this.#reported = this.reader.consumed
     invariant(distance(this.window.received, this.#reported) >= 0, 'a member consumes only what it has received')
-    this.isReportWanted = false
+    this.isReportWanted = this.isPolled = false
     this.#requestedAtMs = UNTIMED
   }
 

@@ -1,18 +1,20 @@
 import type { Control, ControlBody } from '../../wire/control-codec.js'
+import { FEW_REPORTS, hasFeature } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { serial } from '../../wire/seqno.js'
 import { beatPositionsOf } from '../../wire/short-beat.js'
 import type { Topology } from '../../wire/topology.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 import { countDrop } from '../contract/counters.js'
+import { Collector } from './collector.js'
 import type { Feedback, FeedbackOptions } from './feedback.js'
 import { Heartbeats } from './heartbeats.js'
 import { SafeReports } from './safe-reports.js'
 
-/**
- * Largest view in which urgent reports go to all members. In a larger one they go to each sender. The periodic status
- * always goes to all.
- */
-const REPORTS_TO_ALL_MAX = 16
+/** Largest view in which urgent reports go to all members. The periodic status always does. */
+const REPORTS_TO_ALL_MAX = 4
+/** Largest view in which each member evaluates every status. Without FEW_REPORTS, urgent reports go to all in it. */
+const HEARS_ALL_MAX = 16
 /**
  * Shortest train that takes a report along. Its last data packet is padded to the full size, and the padding of a
  * shorter train would cost too much.
@@ -21,8 +23,10 @@ const PIGGYBACK_PACKETS_MIN = 8
 
 const NOBODY: readonly number[] = []
 
-/** Whether each member of a view reports to all others. */
-export const reportsToAll = ({ size, hasFollowers }: Topology): boolean => size <= REPORTS_TO_ALL_MAX && !hasFollowers
+export const hearsAll = ({ size, hasFollowers }: Topology): boolean => size <= HEARS_ALL_MAX && !hasFollowers
+
+export const hasFewReports = (view: AgreedView): boolean =>
+  view.members.length > REPORTS_TO_ALL_MAX && hasFeature(view, FEW_REPORTS)
 
 /**
  * Reports to the other members which packets this one has received, and which ones its application has read.
@@ -33,6 +37,7 @@ export const reportsToAll = ({ size, hasFollowers }: Topology): boolean => size 
 export class Reports implements Feedback {
   readonly #options: FeedbackOptions
   readonly #safe: SafeReports
+  readonly #collector: Collector | undefined
   readonly #areToAll: boolean
   readonly #heartbeats: Heartbeats
   /** The report of this turn has left with a train. */
@@ -40,8 +45,9 @@ export class Reports implements Feedback {
 
   constructor(options: FeedbackOptions, nowMs: number) {
     this.#options = options
-    this.#areToAll = reportsToAll(options.topology)
-    this.#safe = new SafeReports(options.out.window.last, options.roundTrip)
+    this.#areToAll = hearsAll(options.topology) && !options.hasFewReports
+    this.#safe = new SafeReports(options.out.window.last, options.roundTrip, 3 * options.spacingMs)
+    this.#collector = options.hasFewReports ? new Collector(options, this.#safe) : undefined
     this.#heartbeats = new Heartbeats(options, nowMs)
   }
 
@@ -56,6 +62,10 @@ export class Reports implements Feedback {
   /** Nothing to do: windows are constant, so each receiver knows when to report. */
   reportWhenConsumed(): void {}
 
+  answerRequest(origin: number): void {
+    this.reportNow(origin)
+  }
+
   reportNow(origin: number): void {
     this.#options.incoming.open(origin).isReportWanted = true
   }
@@ -69,7 +79,7 @@ export class Reports implements Feedback {
     return NOBODY
   }
 
-  receive(rank: number, { report, announce, beat, tally }: Control, nowMs: number): boolean {
+  receive(rank: number, { report, announce, beat, tally, ack }: Control, nowMs: number): boolean {
     const { acknowledge, exists, incoming, stability, hostDelay } = this.#options
     if (report) {
       const promptAtMs = hostDelay.promptAtMs(report.waited, nowMs)
@@ -81,8 +91,9 @@ export class Reports implements Feedback {
       if (announce.waiting?.includes(this.#options.rank)) incoming.open(rank).isReportWanted = true
       if (announce.stable != null) stability.onStable(rank, serial(announce.stable))
     } else if (beat) this.#onStatus(rank, beat, nowMs)
-    else if (tally) countDrop(this.#options.counters, 'malformed')
-    else return false
+    else if (ack || tally) {
+      if (!(ack && this.#collector?.onAck(rank, ack))) countDrop(this.#options.counters, 'malformed')
+    } else return false
     return true
   }
 
@@ -102,14 +113,16 @@ export class Reports implements Feedback {
     const promptAtMs = hostDelay.promptAtMs(waited?.[self], nowMs)
     acknowledge(rank, serial(received[self]), serial(consumed[self]), arrivals, promptAtMs)
     this.#options.out.setBlocking(rank, status.busy === true)
+    if (this.#collector && this.#options.delivery.awaitsStability) this.#collector.hasNews = true
     if (status.asks) this.#safe.isRequested = true
     this.#heartbeats.onHeartbeat(rank, status, nowMs)
   }
 
   piggybackFor(packets: number): ((nowMs: number) => ControlBody) | null {
-    const { delivery, incoming, out } = this.#options
-    if (!this.#areToAll || packets < PIGGYBACK_PACKETS_MIN || out.throttle.isBandwidthLimited) return null
-    if (!this.#isPiggybacked && (delivery.hasSafeNews || this.#safe.isRequested)) return this.#piggyback
+    const { delivery, incoming, out, topology } = this.#options
+    if (!hearsAll(topology) || packets < PIGGYBACK_PACKETS_MIN || out.throttle.isBandwidthLimited) return null
+    if (this.#areToAll && !this.#isPiggybacked && (delivery.hasSafeNews || this.#safe.isRequested))
+      return this.#piggyback
     for (const each of incoming.all) if (each.isReportNear) return this.#piggyback
     return null
   }
@@ -120,8 +133,13 @@ export class Reports implements Feedback {
   }
 
   probeTail(): void {
-    const { window, received, waitingFor } = this.#options.out
-    const announce = { last: window.last, waiting: [...waitingFor], stable: received.min }
+    const { window, received, waitingFor, throttle } = this.#options.out
+    const announce = {
+      last: window.last,
+      waiting: [...waitingFor],
+      stable: received.min,
+      limiting: throttle.congestion?.limiting?.ranks,
+    }
     this.#options.control(null, { announce })
   }
 
@@ -129,6 +147,7 @@ export class Reports implements Feedback {
     const { out } = this.#options
     if (!out.isWedged) {
       this.#report(nowMs)
+      this.#collector?.endTurn()
       if (!this.#areToAll && this.#safe.isStableDue(out.received.min, out.lastSafe)) this.probeTail()
     }
     if (this.#heartbeats.isDue(nowMs)) this.#heartbeats.send(() => this.#digest(nowMs), nowMs)
@@ -138,7 +157,8 @@ export class Reports implements Feedback {
     const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
     const safe = this.#safe
     const isSafeReport = safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
-    const isSafeDue = isSafeReport && (safe.asks || !this.#isPiggybacked)
+    if (isSafeReport && !safe.asks) this.#collector?.report()
+    const isSafeDue = isSafeReport && (safe.asks || !(this.#isPiggybacked || this.#collector))
     delivery.hasSafeNews = false
     this.#isPiggybacked = false
     let due = 0

@@ -1,4 +1,4 @@
-import { distance, earlier } from '../../wire/seqno.js'
+import { distance, earlier, later } from '../../wire/seqno.js'
 import { STATUS_MS } from '../../wire/timing.js'
 import type { RoundTrip } from '../multicast/round-trip.js'
 
@@ -48,6 +48,11 @@ export class SafeReports {
     const isDue = hasNews || answers || this.asks
     if (isDue) this.#reportedAtMs = nowMs
     return isDue
+  }
+
+  /** The sequencer has announced the stable number of this member's stream. */
+  onStableSent(stable: number): void {
+    this.#sentUpTo = later(this.#sentUpTo, stable)
   }
 
   /**

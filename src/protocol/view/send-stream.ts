@@ -3,7 +3,7 @@ import type { Slab, SlabPool } from '../../base/slab.js'
 import type { Endpoint, View } from '../../base/types.js'
 import { entriesIn, vectorBytes } from '../../wire/causal-vector.js'
 import { areAlikeButForChannel, SWITCH_BYTES, TAG_BYTES, writeTag } from '../../wire/channel-tags.js'
-import { ARRIVAL_REQUEST, BULK, HEADER_BYTES, REPORT_REQUEST } from '../../wire/header.js'
+import { ARRIVAL_REQUEST, BULK, HEADER_BYTES, POLL, REPORT_REQUEST } from '../../wire/header.js'
 import { CAUSAL, CHANNEL_CLASS, FIFO, ORDER_RUNS, orderOfClass, SAFE_CLASS, TOTAL } from '../../wire/order.js'
 import { runsBytes, runsIn, writeRuns } from '../../wire/order-runs.js'
 import { Packer, type PackerFrame, PREFIX_BYTES } from '../../wire/packer.js'
@@ -146,7 +146,7 @@ export class SendStream {
   get allowsShortPath(): boolean {
     if (this.isHeld) return false
     if (!this.#packer.isOpen) return true
-    const isFifo = orderOfClass(this.#class) === FIFO && (this.#class & SAFE_CLASS) === 0
+    const isFifo = orderOfClass(this.#class) === FIFO && !this.isSafe
     return isFifo && this.throttle.hasGranted(this.#packetBytes)
   }
 
@@ -186,7 +186,7 @@ export class SendStream {
   get waitingFor(): readonly number[] {
     if (this.isFlowHeld) return this.#lanes.lastRanks
     const { congestion } = this.throttle
-    return this.isHeld && congestion?.awaitsReports ? congestion.flight.late : []
+    return this.isHeld && congestion?.awaitsReports ? congestion.late : []
   }
 
   /** How long to delay the tail probe while congestion control is waiting for reports anyway. */
@@ -289,6 +289,11 @@ export class SendStream {
     return this.#packer.isOpen && orderOfClass(this.#class) === TOTAL
   }
 
+  /** The messages of the open packet are safe. */
+  get isSafe(): boolean {
+    return (this.#class & SAFE_CLASS) !== 0
+  }
+
   /** Whether the ring has room for a packet of order runs. */
   get hasRoomForRuns(): boolean {
     return distance(this.window.last, this.consumed.min) < this.window.capacity - 1
@@ -364,7 +369,7 @@ export class SendStream {
     const isKept = (seq: number) => distance(last, seq) >= 0 && distance(last, seq) <= capacity
     if (!isKept(received) || !isKept(consumed)) return false
     const seen = plus(received, Math.min(arrivals?.ahead ?? 0, capacity))
-    this.throttle.congestion?.flight.onReport(rank, seen, arrivals, promptAtMs)
+    this.throttle.congestion?.onReport(rank, seen, arrivals, promptAtMs)
     this.received.raise(rank, received)
     const hasRisen = this.consumed.raise(rank, consumed)
     invariant(distance(last, this.received.min) >= 0, 'only packets that were sent count as received')
@@ -464,7 +469,8 @@ export class SendStream {
     if (this.share?.requestsReport()) packer.addFlags(REPORT_REQUEST)
     const { window, throttle } = this
     const counted = orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.countedBytes
-    if (counted > 0 && throttle.onPacketClosed(counted)) packer.addFlags(ARRIVAL_REQUEST)
+    if (counted > 0 && throttle.onPacketClosed(counted))
+      packer.addFlags(ARRIVAL_REQUEST | (throttle.congestion!.limiting?.polls() ? POLL : 0))
     if (counted === this.#packetBytes && throttle.isLinkLimited) packer.addFlags(BULK)
     if (packer.exceedsStride) this.emit()
     packer.close()

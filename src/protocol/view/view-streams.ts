@@ -1,19 +1,22 @@
+import { Slab } from '../../base/slab.js'
 import type { Endpoint, View } from '../../base/types.js'
 import { type Control, type ControlBody, encodeControl } from '../../wire/control-codec.js'
-import { CHANNEL_SWITCHES, hasFeature, PARKING, SHORT_BEATS } from '../../wire/features.js'
-import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, REPORT_REQUEST } from '../../wire/header.js'
+import { CHANNEL_SWITCHES, hasFeature, PARITY_REPAIRS, PARKING, SHORT_BEATS } from '../../wire/features.js'
+import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, REPORT_REQUEST, rankOf } from '../../wire/header.js'
+import { restoreFrom } from '../../wire/parity.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { Topology } from '../../wire/topology.js'
-import type { Train } from '../../wire/train.js'
+import { Train } from '../../wire/train.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { streamOfRank } from '../congestion/bulk-streams.js'
+import { LimitingReceivers } from '../congestion/limiting-receivers.js'
 import type { Path } from '../congestion/path.js'
 import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
 import type { FailureTimeouts } from '../membership/failure/failure-detector.js'
 import { windowOf } from '../multicast/flow-control.js'
 import type { ReceiveWindow } from '../multicast/receive-window.js'
-import type { RoundTrip } from '../multicast/round-trip.js'
+import { type RoundTrip, SMALL_GROUP } from '../multicast/round-trip.js'
 import type { SendWindow } from '../multicast/send-window.js'
 import { Stability } from '../multicast/stability.js'
 import { TailProbe } from '../multicast/tail-probe.js'
@@ -30,7 +33,8 @@ import { SeatMajority } from './majority/seat-majority.js'
 import { OrderedDelivery } from './ordered-delivery.js'
 import { publish } from './published.js'
 import { ReceiveStream, ReceiveStreams } from './receive-stream.js'
-import { Reports, reportsToAll } from './reports.js'
+import { hasFewReports, hearsAll, Reports } from './reports.js'
+import { RunSpacing } from './run-spacing.js'
 import { SectionReports } from './sections/section-reports.js'
 import { SharedWindow } from './sections/shared-window.js'
 import { type ArrivalReport, SendStream } from './send-stream.js'
@@ -80,6 +84,7 @@ export class ViewStreams {
   readonly #tailProbe = new TailProbe()
   /** The last packet that the tail probe knows of. */
   #probed: number
+  readonly #spacesRuns: boolean
   readonly #stability: Stability
   readonly #feedback: Feedback
   /** These three exist in a view with `confirm: 'majority'`. */
@@ -107,13 +112,16 @@ export class ViewStreams {
     this.contacts = new Contacts(view, (origin, seq) => this.#windowOf(origin).has(seq))
     this.#environment = environment
     this.#probed = BEFORE
-    this.#stability = new Stability(size, this.rank, BEFORE, reportsToAll(topology))
+    const collects = this.rank === 0 && !topology.hasFollowers
+    this.#stability = new Stability(size, this.rank, BEFORE, hearsAll(topology) || collects)
 
     const windows = windowOf(view, windowBytesMax)
     const { windowBytes, capacity, reportPackets } = windows
     const shape = { firstSeq: FIRST_SEQ, capacity }
     const majority = view.confirm && new SeatMajority(view)
     const hasSwitches = hasFeature(view, CHANNEL_SWITCHES)
+    const spacing = hasFewReports(view) && !majority ? new RunSpacing(size) : undefined
+    this.#spacesRuns = spacing !== undefined
     this.delivery = new OrderedDelivery({
       ...shape,
       view: this.published,
@@ -123,6 +131,7 @@ export class ViewStreams {
       index,
       assembly,
       readsSwitches: hasSwitches,
+      spacing,
       counters,
       outbox,
       source: rank => this.#windowOf(rank),
@@ -148,8 +157,21 @@ export class ViewStreams {
     this.out.writesSwitches = hasSwitches
     this.out.expectsParking = hasFeature(view, PARKING)
     throttle.congestion = congestionControlOf(view, this.rank, this.out.window, windows, environment)
+    if (throttle.congestion && size > SMALL_GROUP && hasFewReports(view)) {
+      const seats = majority?.ranks.filter(rank => rank !== this.rank)
+      // A sender that has the only seat follows its fastest receiver.
+      if (seats?.length !== 0)
+        throttle.congestion.limiting = new LimitingReceivers(
+          throttle.congestion.flight,
+          this.out,
+          topology,
+          this.rank,
+          seats,
+        )
+    }
     const { endpoints } = this.contacts
     const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)
+    const hasParity = hasFeature(view, PARITY_REPAIRS)
     this.recovery = new LossRecovery({
       endpoints,
       beating: topology.coreSize,
@@ -162,6 +184,7 @@ export class ViewStreams {
       random: environment.random,
       throttle,
       windowOf: rank => this.#windowOf(rank),
+      mayHold: () => hasParity && !throttle.congestion?.isAppLimited && !this.out.isFlowHeld && !this.isWedged,
       nack: (to, gaps) => control(to, { nack: { gaps } }),
     })
     const { recovery, rank, out, delivery, contacts } = this
@@ -178,6 +201,8 @@ export class ViewStreams {
       rank,
       reportsDirectly: majority?.ranks.includes(rank) === true,
       hasShortBeats: hasFeature(view, SHORT_BEATS),
+      hasFewReports: hasFewReports(view),
+      spacingMs: spacing?.ms ?? 0,
       contacts,
       out,
       incoming: this.incoming,
@@ -247,13 +272,31 @@ export class ViewStreams {
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     const isNew = !incoming.window.has(train.first) || train.count > 1
     if (train.first !== incoming.window.next || train.flags & ANSWERED) this.#isExpected = false
-    incoming.receive(train, nowMs)
-    if (train.flags & ARRIVAL_REQUEST && isNew && this.#requesting.at(-1) !== rank) this.#requesting.push(rank)
+    if (incoming.receive(train, nowMs) && isNew && this.#requesting.at(-1) !== rank) {
+      this.#requesting.push(rank)
+      this.#isExpected = false
+    }
+    if (incoming.window.hasGap && train.longest === this.view.packetBytes) this.recovery.onFullPacket(rank, nowMs)
+    if (train.flags & ARRIVAL_REQUEST && isNew) this.#environment.bulkStreams.markActive(streamOfRank(rank), nowMs)
     this.#feedback.onActivity(rank)
     if (incoming.isBroken) this.isBroken = true
     if (this.isWedged) return
     incoming.handOver(incoming.window.received, this.delivery)
     if (incoming.isTurnDue) this.isTurnDue = true
+  }
+
+  /** A parity packet from the member that its header names. */
+  onParity(bytes: Uint8Array, at: number, nowMs: number): void {
+    const { counters } = this.#environment
+    const rank = rankOf(bytes, at)
+    if (rank === this.rank) return countDrop(counters, 'own')
+    const packet = restoreFrom(bytes, at, this.incoming.open(rank).window)
+    if (packet === null) return countDrop(counters, 'malformed')
+    if (packet === undefined) return
+    const train = new Train()
+    train.begin(new Slab(packet, null))
+    train.add(0)
+    this.onData(train, nowMs)
   }
 
   /** Handles a control frame of the reliable multicast. Returns false if it is of another kind. */
@@ -267,12 +310,14 @@ export class ViewStreams {
       return true
     }
     this.#isExpected = false
-    if (ack || lag) {
+    if ((ack && this.#commits) || lag) {
       const isValid = ack ? this.#commits?.onAck(rank, ack) : this.#lags?.onLag(rank, lag!, nowMs)
       if (!isValid) countDrop(this.#environment.counters, 'malformed')
       return true
     }
     if (announce || beat || suspect) this.contacts.onMulticast(rank, nowMs)
+    if (announce?.limiting?.length)
+      this.incoming.open(rank).role = announce.limiting.includes(this.rank) ? 'limiting' : 'polled'
     // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
     if (beat) this.out.throttle.congestion?.path.estimate.updateMin(this.#reportTrips * this.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
@@ -336,7 +381,7 @@ export class ViewStreams {
     while (this.#receiving.length > 0) this.#receiving.pop()!.endTurn()
     // After deliveries, `endTurn` runs again. Waiting for that lets one report cover both arrival and reading.
     const isReportEarly = this.#environment.outbox.deliveries.length > 0
-    if (!isReportEarly) this.#answerRequests(nowMs)
+    if (!isReportEarly) this.#answerRequests()
     if (out.beginTurn(nowMs)) this.#onPacked()
     if (!this.isWedged) {
       // A member that consumes its own packets may open its own window for the rest of a large message. If it is alone,
@@ -354,12 +399,15 @@ export class ViewStreams {
     }
     this.recovery.due(nowMs)
     out.throttle.endTurn(nowMs)
+    const limiting = out.throttle.congestion?.limiting?.endTurn(nowMs)
+    // Without the newest packets, which would seem lost if this frame overtook them.
+    if (limiting) this.#environment.control(null, this, { announce: { last: out.received.min, limiting } })
     if (this.#tailProbe.due(nowMs, this.roundTrip.typicalMs)) {
       if (out.received.min === out.window.last && !out.isHeld) this.#tailProbe.stop()
       else if (this.#needsProbe(nowMs)) this.#feedback.probeTail(nowMs)
     }
     if (!this.#isQuiet) this.#feedback.endTurn(nowMs)
-    if (isReportEarly) this.#answerRequests(nowMs)
+    if (isReportEarly) this.#answerRequests()
     this.slow.endTurn(nowMs)
     this.#laggards?.endTurn(nowMs)
     this.#isExpected = !this.topology.hasFollowers && this.recovery.deadlineMs === Number.POSITIVE_INFINITY
@@ -377,18 +425,19 @@ export class ViewStreams {
     return isAwaited || probe.isOverdue(nowMs) || probe.count <= (beatsInPhase(topology) ? 2 : 1)
   }
 
-  #answerRequests(nowMs: number): void {
-    while (this.#requesting.length > 0) {
-      const rank = this.#requesting.pop()!
-      this.#environment.bulkStreams.markActive(streamOfRank(rank), nowMs)
-      this.#feedback.reportNow(rank)
-    }
+  #answerRequests(): void {
+    while (this.#requesting.length > 0) this.#feedback.answerRequest(this.#requesting.pop()!)
   }
 
   /** Sends one train with the packed messages, the order runs of the sequencer, and the status if one is due soon. */
   #sendTrain(nowMs: number): void {
     const { out, delivery } = this
     const { sequencer } = delivery
+    // The run of the sequencer's own safe packet is spaced like any other.
+    if (this.#spacesRuns && this.rank === 0 && out.isOrdered && out.isSafe) {
+      out.closePacket()
+      out.emit()
+    }
     const isOrdering = this.rank === 0 && out.isOrdered
     const isAckDue = delivery.isAckDue(nowMs) || isOrdering
     const status = this.#isQuiet ? null : this.#feedback.piggybackFor(out.trainPackets)

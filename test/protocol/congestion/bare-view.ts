@@ -10,7 +10,7 @@ import { type ViewEnvironment, ViewStreams } from '../../../src/protocol/view/vi
 import { SeededRandom } from '../../../src/sim/random.js'
 import type { Control } from '../../../src/wire/control-codec.js'
 import { FEATURES } from '../../../src/wire/features.js'
-import { lengthOf } from '../../../src/wire/header.js'
+import { kindOf, lengthOf, PARITY } from '../../../src/wire/header.js'
 import { FIFO } from '../../../src/wire/order.js'
 import { Train } from '../../../src/wire/train.js'
 import type { AgreedView } from '../../../src/wire/view-codec.js'
@@ -22,7 +22,7 @@ const MESSAGE = new Uint8Array(1_000)
 /** 1 Gbit/s. */
 const LINK_BYTES_PER_MS = 125_000
 
-/** A data packet, or a control frame that was never encoded. */
+/** A data or parity packet, or a control frame that was never encoded. */
 type Packet = Train | { readonly rank: number; readonly body: Control }
 
 /** A port that is slower than the others. */
@@ -120,8 +120,9 @@ export class BareView {
     this.#arrivals.delete(this.#tick)
     for (let i = 0; i < arrivals.length; i += 2) {
       const [host, packet] = [arrivals[i] as Host, arrivals[i + 1] as Packet]
-      if (packet instanceof Train) host.streams.onData(packet, this.nowMs)
-      else host.streams.onControl(packet.rank, packet.body, this.nowMs)
+      if (!(packet instanceof Train)) host.streams.onControl(packet.rank, packet.body, this.nowMs)
+      else if (kindOf(packet.slab.bytes, packet.offsets[0]) !== PARITY) host.streams.onData(packet, this.nowMs)
+      else host.streams.onParity(packet.slab.bytes, packet.offsets[0], this.nowMs)
       host.isTurnDue = true
     }
     for (const host of this.hosts) if (host.isTurnDue || host.deadlineMs <= this.nowMs) this.#turn(host)

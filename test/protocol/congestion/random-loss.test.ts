@@ -40,8 +40,8 @@ describe.each([
     const view = warmView(17, votersMax)
     for (const host of view.hosts) host.loss = 0.02
     view.hosts[8].port = { bytesPerMs: 12_500, queueBytes: 1_000_000 }
-    // Repairs take a quarter of the port.
-    expect(view.transfer(SENDER, 3_000)).toSatisfy((rate: number) => rate > 7_500 && rate < 10_000)
+    // Repairs take a tenth of the port.
+    expect(view.transfer(SENDER, 3_000)).toSatisfy((rate: number) => rate > 9_000 && rate < 11_500)
     // The target of 4 ms, the round trip, and the jitter that repairs cause. The port holds 80 ms.
     expect(congestionOf(view).path.controller.windowBytes).toBeLessThan(10 * 12_500)
   })

@@ -5,6 +5,7 @@ import {
   HEADER_BYTES,
   kindOf,
   lengthOf,
+  PARITY,
   rankOf,
   seqOf,
   stableOf,
@@ -78,7 +79,7 @@ export class Packet {
 
 function nameOf(bytes: Uint8Array): string {
   const kind = kindOf(bytes, 0)
-  if (kind !== CONTROL) return kind === DATA ? 'data' : 'tell'
+  if (kind !== CONTROL) return kind === DATA ? 'data' : kind === PARITY ? 'parity' : 'tell'
   if (stableOf(bytes, 0) !== 1) return 'fragment'
   return tutti.Control.decode(bytes.subarray(HEADER_BYTES)).body ?? 'unknown'
 }

@@ -1,6 +1,20 @@
 /** Mutants of congestion control. */
 export const congestionMutants = [
   {
+    name: 'collector: takes any member for the sequencer',
+    file: 'src/protocol/view/collector.ts',
+    find: '(stable ? rank : self) !== 0',
+    replace: 'false',
+    tests: ['test/protocol/scenarios/collector.test.ts'],
+  },
+  {
+    name: 'collector: announces packets that the sequencer lacks',
+    file: 'src/protocol/view/collector.ts',
+    find: 'this.#options.received(origin))',
+    replace: 'stability.reportedOf(origin))',
+    tests: ['test/protocol/scenarios/collector.test.ts'],
+  },
+  {
     name: 'congestion: ignores the congestion window',
     file: 'src/protocol/view/send-stream.ts',
     find: ' || !this.throttle.admitsPacket()',
@@ -24,8 +38,8 @@ export const congestionMutants = [
   {
     name: 'congestion: answers each packet of a full link',
     file: 'src/protocol/view/delayed-ack.ts',
-    find: 'if (!isBulk) this.#isUrgent = true',
-    replace: 'this.#isUrgent = true',
+    find: 'isBulk ? BULKY',
+    replace: 'false ? BULKY',
     tests: ['test/protocol/congestion/groups.test.ts'],
   },
   {

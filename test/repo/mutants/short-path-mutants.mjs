@@ -7,7 +7,7 @@ export const shortPathMutants = [
     ['a request for a report', 'src/protocol/view/view-streams.ts', ' || train.flags & ANSWERED', ''],
     ['a packet that waits for its order', 'src/protocol/view/view-streams.ts', ' || delivery.hasWaiting', ''],
     ['a report that is due', 'src/protocol/view/view-streams.ts', 'if (streams[i].isReportDue) return false', ';'],
-    ['a tail probe', 'src/protocol/view/view-streams.ts', 'this.#isExpected = false\n    if (ack', 'if (ack'],
+    ['a tail probe', 'src/protocol/view/view-streams.ts', 'this.#isExpected = false\n    if ((ack', 'if ((ack'],
     ['a send in total order', 'src/protocol/view/send-stream.ts', 'return isFifo && ', 'return '],
     ['a heartbeat', 'src/protocol/engine/engine.ts', 'this.#router.needsFullTurn ||', ''],
     ['a message to one member', 'src/protocol/engine/engine.ts', 'if (to !== null) this.#shortPath = null', ''],

@@ -68,7 +68,8 @@ export class OverdueReports {
     const isWaiting = isHeld || received.min !== window.last
     const hasAdvanced = received.min !== this.#received || consumed.min !== this.#consumed
     if (hasAdvanced || !isWaiting) this.#isAwaited = false
-    const isUrgent = isHeld || this.#isAwaited || distance(lastSafe, received.min) > 0
+    const isUrgent =
+      (this.#hasLimiting ? out.isFlowHeld : isHeld) || this.#isAwaited || distance(lastSafe, received.min) > 0
     const begins = hasAdvanced || (isUrgent && !this.#isUrgent) || this.sinceMs === Number.POSITIVE_INFINITY
     this.#received = received.min
     this.#consumed = consumed.min
@@ -86,8 +87,12 @@ export class OverdueReports {
     const waitedMs = nowMs - this.sinceMs - slackMs
     // A view change may need the votes of the unreachable members, and only an answer ends their suspicion.
     if (out.isWedged) return { waiting: [...this.#requests.keys()] }
+    const limiting = this.#hasLimiting && !out.isFlowHeld ? out.waitingFor : []
     // These are asked at once, because a reader that is slow but steady makes progress all the time.
-    const readers = [...new Set([...laggingReadersOf(out), ...out.blockingReaders])].slice(0, DIRECT_MEMBERS_MAX)
+    const readers = [...new Set([...laggingReadersOf(out), ...out.blockingReaders, ...limiting])].slice(
+      0,
+      DIRECT_MEMBERS_MAX,
+    )
     if (waitedMs < (this.#isUrgent ? SECTION_ROUND_TRIPS * roundTrip.groupMs : DIRECT_IDLE_MS))
       return { waiting: readers }
     // Each new packet and each member that waits causes probes. If all were answered, a queue would only grow.
@@ -111,6 +116,11 @@ export class OverdueReports {
       if (nowMs - sinceMs >= Math.max(UNREACHABLE_MS, timeouts.toleratedMs(rank, sinceMs))) ranks.push(rank)
     }
     return ranks.length === 0 ? ranks : this.#late().filter(rank => ranks.includes(rank))
+  }
+
+  /** The congestion window waits only for members that report directly. */
+  get #hasLimiting(): boolean {
+    return this.#options.out.throttle.congestion?.limiting?.ranks !== undefined
   }
 
   #late(): number[] {

@@ -15,6 +15,8 @@ import { UnstableStreams } from './unstable-streams.js'
 
 /** Tail probes are this far apart for each other member that is sending, which bounds their rate in the group. */
 const PROBE_SPACING_MS = 0.5
+/** At most this many requests lie between two polls. A reader that passes more has lagged, and reports by itself. */
+const REQUESTS_PER_POLL = 2
 /** For the reports that a head passes to itself. */
 const NO_SOCKET = new HostDelay()
 
@@ -40,6 +42,11 @@ export class SectionReports implements Feedback {
   /** Origins that wait for a report through the head, and for a direct one. */
   readonly #due = new Set<number>()
   readonly #dueDirectly = new Set<number>()
+  /** Origins that wait for a report of this member as their limiting receiver. */
+  readonly #limited = new Set<number>()
+  /** By origin: how many requests have been read since the last tally. */
+  readonly #unanswered = new Map<number, number>()
+  #talliedAtMs = Number.NEGATIVE_INFINITY
   /** By origin: the unread packets that request a report. */
   readonly #requests = new Map<number, number[]>()
   /** The stable number of this member's stream in its last announcement, and the time of that. */
@@ -51,7 +58,7 @@ export class SectionReports implements Feedback {
     const { topology, rank, out } = options
     this.#options = options
     this.#heartbeats = new Heartbeats(options, nowMs)
-    this.#safe = new SafeReports(out.window.last, options.roundTrip)
+    this.#safe = new SafeReports(out.window.last, options.roundTrip, 3 * options.spacingMs)
     this.#unstable = new UnstableStreams(options)
     this.#overdue = new OverdueReports(options)
     this.#isFollower = topology.isFollower(rank)
@@ -79,6 +86,12 @@ export class SectionReports implements Feedback {
     this.#requests.get(origin)!.push(seq)
   }
 
+  answerRequest(origin: number): void {
+    const { mayLimit, isPolled } = this.#options.incoming.open(origin)
+    if (mayLimit) this.#limited.add(origin)
+    if (!mayLimit || isPolled) this.#due.add(origin)
+  }
+
   reportNow(origin: number): void {
     this.#due.add(origin)
   }
@@ -96,12 +109,13 @@ export class SectionReports implements Feedback {
     return this.#overdue.unreachable(nowMs, timeouts)
   }
 
-  receive(rank: number, { tally, report, announce, beat }: Control, nowMs: number): boolean {
+  receive(rank: number, { tally, report, announce, beat, ack }: Control, nowMs: number): boolean {
     let isValid = true
     if (tally) isValid = this.#onTally(rank, tally, nowMs)
     else if (report) isValid = this.#onReport(rank, report, nowMs)
     else if (announce) this.#onAnnounce(rank, announce)
     else if (beat) isValid = this.#onStatus(rank, beat, nowMs)
+    else if (ack) isValid = false
     else return false
     if (!isValid) countDrop(this.#options.counters, 'malformed')
     return true
@@ -199,7 +213,8 @@ export class SectionReports implements Feedback {
     const { out, control } = this.#options
     this.#announced = out.received.min
     this.#announcedAtMs = nowMs
-    control(null, { announce: { last: out.window.last, stable: this.#announced, ...requests } })
+    const limiting = out.throttle.congestion?.limiting?.ranks
+    control(null, { announce: { last: out.window.last, stable: this.#announced, limiting, ...requests } })
   }
 
   endTurn(nowMs: number): void {
@@ -219,27 +234,36 @@ export class SectionReports implements Feedback {
   }
 
   #report(nowMs: number): void {
-    const { delivery, incoming, contacts, control, reportsDirectly } = this.#options
+    const { delivery, incoming, contacts, control, reportsDirectly, bulkStreams, eventLoop } = this.#options
     const due = this.#due
     for (const [origin, packets] of this.#requests) {
       const { consumed } = delivery.reader(origin)
       while (packets.length > 0 && distance(consumed, packets[0]) >= 0) {
         packets.shift()
-        due.add(origin)
+        const unanswered = (this.#unanswered.get(origin) ?? 0) + 1
+        this.#unanswered.set(origin, unanswered)
+        if (incoming.open(origin).role === 'equal' || unanswered > REQUESTS_PER_POLL) due.add(origin)
       }
       if (packets.length === 0) this.#requests.delete(origin)
     }
     // A safe message may depend on any packet before it.
-    if (delivery.hasSafeNews) for (const origin of this.#fresh) due.add(origin)
+    // After a pause, all members report at once, so the stream is stable before a tail probe or a period is due.
+    const endsPause = nowMs - this.#talliedAtMs > STATUS_MS && !delivery.isSafeWaiting
+    if (delivery.hasSafeNews || endsPause) for (const origin of this.#fresh) due.add(origin)
     this.#safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
     delivery.hasSafeNews = false
     // The core asks on behalf of all, and its heartbeats pass the answers on.
     if (this.#safe.asks && !this.#isFollower) this.#askOrigins(nowMs)
+    if (reportsDirectly) for (const origin of due) this.#limited.add(origin)
+    for (const origin of this.#limited) {
+      const stream = incoming.open(origin)
+      const report = { behind: bulkStreams.isBehind, busy: eventLoop.isBlocked, ...stream.report(nowMs) }
+      control(contacts.endpoints[origin], { report })
+      if (!due.has(origin)) stream.onReportSent()
+      this.#limited.delete(origin)
+    }
     if (due.size === 0) return
-    if (reportsDirectly)
-      for (const origin of due) control(contacts.endpoints[origin], { report: incoming.open(origin).report(nowMs) })
     this.#sendTally([...due], true, nowMs)
-    for (const origin of due) this.#fresh.delete(origin)
     due.clear()
   }
 
@@ -277,7 +301,12 @@ export class SectionReports implements Feedback {
     const parked = this.#options.parkedBytesOf(origins)
     const arrivals = { behind: bulkStreams.isBehind, ...incoming.arrivals(origins) }
     const tally = { origins, received, consumed, parked, urgent, waited: incoming.waits(origins, nowMs), ...arrivals }
-    for (const origin of origins) incoming.of(origin)?.onReportSent()
+    this.#talliedAtMs = nowMs
+    for (const origin of origins) {
+      incoming.of(origin)?.onReportSent()
+      this.#fresh.delete(origin)
+      this.#unanswered.delete(origin)
+    }
     if (this.#head === null) control(contacts.endpoints[topology.headOf(rank)], { tally })
     else this.#collect(rank, tally, NO_SOCKET, nowMs)
   }
@@ -285,7 +314,14 @@ export class SectionReports implements Feedback {
   #forward(origin: number, lowest: SectionPosition, nowMs: number): void {
     const { rank, contacts, control } = this.#options
     const { received, consumed, missed, waited } = lowest
-    if (origin === rank) this.#acknowledgeSection(rank, received, consumed, lowest, NO_SOCKET.promptAtMs(waited, nowMs))
+    if (origin === rank)
+      this.#acknowledgeSection(
+        rank,
+        received,
+        consumed,
+        { section: true, ...lowest },
+        NO_SOCKET.promptAtMs(waited, nowMs),
+      )
     else control(contacts.endpoints[origin], { report: { section: true, ...lowest, missed: missed || undefined } })
   }
 
@@ -295,12 +331,13 @@ export class SectionReports implements Feedback {
     // Streams that have become stable in this period are listed a last time.
     if (!this.#isFollower)
       this.#heartbeats.send(() => ({ roundTrip: roundTrip.typicalMs, ...unstable.digest() }), nowMs)
+    const { lasting } = unstable
     const unmentioned = unstable.endPeriod()
     out.share!.endPeriod()
     if (out.isWedged) return
     if (this.#isFollower && unmentioned.length > 0)
       control(contacts.endpoints[(rank + this.#periods++) % topology.coreSize], { beat: unstable.digest(unmentioned) })
-    const { origins } = unstable
+    const origins = unstable.origins.filter(origin => lasting.has(origin))
     const others = origins.filter(origin => origin !== rank)
     if (others.length > 0) this.#sendTally(others, false, nowMs)
     for (const origin of origins) this.#head?.repeat(origin)

@@ -10,6 +10,8 @@ const UNMENTIONED_PERIODS = 2
  * on the view's. A member that is cut off from a sender learns from them which packets exist, and which are stable.
  */
 export class UnstableStreams {
+  /** The streams that were unstable when the last period ended. */
+  lasting: ReadonlySet<number> = new Set()
   readonly #options: FeedbackOptions
   /** By origin: number of periods since the core has mentioned the stream. */
   readonly #periods = new Map<number, number>()
@@ -76,6 +78,7 @@ export class UnstableStreams {
         if (periods >= UNMENTIONED_PERIODS) unmentioned.push(origin)
       }
     }
+    this.lasting = new Set(this.#periods.keys())
     return unmentioned
   }
 }
