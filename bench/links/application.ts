@@ -61,6 +61,7 @@ export function joinOptionsOf(scenario: LinkScenario, rank: number): JoinOptions
     ...options,
     expect: foundersOf(scenario),
     order,
+    safe: scenario.isSafe,
     votersMax,
     secret: mode === 'sealed' ? 'the secret of a benchmark' : undefined,
   }

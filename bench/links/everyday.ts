@@ -1,3 +1,4 @@
+import { QUIET_CROWDS } from './crowds.js'
 import type { LinkChanges } from './scenario.js'
 
 type Table = Readonly<Record<string, LinkChanges>>
@@ -58,6 +59,7 @@ const { pause, death, doze } = FAULTS
 /** Senders that leave the links idle, and members and networks that are less than perfect. */
 export const EVERYDAY_CHANGES: Table = {
   ...WORKLOADS,
+  ...QUIET_CROWDS,
   ...crossed(WORKLOADS, FAULTS),
   'feed-pause400': { ...feed, pauseMs: 400 },
   // The feed has 16 Mbit/s, and the port 10.

@@ -1,3 +1,4 @@
+import type { PacketCounts } from '../../src/sim/packet-census.js'
 import type { MemberReading } from './application.js'
 import type { TrafficSource } from './meter.js'
 import { bottleneckMbitOf, bytesPerMsOf, hasStraggler, isFeed, type LinkScenario } from './scenario.js'
@@ -12,6 +13,22 @@ export interface LinkCounts {
   readonly wireBytes: number
   /** Payload that the competing TCP flow has delivered. */
   readonly tcpBytes: number
+  readonly kinds?: PacketCounts
+}
+
+/** The kinds of packet that carry messages. All others are control packets. */
+const CARRYING = ['data', 'repair', 'parity']
+/** What an idle group sends too. */
+const IDLE = ['heartbeat', 'probe', 'alive', 'hail', 'renew', 'lease']
+
+export interface PacketFigures {
+  readonly kinds: PacketCounts
+  /** Control packets for each first transmission of a data packet. Undefined if nobody sends. */
+  readonly controlPerData: number | undefined
+  /** What the group multicasts even when it is idle. */
+  readonly idleMbit: number
+  /** In a feed: all packets for each message, except the kinds that an idle group sends. */
+  readonly perMessage: number | undefined
 }
 
 /** The latency of a feed in ms, from when each message was due. One that has not arrived counts with its age. */
@@ -37,6 +54,8 @@ export interface LinkFigures {
   readonly otherP99Ms: number
   /** Payload of the competing flow as a share of its port's rate. It is undefined if no flow competes. */
   readonly tcpShare: number | undefined
+  /** Only in the simulator. */
+  readonly packets?: PacketFigures | undefined
   /** Only for a feed. */
   readonly feed?: FeedFigures | undefined
   /** The `goodput` of the rival group, if there is one. */
@@ -71,10 +90,24 @@ export function figuresOf(scenario: LinkScenario, counts: LinkCounts): LinkFigur
     senderP99Ms: worst('sender'),
     otherP99Ms: worst('other'),
     tcpShare: hasTcp ? tcpBytes / measureMs / bytesPerMsOf(mbit / slowdown) : undefined,
+    packets: counts.kinds && packetFiguresOf(scenario, counts.kinds),
     feed: isFeed(scenario) ? feedFiguresOf(scenario, readings) : undefined,
     rivalGoodput: rivalBytes && shareOf(rivalBytes),
     exclusions: new Set(all.flatMap(({ removed }) => removed)).size,
     leaderLosses: all.reduce((sum, { leaderLosses }) => sum + leaderLosses, 0),
+  }
+}
+
+function packetFiguresOf(scenario: LinkScenario, kinds: PacketCounts): PacketFigures {
+  const { senders, intervalMs = Infinity, batchMessages = 1, measureMs } = scenario
+  const sumWithout = (omitted: string[]): number =>
+    Object.entries(kinds).reduce((sum, [kind, count]) => (omitted.includes(kind) ? sum : sum + count.packets), 0)
+  const messages = (senders * batchMessages * measureMs) / intervalMs
+  return {
+    kinds,
+    controlPerData: kinds.data && sumWithout(CARRYING) / kinds.data.packets,
+    idleMbit: ((kinds.heartbeat?.bytes ?? 0) + (kinds.hail?.bytes ?? 0)) / measureMs / bytesPerMsOf(1),
+    perMessage: messages > 0 ? sumWithout(IDLE) / messages : undefined,
   }
 }
 

@@ -34,6 +34,7 @@ export interface LinkScenario {
   /** `direct`: the senders use `tell` to the last member. */
   readonly mode: 'open' | 'sealed' | 'direct' | 'byzantine'
   readonly order: Order
+  readonly isSafe?: boolean | undefined
   readonly votersMax: number | undefined
   readonly messageBytes: number
   /** The measurement begins this long after the senders have started, and takes `measureMs`. */

@@ -1,3 +1,4 @@
+import { BUSY_CROWDS } from './crowds.js'
 import { EVERYDAY_CHANGES } from './everyday.js'
 import type { LinkChanges, LinkScenario } from './scenario.js'
 
@@ -108,7 +109,11 @@ export const STEADY_SCENARIOS: readonly LinkScenario[] = withBuffers(CHANGES)
 export const EVERYDAY_SCENARIOS: readonly LinkScenario[] = withBuffers(EVERYDAY_CHANGES)
 
 /** Every scenario with each receive buffer, named like `four-q32/208K`. */
-export const LINK_SCENARIOS: readonly LinkScenario[] = [...STEADY_SCENARIOS, ...EVERYDAY_SCENARIOS]
+export const LINK_SCENARIOS: readonly LinkScenario[] = [
+  ...STEADY_SCENARIOS,
+  ...EVERYDAY_SCENARIOS,
+  ...withBuffers(BUSY_CROWDS),
+]
 
 /** The fields in which a scenario differs from one sender among four members at 100 Mbit/s, and its buffer. */
 export const linkChanges = ({ name: _, ...fields }: LinkScenario): Partial<LinkScenario> =>

@@ -3,6 +3,7 @@ import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
 import type { Group } from '../../src/group/group.js'
 import { openGroup } from '../../src/group/open-group.js'
 import type { JoinOptions } from '../../src/runtime/join-options.js'
+import { PacketCensus } from '../../src/sim/packet-census.js'
 import type { Release } from '../../src/sim/release.js'
 import { Simulation, type SimulationOptions } from '../../src/sim/simulation.js'
 import {
@@ -55,6 +56,8 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   const rivalGroups = hasRival ? await form('rival', rank => rivalHostOf(scenario, rank)) : undefined
   await sim.run(SETTLE_MS)
 
+  const census = new PacketCensus(scenario.mode === 'byzantine')
+  sim.count(census)
   disturb(sim, scenario)
   const startMs = sim.nowMs
   const clock: LinkClock = { now: () => sim.nowMs, after: (ms, act) => sim.at(sim.nowMs + ms, act) }
@@ -70,6 +73,7 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   }
   await sim.run(Math.max(0, warmUpMs - (sim.nowMs - startMs)))
   const before = { ...sim.traffic }
+  census.take()
   await sim.run(measureMs)
 
   const living = ranksBelow(hasDeath ? members - 1 : members)
@@ -80,6 +84,7 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   return figuresOf(scenario, {
     readings,
     rivalReadings,
+    kinds: census.take(),
     wireBytes: wireBytes - before.wireBytes,
     tcpBytes: tcpBytes - before.tcpBytes,
   })

@@ -1,5 +1,5 @@
 /*
- * A member process: norm-member HOST MEMBERS SENDERS BYTES. It prints 'ready', and reads three times of the monotonic
+ * A member process: norm-member HOST MEMBERS SENDERS BYTES PARITY. It prints 'ready', and reads three times of the monotonic
  * clock in ms: when the senders begin, and when the measurement begins and ends. At the end it prints the bytes that it
  * has delivered during the measurement.
  *
@@ -14,7 +14,6 @@
 /* The defaults of normStreamer, NORM's own program for streams. */
 #define SEGMENT_BYTES 1398
 #define BLOCK_SEGMENTS 64
-#define PARITY_SEGMENTS 0
 #define STREAM_BYTES (2 << 20)
 #define GRTT_SECONDS 0.001
 /* What tutti requests. */
@@ -24,7 +23,7 @@
 #define POLL_MS 10
 
 static NormSessionHandle session;
-static unsigned message_bytes;
+static unsigned message_bytes, parity_segments;
 
 static double now_ms(void) {
   struct timespec now;
@@ -72,7 +71,7 @@ static void start_sender(int host, int members) {
   NormSetGroupSize(session, members);
   /* Acknowledgements replace flow control by timers. */
   NormSetFlowControl(session, 0);
-  check(NormStartSender(session, host + 1, STREAM_BYTES, SEGMENT_BYTES, BLOCK_SEGMENTS, PARITY_SEGMENTS), "NormStartSender");
+  check(NormStartSender(session, host + 1, STREAM_BYTES, SEGMENT_BYTES, BLOCK_SEGMENTS, parity_segments), "NormStartSender");
   for (int other = 0; other < members; other++)
     if (other != host) check(NormAddAckingNode(session, other + 1), "NormAddAckingNode");
   out.stream = NormStreamOpen(session, STREAM_BYTES);
@@ -93,11 +92,12 @@ static unsigned long long read_stream(NormObjectHandle stream) {
 }
 
 int main(int argc, char **argv) {
-  if (argc != 5) return fprintf(stderr, "usage: norm-member HOST MEMBERS SENDERS BYTES\n"), 2;
+  if (argc != 6) return fprintf(stderr, "usage: norm-member HOST MEMBERS SENDERS BYTES PARITY\n"), 2;
   setvbuf(stdout, NULL, _IOLBF, 0);
   int host = atoi(argv[1]), members = atoi(argv[2]);
   bool is_sender = host < atoi(argv[3]);
   message_bytes = atoi(argv[4]);
+  parity_segments = atoi(argv[5]);
   NormInstanceHandle instance = NormCreateInstance();
   session = NormCreateSession(instance, "239.77.4.1", 6003, host + 1);
   check(session != NORM_SESSION_INVALID, "NormCreateSession");

@@ -28,9 +28,9 @@ export class Norm {
   }
 
   /** A `Contender` of bench/links/real. */
-  contender = ({ members, senders, messageBytes }, lan) =>
+  contender = ({ members, senders, messageBytes }, lan, paritySegments = 0) =>
     Array.from({ length: members }, (_, rank) => {
-      const args = [rank, members, senders, messageBytes].map(String)
+      const args = [rank, members, senders, messageBytes, paritySegments].map(String)
       const member = new LineProcess([...lan.launcher(rank), this.#program, ...args])
       const play = async ({ startMs, fromMs, untilMs }) => {
         member.tell(`${startMs} ${fromMs} ${untilMs}`)

@@ -2,6 +2,7 @@ import type { NetworkHandler, NetworkPort } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
 import { Happening } from './agenda.js'
 import type { Conditions, PathFaults } from './conditions.js'
+import type { PacketCensus } from './packet-census.js'
 import type { SeededRandom } from './random.js'
 import type { BufferedPacket } from './receive-buffer.js'
 import type { RunDigest } from './run-digest.js'
@@ -96,6 +97,7 @@ export class SimNetwork {
   /** Called for everything that leaves a port. */
   onTransmit: (from: SimNetworkPort, bytes: Uint8Array, plain: Uint8Array) => void = () => {}
   wiretap: Wiretap | undefined
+  census: PacketCensus | undefined
   /** By the number of a port from which a member has moved: whether probes of it stay unanswered. */
   readonly #vacated = new Map<number, () => boolean>()
   #opened = 0
@@ -267,6 +269,7 @@ export class SimNetwork {
     this.#digest.bytes(sent)
     const plain = from.cipher.plainOf(sent)
     this.onTransmit(from, sent, plain)
+    this.census?.add(from.endpoint, plain, plain !== sent, multicast && this.options.multicast === false ? from.group.size - 1 : 1)
     const isWatched = this.watches.see(from, plain)
     if (this.#usesSwitch()) return this.#transmitBySwitch(from, to, multicast, sent, packetBytes, isWatched)
     this.wiretap?.sent(from.process.name, plain, packetBytes)

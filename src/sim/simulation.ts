@@ -12,6 +12,7 @@ import { checkCopies, type OpenedCopy } from './cluster/copies/checkers.js'
 import { Conditions, type CutOptions, type Impairment, type Scope } from './conditions.js'
 import { Disks } from './disks.js'
 import { Outsider } from './outsider.js'
+import type { PacketCensus } from './packet-census.js'
 import { SeededRandom } from './random.js'
 import type { BufferedPacket } from './receive-buffer.js'
 import { Recorder } from './recorder.js'
@@ -362,6 +363,11 @@ export class Simulation {
   /** @internal Sets the time of day ahead of simulated time, for the processes that a host starts from now on. */
   setClock(host: string, aheadMs: number): void {
     this.#aheadMs.set(host, aheadMs)
+  }
+
+  /** @internal Adds all later packets to `census`. */
+  count(census: PacketCensus): void {
+    this.#network.census = census
   }
 
   /** @internal Shows all later packets to `wiretap`. */

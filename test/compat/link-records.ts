@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { type LinkFigures, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
 import { median } from '../../bench/harness/figures.js'
+import { QUIET_CROWDS } from '../../bench/links/crowds.js'
 import { isFeed } from '../../bench/links/scenario.js'
 import { EVERYDAY_SCENARIOS } from '../../bench/links/scenarios.js'
 import type { Release } from './release.js'
@@ -10,8 +11,11 @@ import type { Release } from './release.js'
 
 export const COMPARED = EVERYDAY_SCENARIOS.filter(({ name }) => name.endsWith('/8M'))
 
-/** Named like the columns of `tutti bench links`. `goodput` is in percent, and that of the slower of two groups. */
-export type Figure = 'goodput' | 'wire' | 'p99' | 'max' | 'straggler' | 'excluded'
+/**
+ * Named like the columns of `tutti bench links`. `goodput` is in percent, and that of the slower of two groups.
+ * `packets` are those for each message, and `idle` is in Mbit/s.
+ */
+export type Figure = 'goodput' | 'wire' | 'p99' | 'max' | 'straggler' | 'excluded' | 'packets' | 'idle'
 export type Score = Partial<Record<Figure, number>>
 
 export interface Recorded {
@@ -50,13 +54,17 @@ function seedsOf(scenario: LinkScenario): number {
 export async function measure(scenario: LinkScenario, baseline?: SimulatedLinkOptions['baseline']): Promise<Score> {
   const scores: Score[] = []
   for (let seed = 1; seed <= seedsOf(scenario); seed++)
-    scores.push(scoreOf(await simulateLinks(scenario, { seed, baseline })))
+    scores.push(scoreOf(scenario, await simulateLinks(scenario, { seed, baseline })))
   const figures = (Object.keys(scores[0]) as Figure[]).filter(figure => scores[0][figure] !== undefined)
   const middle = (figure: Figure): number => median(scores.map(score => Math.min(score[figure]!, FIGURE_MAX)))
   return Object.fromEntries(figures.map(figure => [figure, Number(middle(figure).toPrecision(3))]))
 }
 
-function scoreOf({ goodput, rivalGoodput = Infinity, wireBytesPerByte: wire, feed, exclusions }: LinkFigures): Score {
+function scoreOf({ name, senders }: LinkScenario, figures: LinkFigures): Score {
+  const { goodput, rivalGoodput = Infinity, wireBytesPerByte: wire, feed, packets, exclusions } = figures
+  if (senders === 0) return { idle: packets!.idleMbit, excluded: exclusions }
+  if (name.split('/')[0] in QUIET_CROWDS)
+    return { p99: feed!.p99Ms, packets: packets!.perMessage, excluded: exclusions }
   if (feed === undefined) return { goodput: 100 * Math.min(goodput, rivalGoodput), wire, excluded: exclusions }
   return { p99: feed.p99Ms, max: feed.maxMs, straggler: feed.stragglerP99Ms, wire, excluded: exclusions }
 }

@@ -14,6 +14,8 @@ export interface Trade {
 export const LIMITS: Partial<Record<Figure, (best: number) => number>> = {
   goodput: best => 0.8 * best,
   wire: best => 1.5 * best,
+  packets: best => 1.5 * best,
+  idle: best => 1.5 * best,
   p99: best => 1.5 * best + 5,
   straggler: best => 1.5 * best + 5,
   excluded: best => best,

@@ -6,7 +6,7 @@ const FEED_NAMES = ['MB/s', 'wire', 'p99', 'max', 'straggler']
 const VIEW_NAMES = ['excluded', 'no leader']
 const REAL_NAMES = ['stall', 'in warm-up']
 
-/** One table for senders at full rate, and one for feeds. Results of real processes have two more columns. */
+/** Tables for senders at full rate, feeds and packets. Results of real processes have two more columns. */
 export function linksTable(results: readonly LinkResult[]): string {
   const isReal = results.some(({ stallMs }) => stallMs !== undefined)
   const lastNames = isReal ? [...VIEW_NAMES, ...REAL_NAMES] : VIEW_NAMES
@@ -18,6 +18,7 @@ export function linksTable(results: readonly LinkResult[]): string {
       ...fullRate.flatMap(result => fullRateRows(result, hasRival)),
     ],
     [['feeds', ...FEED_NAMES, ...lastNames], ...results.flatMap(feedRows)],
+    [['packets', 'per s', 'kB/s', 'control/data', 'per message'], ...results.flatMap(packetRows)],
   ]
   return tables
     .filter(rows => rows.length > 1)
@@ -40,6 +41,19 @@ function feedRows({ scenario, feed, ...figures }: LinkResult): TableRow[] {
   const traffic = [fixed((messageBytes * batchMessages) / intervalMs! / 1_000, 2), fixed(figures.wireBytesPerByte, 2)]
   const latencies = [feed.p99Ms, feed.maxMs, feed.stragglerP99Ms].map(ms => (ms === undefined ? '' : fixed(ms, 1)))
   return [[name, ...traffic, ...latencies, figures.exclusions, figures.leaderLosses, ...stallCells(figures)]]
+}
+
+function packetRows({ scenario: { name, measureMs }, packets }: LinkResult): TableRow[] {
+  if (packets === undefined) return []
+  const ratios = [packets.controlPerData, packets.perMessage].map(ratio => (ratio === undefined ? '' : fixed(ratio, 2)))
+  const kinds = Object.entries(packets.kinds)
+    .sort(([, a], [, b]) => b.packets - a.packets)
+    .map(([kind, count]) => [
+      `  ${kind}`,
+      fixed((1_000 * count.packets) / measureMs, 0),
+      fixed(count.bytes / measureMs, 1),
+    ])
+  return [[name, '', '', ...ratios], ...kinds]
 }
 
 function trafficCells(figures: LinkFigures): string[] {

@@ -74,6 +74,11 @@ MB/s       what each sender offers
 p99, max   latency at the worst healthy member, in ms
 straggler  p99 at the last member, if the fault is its own
 
+A simulation also counts what all hosts send, by kind of packet:
+
+control/data  control packets for each new data packet
+per message   all packets for each message of a feed, without idle traffic
+
 Examples:
   tutti bench links --list
   tutti bench links '^(one|four)/'

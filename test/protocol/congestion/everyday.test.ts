@@ -17,6 +17,10 @@ const TARGETS: [names: RegExp, Score][] = [
   [/^loss5-bursts/, { goodput: 65 }],
   [/^policer/, { goodput: 50, wire: 1.5 }],
   [/^far/, { goodput: 85 }],
+  [/^thirty-idle/, { idle: 0.3 }],
+  [/^twenty-lone/, { packets: 22 }],
+  [/^twenty-safe\//, { packets: 25, p99: 1 }],
+  [/^twenty-safe-1000/, { packets: 10, p99: 6 }],
   [/^two-groups\//, { goodput: 30 }],
 ]
 

@@ -1,7 +1,7 @@
-import { type LinkScenario, simulateLinks } from 'tutti/bench'
+import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { expect, test } from 'vitest'
 import { STEADY_SCENARIOS } from '../../../bench/links/scenarios.js'
-import { byTier, SLOW } from '../../tier.js'
+import { byTier, FULL as IS_FULL, SLOW } from '../../tier.js'
 
 interface Target {
   readonly goodput: number
@@ -40,3 +40,24 @@ test.runIf(SLOW).each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, 
   expect(figures.tcpShare ?? 0).toBeGreaterThanOrEqual(tcpShare)
   expect(Math.max(figures.senderP99Ms ?? 0, figures.otherP99Ms ?? 0)).toBeLessThanOrEqual(p99Ms)
 })
+
+const CROWDS = [
+  ['eleven-loss5', 'sealed', 0.7, 0.7],
+  ['thirty-loss1', 'open', 0.85, 0.5],
+  ['thirty-loss5', 'open', 0.7, 1],
+  ['hundred-loss1', 'open', 0.75, 1.5],
+] as const
+
+test.runIf(IS_FULL).each(CROWDS.slice(0, byTier(2, 2, 4)))(
+  '%s, %s, repairs by parity, with little feedback',
+  { timeout: 900_000 },
+  async (name, mode, least, controlMax) => {
+    const { goodput, packets } = await simulateLinks({
+      ...LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!,
+      mode,
+    })
+    expect(goodput).toBeGreaterThanOrEqual(least)
+    expect(packets!.controlPerData).toBeLessThanOrEqual(controlMax)
+    expect(packets!.kinds.parity.packets).toBeGreaterThan(100)
+  },
+)
