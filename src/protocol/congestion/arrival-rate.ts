@@ -9,8 +9,8 @@ const SLOW_SHARE = 0.5
 const MEMORY_SAMPLES = 32
 
 /**
- * Tells a polled receiver when packets arrive much more slowly than before. Its port may have become the bottleneck, and
- * the next poll would then wait behind a whole window.
+ * Tells a polled receiver when packets arrive much more slowly than before. Its port may have become the bottleneck,
+ * and the next poll would then wait behind a whole window.
  */
 export class ArrivalRate {
   #sampleAtMs: number | undefined

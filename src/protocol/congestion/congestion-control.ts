@@ -30,7 +30,9 @@ const FLIGHT_PACKETS_MIN = 4
 const REQUEST_PACKETS = 8
 /** With NACK suppression, repairing a gap takes up to this many round trips. */
 const REPAIR_ROUND_TRIPS = 8
-/** With parity it takes up to this many, but the window never shrinks for that below what arrives in PARITY_QUEUE_MS. */
+/**
+ * With parity it takes up to this many, but the window never shrinks for that below what arrives in PARITY_QUEUE_MS.
+ */
 const PARITY_ROUND_TRIPS = 24
 const PARITY_QUEUE_MS = 3
 /** The first packet of a burst measures the round trip without a queue, at most this often. */

@@ -9,13 +9,17 @@ const POLLS_PER_WINDOW = 3
 const POLL_MS_MAX = 250
 /** Answers to older polls are not timed. */
 const POLLS_KEPT = 16
-/** A receiver becomes limiting if it answers this much later than the limiting ones, or loses twice as much plus this. */
+/**
+ * A receiver becomes limiting if it answers this much later than the limiting ones, or loses twice as much plus this.
+ */
 const LATER_MS = 2
 const MORE_LOSS = 0.01
 /** It also does if one NACK requests this many packets, and twice what the limiting ones lose in NACK_SPAN packets. */
 const OVERFLOW_PACKETS = 8
 const NACK_SPAN = 100
-/** It also does if it is this many packets behind them. The sender then waits, until it has been silent for BACKLOG_MS. */
+/**
+ * It also does if it is this many packets behind them. The sender then waits, until it has been silent for BACKLOG_MS.
+ */
 const BACKLOG_PACKETS = 16
 const BACKLOG_MS = 250
 /** The share of a delay that still counts at the next poll. A slow port has no queue just after a back-off. */
@@ -37,8 +41,8 @@ interface Poll {
 
 /**
  * The few receivers of a large view that answer each request, like NORM's current limiting receiver (RFC 5740): the one
- * with the longest delay, and one that loses clearly more. The `Flight` takes their progress for everybody's. The others
- * answer only polls, which serve flow control and show whether one of them has become worse.
+ * with the longest delay, and one that loses clearly more. The `Flight` takes their progress for everybody's. The
+ * others answer only polls, which serve flow control and show whether one of them has become worse.
  *
  * Overlooking the bottleneck floods its port. So a receiver is added on suspicion, and removed only by its own reports.
  */

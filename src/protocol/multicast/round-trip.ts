@@ -2,7 +2,9 @@ import { STATUS_MS } from '../../wire/timing.js'
 
 /** Longest random wait before a member resends another one's packet, in round trips: K of RFC 5401. */
 const REPAIR_ROUND_TRIPS = 4
-/** The least round trip in that wait in a large view. A bulk sender builds such a queue before heartbeats measure it. */
+/**
+ * The least round trip in that wait in a large view. A bulk sender builds such a queue before heartbeats measure it.
+ */
 const QUEUED_TRIP_MS = 5
 /** Up to this size of a group, a random wait before a NACK costs more than the duplicate NACKs that it saves. */
 export const SMALL_GROUP = 8

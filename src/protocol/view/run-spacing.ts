@@ -7,8 +7,8 @@ const SKIPS_MAX = 1_023
 /**
  * Spaces out the order runs of safe packets, because every member answers each run. A run after a pause leaves at once.
  *
- * Senders that await their messages send nothing more meanwhile, so the wait would only slow them down. Each such futile
- * wait doubles the number of runs that skip it.
+ * Senders that await their messages send nothing more meanwhile, so the wait would only slow them down. Each such
+ * futile wait doubles the number of runs that skip it.
  */
 export class RunSpacing {
   readonly ms: number

@@ -144,7 +144,7 @@ describe('failures', () => {
     const world = await largeGroup()
     listen(world)
     world.impair({ bytesMax: 1_300 }, { to: 'g' })
-    await world.until(flood(world, 'j'))
+    await world.until(flood(world, 'j', BEYOND_WINDOW))
     expect(namesAt(world, 'a')).toBe('abcdefhijkl')
   })
 
