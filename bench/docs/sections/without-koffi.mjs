@@ -8,9 +8,9 @@ const WAY = { order: 'fifo', safe: false, program: 'message', addons: false }
 const PLAIN = new URL('../../without-koffi/plain-member.mjs', import.meta.url)
 
 export default {
-  setUpSeconds: 16,
-  roundSeconds: 9,
-  settings: { seconds: 2, warmUpSeconds: 5 },
+  setUpSeconds: 32,
+  roundSeconds: 7,
+  settings: { seconds: 2, warmUpSeconds: 15 },
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },
   columns: { micros: 'CPU per delivery, µs', cpuRatio: 'relative to plain dgram', share: 'smaller share, %' },
   method: ({ seconds }) =>
@@ -21,9 +21,9 @@ export default {
     const contest = new Contest(SHAPE, seconds)
     try {
       const plain = lan.hosts.map((_, i) => new Forked(PLAIN, { ...SHAPE, address: lan.address(i) }, lan.launcher(i)))
-      await contest.enter(plain, warmUpSeconds / 2)
+      await contest.enter(plain, warmUpSeconds / 3)
       await contest.enter(forkMembers(SHAPE, WAY, lan), warmUpSeconds)
-      await contest.add(WAY, warmUpSeconds)
+      await contest.add(WAY, warmUpSeconds / 2)
       for (;;) {
         const [, apart, together] = await contest.measure(seconds)
         const figuresOf = each => ({ micros: each.cpuMicrosPerMessage, share: 100 * each.shareMin })
