@@ -1,5 +1,6 @@
 import type { Controller, Round } from './controller.js'
 import { ExternalDelay } from './external-delay.js'
+import { HeavyJitter } from './heavy-jitter.js'
 import { type PathEstimate, STALL_MS_MAX } from './path-estimate.js'
 import { PolicerLimit } from './policer-limit.js'
 import { RandomLoss } from './random-loss.js'
@@ -23,6 +24,8 @@ const QUEUE_SHARE = 0.3
 const EXTERNAL_MS_MAX = 150
 /** Delay up to this multiple of the jitter is not queueing: a delayed packet also holds up the ones behind it. */
 const JITTERS = 6
+/** The factor by which a feed's window grows under heavy jitter. */
+const FEED_GROWTH = 1.5
 /** The jitter that the bursts of several streams cause on any link. */
 const SHARED_JITTER_MS = 0.3
 /** Multiplicative decrease: the factor after congestion loss (RFC 9438), and the smallest factor in any round. */
@@ -52,6 +55,7 @@ export class DelayController implements Controller {
   readonly #estimate: PathEstimate
   readonly #external = new ExternalDelay()
   readonly #randomLoss = new RandomLoss()
+  readonly #heavyJitter = new HeavyJitter()
   readonly #policer = new PolicerLimit()
   /** The window and the goodput in the last round with congestion loss, or 0 if there was none. */
   #peakBytes = 0
@@ -88,11 +92,14 @@ export class DelayController implements Controller {
     const bytesMin = this.#bytesMin(round)
     const isRecovering = this.#isRecovering
     this.#isRecovering = false
-    this.#updateExternalDelay(round)
+    const { priorWindowBytes } = this.#external
+    const isJitter = this.#heavyJitter.endRound(round)
+    this.#updateExternalDelay(round, isJitter)
     const isOverflow = this.#detectCongestionLoss(round, isRecovering)
     this.#policer.endRound(round, round.leastDelayMs - this.#estimate.leastMs, this.windowBytes <= 2 * bytesMin)
     let bytes = this.windowBytes
     if (isOverflow) bytes = this.#afterLoss(round)
+    else if (isJitter) bytes = round.wasLimited ? Math.max(FEED_GROWTH * bytes, priorWindowBytes) : bytes
     else if (round.wasLimited) bytes = this.#afterDelay(round, isRecovering)
     // A sender that flow control blocks can cause a queue without filling the window, which must still shrink.
     else if (!round.wasAppLimited) bytes = Math.min(bytes, this.#afterDelay(round, isRecovering))
@@ -120,12 +127,13 @@ export class DelayController implements Controller {
     return this.#randomLoss.rate > LOSSY ? stallMs : Math.min(stallMs, QUEUE_MS)
   }
 
-  #updateExternalDelay(round: Round): void {
+  #updateExternalDelay(round: Round, isJitter: boolean): void {
     this.#external.endRound(round, this.#estimate)
     // A sole sender that is application-limited causes no queue, so any added delay is external.
     const wasLight = round.streams === 1 && round.wasAppLimited
     const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#external.ms
-    if (wasLight && addedMs > QUEUE_MS) this.#external.accept(round.leastDelayMs, this.#estimate, round.wasLimited)
+    if ((wasLight || isJitter) && addedMs > QUEUE_MS)
+      this.#external.accept(round.leastDelayMs, this.#estimate, round.wasLimited)
   }
 
   /** Updates the estimate of random loss. Returns whether the round lost more than that explains. */

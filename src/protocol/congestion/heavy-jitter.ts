@@ -1,0 +1,33 @@
+import type { Round } from './controller.js'
+
+const JITTER_MS_MIN = 2
+/**
+ * If packets keep their order, each waits for the slowest before it. The delay then stays near its peak, at up to this
+ * many times the measured jitter.
+ */
+const JITTERS_MAX = 80
+/** A longer delay always counts as a queue, because heartbeats might wait in it. */
+const DELAY_MS_MAX = 220
+/** For this many rounds after it was application-limited, a sender may be a feed that is catching up. */
+const FEED_ROUNDS = 16
+/** A full link delivers the same rate in each round, within this fraction. */
+const STEADY = 0.03
+
+/**
+ * Recognizes a feed whose delay may be all jitter. Backing off to find out would take seconds on such a path, and put
+ * the feed behind at every receiver.
+ */
+export class HeavyJitter {
+  #roundsLeft = 0
+  #lastBytesPerMs = 0
+
+  /** Returns whether to ignore the delay of this round. */
+  endRound({ jitterMs, delayMs, bytesPerMs, lost, streams, wasAppLimited }: Round): boolean {
+    const isSteady = Math.abs(bytesPerMs - this.#lastBytesPerMs) < STEADY * bytesPerMs
+    this.#lastBytesPerMs = bytesPerMs
+    if (delayMs > DELAY_MS_MAX) this.#roundsLeft = 0
+    else this.#roundsLeft = wasAppLimited ? FEED_ROUNDS : this.#roundsLeft - 1
+    if (this.#roundsLeft <= 0 || lost > 0 || streams > 1 || (isSteady && !wasAppLimited)) return false
+    return jitterMs >= Math.max(JITTER_MS_MIN, delayMs / JITTERS_MAX)
+  }
+}
