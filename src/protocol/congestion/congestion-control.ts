@@ -189,6 +189,11 @@ export class CongestionControl {
     return Math.min(1.25 * Math.min(roundTripMs, boundMs), ROUND_TRIP_MS_MAX)
   }
 
+  /** The next packet is full only for its padding. It begins no burst, and is not worth a report from every receiver. */
+  skipBaseProbe(): void {
+    this.#isBaseProbeDue = false
+  }
+
   /** Accounts for a new packet. Returns whether it should request a report. */
   onPacketClosed(bytes: number): boolean {
     const { packedBytes } = this.#packets

@@ -529,8 +529,7 @@ export class Engine {
 
   /** Tells all members that this one has the current view on disk, and the messages up to `index`. */
   announceStored(index: number): void {
-    const { view, rank } = this.#current!
-    if (view.members.length > 1) this.#sender.send(null, view.tag, rank, { stored: { index } })
+    this.#current!.announceStored(index)
   }
 
   /** See `ViewWatch`. */

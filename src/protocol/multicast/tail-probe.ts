@@ -14,8 +14,10 @@ const FEED_INTERVALS = 1.5
  */
 export class TailProbe {
   deadlineMs = Number.POSITIVE_INFINITY
-  /** The number of probes that have been due since the last packet. */
+  /** The number of probes that have been due since the last packet, without the early ones. */
   count = 0
+  /** A NACK has arrived since the last packet. */
+  hasLost = false
   #stepMs = 1
   /** When packets were last sent, and the interval between the last two sends. */
   #sentAtMs = Number.NEGATIVE_INFINITY
@@ -35,12 +37,15 @@ export class TailProbe {
    * @param isHeld  its window is closed, and the probe requests the reports that open it
    * @param reportsMs  how long these reports may take without a probe
    */
-  onSent(nowMs: number, isHeld = false, reportsMs = 0): void {
+  onSent(nowMs: number, isHeld = false, reportsMs = 0, packets = 1): void {
     this.count = 0
     const feedMs = FEED_INTERVALS * Math.max(this.#intervalMs, nowMs - this.#sentAtMs)
     this.#intervalMs = nowMs - this.#sentAtMs
     this.#sentAtMs = nowMs
-    if (isHeld) this.#stepMs = 1
+    // A policer cuts the tail off every train. If the next train revealed that, the repair would be cut off too.
+    const mayBeCut = this.hasLost && packets > 1
+    this.hasLost = false
+    if (isHeld || mayBeCut) this.#stepMs = 1
     else this.#stepMs = feedMs > FEED_PROBE_MS_MAX ? FIRST_PROBE_MS : Math.max(FIRST_PROBE_MS, feedMs)
     this.deadlineMs = nowMs + Math.max(this.#stepMs, reportsMs)
   }
@@ -48,7 +53,7 @@ export class TailProbe {
   /** Whether to send a tail probe now. */
   due(nowMs: number, roundTripMs: number): boolean {
     if (nowMs < this.deadlineMs) return false
-    this.count++
+    if (this.#stepMs >= FIRST_PROBE_MS) this.count++
     this.#stepMs = Math.min(Math.max(2 * this.#stepMs, roundTripMs), STATUS_MS)
     this.deadlineMs = nowMs + this.#stepMs
     return true

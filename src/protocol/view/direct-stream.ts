@@ -203,7 +203,10 @@ export class DirectStream {
       this.out.setBlocking(0, report.busy === true)
       const promptAtMs = this.#environment.hostDelay.promptAtMs(report.waited, nowMs)
       if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report, promptAtMs)) this.#onPacked()
-    } else if (nack != null) this.#recovery.onNack(PEER, nack, nowMs)
+    } else if (nack != null) {
+      this.#tailProbe.hasLost = true
+      this.#recovery.onNack(PEER, nack, nowMs)
+    }
   }
 
   /**
@@ -216,9 +219,10 @@ export class DirectStream {
     out.closePacket()
     out.emit()
     if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
+      const packets = distance(out.window.last, this.#probed)
       this.#probed = out.window.last
       const dueMs = this.#tailProbe.deadlineMs
-      this.#tailProbe.onSent(nowMs, out.isHeld || isLeaving, out.reportsMs)
+      this.#tailProbe.onSent(nowMs, out.isHeld || isLeaving, out.reportsMs, packets)
       if (isLeaving) this.#tailProbe.deadlineMs = Math.min(dueMs, this.#tailProbe.deadlineMs)
     }
     const tripMs = this.#environment.roundTrip().toMs(this.#peerRank)

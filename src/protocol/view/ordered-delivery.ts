@@ -67,6 +67,8 @@ export class OrderedDelivery implements DeliverySink {
   readonly causal: CausalOrder
   /** Index of the last message of total order that was delivered. */
   index: number
+  /** The last packet of this member that was delivered in total order. */
+  lastOwnTotal: number | undefined
   /** A safe packet of another member has arrived, and the others wait for a report of it. */
   hasSafeNews = false
   /** Whether a packet is queued for ordering, or has been since the last `endTurn`. */
@@ -295,6 +297,7 @@ export class OrderedDelivery implements DeliverySink {
     const reader = this.reader(rank)
     const source = this.#options.source(rank)
     this.#waiting--
+    if (order === TOTAL && rank === this.#options.rank) this.lastOwnTotal = seq
     this.#order = order
     this.#safe = isSafe && this.#isClosing ? 'close' : isSafe
     if (isSafe) {

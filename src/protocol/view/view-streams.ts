@@ -303,10 +303,7 @@ export class ViewStreams {
   onControl(rank: number, body: Control, nowMs: number): boolean {
     const { nack, announce, beat, suspect, ack, lag, stored } = body
     if (stored) {
-      const { outbox, counters } = this.#environment
-      const index = stored.index ?? 0
-      if (Number.isSafeInteger(index)) outbox.events.push({ type: 'stored', tag: this.view.tag, rank, index })
-      else countDrop(counters, 'malformed')
+      this.#onStored(rank, stored.index ?? 0, stored.latest === true, nowMs)
       return true
     }
     this.#isExpected = false
@@ -321,9 +318,25 @@ export class ViewStreams {
     // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
     if (beat) this.out.throttle.congestion?.path.estimate.updateMin(this.#reportTrips * this.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
+    this.#tailProbe.hasLost ||= nack.gaps?.some(gap => gap.rank === this.rank) === true
     this.contacts.stuck.onNack(rank, nack, nowMs)
     this.recovery.onNack(rank, nack, nowMs)
     return true
+  }
+
+  #onStored(rank: number, index: number, isLatest: boolean, nowMs: number): void {
+    const { outbox, counters } = this.#environment
+    if (!Number.isSafeInteger(index)) return countDrop(counters, 'malformed')
+    outbox.events.push({ type: 'stored', tag: this.view.tag, rank, index })
+    this.#commits?.onStored(rank, index)
+    if (isLatest && this.rank === 0) this.#lags?.onLag(rank, { index }, nowMs)
+  }
+
+  /** See `Engine`. */
+  announceStored(index: number): void {
+    const latest = index === this.index
+    if (latest) this.#lags?.skipReport()
+    if (this.topology.size > 1) this.#environment.control(null, this, { stored: { index, latest } })
   }
 
   /** Member `rank` has sent packets up to `last`. @param isFromSender  it says so itself */
@@ -370,8 +383,9 @@ export class ViewStreams {
 
   #noteSent(nowMs: number): void {
     const { out } = this
+    const packets = distance(out.window.last, this.#probed)
     this.#probed = out.window.last
-    if (this.view.members.length > 1) this.#tailProbe.onSent(nowMs, out.isHeld, out.reportsMs)
+    if (this.view.members.length > 1) this.#tailProbe.onSent(nowMs, out.isHeld, out.reportsMs, packets)
   }
 
   /** Ends a turn: sends what was packed, requests what is missing, and resends what was requested. */
@@ -422,7 +436,8 @@ export class ViewStreams {
     const { out, topology } = this
     const probe = this.#tailProbe
     const isAwaited = out.isHeld || distance(out.lastSafe, out.received.min) > 0
-    return isAwaited || probe.isOverdue(nowMs) || probe.count <= (beatsInPhase(topology) ? 2 : 1)
+    if (isAwaited || probe.isOverdue(nowMs)) return true
+    return probe.count <= (beatsInPhase(topology) ? 2 : 1) && !this.#commits?.isTailHeld
   }
 
   #answerRequests(): void {
@@ -442,6 +457,7 @@ export class ViewStreams {
     const isAckDue = delivery.isAckDue(nowMs) || isOrdering
     const status = this.#isQuiet ? null : this.#feedback.piggybackFor(out.trainPackets)
     const hasStatus = status !== null
+    if (isOrdering && out.trainPackets <= 1) out.throttle.congestion?.skipBaseProbe()
     out.closePacket(hasStatus || isOrdering || (isAckDue && sequencer.hasNews))
     while (isAckDue && sequencer.hasNews && out.hasRoomForRuns) {
       const { ranks, lasts, isSafe } = sequencer.take(out.runsMax)

@@ -63,3 +63,15 @@ test('a probe is not repeated before its answer can arrive', () => {
   probe.onSent(0, true)
   expect(announcements(probe, 3, 40)).toEqual([1, 41, 121])
 })
+
+test.each([
+  [1, [10, 110]],
+  [3, [1, 110]],
+])('a NACK brings the probes of only the next train forward: %i packets', (packets, probedAtMs) => {
+  const probe = new TailProbe()
+  probe.hasLost = true
+  for (const [i, atMs] of [0, 100].entries()) {
+    probe.onSent(atMs, false, 0, packets)
+    expect(probe.deadlineMs).toBe(probedAtMs[i])
+  }
+})

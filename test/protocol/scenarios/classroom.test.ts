@@ -1,6 +1,8 @@
 import type { Group, JoinOptions } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
 import { Simulation, type SimulationOptions } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { byTier } from '../../tier.js'
 import { packetsOf } from '../engine/packet.js'
 
 /** Timers and periodic traffic among many members, and with members that are far or on Wi-Fi. */
@@ -105,4 +107,28 @@ test('the last packet of a steady feed is repaired after one and a half interval
   await feed([groups[1]], 1, 1.5 * 30 + 2)
   expect(groups[1].stats().repairsSent).toBeGreaterThan(0)
   expect(delaysMs.map(({ length }) => length)).toEqual([6, 6, 6])
+})
+
+test.each(byTier([4], [1, 2, 3, 4]))('jitter at one member does not put a feed behind, with seed %i', async seed => {
+  const links = { bytesPerMs: 125_000, queueBytes: 1 << 20 }
+  const { sim, groups, delaysMs, feed } = await room(4, { seed, links, multicast: false })
+  sim.impair({ delayMs: [0, 200] }, { to: 'm3' })
+  await feed([groups[1]], 500, 10, 4_000)
+  expect(p99Of([delaysMs[2].slice(300)], 200)).toBeLessThan(500)
+})
+
+test.each([0, 1])('a lone durable write at rank %i of three takes 12 datagrams without multicast', async rank => {
+  const { sim, groups, sentOf } = await room(
+    3,
+    {},
+    { expect: undefined, servers: 3, confirm: 'majority', log: { dir: 'log' } },
+  )
+  const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open(group, 'data'))))
+  const copies = { data: 2, stored: 2, announce: 2, ack: 1, report: 1, lag: 1, tell: 1 }
+  const datagrams = () => Object.entries(copies).reduce((sum, [kind, each]) => sum + each * sentOf(kind).length, 0)
+  await sim.run(2_000)
+  const before = datagrams()
+  await sim.until(maps[groups.findIndex(({ self, view }) => self.name === view.members[rank].name)].set('key', 1))
+  await sim.run(1_000)
+  expect(datagrams() - before).toBe(12)
 })

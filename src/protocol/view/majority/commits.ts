@@ -19,6 +19,8 @@ export class Commits {
   readonly #hasSeat: boolean
   /** By rank of a member with a seat, and by origin: the last packet that it is known to hold. */
   readonly #held: (Int32Array | undefined)[] = []
+  /** By rank: the index up to which a member has announced that it has the messages on disk. */
+  readonly #stored: number[] = []
   readonly #timing: SafeReports
   /** Where acknowledgements go; null: to all. */
   readonly #to: Endpoint | null
@@ -52,6 +54,20 @@ export class Commits {
   onHeld(rank: number, origin: number, seq: number): void {
     const held = this.#held[rank]
     if (held !== undefined) held[origin] = later(held[origin], seq)
+  }
+
+  onStored(rank: number, index: number): void {
+    this.#stored[rank] = index
+  }
+
+  /** Whether every member has acknowledged or stored the last packet of this one, so that none needs a tail probe. */
+  get isTailHeld(): boolean {
+    const { contacts, delivery, out, rank: self } = this.#options
+    const { last } = out.window
+    const index = delivery.lastOwnTotal === last ? delivery.index : Number.POSITIVE_INFINITY
+    return contacts.endpoints.every(
+      (_, rank) => rank === self || this.#held[rank]?.[self] === last || this.#stored[rank] >= index,
+    )
   }
 
   /** Returns false if the frame is malformed. */

@@ -72,6 +72,11 @@ export class LagMeter {
     return true
   }
 
+  /** This member has told all its current index in another frame. */
+  skipReport(): void {
+    if (this.#options.rank !== 0) this.deadlineMs = Number.POSITIVE_INFINITY
+  }
+
   endTurn(nowMs: number): void {
     const { delivery, rank, contacts, control } = this.#options
     const { index } = delivery
