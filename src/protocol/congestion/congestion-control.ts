@@ -285,9 +285,12 @@ export class CongestionControl {
     this.#flightBytesMax = bytes
     const drainedBytes = Math.min(this.#drainedBytes(nowMs), this.limiting?.seenBytesMax ?? Number.POSITIVE_INFINITY)
     // New packets keep half of the window, because only their reports show that the repairs have arrived.
-    this.#packedBytesMax = drainedBytes + bytes - Math.min(flight.repairBytes, bytes / 2) - packetBytes
+    const usableBytes = bytes - Math.min(flight.repairBytes, bytes / 2)
+    this.#packedBytesMax = drainedBytes + usableBytes - packetBytes
     const packets = bytes / packetBytes
-    this.#spacingBytes = packetBytes * Math.floor(Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS)))
+    const spacing = Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS))
+    // A window that blocks its writer must hold a request. Small messages could postpone the tail probe for ever.
+    this.#spacingBytes = packetBytes * Math.floor(Math.min(spacing, (usableBytes - this.#wakeBytes) / packetBytes))
   }
 
   /** The time after which an unanswered report request is overdue. */
