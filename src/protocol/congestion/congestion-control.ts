@@ -189,7 +189,7 @@ export class CongestionControl {
     return Math.min(1.25 * Math.min(roundTripMs, boundMs), ROUND_TRIP_MS_MAX)
   }
 
-  /** The next packet is full only for its padding. It begins no burst, and is not worth a report from every receiver. */
+  /** The next packet is full only for its padding. It is not worth a report from every receiver. */
   skipBaseProbe(): void {
     this.#isBaseProbeDue = false
   }
