@@ -46,6 +46,8 @@ export const digestOf = (scenario: LinkScenario): string =>
 
 /** Under loss, and for a feed behind a policer, a few bursts decide a figure. It varies severalfold between seeds. */
 function seedsOf(scenario: LinkScenario): number {
+  // Its seeds range from 60 to 73 %, around a target of 65.
+  if (scenario.name.startsWith('loss5-bursts-followers/')) return 9
   if (isFeed(scenario)) return scenario.loss > 0 || scenario.policerMbit !== undefined ? 9 : 1
   return scenario.loss > 0 ? 5 : 1
 }
