@@ -1,7 +1,7 @@
 import type { AgreedView } from '../wire/view-codec.js'
 import { INSPECT, type Inspect, print } from './inspect.js'
 import { lengthAt, Message, MessageReader, PREFIX_BYTES, type Safe } from './message.js'
-import type { Slab, SlabPool } from './slab.js'
+import type { Slab, SizeClassPool } from './slab.js'
 import type { ExcludedEvent, Member, MergedEvent, Order, RecoveredEvent, ViewEvent } from './types.js'
 
 export { Message, MessageReader, type Safe }
@@ -209,8 +209,8 @@ export class Delivery {
    * @internal Copies the messages to memory of their own, so that they can be read after `release`. The caller
    * releases the result once they have been read.
    */
-  moveOut(pool: SlabPool): Slab | undefined {
-    const copy = pool.takeFor(this.bytes)
+  moveOut(pool: SizeClassPool): Slab | undefined {
+    const copy = pool.take(this.bytes)
     const { bytes } = this.#slab
     const spans = this.#spans
     let at = 0

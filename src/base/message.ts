@@ -170,6 +170,16 @@ export class Message<Type extends 'message' | 'told' = 'message' | 'told'> {
     return this.index === undefined ? undefined : BigInt(this.#tokenBase + this.index)
   }
 
+  /** @internal The block in which `data` lies, from `start` on. */
+  get block(): Buffer {
+    return this.#memory.bytes
+  }
+
+  /** @internal */
+  get start(): number {
+    return this.#offset
+  }
+
   /** @internal Returns the byte at that offset of `data`, without creating the Buffer. */
   byteAt(offset: number): number {
     return this.#memory.bytes[this.#offset + offset]

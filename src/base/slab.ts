@@ -7,12 +7,12 @@ import { invariant } from './errors.js'
  */
 export class Slab {
   readonly bytes: Uint8Array
-  readonly #pool: SlabPool | null
+  readonly #pool: Pick<SlabPool, 'put'> | null
   #holds = 0
   #view: DataView | undefined
 
   /** @param pool  the pool that the slab returns to; null if it is never used again */
-  constructor(bytes: Uint8Array, pool: SlabPool | null) {
+  constructor(bytes: Uint8Array, pool: Pick<SlabPool, 'put'> | null) {
     this.bytes = bytes
     this.#pool = pool
   }
@@ -68,15 +68,43 @@ export class SlabPool {
     return slab
   }
 
-  /** Like `take`, unless `bytes` would not fit or would leave over a quarter unused: then the slab has that size. */
-  takeFor(bytes: number): Slab {
-    if (bytes <= this.slabBytes && bytes >= 0.75 * this.slabBytes) return this.take()
-    const slab = new Slab(this.#allocate(bytes), null)
+  put(slab: Slab): void {
+    if (this.#free.length < this.#slabsMax) this.#free.push(slab)
+  }
+}
+
+/** What a slab needs besides its bytes. */
+const SLAB_OVERHEAD_BYTES = 256
+
+/** A pool of slabs of any size. It rounds sizes up by at most an eighth, so that similar ones can replace each other. */
+export class SizeClassPool {
+  readonly #freeBytesMax: number
+  #free = new Map<number, Slab[]>()
+  #freeBytes = 0
+
+  constructor(freeBytesMax: number) {
+    this.#freeBytesMax = freeBytesMax
+  }
+
+  /** Returns a slab of at least `bytes`, which the caller holds. */
+  take(bytes: number): Slab {
+    const step = 1 << Math.max(0, 28 - Math.clz32(bytes))
+    const size = Math.ceil(bytes / step) * step
+    let slab = this.#free.get(size)?.pop()
+    if (slab === undefined) slab = new Slab(new Uint8Array(size), this)
+    else this.#freeBytes -= size + SLAB_OVERHEAD_BYTES
     slab.hold()
     return slab
   }
 
   put(slab: Slab): void {
-    if (this.#free.length < this.#slabsMax) this.#free.push(slab)
+    const size = slab.bytes.length
+    this.#freeBytes += size + SLAB_OVERHEAD_BYTES
+    if (this.#freeBytes > this.#freeBytesMax) {
+      // Start afresh, or sizes that are no longer needed would fill the pool for good.
+      this.#free = new Map()
+      this.#freeBytes = 0
+    } else if (this.#free.has(size)) this.#free.get(size)!.push(slab)
+    else this.#free.set(size, [slab])
   }
 }

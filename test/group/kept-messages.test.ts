@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Delivery, type Message } from '../../src/base/delivery.js'
-import { Slab } from '../../src/base/slab.js'
+import { SizeClassPool, Slab } from '../../src/base/slab.js'
 import type { Member } from '../../src/base/types.js'
 import { UnreadLedger } from '../../src/runtime/unread/ledger.js'
 import { SeededRandom } from '../../src/sim/random.js'
@@ -118,8 +118,19 @@ test('the copies of unread messages reuse memory, but only once they have been r
   const second = parked(45, 1_301)
   const kept = first.delivery.messages()
   ledger.consume(first.delivery)
-  expect(parked(2, 1_000).memory.length).toBe(2_008)
+  expect(parked(2, 1_000).memory.length).toBe(2_048)
   expect(parked(45, 1_302).memory === first.memory).toBe(true)
   expect(differing(kept, first.sent)).toEqual([])
   expect(differing(second.delivery.messages(), second.sent)).toEqual([])
+})
+
+test('their pool wastes at most an eighth, and keeps no more than its bound', () => {
+  const pool = new SizeClassPool(10_000)
+  for (const bytes of [4, 15, 17, 1_024, 1_025, 65_537]) {
+    const { length } = pool.take(bytes).bytes
+    expect(length >= bytes && length <= 1.125 * bytes).toBe(true)
+  }
+  const slabs = Array.from({ length: 50 }, () => pool.take(1_000))
+  for (const each of slabs) each.release()
+  expect(slabs.filter(() => slabs.includes(pool.take(1_000))).length).toBeLessThan(10)
 })

@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import { type Group, pack, TuttiError } from 'tutti'
 import { bound } from '../../base/async-scope.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
-import { packPair } from '../../services/msgpack/index.js'
+import { MESSAGE, withWriter } from '../../services/msgpack/index.js'
 import { type ReportFailure, reporter } from '../reporter.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, cacheableSync } from './cacheable.js'
@@ -225,9 +225,11 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
       this.#checkOpen()
       return this.#publisher.send({ content: ['retain', topic, pack(data)], delivery, queue, lost }, signal)
     }
-    const content = packPair(topic, data)
-    const offered = delivery.safe ? undefined : this.#publisher.offer(content, delivery)
-    return offered ?? this.#publisher.send({ content, delivery, queue, lost }, signal)
+    return withWriter(writer => {
+      writer.write([topic, data], MESSAGE)
+      const offered = delivery.safe ? undefined : this.#publisher.offer(writer.view(), delivery)
+      return offered ?? this.#publisher.send({ content: writer.sharedBytes(), delivery, queue, lost }, signal)
+    })
   }
 
   #subscribe(pattern: string, options: SubscribeOptions): Subscription {

@@ -90,13 +90,14 @@ export class Routes {
    * @throws Error if the message is malformed
    */
   ofMessage(message: Message): PackedRoute {
-    if (message.length < 3 || message.byteAt(0) !== PAIR) throw new RangeError('this is not a message of a bus')
-    const code = message.byteAt(1)
+    const { block, start } = message
+    if (message.length < 3 || block[start] !== PAIR) throw new RangeError('this is not a message of a bus')
+    const code = block[start + 1]
     const isShort = code >= FIXSTR && code < FIXSTR + 32
-    const end = isShort ? 2 + code - FIXSTR : code === STR_8 ? 3 + message.byteAt(2) : message.length
+    const end = isShort ? 2 + code - FIXSTR : code === STR_8 ? 3 + block[start + 2] : message.length
     if (end >= message.length) return this.#decode(message)
     let hash = 0
-    for (let i = 1; i < end; i++) hash = (Math.imul(hash, 131) + message.byteAt(i)) & 0x3fffffff
+    for (let i = 1; i < end; i++) hash = (Math.imul(hash, 131) + block[start + i]) & 0x3fffffff
     const known = this.#byHash.get(hash)
     if (known !== undefined && beginsWith(message, known.head)) return known
     const route = this.#decode(message)
@@ -129,8 +130,8 @@ export class Routes {
   }
 }
 
-function beginsWith(message: Message, head: string): boolean {
-  if (message.length <= head.length) return false
-  for (let i = 1; i < head.length; i++) if (message.byteAt(i) !== head.charCodeAt(i)) return false
+function beginsWith({ block, start, length }: Message, head: string): boolean {
+  if (length <= head.length) return false
+  for (let i = 1; i < head.length; i++) if (block[start + i] !== head.charCodeAt(i)) return false
   return true
 }

@@ -1,10 +1,11 @@
 import type { Delivery } from '../../base/delivery.js'
-import type { Slab } from '../../base/slab.js'
-import { trainSlabs } from '../../wire/packer.js'
+import { SizeClassPool, type Slab } from '../../base/slab.js'
 import type { Driver } from '../driver.js'
 
 /** Memory that a delivery needs besides its messages, which may be empty. */
 export const DELIVERY_BYTES = 512
+/** The windows of a few senders. */
+const POOLED_BYTES_MAX = 8_388_608
 
 /** The budget to which a delivery is charged while it counts as read: see `ReadAhead`. */
 export type ReadAllowance = 'general' | 'own' | 'awaited'
@@ -30,7 +31,7 @@ export class UnreadLedger {
   readonly #driver: Driver
   readonly #entries = new Map<Delivery, Entry & { readonly copy: Slab | undefined }>()
   /** Copies outlive V8's young generation, so new memory for each would cause one major collection after another. */
-  readonly #pool = trainSlabs()
+  readonly #pool = new SizeClassPool(POOLED_BYTES_MAX)
   readonly #charged: Record<ReadAllowance, number> = { general: 0, own: 0, awaited: 0 }
 
   constructor(driver: Driver) {

@@ -51,13 +51,6 @@ export const pack = (value: unknown): Uint8Array => encode(value, MESSAGE)
 export const unpack = <T>(bytes: Uint8Array): T =>
   new ValueReader(bytes, Buffer.isBuffer(bytes) ? 'buffer' : 'exact').readAll() as T
 
-/** `pack([first, second])`, for a message that is sent soon: it shares its memory with others. */
-export const packPair = (first: unknown, second: unknown): Uint8Array =>
-  withWriter(writer => {
-    writer.write([first, second], MESSAGE)
-    return writer.sharedBytes()
-  })
-
 /** Like `unpack` of a message's data, whatever type `bytes` has. */
 export const unpackAsMessage = (bytes: Uint8Array): unknown => new ValueReader(bytes, 'buffer').readAll()
 
