@@ -1,7 +1,7 @@
 import type { AgreedView } from '../wire/view-codec.js'
 import { INSPECT, type Inspect, print } from './inspect.js'
 import { lengthAt, Message, MessageReader, PREFIX_BYTES, type Safe } from './message.js'
-import type { Slab, SizeClassPool } from './slab.js'
+import type { SizeClassPool, Slab } from './slab.js'
 import type { ExcludedEvent, Member, MergedEvent, Order, RecoveredEvent, ViewEvent } from './types.js'
 
 export { Message, MessageReader, type Safe }

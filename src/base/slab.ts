@@ -76,11 +76,18 @@ export class SlabPool {
 /** What a slab needs besides its bytes. */
 const SLAB_OVERHEAD_BYTES = 256
 
-/** A pool of slabs of any size. It rounds sizes up by at most an eighth, so that similar ones can replace each other. */
+interface FreeSlabs {
+  readonly bySize: Map<number, Slab[]>
+  bytes: number
+}
+
+/**
+ * A pool of slabs of any size. It rounds sizes up by at most an eighth, so that similar ones can replace each other.
+ * The garbage collector empties a pool that is not in use.
+ */
 export class SizeClassPool {
   readonly #freeBytesMax: number
-  #free = new Map<number, Slab[]>()
-  #freeBytes = 0
+  #free: WeakRef<FreeSlabs> | undefined
 
   constructor(freeBytesMax: number) {
     this.#freeBytesMax = freeBytesMax
@@ -90,21 +97,24 @@ export class SizeClassPool {
   take(bytes: number): Slab {
     const step = 1 << Math.max(0, 28 - Math.clz32(bytes))
     const size = Math.ceil(bytes / step) * step
-    let slab = this.#free.get(size)?.pop()
+    const free = this.#free?.deref()
+    let slab = free?.bySize.get(size)?.pop()
     if (slab === undefined) slab = new Slab(new Uint8Array(size), this)
-    else this.#freeBytes -= size + SLAB_OVERHEAD_BYTES
+    else free!.bytes -= size + SLAB_OVERHEAD_BYTES
     slab.hold()
     return slab
   }
 
   put(slab: Slab): void {
     const size = slab.bytes.length
-    this.#freeBytes += size + SLAB_OVERHEAD_BYTES
-    if (this.#freeBytes > this.#freeBytesMax) {
-      // Start afresh, or sizes that are no longer needed would fill the pool for good.
-      this.#free = new Map()
-      this.#freeBytes = 0
-    } else if (this.#free.has(size)) this.#free.get(size)!.push(slab)
-    else this.#free.set(size, [slab])
+    let free = this.#free?.deref()
+    if (free === undefined) {
+      free = { bySize: new Map(), bytes: 0 }
+      this.#free = new WeakRef(free)
+    }
+    if (free.bytes + size > this.#freeBytesMax) return
+    free.bytes += size + SLAB_OVERHEAD_BYTES
+    if (free.bySize.has(size)) free.bySize.get(size)!.push(slab)
+    else free.bySize.set(size, [slab])
   }
 }

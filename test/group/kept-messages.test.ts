@@ -2,7 +2,9 @@ import { expect, test } from 'vitest'
 import { Delivery, type Message } from '../../src/base/delivery.js'
 import { SizeClassPool, Slab } from '../../src/base/slab.js'
 import type { Member } from '../../src/base/types.js'
+import { dataOf } from '../../src/integrations/bus/backlog.js'
 import { UnreadLedger } from '../../src/runtime/unread/ledger.js'
+import { pack } from '../../src/services/msgpack/index.js'
 import { SeededRandom } from '../../src/sim/random.js'
 
 const PREFIX_BYTES = 4
@@ -133,4 +135,14 @@ test('their pool wastes at most an eighth, and keeps no more than its bound', ()
   const slabs = Array.from({ length: 50 }, () => pool.take(1_000))
   for (const each of slabs) each.release()
   expect(slabs.filter(() => slabs.includes(pool.take(1_000))).length).toBeLessThan(10)
+})
+
+test("a topic's value is read from its range of the block, and never from its neighbours", () => {
+  for (const data of ['name', { key: [1.5, 'name', Buffer.from('bytes')] }, new Map([[1, 2n ** 70n]])]) {
+    const value = Buffer.from([0, ...pack(data), 0])
+    const read = (end: number) => dataOf({ topic: 't', from: {} as Member, value, start: 1, end }, true)
+    expect(read(value.length - 1)).toEqual(data)
+    expect(() => read(value.length)).toThrow('bytes follow')
+    for (let end = 1; end < value.length - 1; end++) expect(() => read(end)).toThrow('incomplete')
+  }
 })

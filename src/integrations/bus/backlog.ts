@@ -1,17 +1,25 @@
 import type { Member } from 'tutti'
 import { Fifo } from '../../runtime/fifo.js'
+import { ValueReader } from '../../services/msgpack/reader.js'
 import type { Overflow } from './types.js'
 
 /** A message whose value is still packed. All subscriptions share it. */
 export interface Publication {
   readonly topic: string
   readonly value: Uint8Array
+  /** Only this range of `value` counts. A view of it would cost as much as decoding it. */
+  readonly start?: number
+  readonly end?: number
   readonly from: Member
   /** True if nothing else reads `value`, so that byte arrays in the data need not be copied. */
   readonly isExclusive?: boolean
   /** True if it was published with `retain`. */
   readonly isRetain?: boolean
 }
+
+/** @throws Error if the value is malformed */
+export const dataOf = ({ value, start, end }: Publication, isInPlace = false): unknown =>
+  new ValueReader(value, isInPlace ? 'view' : 'buffer', start, end).readAll()
 
 /** The unread messages of a subscription. */
 export class SubscriptionBacklog {
@@ -66,7 +74,8 @@ export class SubscriptionBacklog {
 
   #conflate(publication: Publication): void {
     // Copy the value. Otherwise a quiet topic would keep alive the whole buffer that it shares with other messages.
-    const own = { ...publication, value: new Uint8Array(publication.value) }
+    const { value, start, end, ...rest } = publication
+    const own = { value: new Uint8Array(value.subarray(start, end)), ...rest }
     if (!this.#newest!.has(own.topic)) this.#queue.push(own)
     this.#newest!.set(own.topic, own)
   }

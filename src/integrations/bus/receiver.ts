@@ -15,8 +15,7 @@ import {
   TOPICS_PREFIX,
   type TopicChange,
 } from '../../services/machines/topics.js'
-import { unpackAsMessage } from '../../services/msgpack/index.js'
-import type { Publication } from './backlog.js'
+import { dataOf, type Publication } from './backlog.js'
 import { RetainedConflicts } from './conflicts.js'
 import { LoopRequests } from './loop-requests.js'
 import { RetainedIndex } from './retained-index.js'
@@ -149,8 +148,16 @@ export class Receiver {
       }
       if (route.readers === 0) continue
       const isExclusive = route.readers === 1 && this.#audiences.length === 1
-      const value = message.dataFrom(route.head.length)
-      this.#deliver(route, { topic: route.topic as string, value, from: message.from, isExclusive })
+      const start = message.start + route.head.length
+      const end = message.start + message.length
+      this.#deliver(route, {
+        topic: route.topic as string,
+        value: message.block,
+        start,
+        end,
+        from: message.from,
+        isExclusive,
+      })
     }
   }
 
@@ -159,7 +166,7 @@ export class Receiver {
     if (subscribers.length === 0) return
     let data: unknown
     try {
-      data = unpackAsMessage(publication.value)
+      data = dataOf(publication)
     } catch {
       return this.channel.countMalformed()
     }

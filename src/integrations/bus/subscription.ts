@@ -2,8 +2,7 @@ import type { Channel } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { Fifo } from '../../runtime/fifo.js'
-import { unpackAsMessage, unpackInPlace } from '../../services/msgpack/index.js'
-import { type Publication, SubscriptionBacklog } from './backlog.js'
+import { dataOf, type Publication, SubscriptionBacklog } from './backlog.js'
 import { nextMoment } from './moments.js'
 import type { Overflow, SubscribeOptions, Subscription, TopicMessage } from './types.js'
 
@@ -302,7 +301,7 @@ export class TopicSubscription implements Subscription {
       if (next === undefined) return this.#isEnded ? DONE : undefined
       this.tookAt = nextMoment()
       try {
-        const data = next.isExclusive ? unpackInPlace(next.value) : unpackAsMessage(next.value)
+        const data = dataOf(next, next.isExclusive)
         return { done: false, value: { topic: next.topic, data, from: next.from, retained: next === retained } }
       } catch {
         this.#feed.malformed()
@@ -345,4 +344,4 @@ export class TopicSubscription implements Subscription {
   }
 }
 
-const bytesOf = ({ value }: Publication): number => value.length + MESSAGE_BYTES
+const bytesOf = ({ value, start = 0, end = value.length }: Publication): number => end - start + MESSAGE_BYTES

@@ -5,7 +5,7 @@ import type { Driver } from '../driver.js'
 /** Memory that a delivery needs besides its messages, which may be empty. */
 export const DELIVERY_BYTES = 512
 /** The windows of a few senders. */
-const POOLED_BYTES_MAX = 8_388_608
+const POOLED_BYTES_MAX = 16_777_216
 
 /** The budget to which a delivery is charged while it counts as read: see `ReadAhead`. */
 export type ReadAllowance = 'general' | 'own' | 'awaited'

@@ -51,9 +51,6 @@ export const pack = (value: unknown): Uint8Array => encode(value, MESSAGE)
 export const unpack = <T>(bytes: Uint8Array): T =>
   new ValueReader(bytes, Buffer.isBuffer(bytes) ? 'buffer' : 'exact').readAll() as T
 
-/** Like `unpack` of a message's data, whatever type `bytes` has. */
-export const unpackAsMessage = (bytes: Uint8Array): unknown => new ValueReader(bytes, 'buffer').readAll()
-
 /** The value at the beginning of `bytes`, and its size. */
 export function unpackFirst(bytes: Uint8Array): [value: unknown, size: number] {
   const reader = new ValueReader(bytes, 'exact')

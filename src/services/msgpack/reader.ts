@@ -19,11 +19,13 @@ const NAMES = new Array<string>(1_024).fill('')
 export class ValueReader {
   readonly #buffer: Buffer
   readonly #binaries: Binaries
+  readonly #end: number
   #at: number
 
-  constructor(bytes: Uint8Array, binaries: Binaries, offset = 0) {
+  constructor(bytes: Uint8Array, binaries: Binaries, offset = 0, end?: number) {
     this.#at = offset
     this.#buffer = isBuffer(bytes) ? bytes : bufferOf(bytes)
+    this.#end = end ?? this.#buffer.length
     this.#binaries = binaries
   }
 
@@ -34,7 +36,7 @@ export class ValueReader {
   /** The only value of the input. */
   readAll(): unknown {
     const value = this.read()
-    if (this.#at < this.#buffer.length) throw malformed('bytes follow the value')
+    if (this.#at < this.#end) throw malformed('bytes follow the value')
     return value
   }
 
@@ -111,7 +113,7 @@ export class ValueReader {
     const buffer = this.#buffer
     const at = this.#at
     if (buffer[at] !== 0x81 || (buffer[at + 1] ?? 0xd4) !== 0xd4) return undefined
-    if (at + 3 >= buffer.length) throw new Truncated()
+    if (at + 3 >= this.#end) throw new Truncated()
     return buffer[at + 3]
   }
 
@@ -171,7 +173,7 @@ export class ValueReader {
     const known = NAMES[slot]
     let isSame = known.length === size
     for (let i = 0; isSame && i < size; i++) isSame = buffer[at + i] < 0x80 && known.charCodeAt(i) === buffer[at + i]
-    if (isSame) this.#at += size
+    if (isSame) this.#advance(size)
     else NAMES[slot] = this.#string(start, size)
     return NAMES[slot]
   }
@@ -255,7 +257,7 @@ export class ValueReader {
 
   #advance(size: number): number {
     const at = this.#at
-    if (at + size > this.#buffer.length) throw new Truncated()
+    if (at + size > this.#end) throw new Truncated()
     this.#at += size
     return at
   }
