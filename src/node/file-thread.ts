@@ -54,7 +54,7 @@ const errorOf = ({ message, ...fields }: Failure): Error => Object.assign(new Er
  * hangs would stop them all. As with Node's pool, only a call that is under way keeps the process alive.
  */
 export class FileThread implements FileCalls {
-  readonly #shared = new Uint8Array(new SharedArrayBuffer(SHARED_BYTES))
+  readonly #shared = Buffer.from(new SharedArrayBuffer(SHARED_BYTES))
   readonly #worker: Worker
   readonly #answers: Deferred<unknown>[] = []
   /** The reads and writes that wait for the shared memory; undefined while that is free. */
@@ -108,7 +108,8 @@ export class FileThread implements FileCalls {
       let length = 0
       const isWhole = pieces.every(piece => {
         const part = length + piece.length > SHARED_BYTES ? piece.subarray(0, SHARED_BYTES - length) : piece
-        this.#shared.set(part, length)
+        // `set` and `copy` write shared memory byte by byte, unless both sides are aligned alike.
+        if (part.length > 0) this.#shared.fill(part, length, length + part.length)
         length += part.length
         return part === piece
       })

@@ -2,8 +2,8 @@ import type { Delivery } from '../base/delivery.js'
 import { Slab, SlabPool } from '../base/slab.js'
 
 const SLAB_BYTES = 262_144
-/** Free slabs that are kept: the messages of a few turns at full rate. */
-const SLABS_MAX = 16
+/** Free slabs that are kept: the windows of a few senders, which fill while the log syncs. */
+const SLABS_MAX = 32
 
 /**
  * Buffers messages until the log has written them. The slabs are pooled, because allocating for each message costs a

@@ -4,6 +4,7 @@ import type { Allowance } from './rate-limit.js'
 /** A stream sends in bulk while it requests at least two reports in this time. */
 const BULK_MS = 1_000
 const GRANT_BYTES_MAX = 2 ** 24
+const SHORT_PADDING_BYTES = 128
 
 /** Combines the limits on a stream other than flow control: congestion control and `bytesPerSecondMax`. */
 export class Throttle {
@@ -51,6 +52,11 @@ export class Throttle {
   /** Whether a packet may be sent without `beginTurn`: the grant covers it, and is used by less than one packet. */
   hasGranted(packetBytes: number): boolean {
     return this.#freeBytes > packetBytes && this.#grantedBytes - this.#freeBytes < packetBytes
+  }
+
+  /** Whether to pad that many bytes rather than split a message. Within one host, a few always cost less. */
+  affordsPadding(bytes: number): boolean {
+    return !this.isBandwidthLimited || (this.isLocal && this.allowance === null && bytes <= SHORT_PADDING_BYTES)
   }
 
   #askForPacket(): boolean {

@@ -246,8 +246,9 @@ export class SendStream {
       return this.#refuse(lane)
     // As a signed 32-bit integer: V8 would otherwise calculate with floating-point numbers from here on.
     const length = data.length | 0
-    if (packer.isBetterNext(switchBytes + length) && !this.throttle.isBandwidthLimited) {
-      this.#fill()
+    if (packer.isBetterNext(switchBytes + length) && this.throttle.affordsPadding(packer.room)) {
+      packer.pad()
+      this.#close()
       if (!this.#makeRoom(messageClass, lane)) return this.#refuse(lane)
     } else if (switchBytes > 0) {
       packer.switchTo(messageClass)
