@@ -269,7 +269,12 @@ export class SimNetwork {
     this.#digest.bytes(sent)
     const plain = from.cipher.plainOf(sent)
     this.onTransmit(from, sent, plain)
-    this.census?.add(from.endpoint, plain, plain !== sent, multicast && this.options.multicast === false ? from.group.size - 1 : 1)
+    this.census?.add(
+      from.endpoint,
+      plain,
+      plain !== sent,
+      multicast && this.options.multicast === false ? from.group.size - 1 : 1,
+    )
     const isWatched = this.watches.see(from, plain)
     if (this.#usesSwitch()) return this.#transmitBySwitch(from, to, multicast, sent, packetBytes, isWatched)
     this.wiretap?.sent(from.process.name, plain, packetBytes)
