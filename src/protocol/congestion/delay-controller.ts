@@ -35,6 +35,9 @@ const DECREASE_MAX = 0.5
 const BACKED_OFF = 0.9
 /** The burst after a host stall of this length can overflow a port, even if the round's mean rate is low. */
 const BURST_STALL_MS = 8
+/** Among hosts that stall, a round that loses more than both of these has flooded a port. */
+const FLOOD_PACKETS = 16
+const FLOOD_SHARE = 0.2
 /** Above this rate of random loss, TCP cannot fill a link, so there is no need to yield to it. */
 const LOSSY = 0.02
 /**
@@ -141,12 +144,16 @@ export class DelayController implements Controller {
     const { sent, lost } = round
     const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs)
     const isAlone = round.streams === 1
-    // Loss in an uncongested round is random. Only another stream could have filled a queue within that round.
-    const isUncongested = !isRecovering && !this.#hadQueue && (isAlone || !hasQueue) && this.#hasBackedOff(round)
+    // Loss in an uncongested round is random. Only another stream or a stall could have filled a queue within it.
+    const isSteady = isAlone && round.stallMs < BURST_STALL_MS
+    const isUncongested = !isRecovering && !this.#hadQueue && (isSteady || !hasQueue) && this.#hasBackedOff(round)
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
-    this.#randomLoss.add(sent, lost, isUncongested)
+    // The bursts after stalls overflow a port. If that passed for random loss, the window would grow and cause more.
+    const isFlood =
+      isAlone && this.#estimate.stallMs > BURST_STALL_MS && lost > Math.max(FLOOD_PACKETS, FLOOD_SHARE * sent)
+    this.#randomLoss.add(sent, lost, isUncongested && !isFlood)
     this.#hadQueue = hasQueue
-    return isExcessive && !isRecovering && !(isUncongested && isAlone && round.stallMs < BURST_STALL_MS)
+    return (isExcessive || isFlood) && !isRecovering && !(isUncongested && isSteady)
   }
 
   /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */

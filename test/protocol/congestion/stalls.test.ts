@@ -25,6 +25,12 @@ describe('while processes wait for a processor', () => {
     expect(await goodputOf('four/8M', changes, { path: 'trains' })).toBeGreaterThan(0.7)
   })
 
+  test.runIf(SLOW).each([1, 6, 8])('a sender does not take overflows for random loss, with seed %i', async seed => {
+    const changes = { members: 3, mbit: 1_000, slowdown: 50, stallMsMax: 45, stallShare: 0.7, measureMs: 8_000 }
+    const scenario = { ...LINK_SCENARIOS.find(({ name }) => name === 'slow/8M')!, ...changes }
+    expect((await simulateLinks(scenario, { seed })).wireBytesPerByte).toBeLessThan(1.3)
+  })
+
   const cases = [
     ['followers-four/8M', 'trains', STARVED, 0.6],
     ['direct/8M', 'trains', LOSSY, 0.6],
