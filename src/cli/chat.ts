@@ -41,7 +41,7 @@ const HELP = [
   'To send a command as text, double its slash.',
 ]
 
-const NO_QUORUM = 'If they are gone, type /reform. A chat that is started with --partition continue does not wait.'
+const NO_QUORUM = 'If they are gone, type /reform. A chat that is started with --partition continue needs no /reform.'
 
 const DEPARTURES: Readonly<Record<DepartureReason, string>> = {
   graceful: '',
