@@ -76,8 +76,11 @@ export const MAJORITY = 1 << 21
 /** With seats, a decision tells its joiners how much of the probation has passed (membership/leases/leadership.ts). */
 export const TENURE = 1 << 22
 
-/** Heartbeats have short forms of their positions and echoes (short-beat.ts). */
-export const SHORT_BEATS = 1 << 23
+/**
+ * Heartbeats have short forms of their positions and echoes (short-beat.ts), and trains may have a short stride
+ * (packer.ts).
+ */
+export const SHORT_PACKETS = 1 << 23
 
 /** In a bare majority of the seats, locks outlast the stall of another server (membership/leases/pledges.ts). */
 export const PLEDGES = 1 << 24
@@ -133,7 +136,7 @@ export const FEATURES =
   MACHINES |
   MAJORITY |
   TENURE |
-  SHORT_BEATS |
+  SHORT_PACKETS |
   PLEDGES |
   SERVED |
   FEW_REPORTS |

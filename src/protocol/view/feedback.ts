@@ -49,7 +49,7 @@ export interface FeedbackOptions {
   readonly rank: number
   /** This member has a seat in a view with `confirm: 'majority'`, so its reports must not wait for its section. */
   readonly reportsDirectly: boolean
-  /** The view has the feature SHORT_BEATS. */
+  /** The view has the feature SHORT_PACKETS. */
   readonly hasShortBeats: boolean
   /** See `hasFewReports`. */
   readonly hasFewReports: boolean

@@ -5,7 +5,6 @@ import type { tutti } from '../../wire/generated/control.js'
 import { lengthOf } from '../../wire/header.js'
 import { strideBytesMin, trainBytes } from '../../wire/packer.js'
 import { parityOf } from '../../wire/parity.js'
-
 import type { Throttle } from '../congestion/throttle.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
@@ -35,6 +34,8 @@ export interface LossRecoveryOptions {
   readonly throttle: Throttle
   /** The packets that this member holds of the stream of `rank`. */
   readonly windowOf: (rank: number) => ReceiveWindow | SendWindow
+  /** As in `SendStreamOptions`. */
+  readonly hasShortStrides?: boolean
   /** Whether the receivers read parity, and more packets are about to follow. Default: never. */
   readonly mayHold?: () => boolean
   /** Requests packets from one member, or from the whole group (null). */
@@ -54,12 +55,12 @@ export class LossRecovery {
   #options: LossRecoveryOptions
 
   constructor(options: LossRecoveryOptions) {
-    const { endpoints, packetBytes, rank, random, outbox, pool } = options
+    const { endpoints, rank, random } = options
     this.#options = options
     this.roundTrip = new RoundTrip(endpoints.length, random, options.beating)
     this.#nacks = new NackScheduler(this.roundTrip)
     this.#repair = new Repair(rank, this.roundTrip, this.#hold)
-    this.#trains = new RepairTrains(packetBytes, outbox, pool)
+    this.#trains = new RepairTrains(options)
   }
 
   get deadlineMs(): number {
@@ -245,8 +246,8 @@ class RepairTrains {
   #leaving: Slab[] = []
   #left: Slab[] = []
 
-  constructor(packetBytes: number, outbox: Outbox, pool: SlabPool) {
-    this.#strideBytesMin = strideBytesMin(packetBytes)
+  constructor({ packetBytes, outbox, pool, hasShortStrides }: LossRecoveryOptions) {
+    this.#strideBytesMin = hasShortStrides ? strideBytesMin(packetBytes) : packetBytes
     this.#trainBytes = trainBytes(packetBytes)
     this.#outbox = outbox
     this.#pool = pool

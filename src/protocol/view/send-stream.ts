@@ -44,6 +44,8 @@ export interface SendStreamOptions {
   readonly to: Endpoint | null
   readonly pool: SlabPool
   readonly throttle: Throttle
+  /** Every receiver reads trains of packets below the full size. */
+  readonly hasShortStrides?: boolean
 }
 
 /** What a receiver reports besides its two packet numbers: see `Report` in proto/control.proto. */
@@ -120,7 +122,7 @@ export class SendStream {
     this.throttle = options.throttle
     this.to = options.to
     // Between hosts, packets arrive one by one, and receivers read only full ones in batches.
-    this.#packer = new Packer(options.frame, options.pool, options.throttle.isLocal)
+    this.#packer = new Packer(options.frame, options.pool, options.hasShortStrides && options.throttle.isLocal)
     this.#packetBytes = options.frame.packetBytes
     this.#outbox = outbox
     this.#effects = effects

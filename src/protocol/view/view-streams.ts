@@ -1,7 +1,7 @@
 import { Slab } from '../../base/slab.js'
 import type { Endpoint, View } from '../../base/types.js'
 import { type Control, type ControlBody, encodeControl } from '../../wire/control-codec.js'
-import { CHANNEL_SWITCHES, hasFeature, PARITY_REPAIRS, PARKING, SHORT_BEATS } from '../../wire/features.js'
+import { CHANNEL_SWITCHES, hasFeature, PARITY_REPAIRS, PARKING, SHORT_PACKETS } from '../../wire/features.js'
 import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, REPORT_REQUEST, rankOf } from '../../wire/header.js'
 import { restoreFrom } from '../../wire/parity.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../../wire/seqno.js'
@@ -144,8 +144,9 @@ export class ViewStreams {
     const flags = checkBodies ? BODY_CHECKED : 0
     const frame = { kind: DATA, groupTag, tag, rank: this.rank, packetBytes, flags }
     const throttle = throttleOf(environment, members, packetBytes, environment.hasPeers ? Math.max(1, size - 1) : 1)
+    const hasShortStrides = hasFeature(view, SHORT_PACKETS)
     this.out = new SendStream(
-      { ...shape, frame, receivers: size, windowBytes, unreadBytes, to: null, pool, throttle },
+      { ...shape, frame, receivers: size, windowBytes, unreadBytes, to: null, pool, throttle, hasShortStrides },
       outbox,
       {
         onClosed: (seq, slab, at) => this.delivery.packet(this.rank, seq, slab, at),
@@ -184,6 +185,7 @@ export class ViewStreams {
       random: environment.random,
       throttle,
       windowOf: rank => this.#windowOf(rank),
+      hasShortStrides,
       mayHold: () => hasParity && !throttle.congestion?.isAppLimited && !this.out.isFlowHeld && !this.isWedged,
       nack: (to, gaps) => control(to, { nack: { gaps } }),
     })
@@ -200,7 +202,7 @@ export class ViewStreams {
       topology,
       rank,
       reportsDirectly: majority?.ranks.includes(rank) === true,
-      hasShortBeats: hasFeature(view, SHORT_BEATS),
+      hasShortBeats: hasFeature(view, SHORT_PACKETS),
       hasFewReports: hasFewReports(view),
       spacingMs: spacing?.ms ?? 0,
       contacts,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { HeartbeatStamps } from '../../../src/protocol/view/heartbeat-stamps.js'
 import { encodeControl } from '../../../src/wire/control-codec.js'
-import { FEATURES, SHORT_BEATS } from '../../../src/wire/features.js'
+import { FEATURES, SHORT_PACKETS } from '../../../src/wire/features.js'
 import { tutti } from '../../../src/wire/generated/control.js'
 import { groupTagOf } from '../../../src/wire/header.js'
 import { beatPositionsOf, echoOf, shortBeatOf } from '../../../src/wire/short-beat.js'
@@ -37,7 +37,7 @@ test.each([0, 2 ** 39 - 9_000])(
 
 describe.each([
   ['short', FEATURES],
-  ['long', FEATURES & ~SHORT_BEATS],
+  ['long', FEATURES & ~SHORT_PACKETS],
 ])('with %s heartbeats', (form, features) => {
   test('a lease lasts while the ring of stamps wraps, and late copies of old echoes do not extend it', () => {
     const net = new Harness({ config: { profile: { features } } })

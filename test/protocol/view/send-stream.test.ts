@@ -40,6 +40,7 @@ class Bench {
         to: null,
         pool: trainSlabs(),
         throttle: new Throttle(null, isLocal),
+        hasShortStrides: true,
       },
       this.outbox,
       { onClosed: () => {}, lastConsumed: () => this.out.window.last },
