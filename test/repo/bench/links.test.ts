@@ -140,7 +140,7 @@ test.runIf(FULL && hasRelease(V0_1))('the command skips what the baseline cannot
   const run = (pattern: string) => runHere('bench', 'links', pattern, '--baseline', buildRelease(V0_1))
   const { code, stdout, stderr } = await run('^frames-doze(-followers)?/8M')
   expect(code).toBe(0)
-  expect(stdout).toMatch(/\nframes-doze\/8M +0.60 +\S+ +0.2 .*\n$/)
+  expect(stdout).toMatch(/\nframes-doze\/8M +0.60 +\S+ +0.2 .*\n\npackets .*\nframes-doze\/8M .*\n {2}data +\d/)
   expect(stderr).toContain('skipping frames-doze-followers/8M: the older build lacks the option votersMax')
   expect(await run('^followers/8M')).toMatchObject({ code: 2, stderr: expect.stringContaining('can play none') })
 })
