@@ -1,4 +1,4 @@
-import { distance, earlier, plus } from '../../wire/seqno.js'
+import { distance, earlier, later, plus } from '../../wire/seqno.js'
 import type { Topology } from '../../wire/topology.js'
 import type { FlowControl } from '../multicast/flow-control.js'
 import type { Flight, ReportDetails, SentPackets } from './flight.js'
@@ -26,6 +26,7 @@ const BACKLOG_MS = 250
 const LATE_DECAY = 0.75
 /** Loss rates are averaged over about this many packets. */
 const LOSS_PACKETS = 1_000
+const STALE_PACKETS = 2 ** 24
 
 interface PolledStream {
   readonly window: SentPackets
@@ -120,6 +121,8 @@ export class LimitingReceivers {
     if (packets <= 0) return
     const lost = Math.max(0, distance(details?.missed ?? this.#missed[source], this.#missed[source]))
     this.#seen[source] = seen
+    // A member of a section may not report by itself until the numbers have wrapped.
+    this.#seen[receiver] = later(this.#seen[receiver], plus(seen, -STALE_PACKETS))
     this.#missed[source] = plus(this.#missed[source], lost)
     if (source === receiver) this.#noteBacklog(receiver, seen)
     const { ranks } = this

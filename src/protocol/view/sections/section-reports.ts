@@ -304,7 +304,7 @@ export class SectionReports implements Feedback {
     this.#talliedAtMs = nowMs
     for (const origin of origins) {
       incoming.of(origin)?.onReportSent()
-      this.#fresh.delete(origin)
+      if (urgent) this.#fresh.delete(origin)
       this.#unanswered.delete(origin)
     }
     if (this.#head === null) control(contacts.endpoints[topology.headOf(rank)], { tally })
