@@ -306,6 +306,15 @@ export class DirectoryLocator implements Locator {
     })
   }
 
+  /** Whether other members would lose a state with this one, should they be about to open it. */
+  get isLastHolder(): boolean {
+    if (this.round?.directory === undefined || this.#states.position.view.logged) return false
+    const { directory, view, self } = this.round
+    const isLast = (name: string): boolean =>
+      view.members.every(({ incarnation }) => directory.holds(name, incarnation) === (incarnation === self))
+    return view.members.length > 1 && this.#states.copies().some(({ name }) => isLast(name))
+  }
+
   #beginRound(view: View, index: number, known: readonly KnownState[]): void {
     const { position, context } = this.#states
     const id = `${position.view.tag.toString(36)} ${index}`

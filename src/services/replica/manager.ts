@@ -5,6 +5,7 @@ import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
@@ -130,16 +131,38 @@ export class ReplicaManager implements Service, StateRegistry {
     for (const state of this.#open.values()) if (state.isOpening) state.close(this.context.lifecycle.error)
     let { progress } = this.sender
     let stalledMs = 0
+    let barriers: AbortController | undefined
     const poll = (): void => {
       stalledMs = progress === this.sender.progress && !this.hold.isActive ? stalledMs + HANDOVER_POLL_MS : 0
       progress = this.sender.progress
       const isWriting =
         this.hasEnoughVoters && [...this.#open.values()].some(({ copy, writes }) => copy.isCurrent && !writes.isDrained)
       const isHandingOver = isWriting || this.hold.isActive || this.sender.isSending || this.directory.isNeeded
-      if (isHandingOver && stalledMs < HANDOVER_STALL_MS) this.context.driver.after(HANDOVER_POLL_MS, poll)
+      if (!isHandingOver && !barriers && this.directory.isLastHolder && hasFeature(this.position.view, MACHINES)) {
+        barriers = new AbortController()
+        void this.#awaitOpeners(barriers)
+      }
+      const { engine, clock, driver } = this.context
+      const hasTime = stalledMs < HANDOVER_STALL_MS
+      if (barriers && (!hasTime || engine.status.blocker(clock.now())?.reason === 'no-quorum')) barriers.abort()
+      if (hasTime && (isHandingOver || barriers?.signal.aborted === false)) driver.after(HANDOVER_POLL_MS, poll)
       else done()
     }
     poll()
+  }
+
+  /**
+   * Ends `wait` once the notices that others have sent so far are delivered. The reports on the first barrier travel
+   * behind them, so the second one is ordered after them.
+   */
+  async #awaitOpeners(wait: AbortController): Promise<void> {
+    const options = { safe: true, traffic: CONTROL, signal: wait.signal }
+    try {
+      for (let i = 0; i < 2; i++) await this.channel.multicast(pack(['barrier', ''] satisfies ToAll), options)
+    } catch (error) {
+      if (!wait.signal.aborted) this.context.onSendError(error as TuttiError)
+    }
+    wait.abort()
   }
 
   get heldNames(): string[] {

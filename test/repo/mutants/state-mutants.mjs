@@ -150,7 +150,7 @@ export const stateMutants = [
   {
     name: 'replicas: leaves in the middle of a handover',
     file: 'src/services/replica/manager.ts',
-    find: 'if (isHandingOver && ',
+    find: 'if (hasTime && ',
     replace: 'if (false && ',
     tests: ['test/services/replica/state-directory.test.ts'],
   },

@@ -532,3 +532,15 @@ test('after a restart of the servers, a lock does not wait for a host that a cli
   await sim.runUntil(() => restarted.view.members.length === 2)
   expect(await isPending(lock(restarted, 'job', () => {}))).toBe(false)
 })
+
+test.each([0, 1])('the last holder, at rank %i, hands a state over whose request is still on its way', async rank => {
+  const groups = [await start('a'), await start('b')]
+  const [holder, opener] = [groups[rank], groups[1 - rank]]
+  await sim.until((await listAt(holder)).send('kept'))
+  await sim.run(500)
+  sim.impair({ delayMs: [100, 100] }, { to: holder.self.name })
+  const opening = opener.replicate('list', list)
+  await sim.run(20)
+  await sim.until(holder.leave())
+  expect([(await sim.until(opening)).state, warnings]).toEqual([['kept'], []])
+})
