@@ -12,7 +12,8 @@ export class Stint {
   readonly #ended = new AbortController()
   readonly signal: AbortSignal = this.#ended.signal
 
-  onView({ agreed, change }: ViewEvent): void {
+  onView(event: ViewEvent): void {
+    const { agreed, change } = event
     // A member of a Byzantine group gets its view again when it skips to a checkpoint.
     invariant(this.view ? agreed.id >= this.view.id : change.stayed.length === 0, 'services see views in order')
     this.view = agreed
