@@ -133,7 +133,11 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   override reach(endpoints: readonly Endpoint[], packetBytes?: number, takesCopies?: boolean): void {
     this.#view =
       endpoints.length > 0 ? { endpoints, packetBytes, takesCopies, isLost: false } : { ...this.#view, isLost: true }
-    this.#company = this.#companyIn(endpoints)
+    const company = this.#companyIn(endpoints)
+    // Members of one host do not resubscribe, so a switch may have forgotten them by the time that another host joins.
+    if (this.#company === 'on this host' && company === 'on other hosts')
+      this.#quietLooks = Math.min(this.#quietLooks, 1)
+    this.#company = company
     this.#resolver?.viewChanged(this.#company === 'nowhere')
     this.inner.reach(endpoints, packetBytes, takesCopies)
     // Before the start, the view is that of the log.
