@@ -91,8 +91,11 @@ test('an outsider cannot divert a member that answers at its endpoint', async ()
   const { agreed } = world.lastView('a')
   const { dropped } = world.groups.a.stats()
   const frame = { groupTag: hash32(Buffer.from('orders')), viewTag: agreed.tag, rank: 2, packetBytes: 1_400 }
-  const [forged] = encodeControl({ moved: { incarnation: fromHex(agreed.members[2].incarnation) } }, frame)
   const { network } = await world.start('orders', { name: 'outsider' }, async (_group, _options, ports) => ports)
+  const [forged] = encodeControl(
+    { moved: { incarnation: fromHex(agreed.members[2].incarnation), port: network.endpoint.port } },
+    frame,
+  )
   for (let i = 0; i < 50; i++) {
     network.multicast(forged, 0, forged.length)
     await world.run(37)
@@ -124,4 +127,32 @@ test('with peers, a member that has moved learns of its exclusion without reachi
   mend()
   await sim.run(1_000)
   expect(groups[2].stats().exclusions).toBe(1)
+})
+
+test('an outsider that repeats the announcement of a move does not take the place of the member', async () => {
+  const world = await started('abc', { failureTimeoutMs: 3_000 })
+  const { tag, members } = world.lastView('a').agreed
+  const { network } = await world.start('orders', { name: 'outsider' }, async (_group, _options, ports) => ports)
+  const frame = { groupTag: hash32(Buffer.from('orders')), viewTag: tag, rank: 2, packetBytes: 1_400 }
+  const [replay] = encodeControl({ moved: { incarnation: fromHex(members[2].incarnation), port: 7 } }, frame)
+  world.move('c')
+  world.pause('c', 450)
+  for (let i = 0; i < 500; i++) {
+    network.multicast(replay, 0, replay.length)
+    await world.run(1)
+  }
+  expect(world.groups.a.stats().droppedFrom[`${network.endpoint.address} ${network.endpoint.port}`]).toBe(500)
+  await untilViewsHaveEndpoints(world)
+})
+
+test('a member that was excluded for a broken link returns after the other end has moved', async () => {
+  const world = await started('abcd')
+  world.impair({ loss: 1 }, { from: 'b', to: 'd' })
+  world.impair({ loss: 1 }, { from: 'd', to: 'b' })
+  await world.runUntil(() => world.groups.a.view.members.length === 3)
+  world.move('b')
+  await world.run(2_000)
+  world.heal()
+  await world.untilOne(...'abcd')
+  expect(world.groups.d.stats().exclusions).toBe(1)
 })

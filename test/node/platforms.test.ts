@@ -167,3 +167,17 @@ test.runIf(os.endianness() === 'LE')('the description of a filter follows the si
   expect(Buffer.from(sockFprog(6, 0x1234, 4)).toString('hex')).toBe('0600000034120000')
   expect(Buffer.from(sockFprog(6, 0x1234, 8)).toString('hex')).toBe('06000000000000003412000000000000')
 })
+
+test('members of one host resubscribe each second once a host joins whose multicast they miss', async () => {
+  listInterfaces({ en0: [{ address: '127.0.0.1' }] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'], now: 0 })
+  const { port } = await openPort({ peers: undefined, address: '239.255.77.1' })
+  const drop = vi.spyOn(Socket.prototype, 'dropMembership')
+  const local = [port.endpoint, { address: '127.0.0.1', port: 9 }]
+  port.reach(local)
+  await vi.advanceTimersByTimeAsync(8_500)
+  expect(drop).not.toHaveBeenCalled()
+  port.reach([...local, { address: '127.0.0.9', port: 9 }])
+  await vi.advanceTimersByTimeAsync(2_000)
+  expect(drop).toHaveBeenCalledTimes(2)
+})

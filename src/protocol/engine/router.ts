@@ -135,6 +135,7 @@ export class Router {
     this.wasProbe = (body.body === 'probe' || body.body === 'alive') && lengthOf(bytes, at) === this.#datagramBytes
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
     if (body.moved) {
+      if (body.moved.port !== from.port) return countDrop(counters, 'source')
       const incarnation = toHex(body.moved.incarnation ?? new Uint8Array())
       const handle = (): boolean => membership.onPeerMoved(tag, rank, incarnation, from, nowMs)
       if (!sender.limitAnswers('decide', lengthOf(bytes, at), handle)) countDrop(counters, 'source')

@@ -44,7 +44,7 @@ export class MoveAnnouncer {
     // Members of this host that have yet to move get no multicast from the new interface, and find the old port closed.
     const { address } = view.members[rank].endpoint
     const neighbours = streams.contacts.endpoints.filter((each, other) => other !== rank && each.address === address)
-    const moved = { incarnation: fromHex(this.#self.incarnation) }
+    const moved = { incarnation: fromHex(this.#self.incarnation), port: this.#self.endpoint.port }
     for (const to of [null, ...neighbours]) this.#send(to, view.tag, rank, { moved })
   }
 }

@@ -112,7 +112,7 @@ export class Admission {
     const claimed = peerOf(join.member)
     if (claimed === undefined || claimed.meta !== undefined) return
     const { name, incarnation } = claimed
-    if (isAsked) this.#sendWait(incarnation, from, REACHED, [])
+    if (isAsked) this.#sendWait(incarnation, from, REACHED, [this.#options.self.name])
     if (isSilent || isAsked) return
     const { view } = watch
     const isCoordinator = watch.isCoordinator(nowMs)

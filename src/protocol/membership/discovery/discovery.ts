@@ -164,14 +164,15 @@ export class Discovery {
   /** Handles the answer that the group cannot admit this member yet. */
   onWait(wait: tutti.Wait.$Properties, from: Endpoint, nowMs: number): void {
     if (!this.#isFor(wait)) return
-    if (wait.reason === REACHED) return this.#onReached(from)
+    if (wait.reason === REACHED) return this.#onReached(from, wait.members?.[0])
     this.#seen.note('wait', nowMs, { wait })
     this.#seen.note('better founder', nowMs)
   }
 
-  #onReached(from: Endpoint): void {
+  /** @param sender  its name, which finds it if it has moved; 0.4 sends none */
+  #onReached(from: Endpoint, sender: string | undefined): void {
     const before = this.#unreached
-    this.#unreached = before.filter(({ endpoint }) => !isSame(endpoint, from))
+    this.#unreached = before.filter(({ endpoint, name }) => !isSame(endpoint, from) && name !== sender)
     if (this.#unreached.length < before.length) this.#request(null)
   }
 
