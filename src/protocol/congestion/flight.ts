@@ -67,6 +67,8 @@ export interface Measurement {
 export class Flight {
   /** By receiver: the highest packet that it has seen. */
   readonly seen: LowWater
+  /** A few receivers report for all, so there are no losses to compare theirs with. */
+  isSampled = false
   readonly #packets: SentPackets
   /** The requests that some receiver has not answered, oldest first. */
   readonly #requests: Request[] = []
@@ -364,6 +366,7 @@ export class Flight {
 
   /** The most losses at one receiver in this round that are consistent with the other receivers' losses. */
   #lostByChanceMax(): number {
+    if (this.isSampled) return Number.POSITIVE_INFINITY
     const losses = this.#missed.map((missed, receiver) => distance(missed, this.#missedBefore[receiver])).sort()
     return 2 * losses[losses.length >> 1] + CHANCE_PACKETS
   }
