@@ -28,7 +28,7 @@ function setUp() {
     timer()
     for (const act of deferred.splice(0)) act()
   }
-  const driver = new Driver(engine as never, { clock } as never, {} as never, 0)
+  const driver = new Driver(engine as never, { clock, network: {} } as never, {} as never, 0)
   driver.wake()
   fireAt(0)
   return { driver, engine, fireAt }
