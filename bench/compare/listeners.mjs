@@ -59,9 +59,9 @@ class Members {
 
 /**
  * Starts a group for each build, and lets the groups take short turns, so that a drift in the machine's speed affects
- * them alike. Yields the figures of each build, round after round.
+ * them alike. Returns the figures of each build.
  */
-export async function* compare(builds, { bytes, warmUpSeconds, turns, turnSeconds, ...shape }) {
+export async function compare(builds, { bytes, warmUpSeconds, turns, turnSeconds, ...shape }) {
   const groups = builds.map(build => new Members(build, shape))
   try {
     await Promise.all(groups.map(group => group.open()))
@@ -69,15 +69,13 @@ export async function* compare(builds, { bytes, warmUpSeconds, turns, turnSecond
     for (let turn = 0; turn < WARM_UP_TURNS; turn++) {
       for (const group of groups) await group.turn(bytes, warmUpSeconds / WARM_UP_TURNS)
     }
-    for (;;) {
-      const taken = new Map(groups.map(group => [group, []]))
-      for (let turn = 0; turn < turns; turn++) {
-        for (const group of turn % 2 === 0 ? groups : groups.toReversed()) {
-          taken.get(group).push(await group.turn(bytes, turnSeconds))
-        }
+    const taken = new Map(groups.map(group => [group, []]))
+    for (let turn = 0; turn < turns; turn++) {
+      for (const group of turn % 2 === 0 ? groups : groups.toReversed()) {
+        taken.get(group).push(await group.turn(bytes, turnSeconds))
       }
-      yield [...taken.values()].map(each => figuresOf(each, shape.members))
     }
+    return [...taken.values()].map(each => figuresOf(each, shape.members))
   } finally {
     await Promise.all(groups.map(group => group.stop()))
   }

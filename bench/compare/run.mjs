@@ -12,31 +12,24 @@ const THIS_BUILD = fileURLToPath(new URL('../..', import.meta.url))
 const FULL = { warmUpSeconds: 6, turns: 8, turnSeconds: 0.3, calls: 25_000, objects: 50_000 }
 const SMOKE = { ...FULL, warmUpSeconds: 0.05, turns: 1, turnSeconds: 0.05, calls: 300, objects: 100 }
 
-const reading = shape =>
-  async function* (other, settings) {
-    for await (const [theirs, ours] of compare([other, THIS_BUILD], {
-      members: 4,
-      bytes: 1_000,
-      ...shape,
-      ...settings,
-    }))
-      yield {
-        rate: ours.messagesPerSecond / theirs.messagesPerSecond,
-        'CPU per delivery': ours.cpuUsPerDelivery / theirs.cpuUsPerDelivery,
-      }
+const reading = shape => async (other, settings) => {
+  const [theirs, ours] = await compare([other, THIS_BUILD], { members: 4, bytes: 1_000, ...shape, ...settings })
+  return {
+    rate: ours.messagesPerSecond / theirs.messagesPerSecond,
+    'CPU per delivery': ours.cpuUsPerDelivery / theirs.cpuUsPerDelivery,
   }
+}
 
-const timing = stepOf =>
-  async function* (other, settings) {
-    const race = async (...groups) =>
-      alternate(settings.turns, await Promise.all(groups.map(members => stepOf(members, settings))))
-    const [theirMs, ourMs] = await withMachines(theirs => withMachines(ours => race(theirs, ours)), other)
-    yield { rate: theirMs / ourMs }
-  }
+const timing = stepOf => async (other, settings) => {
+  const race = async (...groups) =>
+    alternate(settings.turns, await Promise.all(groups.map(members => stepOf(members, settings))))
+  const [theirMs, ourMs] = await withMachines(theirs => withMachines(ours => race(theirs, ours)), other)
+  return { rate: theirMs / ourMs }
+}
 
 const calling = call => timing((members, { calls }) => callStep(members, call, calls))
 
-/** Each workload yields figures of this build, divided by those of the other. */
+/** Each workload returns figures of this build, divided by those of the other. */
 const WORKLOADS = {
   message: reading({ reader: 'message' }),
   batch: reading({ reader: 'batch' }),
@@ -56,11 +49,7 @@ program
   .argument('<dir>', 'a built checkout of another commit')
   .addArgument(new Argument('[workloads...]').choices(Object.keys(WORKLOADS)).default(['message', 'map.set']))
   .option('--rounds <n>', 'number of rounds, each with new processes', Number, 5)
-  .option(
-    '--warm-up <seconds>',
-    'warm up the readers of each build for this long, and keep them for all rounds',
-    Number,
-  )
+  .option('--warm-up <seconds>', 'warm up the readers of each build for this long', Number, FULL.warmUpSeconds)
   .option('--smoke', 'run tiny rounds')
   .parse()
 
@@ -68,16 +57,13 @@ const [dir, names] = program.processedArgs
 const { rounds, warmUp, smoke } = program.opts()
 if (!existsSync(resolve(dir, 'dist/src/index.js'))) program.error(`${dir} has no build of tutti: run npm ci there`)
 if (!Number.isInteger(rounds) || rounds < 1) program.error('--rounds must be a whole number above 0')
-if (warmUp !== undefined && !(warmUp > 0)) program.error('--warm-up must be a number above 0')
-const settings = smoke ? SMOKE : { ...FULL, ...(warmUp && { warmUpSeconds: warmUp, turns: 4 }) }
+if (!(warmUp > 0)) program.error('--warm-up must be a number above 0')
+const settings = smoke ? SMOKE : { ...FULL, warmUpSeconds: warmUp }
 
 console.log(`This build relative to ${dir}: median (range)`)
 for (const name of names) {
   const runs = []
-  while (runs.length < rounds) {
-    for await (const run of WORKLOADS[name](resolve(dir), settings))
-      if (runs.push(run) === rounds || warmUp === undefined) break
-  }
+  while (runs.length < rounds) runs.push(await WORKLOADS[name](resolve(dir), settings))
   for (const figure of Object.keys(runs[0])) {
     const ratios = runs.map(run => run[figure])
     const [middle, low, high] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map(each => each.toFixed(2))

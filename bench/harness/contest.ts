@@ -29,15 +29,19 @@ export class Contest {
     this.#shape = shape
   }
 
-  add(way: Way, warmUpSeconds: number): Promise<void> {
-    return this.enter(forkMembers(this.#shape, way), warmUpSeconds)
+  add(way: Way): Promise<void> {
+    return this.enter(forkMembers(this.#shape, way))
   }
 
   /** Adds a group of processes that have just been started. */
-  async enter(members: Members, warmUpSeconds: number): Promise<void> {
+  async enter(members: Members): Promise<void> {
     this.#groups.push(members)
     await Promise.all(members.map(member => member.next()))
-    await runTurn(members, this.#shape.senders, warmUpSeconds)
+  }
+
+  /** The warm-up has turns too: V8 tidies the heap of a process that rests, which would favour the first group. */
+  async warmUp(seconds: number): Promise<void> {
+    await this.measure(seconds)
   }
 
   /** The medians of each group's turns, which last `seconds` together. */

@@ -41,7 +41,8 @@ export async function runW9(options: W9Options): Promise<SealingResult[]> {
     for (let round = 0; round < repetitions; round++) {
       const contest = new Contest({ members, senders: members, bytes, trains: true })
       try {
-        for (const { secret } of cases) await contest.add({ order: 'fifo', safe: false, secret, addons }, warmUpSeconds)
+        for (const { secret } of cases) await contest.add({ order: 'fifo', safe: false, secret, addons })
+        await contest.warmUp(warmUpSeconds)
         for (const [i, run] of (await contest.measure(seconds)).entries()) {
           cases[i].runs.push(run)
           onRun?.(cases[i].name, figuresOf(run))

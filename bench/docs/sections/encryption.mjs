@@ -21,9 +21,11 @@ export default {
   async *warmRounds({ seconds, warmUpSeconds }) {
     const contests = Object.entries(ADDONS).map(([label, addons]) => ({ label, addons, contest: new Contest(SHAPE) }))
     try {
-      for (const { addons, contest } of contests)
+      for (const { addons, contest } of contests) {
         for (const secret of [undefined, randomBytes(16).toString('hex')])
-          await contest.add({ ...FIFO, secret, addons }, warmUpSeconds)
+          await contest.add({ ...FIFO, secret, addons })
+        await contest.warmUp(warmUpSeconds)
+      }
       for (;;) {
         const rows = []
         for (const { label, contest } of contests) rows.push([label, costOf(...(await contest.measure(seconds)))])

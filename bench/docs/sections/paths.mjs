@@ -17,12 +17,13 @@ export default {
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },
   columns: { percent: 'rate, % of the fast path', cpuRatio: 'CPU per delivery, relative to the fast path' },
   method: ({ seconds, warmUpSeconds }) =>
-    `Groups of three warm up for ${warmUpSeconds} s, and then send in short turns,
+    `Groups of three send in short turns: ${warmUpSeconds} s to warm up, and then
     ${seconds} s for each row and round.`,
   async *warmRounds({ seconds, warmUpSeconds }) {
     const contest = new Contest(SHAPE)
     try {
-      for (const way of [{}, ...PATHS.map(([, way]) => way)]) await contest.add({ ...FIFO, ...way }, warmUpSeconds)
+      for (const way of [{}, ...PATHS.map(([, way]) => way)]) await contest.add({ ...FIFO, ...way })
+      await contest.warmUp(warmUpSeconds)
       for (;;) {
         const rows = []
         for (const [name, senders] of Object.entries(SENDERS)) {

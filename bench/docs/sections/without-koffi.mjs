@@ -8,7 +8,7 @@ const WAY = { order: 'fifo', safe: false, program: 'message', addons: false }
 const PLAIN = new URL('../../without-koffi/plain-member.mjs', import.meta.url)
 
 export default {
-  setUpSeconds: 32,
+  setUpSeconds: 50,
   roundSeconds: 7,
   settings: { seconds: 2, warmUpSeconds: 15 },
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },
@@ -21,9 +21,10 @@ export default {
     const contest = new Contest(SHAPE, seconds)
     try {
       const plain = lan.hosts.map((_, i) => new Forked(PLAIN, { ...SHAPE, address: lan.address(i) }, lan.launcher(i)))
-      await contest.enter(plain, warmUpSeconds / 3)
-      await contest.enter(forkMembers(SHAPE, WAY, lan), warmUpSeconds)
-      await contest.add(WAY, warmUpSeconds / 2)
+      await contest.enter(plain)
+      await contest.enter(forkMembers(SHAPE, WAY, lan))
+      await contest.add(WAY)
+      await contest.warmUp(warmUpSeconds)
       for (;;) {
         const [, apart, together] = await contest.measure(seconds)
         const figuresOf = each => ({ micros: each.cpuMicrosPerMessage, share: 100 * each.shareMin })
