@@ -1,5 +1,6 @@
 import type { TraceLine } from '../trace.js'
-import type { History } from './history.js'
+import { type History, historyOf } from './history.js'
+import type { Life } from './life.js'
 
 /** A broken guarantee. `what` continues a sentence that begins with the process: "b delivered …". */
 export interface Violation {
@@ -22,4 +23,24 @@ export interface Checker {
    * @param history  the history of the trace, if the caller already has it
    */
   check(trace: readonly TraceLine[], history?: History): Violation[]
+}
+
+/** Notes a violation by a life, or by the process with that id. */
+export type Report = (who: Life | string, what: string) => void
+
+type Rule = (history: History, report: Report, trace: readonly TraceLine[]) => void
+
+export const safety = (name: string, rule: Rule): Checker => checkerOf(name, 'safety', rule)
+export const liveness = (name: string, rule: Rule): Checker => checkerOf(name, 'liveness', rule)
+
+function checkerOf(name: string, kind: Checker['kind'], rule: Rule): Checker {
+  const check: Checker['check'] = (trace, history = historyOf(trace)) => {
+    const violations: Violation[] = []
+    const report: Report = (who, what) => {
+      violations.push({ checker: name, process: typeof who === 'string' ? who : who.process.id, what })
+    }
+    rule(history, report, trace)
+    return violations
+  }
+  return { name, kind, check }
 }

@@ -1,9 +1,9 @@
-import type { Checker, Violation } from './checker.js'
-import { type History, historyOf } from './history.js'
-import type { SentMessage } from './life.js'
+import { type Checker, safety } from './checker.js'
+import type { History } from './history.js'
 import {
   isUndivided,
   type Life,
+  type SentMessage,
   type Stay,
   senderOf,
   shown,
@@ -17,25 +17,17 @@ import {
  * from the first view that the two share. The same holds for messages that one member tells another. Messages of two
  * classes have no promised order.
  */
-export const fifo: Checker = {
-  name: 'fifo',
-  kind: 'safety',
-  check(trace, history = historyOf(trace)) {
-    const violations: Violation[] = []
-    for (const life of history.lives) {
-      const report = (what: string): void => {
-        violations.push({ checker: fifo.name, process: life.process.id, what })
-      }
-      for (const { sender, first, items } of pieces(life.deliveries, history)) judge(sender, first, items, report)
-      for (const { sender, items } of pieces(life.told, history)) {
-        const isWhole = isUndivided(life, history.livesOf) && isUndivided(sender, history.livesOf)
-        const tells = sender.process.tells.filter(({ to, isUnsent }) => to === life.process.name && !isUnsent)
-        follow(placesOf(items, tells, isWhole), tells, 0, isWhole, sender, report)
-      }
+export const fifo: Checker = safety('fifo', (history, report) => {
+  for (const life of history.lives) {
+    const reportOwn = (what: string): void => report(life, what)
+    for (const { sender, first, items } of pieces(life.deliveries, history)) judge(sender, first, items, reportOwn)
+    for (const { sender, items } of pieces(life.told, history)) {
+      const isWhole = isUndivided(life, history.livesOf) && isUndivided(sender, history.livesOf)
+      const tells = sender.process.tells.filter(({ to, isUnsent }) => to === life.process.name && !isUnsent)
+      follow(placesOf(items, tells, isWhole), tells, 0, isWhole, sender, reportOwn)
     }
-    return violations
-  },
-}
+  }
+})
 
 interface Piece<T> {
   readonly sender: Life

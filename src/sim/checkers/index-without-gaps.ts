@@ -1,43 +1,30 @@
-import type { Checker, Violation } from './checker.js'
+import { type Checker, safety } from './checker.js'
 import { finalityOf, totalOf } from './finality.js'
-import { historyOf } from './history.js'
 import type { Life } from './life.js'
 
 /**
  * The final indices of a lineage are 1, 2, 3, ... without a gap or a repetition from view to view, even if the members
  * that ordered or delivered the messages crash.
  */
-export const indexWithoutGaps: Checker = {
-  name: 'index-without-gaps',
-  kind: 'safety',
-  check(trace, { lives, hasChannels } = historyOf(trace)) {
-    const violations: Violation[] = []
-    for (const views of lineages(lives)) {
-      let last = 0
-      // Undefined if no trace connects the last view to this one: indices between them may be missing from the traces.
-      let next: number | undefined
-      for (const [i, { id, by, isWhole }] of views.entries()) {
-        if (hasChannels) next = undefined
-        else if (i === 0 && id === 1) next = 1
-        else if (views[i - 1]?.id !== id - 1) next = undefined
-        for (const index of [...by.keys()].sort((a, b) => a - b)) {
-          const what = fault(index, last, next)
-          if (what !== undefined) {
-            violations.push({
-              checker: indexWithoutGaps.name,
-              process: by.get(index)!.process.id,
-              what: `delivered index ${index} in view ${id} ${what}`,
-            })
-          }
-          last = Math.max(last, index)
-          if (!hasChannels) next = last + 1
-        }
-        if (!isWhole) next = undefined
+export const indexWithoutGaps: Checker = safety('index-without-gaps', ({ lives, hasChannels }, report) => {
+  for (const views of lineages(lives)) {
+    let last = 0
+    // Undefined if no trace connects the last view to this one: indices between them may be missing from the traces.
+    let next: number | undefined
+    for (const [i, { id, by, isWhole }] of views.entries()) {
+      if (hasChannels) next = undefined
+      else if (i === 0 && id === 1) next = 1
+      else if (views[i - 1]?.id !== id - 1) next = undefined
+      for (const index of [...by.keys()].sort((a, b) => a - b)) {
+        const what = fault(index, last, next)
+        if (what !== undefined) report(by.get(index)!, `delivered index ${index} in view ${id} ${what}`)
+        last = Math.max(last, index)
+        if (!hasChannels) next = last + 1
       }
+      if (!isWhole) next = undefined
     }
-    return violations
-  },
-}
+  }
+})
 
 function fault(index: number, last: number, next: number | undefined): string | undefined {
   if (index <= last) return `after index ${last} in an earlier view`

@@ -1,24 +1,14 @@
-import type { Checker, Violation } from './checker.js'
-import { historyOf } from './history.js'
+import { type Checker, safety } from './checker.js'
 import type { Stay } from './life.js'
 
 /** Within a lineage, a process installs views with growing ids, through all its lives. */
-export const localMonotonicity: Checker = {
-  name: 'local-monotonicity',
-  kind: 'safety',
-  check(trace, { processes } = historyOf(trace)) {
-    const violations: Violation[] = []
-    for (const process of processes) {
-      const last = new Map<string, Stay>()
-      for (const stay of process.lives.flatMap(life => life.stays)) {
-        const before = last.get(stay.lineage)
-        if (before === undefined || stay.id > before.id) last.set(stay.lineage, stay)
-        else {
-          const what = `installed view ${stay.id} after view ${before.id} of the same lineage`
-          violations.push({ checker: localMonotonicity.name, process: process.id, what })
-        }
-      }
+export const localMonotonicity: Checker = safety('local-monotonicity', ({ processes }, report) => {
+  for (const process of processes) {
+    const last = new Map<string, Stay>()
+    for (const stay of process.lives.flatMap(life => life.stays)) {
+      const before = last.get(stay.lineage)
+      if (before === undefined || stay.id > before.id) last.set(stay.lineage, stay)
+      else report(process.id, `installed view ${stay.id} after view ${before.id} of the same lineage`)
     }
-    return violations
-  },
-}
+  }
+})

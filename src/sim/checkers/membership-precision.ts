@@ -1,5 +1,4 @@
-import type { Checker, Violation } from './checker.js'
-import { historyOf } from './history.js'
+import { type Checker, liveness, type Report } from './checker.js'
 import { type Life, namesOf, type Stay, type TracedProcess } from './life.js'
 import { isQuorum } from './quorum.js'
 
@@ -8,24 +7,20 @@ import { isQuorum } from './quorum.js'
  * apply if the quorum is lost for good: if no view has a quorum of voters that are still in it, or too few live for a
  * majority of the seats.
  */
-export const membershipPrecision: Checker = {
-  name: 'membership-precision',
-  kind: 'liveness',
-  check(trace, { processes, seats } = historyOf(trace)) {
-    const groups = new Map<string, TracedProcess[]>()
-    for (const process of processes) {
-      const isLive = process.isNamed && lifeOf(process).fate === 'live'
-      if (isLive) groups.set(process.group, [...(groups.get(process.group) ?? []), process])
-    }
-    return [...groups.values()].filter(live => 2 * live.length > seats).flatMap(judge)
-  },
-}
+export const membershipPrecision: Checker = liveness('membership-precision', ({ processes, seats }, report) => {
+  const groups = new Map<string, TracedProcess[]>()
+  for (const process of processes) {
+    const isLive = process.isNamed && lifeOf(process).fate === 'live'
+    if (isLive) groups.set(process.group, [...(groups.get(process.group) ?? []), process])
+  }
+  for (const live of groups.values()) if (2 * live.length > seats) judge(live, report)
+})
 
 const lifeOf = ({ lives }: TracedProcess): Life => lives[lives.length - 1]
 const stayOf = (process: TracedProcess): Stay | undefined => lifeOf(process).stays.at(-1)
 
 /** @param live  the live processes of one group */
-function judge(live: readonly TracedProcess[]): Violation[] {
+function judge(live: readonly TracedProcess[], report: Report): void {
   const staying = live.filter(({ isLeaving }) => !isLeaving)
   const leaving = new Set(live.filter(({ isLeaving }) => isLeaving).map(process => lifeOf(process).incarnation))
   const stays = live.map(stayOf).filter(stay => stay !== undefined)
@@ -33,28 +28,23 @@ function judge(live: readonly TracedProcess[]): Violation[] {
   // The expected view is the one with the most members among those that have a quorum.
   const sizes = able.map(({ view }) => able.filter(stay => stay.view === view).length)
   const whole = able[sizes.indexOf(Math.max(...sizes))]
-  if (whole === undefined) return []
-  const violations: Violation[] = []
-  const report = ({ id }: TracedProcess, what: string): void => {
-    violations.push({ checker: membershipPrecision.name, process: id, what })
-  }
+  if (whole === undefined) return
   const expected = new Map(staying.map(process => [lifeOf(process).incarnation, process.name]))
   for (const process of staying) {
     const stay = stayOf(process)
     if (stay === undefined) {
       // An application that does not read views has none in its trace.
-      if (!whole.incarnations.has(lifeOf(process).incarnation)) report(process, 'ended in no view')
+      if (!whole.incarnations.has(lifeOf(process).incarnation)) report(process.id, 'ended in no view')
     } else if (stay.view !== whole.view) {
-      report(process, `ended in ${text(stay)}, while others are in ${text(whole)}`)
+      report(process.id, `ended in ${text(stay)}, while others are in ${text(whole)}`)
     } else {
       const strange = stay.members.filter(({ incarnation }) => !expected.has(incarnation) && !leaving.has(incarnation))
       const missing = [...expected].filter(([incarnation]) => !stay.incarnations.has(incarnation))
-      if (strange.length > 0) report(process, `ended in ${text(stay)}, although ${namesOf(strange)} is not alive`)
+      if (strange.length > 0) report(process.id, `ended in ${text(stay)}, although ${namesOf(strange)} is not alive`)
       if (missing.length > 0)
-        report(process, `ended in ${text(stay)}, without ${missing.map(([, name]) => name).join(' ')}`)
+        report(process.id, `ended in ${text(stay)}, without ${missing.map(([, name]) => name).join(' ')}`)
     }
   }
-  return violations
 }
 
 /** Whether the live voters that are still in this view are a quorum of it. */

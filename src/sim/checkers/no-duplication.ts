@@ -1,37 +1,20 @@
-import type { Checker, Violation } from './checker.js'
-import { type History, historyOf } from './history.js'
+import { type Checker, safety } from './checker.js'
+import type { History } from './history.js'
 import { counted, senderOf, shown, type TracedProcess } from './life.js'
 
 /** Data that was sent n times is delivered at most n times, through all lives of its sender and its receiver. */
-export const noDuplication: Checker = {
-  name: 'no-duplication',
-  kind: 'safety',
-  check(trace, history = historyOf(trace)) {
-    const sent = new Map<TracedProcess, Map<string, number>>()
-    const told = new Map<TracedProcess, Map<string, number>>()
-    for (const process of history.processes) {
-      sent.set(
-        process,
-        counted(process.sends, send => send.key),
-      )
-      told.set(
-        process,
-        counted(process.tells, tell => `${tell.to}\0${tell.key}`),
-      )
-    }
-    const violations: Violation[] = []
-    for (const { id: process, name, lives } of history.processes) {
-      const report = (what: string): void => {
-        violations.push({ checker: noDuplication.name, process, what })
-      }
-      const deliveries = lives.flatMap(life => life.deliveries)
-      judge(deliveries, history, (sender, key) => sent.get(sender)?.get(key), report)
-      const tells = lives.flatMap(life => life.told)
-      judge(tells, history, (sender, key) => told.get(sender)?.get(`${name}\0${key}`), report)
-    }
-    return violations
-  },
-}
+export const noDuplication: Checker = safety('no-duplication', (history, report) => {
+  const { processes } = history
+  const sent = new Map(processes.map(each => [each, counted(each.sends, send => send.key)]))
+  const told = new Map(processes.map(each => [each, counted(each.tells, tell => `${tell.to}\0${tell.key}`)]))
+  for (const { id: process, name, lives } of processes) {
+    const reportOwn = (what: string): void => report(process, what)
+    const deliveries = lives.flatMap(life => life.deliveries)
+    judge(deliveries, history, (sender, key) => sent.get(sender)?.get(key), reportOwn)
+    const tells = lives.flatMap(life => life.told)
+    judge(tells, history, (sender, key) => told.get(sender)?.get(`${name}\0${key}`), reportOwn)
+  }
+})
 
 function judge(
   items: readonly { readonly key: string; readonly name: string; readonly incarnation: string }[],

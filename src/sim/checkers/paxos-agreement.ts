@@ -1,6 +1,5 @@
-import type { Checker, Violation } from './checker.js'
+import { type Checker, type Report, safety } from './checker.js'
 import { ballotText, type Decree, proposalAt } from './decree.js'
-import { historyOf } from './history.js'
 import { isQuorumOfView } from './quorum.js'
 
 /**
@@ -8,28 +7,20 @@ import { isQuorumOfView } from './quorum.js'
  * for it in one ballot, and every decision has the chosen value. The survivors of a dead quorum may pass over a choice
  * whose proposer has abandoned its ballot for theirs, and so never learns of it.
  */
-export const paxosAgreement: Checker = {
-  name: 'paxos-agreement',
-  kind: 'safety',
-  check(trace, { decrees } = historyOf(trace)) {
-    const violations: Violation[] = []
-    for (const decree of decrees.values()) {
-      const report = (process: string, what: string): void => {
-        violations.push({ checker: paxosAgreement.name, process, what: `${what} (view tag ${decree.tag})` })
-      }
-      for (const { process, ballot, value } of decree.proposals) {
-        const other = proposalAt(decree, ballot)
-        if (other !== value) report(process, `proposed ${value} in ballot ${ballotText(ballot)}, which has ${other}`)
-      }
-      let known: Choice | undefined
-      for (const choice of [...choices(decree), ...decree.decisions.map(decided)]) {
-        known ??= choice
-        if (choice.value !== known.value) report(choice.process, `${choice.text}; ${known.process} ${known.text}`)
-      }
+export const paxosAgreement: Checker = safety('paxos-agreement', ({ decrees }, report) => {
+  for (const decree of decrees.values()) {
+    const tagged: Report = (who, what) => report(who, `${what} (view tag ${decree.tag})`)
+    for (const { process, ballot, value } of decree.proposals) {
+      const other = proposalAt(decree, ballot)
+      if (other !== value) tagged(process, `proposed ${value} in ballot ${ballotText(ballot)}, which has ${other}`)
     }
-    return violations
-  },
-}
+    let known: Choice | undefined
+    for (const choice of [...choices(decree), ...decree.decisions.map(decided)]) {
+      known ??= choice
+      if (choice.value !== known.value) tagged(choice.process, `${choice.text}; ${known.process} ${known.text}`)
+    }
+  }
+})
 
 interface Choice {
   readonly process: string

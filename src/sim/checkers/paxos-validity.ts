@@ -1,6 +1,5 @@
-import type { Checker, Violation } from './checker.js'
+import { type Checker, type Report, safety } from './checker.js'
 import { ballotText, type Decree, proposalAt, proposerOf, type Stated } from './decree.js'
-import { historyOf } from './history.js'
 import { isQuorumOfView } from './quorum.js'
 
 /**
@@ -8,25 +7,15 @@ import { isQuorumOfView } from './quorum.js'
  * promises of a quorum report, or any value if they report none ("Paxos Made Simple", P2c). The survivors of a dead
  * quorum need neither, if their proposer has answered only ballots that were abandoned for its own.
  */
-export const paxosValidity: Checker = {
-  name: 'paxos-validity',
-  kind: 'safety',
-  check(trace, { decrees } = historyOf(trace)) {
-    const violations: Violation[] = []
-    for (const decree of decrees.values()) {
-      const report = (process: string, what: string): void => {
-        violations.push({ checker: paxosValidity.name, process, what: `${what} (view tag ${decree.tag})` })
-      }
-      judgeVotes(decree, report)
-      judgeReports(decree, report)
-      judgeDecisions(decree, report)
-      for (const proposal of decree.proposals) judgeProposal(decree, proposal, report)
-    }
-    return violations
-  },
-}
-
-type Report = (process: string, what: string) => void
+export const paxosValidity: Checker = safety('paxos-validity', ({ decrees }, report) => {
+  for (const decree of decrees.values()) {
+    const tagged: Report = (who, what) => report(who, `${what} (view tag ${decree.tag})`)
+    judgeVotes(decree, tagged)
+    judgeReports(decree, tagged)
+    judgeDecisions(decree, tagged)
+    for (const proposal of decree.proposals) judgeProposal(decree, proposal, tagged)
+  }
+})
 
 function judgeVotes(decree: Decree, report: Report): void {
   for (const [process, answers] of decree.answers) {

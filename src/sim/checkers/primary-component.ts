@@ -1,5 +1,5 @@
-import type { Checker, Violation } from './checker.js'
-import { type History, historyOf } from './history.js'
+import { type Checker, safety } from './checker.js'
+import type { History } from './history.js'
 import { composition, type Life, namesOf, type Stay } from './life.js'
 import { isQuorum } from './quorum.js'
 
@@ -8,44 +8,35 @@ import { isQuorum } from './quorum.js'
  * And a view has a successor only if a quorum of its voters can have agreed. The trace does not show the votes, so only
  * a voter that was never in the view, although its trace continues beyond it, counts as one that cannot have agreed.
  */
-export const primaryComponent: Checker = {
-  name: 'primary-component',
-  kind: 'safety',
-  check(trace, history = historyOf(trace)) {
-    const violations: Violation[] = []
-    const byId = new Map<string, Seen>()
-    const byOrigin = new Map<string, Seen>()
-    const judged = new Set<string>()
-    for (const life of history.lives) {
-      const report = (what: string): void => {
-        violations.push({ checker: primaryComponent.name, process: life.process.id, what })
-      }
-      for (const stay of life.stays.filter(({ primary }) => primary)) {
-        const twin = rival(byId, stay.view, stay, life)
-        if (twin !== undefined) report(`is in primary ${text(stay)}, but ${whereabouts(twin)}`)
-        const { before } = stay
-        if (before === undefined || !stay.isSuccessor) continue
-        const other = twin ?? rival(byOrigin, before.view, stay, life)
-        if (other !== undefined && other !== twin) {
-          report(`continued from view ${before.id} to primary ${text(stay)}, but ${whereabouts(other)}`)
-        }
-        const move = `${composition(before)} ${composition(stay)}`
-        if (judged.has(move)) continue
-        judged.add(move)
-        const able = ableVoters(before, stay, history)
-        if (isQuorum(before.members.filter(isVoter), voter => able.includes(voter))) continue
-        // A member with a seat takes part before it is a voter.
-        const seated = able.length + before.members.filter(({ voter }) => !voter).length
-        if (history.seats > 0 && able.length > 0 && 2 * seated > history.seats) continue
-        const voters = namesOf(before.members.filter(isVoter))
-        report(
-          `continued from view ${before.id} to view ${stay.id}, but of its voters ${voters} only ${namesOf(able)} can have agreed`,
-        )
-      }
+export const primaryComponent: Checker = safety('primary-component', (history, report) => {
+  const byId = new Map<string, Seen>()
+  const byOrigin = new Map<string, Seen>()
+  const judged = new Set<string>()
+  for (const life of history.lives) {
+    for (const stay of life.stays.filter(({ primary }) => primary)) {
+      const twin = rival(byId, stay.view, stay, life)
+      if (twin !== undefined) report(life, `is in primary ${text(stay)}, but ${whereabouts(twin)}`)
+      const { before } = stay
+      if (before === undefined || !stay.isSuccessor) continue
+      const other = twin ?? rival(byOrigin, before.view, stay, life)
+      if (other !== undefined && other !== twin)
+        report(life, `continued from view ${before.id} to primary ${text(stay)}, but ${whereabouts(other)}`)
+      const move = `${composition(before)} ${composition(stay)}`
+      if (judged.has(move)) continue
+      judged.add(move)
+      const able = ableVoters(before, stay, history)
+      if (isQuorum(before.members.filter(isVoter), voter => able.includes(voter))) continue
+      // A member with a seat takes part before it is a voter.
+      const seated = able.length + before.members.filter(({ voter }) => !voter).length
+      if (history.seats > 0 && able.length > 0 && 2 * seated > history.seats) continue
+      const voters = namesOf(before.members.filter(isVoter))
+      report(
+        life,
+        `continued from view ${before.id} to view ${stay.id}, but of its voters ${voters} only ${namesOf(able)} can have agreed`,
+      )
     }
-    return violations
-  },
-}
+  }
+})
 
 interface Seen {
   readonly stay: Stay

@@ -1,25 +1,16 @@
-import type { Checker, Violation } from './checker.js'
+import { type Checker, safety } from './checker.js'
 import { type AcceptorAnswer, ballotText, proposerOf } from './decree.js'
-import { historyOf } from './history.js'
 
 /**
  * An acceptor never answers a lower ballot than before for the same view, and its promises report its latest vote.
  */
-export const promisesNeverFall: Checker = {
-  name: 'promises-never-fall',
-  kind: 'safety',
-  check(trace, { decrees } = historyOf(trace)) {
-    const violations: Violation[] = []
-    for (const { tag, answers } of decrees.values()) {
-      for (const [process, list] of answers) {
-        for (const what of faults(list)) {
-          violations.push({ checker: promisesNeverFall.name, process, what: `${what} (view tag ${tag})` })
-        }
-      }
+export const promisesNeverFall: Checker = safety('promises-never-fall', ({ decrees }, report) => {
+  for (const { tag, answers } of decrees.values()) {
+    for (const [process, list] of answers) {
+      for (const what of faults(list)) report(process, `${what} (view tag ${tag})`)
     }
-    return violations
-  },
-}
+  }
+})
 
 /** @param answers  the answers of one process about one view, in order */
 function faults(answers: readonly AcceptorAnswer[]): Set<string> {

@@ -1,7 +1,7 @@
 import { type CausalPasts, causalPasts, idOf } from './causal-past.js'
-import type { Checker, Violation } from './checker.js'
+import { type Checker, type Report, safety } from './checker.js'
 import { finalityOf, type IsFinal } from './finality.js'
-import { type History, historyOf } from './history.js'
+import type { History } from './history.js'
 import { type Life, type Stay, senderOf, sentOnce, shown, type TracedDelivery, type TracedProcess } from './life.js'
 
 /**
@@ -10,29 +10,20 @@ import { type Life, type Stay, senderOf, sentOnce, shown, type TracedDelivery, t
  * same holds for the messages that it depends on: every earlier index in total order, and the causal past in causal
  * order. Exactly the messages that were sent as safe are delivered as safe.
  */
-export const safe: Checker = {
-  name: 'safe',
-  kind: 'safety',
-  check(trace, history = historyOf(trace)) {
-    const violations: Violation[] = []
-    const report = ({ process }: Life, what: string): void => {
-      violations.push({ checker: safe.name, process: process.id, what })
-    }
-    mark(history, report)
-    const debts = new Debts(history)
-    for (const life of history.lives) {
-      for (const stay of life.stays) {
-        const owed = stay.end === 'survived' ? debts.in(stay.view) : undefined
-        if (owed === undefined) continue
-        const delivered = new Set(stay.deliveries.map(idOf))
-        for (const [id, { what, why }] of owed) {
-          if (!delivered.has(id)) report(life, `continued from view ${stay.id} without ${what}, ${why}`)
-        }
+export const safe: Checker = safety('safe', (history, report) => {
+  mark(history, report)
+  const debts = new Debts(history)
+  for (const life of history.lives) {
+    for (const stay of life.stays) {
+      const owed = stay.end === 'survived' ? debts.in(stay.view) : undefined
+      if (owed === undefined) continue
+      const delivered = new Set(stay.deliveries.map(idOf))
+      for (const [id, { what, why }] of owed) {
+        if (!delivered.has(id)) report(life, `continued from view ${stay.id} without ${what}, ${why}`)
       }
     }
-    return violations
-  },
-}
+  }
+})
 
 interface Debt {
   /** The message. */
@@ -109,7 +100,7 @@ class Debts {
 }
 
 /** Reports deliveries whose safety differs from the send, and confirmations that were followed by an error. */
-function mark({ lives, processes, bySender }: History, report: (life: Life, what: string) => void): void {
+function mark({ lives, processes, bySender }: History, report: Report): void {
   const asked = new Map<TracedProcess, Map<string, boolean>>()
   for (const process of processes) {
     const once = sentOnce(process)

@@ -1,5 +1,4 @@
-import type { Checker, Violation } from './checker.js'
-import { historyOf } from './history.js'
+import { type Checker, liveness } from './checker.js'
 import { counted, type Life, type SentMessage, shown, type TracedProcess } from './life.js'
 
 /**
@@ -7,34 +6,22 @@ import { counted, type Life, type SentMessage, shown, type TracedProcess } from 
  * lack the messages that it sent last before it was excluded, crashed or gave up its lineage. It may also lack those
  * that it sent after that, before it had the group's state again.
  */
-export const selfDelivery: Checker = {
-  name: 'self-delivery',
-  kind: 'liveness',
-  check(trace, { processes } = historyOf(trace)) {
-    const violations: Violation[] = []
-    for (const process of processes) {
-      const incarnations = new Set(process.lives.map(({ incarnation }) => incarnation))
-      const deliveries = process.lives.flatMap(life => life.deliveries)
-      const keys = deliveries.filter(({ incarnation }) => incarnations.has(incarnation)).map(({ key }) => key)
-      const own = counted([...keys, ...process.lives.flatMap(life => life.ownReplayed)], key => key)
-      for (const life of process.lives) {
-        for (const send of life.sends) {
-          if (!isOwed(process, life, send)) continue
-          const times = own.get(send.key) ?? 0
-          if (times > 0) own.set(send.key, times - 1)
-          else {
-            violations.push({
-              checker: selfDelivery.name,
-              process: process.id,
-              what: `sent ${shown(send.key)}, but never delivered it`,
-            })
-          }
-        }
+export const selfDelivery: Checker = liveness('self-delivery', ({ processes }, report) => {
+  for (const process of processes) {
+    const incarnations = new Set(process.lives.map(({ incarnation }) => incarnation))
+    const deliveries = process.lives.flatMap(life => life.deliveries)
+    const keys = deliveries.filter(({ incarnation }) => incarnations.has(incarnation)).map(({ key }) => key)
+    const own = counted([...keys, ...process.lives.flatMap(life => life.ownReplayed)], key => key)
+    for (const life of process.lives) {
+      for (const send of life.sends) {
+        if (!isOwed(process, life, send)) continue
+        const times = own.get(send.key) ?? 0
+        if (times > 0) own.set(send.key, times - 1)
+        else report(process.id, `sent ${shown(send.key)}, but never delivered it`)
       }
     }
-    return violations
-  },
-}
+  }
+})
 
 function isOwed(
   process: TracedProcess,

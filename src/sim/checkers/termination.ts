@@ -1,5 +1,5 @@
-import type { Checker, Violation } from './checker.js'
-import { type History, historyOf } from './history.js'
+import { type Checker, liveness } from './checker.js'
+import type { History } from './history.js'
 import {
   counted,
   type Life,
@@ -22,41 +22,34 @@ import {
  * After the network has healed, the same holds for the last view of the trace. A member with only one life has also got
  * all messages that others told it, except those reported as lost.
  */
-export const termination: Checker = {
-  name: 'termination',
-  kind: 'liveness',
-  check(trace, history = historyOf(trace)) {
-    const violations: Violation[] = []
-    const packed = packedByView(history)
-    for (const receiver of history.lives) {
-      const delivered = counted(receiver.deliveries, item => `${senderOf(item)}\0${item.key}`)
-      const received = new Set(receiver.deliveries.map(({ send }) => send))
-      const told = counted(receiver.told, item => `${tellerOf(item, history)}\0${item.key}`)
-      const missing = new Map<TracedProcess, string[]>()
-      for (const stay of receiver.stays) {
-        for (const { sender, end, keys, resting } of packed.get(stay.view) ?? []) {
-          if (!isOwed(stay, end)) continue
-          add(missing, sender.process, absent(keys, selfOf(sender), delivered))
-          if (resting.length === 0 || isGroundless(stay, sender, history, received)) continue
-          add(missing, sender.process, absent(resting, selfOf(sender), delivered))
-        }
-      }
-      if (receiver.fate === 'live' && isOnlyLife(receiver, history)) {
-        for (const sender of history.processes) {
-          if (isThere(sender)) add(missing, sender, absent(sentTo(receiver, sender), sender.id, told))
-        }
-      }
-      for (const [sender, keys] of missing) {
-        violations.push({
-          checker: termination.name,
-          process: receiver.process.id,
-          what: `lacks ${keys.length === 1 ? '1 message' : `${keys.length} messages`} of ${sender.name}, first ${shown(keys[0])}`,
-        })
+export const termination: Checker = liveness('termination', (history, report) => {
+  const packed = packedByView(history)
+  for (const receiver of history.lives) {
+    const delivered = counted(receiver.deliveries, item => `${senderOf(item)}\0${item.key}`)
+    const received = new Set(receiver.deliveries.map(({ send }) => send))
+    const told = counted(receiver.told, item => `${tellerOf(item, history)}\0${item.key}`)
+    const missing = new Map<TracedProcess, string[]>()
+    for (const stay of receiver.stays) {
+      for (const { sender, end, keys, resting } of packed.get(stay.view) ?? []) {
+        if (!isOwed(stay, end)) continue
+        add(missing, sender.process, absent(keys, selfOf(sender), delivered))
+        if (resting.length === 0 || isGroundless(stay, sender, history, received)) continue
+        add(missing, sender.process, absent(resting, selfOf(sender), delivered))
       }
     }
-    return violations
-  },
-}
+    if (receiver.fate === 'live' && isOnlyLife(receiver, history)) {
+      for (const sender of history.processes) {
+        if (isThere(sender)) add(missing, sender, absent(sentTo(receiver, sender), sender.id, told))
+      }
+    }
+    for (const [sender, keys] of missing) {
+      report(
+        receiver,
+        `lacks ${keys.length === 1 ? '1 message' : `${keys.length} messages`} of ${sender.name}, first ${shown(keys[0])}`,
+      )
+    }
+  }
+})
 
 interface Packed {
   readonly sender: Life

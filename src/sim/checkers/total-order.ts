@@ -1,6 +1,5 @@
-import type { Checker, Violation } from './checker.js'
+import { type Checker, type Report, safety } from './checker.js'
 import { finalityOf, totalOf } from './finality.js'
-import { historyOf } from './history.js'
 import { type Life, type Stay, senderOf, shown, type TracedDelivery } from './life.js'
 
 /**
@@ -8,31 +7,20 @@ import { type Life, type Stay, senderOf, shown, type TracedDelivery } from './li
  * indices grow by one, and a joiner begins at the same index as the others in that view. The last messages of a member
  * that crashed or was excluded are not part of the sequence unless they are safe: the other members may reorder them.
  */
-export const totalOrder: Checker = {
-  name: 'total-order',
-  kind: 'safety',
-  check(trace, { lives, hasChannels } = historyOf(trace)) {
-    const violations: Violation[] = []
-    const report: Report = ({ process }, what) => {
-      violations.push({ checker: totalOrder.name, process: process.id, what })
+export const totalOrder: Checker = safety('total-order', ({ lives, hasChannels }, report) => {
+  agree(lives, report)
+  const begun = new Map<string, Beginning>()
+  const joins: (Beginning & { readonly stay: Stay })[] = []
+  for (const life of lives) joins.push(...count(life, begun, hasChannels, report))
+  if (hasChannels) return
+  for (const { life, stay, index } of joins) {
+    const other = begun.get(stay.view)
+    if (other === undefined) begun.set(stay.view, { life, index })
+    else if (other.index !== index) {
+      report(life, `began view ${stay.id} at index ${index}, but ${other.life.process.id} at index ${other.index}`)
     }
-    agree(lives, report)
-    const begun = new Map<string, Beginning>()
-    const joins: (Beginning & { readonly stay: Stay })[] = []
-    for (const life of lives) joins.push(...count(life, begun, hasChannels, report))
-    if (hasChannels) return violations
-    for (const { life, stay, index } of joins) {
-      const other = begun.get(stay.view)
-      if (other === undefined) begun.set(stay.view, { life, index })
-      else if (other.index !== index) {
-        report(life, `began view ${stay.id} at index ${index}, but ${other.life.process.id} at index ${other.index}`)
-      }
-    }
-    return violations
-  },
-}
-
-type Report = (life: Life, what: string) => void
+  }
+})
 
 /** The first index of a life in a view. */
 interface Beginning {

@@ -1,5 +1,4 @@
-import type { Checker } from './checker.js'
-import { historyOf } from './history.js'
+import { type Checker, liveness } from './checker.js'
 import { type Life, namesOf, type Stay } from './life.js'
 import { isQuorum } from './quorum.js'
 
@@ -8,25 +7,18 @@ import { isQuorum } from './quorum.js'
  * counts: the members that know the decision must send it to that voter (C4). With seats, a majority of their number
  * must be alive too.
  */
-export const unblocking: Checker = {
-  name: 'unblocking',
-  kind: 'liveness',
-  check(trace, { lives, seats } = historyOf(trace)) {
-    const places = lives.flatMap(life => {
-      const stay = life.stays.at(-1)
-      return life.fate === 'live' && stay?.end === 'open' ? [{ life, stay }] : []
-    })
-    return places
-      .filter(({ life }) => life.blockedBy.size > 0)
-      .flatMap(({ life, stay }) => {
-        const lineage = places.filter(place => place.stay.lineage === stay.lineage)
-        if (2 * lineage.length <= seats) return []
-        const newest = lineage.map(place => place.stay).reduce((a, b) => (b.id > a.id ? b : a))
-        if (!isAlive(newest, new Set(lineage.map(place => place.life.incarnation)))) return []
-        return [{ checker: unblocking.name, process: life.process.id, what: what(life, newest) }]
-      })
-  },
-}
+export const unblocking: Checker = liveness('unblocking', ({ lives, seats }, report) => {
+  const places = lives.flatMap(life => {
+    const stay = life.stays.at(-1)
+    return life.fate === 'live' && stay?.end === 'open' ? [{ life, stay }] : []
+  })
+  for (const { life, stay } of places) {
+    const lineage = places.filter(place => place.stay.lineage === stay.lineage)
+    if (life.blockedBy.size === 0 || 2 * lineage.length <= seats) continue
+    const newest = lineage.map(place => place.stay).reduce((a, b) => (b.id > a.id ? b : a))
+    if (isAlive(newest, new Set(lineage.map(place => place.life.incarnation)))) report(life, what(life, newest))
+  }
+})
 
 const isAlive = ({ members }: Stay, alive: ReadonlySet<string>): boolean =>
   isQuorum(

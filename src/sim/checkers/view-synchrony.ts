@@ -1,40 +1,35 @@
 import type { TraceMember } from '../trace.js'
-import type { Checker, Violation } from './checker.js'
-import { type History, historyOf } from './history.js'
+import { type Checker, type Report, safety } from './checker.js'
+import type { History } from './history.js'
 import { counted, type Life, type Stay, senderOf, shown } from './life.js'
 
 /**
  * Two members that continue together from one view to the next have delivered the same messages in the first. The
  * members in the `transfer` of a view did come from the same previous view.
  */
-export const viewSynchrony: Checker = {
-  name: 'view-synchrony',
-  kind: 'safety',
-  check(trace, history = historyOf(trace)) {
-    const violations: Violation[] = []
-    const report = ({ process }: Life, what: string): void => {
-      violations.push({ checker: viewSynchrony.name, process: process.id, what })
-    }
-    const first = new Map<string, Companion>()
-    for (const life of history.lives) {
-      for (const stay of life.stays) {
-        const { before } = stay
-        if (before === undefined || !stay.isShared) continue
-        for (const peer of transferOf(stay)) {
-          const objection = objectionTo(peer, stay, before, history)
-          if (objection !== undefined)
-            report(life, `has ${peer.name} in the transfer of view ${stay.id}, but ${peer.name} ${objection}`)
-        }
-        const delivered = counted(before.deliveries, item => `${senderOf(item)}\0${item.key}`)
-        const move = `${before.view} ${stay.view}`
-        const other = first.get(move)
-        if (other === undefined) first.set(move, { life, stay: before, delivered })
-        else compare({ life, stay: before, delivered }, other, report)
+export const viewSynchrony: Checker = safety('view-synchrony', (history, report) => {
+  const first = new Map<string, Companion>()
+  for (const life of history.lives) {
+    for (const stay of life.stays) {
+      const { before } = stay
+      if (before === undefined || !stay.isShared) continue
+      for (const peer of transferOf(stay)) {
+        const objection = objectionTo(peer, stay, before, history)
+        if (objection !== undefined)
+          report(life, `has ${peer.name} in the transfer of view ${stay.id}, but ${peer.name} ${objection}`)
+      }
+      const delivered = counted(before.deliveries, item => `${senderOf(item)}\0${item.key}`)
+      const move = `${before.view} ${stay.view}`
+      const other = first.get(move)
+      const own = { life, stay: before, delivered }
+      if (other === undefined) first.set(move, own)
+      else {
+        judge(own, other, report)
+        judge(other, own, report)
       }
     }
-    return violations
-  },
-}
+  }
+})
 
 /** A member that continued from a view, and its deliveries in it. */
 interface Companion {
@@ -43,13 +38,8 @@ interface Companion {
   readonly delivered: ReadonlyMap<string, number>
 }
 
-function compare(one: Companion, other: Companion, report: (life: Life, what: string) => void): void {
-  judge(one, other, report)
-  judge(other, one, report)
-}
-
 /** Reports a message that `one` lacks. */
-function judge(one: Companion, other: Companion, report: (life: Life, what: string) => void): void {
+function judge(one: Companion, other: Companion, report: Report): void {
   const { stay } = other
   const lacking = stay.deliveries.find(item => {
     const id = `${senderOf(item)}\0${item.key}`
