@@ -10,7 +10,7 @@ const BLOCK_BYTES_MIN = 16_384
 /** Only a single message that is larger than this gets a larger block. */
 const BLOCK_BYTES_MAX = 65_536
 /** Between these two sizes, a block holds at most this many messages. */
-const BLOCK_MESSAGES = 64
+const BLOCK_MESSAGES = 45
 
 /** Node's class for a view of existing memory. `Buffer.from` and `subarray` take three times as long. */
 export const FastBuffer: new (memory: ArrayBufferLike, offset: number, length: number) => Buffer =

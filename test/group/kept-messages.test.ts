@@ -97,7 +97,7 @@ test('overwriting a message changes neither its neighbours nor the packets', () 
 })
 
 test('a kept message keeps at most 64 KiB alive, 16 KiB among small ones, and a larger one only itself', () => {
-  expect(largestBlock(train(300, [1_000]))).toBeLessThanOrEqual(65_536)
+  expect(largestBlock(train(300, [1_000], 1_040))).toBeLessThanOrEqual(46_000)
   expect(largestBlock(train(100, [4_000], 4_004))).toBeLessThanOrEqual(65_536)
   expect(largestBlock(train(300, new Array(13).fill(100)))).toBe(16_384)
   expect(largestBlock(train(3, [100_000], 100_004))).toBe(100_000 + PREFIX_BYTES)
