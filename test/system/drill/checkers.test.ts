@@ -13,9 +13,9 @@ const DEAF = { kind: 'firewall', host: 2, incoming: 'drop', outgoing: 'accept' }
 const by = (name: string, atMs: number, what: Observation): Entry => ({ process: `${name}#1`, atMs, ...what })
 const traced = (name: string, atMs: number, line: object): Entry =>
   by(name, atMs, { type: 'trace', line: { process: `${name}#1`, ...line } as TraceLine })
-const view = (names: string[], atMs: number, lineage: string, id: number): Entry[] => {
+const view = (names: string[], atMs: number, lineage: string, id: number, transfer: string[] = []): Entry[] => {
   const members = names.map(name => ({ name, incarnation: name, voter: true }))
-  return names.map(name => traced(name, atMs, { event: 'view', lineage, id, members, primary: true }))
+  return names.map(name => traced(name, atMs, { event: 'view', lineage, id, members, primary: true, transfer }))
 }
 const grant = (name: string, atMs: number, token: string) => by(name, atMs, { type: 'grant', token })
 const read = (sinceMs: number, a: number, damaged: string[] = []) =>
@@ -61,11 +61,21 @@ const MERGE = [
   ...view(NAMES, 21_000, 'first', 3),
 ]
 const MESSAGE = { event: 'message', from: 'a', incarnation: 'a', view: 1, order: 'fifo', data: 'hello' }
+const SURVIVAL = [...view(['c'], 6_000, 'second', 2, ['c']), ...view(['a', 'b'], 6_000, 'first', 2), ...MERGE]
+/** A message just before the split, which only its sender delivers. */
+const unheard = (name: string): Entry[] => [
+  traced(name, 5_500, { op: 'send', id: '1', data: 'hello' }),
+  traced(name, 5_501, { event: 'sent', id: '1', view: 1 }),
+  traced(name, 5_502, { ...MESSAGE, from: name, incarnation: name }),
+]
 
 // biome-ignore format: one case a line
 const BROKEN: [keyof typeof CHECKERS, string, Change][] = [
   ['safe-trace', 'a message that nobody sent', { add: [traced('b', 500, MESSAGE)] }],
   ['settled-trace', 'a message that never arrives', { add: [traced('a', 400, { op: 'send', data: 'hello' }), traced('a', 500, MESSAGE)] }],
+  ['settled-trace', "a survivor's lost message under drop", { program: 'lan', add: [...unheard('c'), ...SURVIVAL] }],
+  ['settled-trace', 'a loss within the quorum under reject', { program: 'lan', fault: REJECT, add: [...unheard('a'), ...SURVIVAL] }],
+  ['settled-trace', 'an unreported loss in an abandoned view', { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SPLIT, ...MERGE] }],
   ['one-lineage', 'a split under drop', { program: 'lan', add: [...SPLIT, ...MERGE] }],
   ['one-lineage', 'a split of servers under reject', { fault: REJECT, add: [...SPLIT, ...MERGE] }],
   ['one-holder', 'two holders', { add: [grant('b', 6_900, '6')] }],
@@ -90,6 +100,7 @@ const ALLOWED: [string, Change][] = [
   ['standing still without a majority', { fault: { kind: 'carrier', hosts: [0, 1, 2] }, idle: ['abc', 5_000, 21_000] }],
   ['a second holder beside a stopped one', { add: [by('a', 6_100, { type: 'pause', ms: 850 }), grant('b', 6_900, '6')] }],
   ['a read that overlaps a write', { add: [read(108, 0), read(200, 1)] }],
+  ["a quorum without a misled survivor's last message", { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SURVIVAL] }],
   ['a split of the LAN program under reject', { program: 'lan', fault: REJECT, add: [...SPLIT, ...MERGE] }],
 ]
 

@@ -22,7 +22,7 @@ export function* oneLineage(history: DrillHistory): Generator<Finding<(typeof LI
   }
 }
 
-function excuseOf(history: DrillHistory, { atMs }: TracedEvent<'view'>, isFirstView: boolean) {
+export function excuseOf(history: DrillHistory, { atMs }: TracedEvent<'view'>, isFirstView: boolean) {
   if (history.layout.program !== 'lan') return undefined
   const latest = history.all('fault').findLast(fault => fault.atMs <= atMs)
   const episodeMs = history.all('healed').findLast(healed => healed.atMs <= (latest?.atMs ?? 0))?.atMs

@@ -1,8 +1,9 @@
-import { historyOf } from '../../../../src/sim/checkers/history.js'
+import { type History, historyOf } from '../../../../src/sim/checkers/history.js'
 import { type Checker, checkers } from '../../../../src/sim/checkers/index.js'
 import type { Finding } from '../../../../src/sim/cluster/checker.js'
 import type { TraceLine } from '../../../../src/sim/trace.js'
 import type { DrillHistory } from '../history.js'
+import { excuseOf } from './lineage.js'
 
 const SEATS = { production: 3, lan: 0, served: 3 }
 
@@ -21,8 +22,21 @@ function check(history: DrillHistory, kind: Checker['kind']): Finding[] {
   })
   // The simulator learns the seats from the packets.
   const traced = { ...historyOf(trace), seats: SEATS[history.layout.program] }
+  excuseMisledSurvivors(history, traced)
   return checkers
     .filter(checker => checker.kind === kind)
     .flatMap(checker => checker.check(trace, traced))
     .map(({ checker, process, what }) => ({ process, what: `${what} (${checker})` }))
+}
+
+/**
+ * Survivors that a firewall has misled close their view among themselves, so they report no loss. The members that
+ * stay in the lineage do not move on together with them, and need not have their last messages (guarantee 3).
+ */
+function excuseMisledSurvivors(history: DrillHistory, { lives }: History): void {
+  for (const { before, lineage, isShared, isSuccessor } of lives.flatMap(life => life.stays)) {
+    if (!isShared || isSuccessor) continue
+    const founding = history.events('view').find(view => view.lineage === lineage)!
+    if (excuseOf(history, founding, false) === 'lineage under reject') before!.isCutShort = true
+  }
 }
