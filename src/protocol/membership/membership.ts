@@ -432,7 +432,10 @@ export class Membership {
     else if (result === 'left') {
       // A follower has cast no vote, so the others can reach the decision without it.
       this.#depart(watch.isFollower ? null : closed, nowMs)
-    } else this.#onExcluded(cut, closed, nowMs)
+    } else {
+      // Survivors begin a new lineage. If a firewall has misled them, the quorum is alive and delivers past their cut.
+      this.#onExcluded(next!.lineage === watch.view.lineage ? cut : null, closed, nowMs)
+    }
   }
 
   /** Leaves at once, or waits if this member may be the only one that knows the decision about `closed` (C4). */
@@ -513,7 +516,7 @@ export class Membership {
 
   /**
    * Ends this incarnation, because the group has excluded it.
-   * @param cut  null if the decision is unknown, and no member is left that knows it
+   * @param cut  null if this member cannot tell which of its packets the others deliver
    */
   #onExcluded(cut: readonly number[] | null, closed: PastRank | null, nowMs: number): void {
     this.#enter({ is: 'gone', watch: this.watch })

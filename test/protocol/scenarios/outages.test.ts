@@ -1,8 +1,9 @@
 import type { JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Census } from '../../../src/protocol/membership/quorum/census.js'
 import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
+import { SimNetwork } from '../../../src/sim/sim-network.js'
 import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
 import { byTier, FULL, SLOW } from '../../tier.js'
@@ -128,6 +129,27 @@ describe('if the dead voters cannot have decided anything', () => {
     await shop.until(shop.maps.e.set('pears', 4))
     expect([shop.groups.e.self.incarnation, shop.reportedLosses]).toEqual([incarnation, []])
   })
+})
+
+test('a member that survivors took for dead is not told that its delivered message is lost', async () => {
+  const shop = await stocked('abc', { failureTimeoutMs: 3_000 })
+  const { b, c } = shop.groups
+  const codes: string[] = []
+  b.on('lost', (_, { code }) => codes.push(code))
+  const { probe } = SimNetwork.prototype
+  const firewall = vi.spyOn(SimNetwork.prototype, 'probe').mockImplementation(function (from, to, bytes) {
+    if (from.process.name === 'c') from.process.refuse(to)
+    else probe.call(this, from, to, bytes)
+  })
+  onTestFinished(() => firewall.mockRestore())
+  const connect = shop.partition(['c'])
+  shop.cut('c', 'a')
+  await shop.until(b.send('hello'))
+  await shop.runUntil(() => c.view.members.length === 1)
+  connect()
+  await shop.runUntil(() => shop.logs.b.includes('excluded'), 500)
+  expect(shop.logs.a).toContain('b: hello')
+  expect(codes).toEqual(['ERR_TUTTI_FATE_UNKNOWN'])
 })
 
 describe('if the dead voters may have gone on', () => {

@@ -15,6 +15,12 @@ export const outageMutants = [
     'false',
   ),
   mutant(
+    'an excluded member trusts the cut of survivors',
+    'src/protocol/membership/membership.ts',
+    'watch.view.lineage ? cut : null',
+    'watch.view.lineage ? cut : cut',
+  ),
+  mutant(
     'survivors forget the tags of their tells',
     'src/protocol/engine/direct-streams.ts',
     'this.#metIn.get(incarnation) ?? ',
