@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url'
 import { type Group, join as joinGroup } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 import { ownGroup } from './pipe-process.js'
 import { runHere } from './run-here.js'
 
@@ -95,7 +95,7 @@ async function begun(receiver: Tutti, folder: string): Promise<void> {
   await expect.poll(() => filesIn(folder).filter(name => name.endsWith('.part'))).toHaveLength(1)
 }
 
-test('files arrive under the names that people and other systems give them', async () => {
+test.runIf(SLOW)('files arrive under the names that people and other systems give them', async () => {
   const kept = [
     'image.iso',
     '.env',

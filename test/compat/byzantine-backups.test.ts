@@ -6,7 +6,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { readPublicKeys, writeKeyPairs } from '../../src/cli/key-files.js'
 import { runHere } from '../cli/run-here.js'
-import { byTier } from '../tier.js'
+import { byTier, SLOW } from '../tier.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { ROOT } from './release.js'
 
@@ -28,7 +28,7 @@ const FIXTURES: [name: string, entries: number, needsTrust: boolean][] = [
   ['format-4', 17, true],
 ]
 
-test.each(FIXTURES.slice(0, byTier(1, 2)))(
+test.runIf(SLOW).each(FIXTURES.slice(0, byTier(1, 2)))(
   'one log of %s starts a group with another name and other members',
   async (fixture, size, needsTrust) => {
     const dir = unpacked(fixture)

@@ -5,7 +5,7 @@ import { Engine } from '../../src/protocol/engine/engine.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { isSame } from '../../src/wire/endpoints.js'
 import { Feed, lanOf } from '../setup/traffic.js'
-import { casesByTier, FULL } from '../tier.js'
+import { casesByTier, FULL, SLOW } from '../tier.js'
 
 /** The option `bytesPerSecondMax`. */
 
@@ -85,7 +85,7 @@ test.each(casesByTier([20_000, CAP], [0]))('the streams of a member share a cap 
   for (const { bytes } of feeds) expect(bytes / (4 * cap)).toBeGreaterThan(0.27)
 })
 
-test('a direct message waits only for its turn behind a bulk stream', async () => {
+test.runIf(SLOW)('a direct message waits only for its turn behind a bulk stream', async () => {
   const { sim, groups } = await capped('ab')
   const [a, b] = groups
   new Feed(a)

@@ -82,7 +82,7 @@ test.runIf(FULL)('older views become one, whose change is the difference from th
   expect([joined, left, stayed].map(namesOf)).toEqual([['d'], ['b', 'job'], ['a', 'c']])
 })
 
-test('a late listener gets the same as a late iterator', async () => {
+test.runIf(SLOW)('a late listener gets the same as a late iterator', async () => {
   const [a] = await membersOf(sim, ['a'])
   const [one, other] = [a.channel('one'), a.channel('other')]
   await runJobs(40)

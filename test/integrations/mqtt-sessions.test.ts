@@ -3,6 +3,7 @@ import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
+import { SLOW } from '../tier.js'
 import { brokerAt, Device, settle } from './mqtt-world.js'
 
 let sim: Simulation
@@ -27,7 +28,7 @@ beforeEach(async () => {
 })
 afterEach(() => void vi.useRealTimers())
 
-test('a session and retained messages survive a crash, and reach a broker that starts later', async () => {
+test.runIf(SLOW)('a session and retained messages survive a crash, and reach a broker that starts later', async () => {
   sim.crash('c')
   await sim.runUntil(() => groups[0].view.members.length === 2)
   panel.publish('valve/1', 'open', 1)
@@ -43,7 +44,7 @@ test('a session and retained messages survive a crash, and reach a broker that s
   expect(valve.payloads).toEqual(['open', 'auto'])
 })
 
-test('the wills of a crashed broker are published once', async () => {
+test.runIf(SLOW)('the wills of a crashed broker are published once', async () => {
   sim.crash('c')
   await sim.runUntil(() => groups[0].view.members.length === 2)
   for (let minute = 0; minute < 13; minute++) {
@@ -87,7 +88,7 @@ test('overlapping subscriptions leave nothing in the queue', async () => {
   expect(valve.payloads).toEqual(['open'])
 })
 
-test('a connected client keeps a subscription from the losing side of a partition', async () => {
+test.runIf(SLOW)('a connected client keeps a subscription from the losing side of a partition', async () => {
   const heal = sim.partition(['c'])
   await sim.runUntil(() => groups[2].view.members.length === 1 && groups[0].view.members.length === 2)
   valve.subscribe('pump', 1)

@@ -8,6 +8,7 @@ import { TURN_STEPS, TurnBudget } from '../../src/runtime/turn-budget.js'
 import { TOPICS_MACHINE, type TopicChange } from '../../src/services/machines/topics.js'
 import { matches } from '../../src/sim/workloads/topics/history.js'
 import { membersOf, newWorld } from '../setup/world.js'
+import { SLOW } from '../tier.js'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -157,7 +158,7 @@ describe('a request in the loop of a full subscription', () => {
     expect(await work(40, 1, callback)).toMatchObject({ outcome: 'done', seconds: 5 })
   })
 
-  test('is reported, and then fails, if the reply is too far behind', async () => {
+  test.runIf(SLOW)('is reported, and then fails, if the reply is too far behind', async () => {
     const { outcome, remedies } = await work(150, 4_000, ownSubscription)
     expect(outcome).toBe('ERR_TUTTI_UNREAD')
     expect(remedies).toContainEqual(expect.stringContaining('the subscription to job is full'))

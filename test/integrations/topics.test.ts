@@ -343,7 +343,7 @@ describe('a retained value', () => {
     ])
   })
 
-  test('that is not safe holds up no later message if only the others have delivered it', async () => {
+  test.runIf(SLOW)('that is not safe holds up no later message if only the others have delivered it', async () => {
     const { groups, buses } = await busesOf('abc', { ...QUIET, log: { dir: 'log' } })
     const log = read(buses[0].subscribe('x'))
     await sim.until(buses[2].publish('x', 1, RETAIN))

@@ -7,7 +7,7 @@ import { PersistentState } from '../../src/log/persistent-state.js'
 import { runHere } from '../cli/run-here.js'
 import { loopback, temporaryDirectory } from '../compat/loopback.js'
 import { ROOT } from '../compat/release.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 /** A directory with the logs a, b and c of a stopped group. */
 function stopped(): string {
@@ -61,7 +61,7 @@ describe('restoring', () => {
     return { dir, file: `${dir}/file` }
   }
 
-  test('gives the group another name and other options, and no votes of the old member', async () => {
+  test.runIf(SLOW)('gives the group another name and other options, and no votes of the old member', async () => {
     const { dir, file } = await backedUp()
     const flags = '--group staging --servers 5 --failure-timeout-ms 2000 --slow-member 500 --json'.split(' ')
     const { code, stdout } = await runHere('restore', file, `${dir}/new`, ...flags)

@@ -10,6 +10,7 @@ import { pack, packState } from '../../src/services/msgpack/index.js'
 import { channelTag } from '../../src/wire/channel-tags.js'
 import { runHere } from '../cli/run-here.js'
 import { installed, viewOf } from '../protocol/membership/views.js'
+import { SLOW } from '../tier.js'
 import { type FileHost, fileHost } from './hosts.js'
 
 let host: FileHost
@@ -69,7 +70,7 @@ test('`tutti log` names the file, and --removed prints its messages', async () =
   })
 })
 
-test('the file can be restored', async () => {
+test.runIf(SLOW)('the file can be restored', async () => {
   const out = join(host.dir, 'out')
   await restoreLog(await keep(), out)
   expect((await inspectLog(out)).index).toBe(5)

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { afterAll, expect, test } from 'vitest'
 import { freePort } from '../ports.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -80,7 +80,7 @@ posix('a member that is still joining leaves too', async () => {
   expect(await run(joining, process.execPath)).toEqual({ output: 'ERR_TUTTI_LEFT\n', code: 0, signal: null })
 })
 
-test.concurrent('join warns in a worker thread, which receives no signals', async () => {
+test.runIf(SLOW).concurrent('join warns in a worker thread, which receives no signals', async () => {
   const inWorker = `
     const { parentPort } = require('node:worker_threads')
     process.on('warning', ({ message }) => parentPort.postMessage(message))

@@ -44,7 +44,7 @@ test.runIf(SLOW)(
   },
 )
 
-test('two pairs merge when their lists grow, and an observer follows its list', async () => {
+test.runIf(SLOW)('two pairs merge when their lists grow, and an observer follows its list', async () => {
   const ports = [freeRange(), freeRange()]
   const lists = ports.map(port => at(port))
   const pair = async (i: number) => [await start(ports[i], () => lists[i]), await start(ports[i], async () => lists[i])]

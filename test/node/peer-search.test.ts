@@ -6,7 +6,7 @@ import { PeerSearch, type SearchGoal } from '../../src/node/peer-search.js'
 import { HEADER_BYTES } from '../../src/wire/header.js'
 import { runTutti } from '../cli/pipe-process.js'
 import { freeRange } from '../ports.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 describe('members on one host with one list of peers', () => {
   const groups: Group[] = []
@@ -50,7 +50,7 @@ describe('members on one host with one list of peers', () => {
     expect(staging.stats().droppedPackets).toBe(0)
   })
 
-  test('form a Byzantine group', async () => {
+  test.runIf(SLOW)('form a Byzantine group', async () => {
     const port = freeRange()
     const keys = ['a', 'b', 'c', 'd'].map(name => ({ name, ...generateKeyPairSync('ec', { namedCurve: 'P-256' }) }))
     const members = Object.fromEntries(keys.map(({ name, publicKey }) => [name, publicKey]))

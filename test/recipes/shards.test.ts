@@ -5,7 +5,7 @@ import { SeededRandom } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SHARDS_MACHINE, type ShardChange } from '../../src/services/machines/shards.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 /** Members whose work takes `cleanupMs` to stop, and fails if its shard is in use. */
 async function world(options: JoinOptions = {}, cleanupMs = 200) {
@@ -94,7 +94,7 @@ test.runIf(FULL)(
   },
 )
 
-test('small sets are spread by the total load, also when a worker goes', async () => {
+test.runIf(SLOW)('small sets are spread by the total load, also when a worker goes', async () => {
   const sim = newWorld()
   const groups = await membersOf(sim, [...'abcd'], { quorumMin: 1 })
   const counts = groups.map(() => 0)

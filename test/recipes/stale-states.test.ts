@@ -5,7 +5,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 /** A member that returns from a network partition has outdated maps for a while. */
 
@@ -27,7 +27,7 @@ const RIGHTS: Record<string, (group: Group, work: () => void) => Promise<unknown
   'the winner of a run': (group, work) => runOnce(group, 'invoices').then(hasWon => hasWon && work()),
 }
 
-test.each(Object.keys(RIGHTS))('%s reads what was written while it was away', async who => {
+test.runIf(SLOW).each(Object.keys(RIGHTS))('%s reads what was written while it was away', async who => {
   const { sim, a, c } = await start()
   const heal = sim.partition(['c'])
   const read: unknown[] = []

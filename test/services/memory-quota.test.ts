@@ -11,6 +11,7 @@ import { loadRelease } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { mapWorld } from '../setup/maps.js'
 import { ScriptedMemory } from '../setup/memory.js'
+import { SLOW } from '../tier.js'
 
 const REFUSED = 'ERR_TUTTI_MEMORY'
 const LOGGED = { log: { dir: 'log' } }
@@ -39,7 +40,7 @@ async function quotaWorld(own: JoinOptions = {}, common: JoinOptions = {}) {
   return { ...world, d: { group, map }, memory, reach, outcome, grow, warnings }
 }
 
-test.each([{}, LOGGED])('a voter warns, then all refuse, and that ends by itself (%j)', async common => {
+test.runIf(SLOW).each([{}, LOGGED])('a voter warns, then all refuse, and that ends by itself (%j)', async common => {
   const { sim, start, a, d, memory, reach, grow, warnings } = await quotaWorld({}, common)
   for (const share of [0.5, 0.61, 0.59, 0.74]) await reach(share)
   expect([await grow(), warnings()]).toEqual(['done', [expect.stringMatching(/^d .* 61% .* from 75%/)]])

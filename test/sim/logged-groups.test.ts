@@ -1,7 +1,7 @@
 import { checkTrace } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { LoggedWorld } from '../setup/logged-world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 /** b and c lose a message with their power, and give its index to another one. Then a rejoins. */
 async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
@@ -61,7 +61,7 @@ test('a wrong index after a restart is a violation', async () => {
   expect(checkTrace(broken).map(({ checker }) => checker)).toContain('total-order')
 })
 
-test('the trace says how far the checkpoint of a witness reaches', async () => {
+test.runIf(SLOW)('the trace says how far the checkpoint of a witness reaches', async () => {
   const world = new LoggedWorld()
   const members = await world.startThree()
   for (let i = 0; i < 2; i++) {

@@ -405,7 +405,7 @@ function liveGroup(net: Harness): { members: Member[]; view: number } {
 const counted = ({ engine }: Member) => Object.values(engine.counters.dropped).reduce((sum, count) => sum + count, 0)
 
 describe(`${HARMLESS} datagrams from outside the group`, () => {
-  test('are counted and dropped, and the group delivers every message', { timeout: 600_000 }, () => {
+  test.runIf(SLOW)('are counted and dropped, and the group delivers every message', { timeout: 600_000 }, () => {
     const net = new Harness({ config: { group: GROUP } })
     const { members, view } = liveGroup(net)
     const fuzzer = new Fuzzer(1, members, view)

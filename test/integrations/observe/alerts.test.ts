@@ -3,6 +3,7 @@ import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { metricsText } from '../../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
+import { SLOW } from '../../tier.js'
 
 const SEATED = { servers: 3, log: { dir: 'log' }, failureTimeoutMs: 3_000 }
 
@@ -28,7 +29,7 @@ async function start(options: JoinOptions) {
 const textsOf = (reports: ReportCollector) => reports.end().alerts.map(({ text }) => text)
 const raised = (group: Group) => metricsText(group).match(/^tutti_(absent_seat|missing_servers)\S* [1-9]/gm) ?? []
 
-test('a server that is cut off is silent at once, and then an absent seat until it returns', async () => {
+test.runIf(SLOW)('a server that is cut off is silent at once, and then an absent seat until it returns', async () => {
   const { sim, a, look } = await start(SEATED)
   sim.partition(['a', 'b'], ['c'])
   expect(await look()).toEqual(['No answer from c.'])
@@ -60,7 +61,7 @@ test('without seats, the servers are counted', async () => {
   expect(raised(a)).toEqual(['tutti_missing_servers{group="orders"} 1'])
 })
 
-test('without `servers`, an excluded member is missed for a minute, or until it returns', async () => {
+test.runIf(SLOW)('without `servers`, an excluded member is missed for a minute, or until it returns', async () => {
   const { sim, join, look } = await start({})
   sim.crash('c')
   expect(await look(2_000)).toEqual(['Excluded in the last minute, and not back: c.'])

@@ -5,7 +5,7 @@ import type { Group, View } from 'tutti'
 import { observe } from 'tutti/observe'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 /** Its types are in a package of their own. */
 const express = createRequire(import.meta.url)('express')
@@ -53,7 +53,7 @@ test('/healthz is 503 without a quorum, and 200 with one', async () => {
   expect(await status()).toBe(200)
 })
 
-test('/healthz is 503 at a member whose disk hangs, and at the others if they wait for it', async () => {
+test.runIf(SLOW)('/healthz is 503 at a member whose disk hangs, and at the others if they wait for it', async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'], { log: { dir: 'log', timeoutMs: 1_000 }, quorumMin: 2 })
   for (const group of [b, c]) group.on('disk', () => {}).on('waiting', () => {})
   const [getA, getC] = [await serve(observe(a)), await serve(observe(c))]

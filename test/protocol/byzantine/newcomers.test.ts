@@ -138,7 +138,7 @@ describe('a snapshot that fails', () => {
   })
 })
 
-test('B37: without `state`, a restart replays the messages from before several changes', async () => {
+test.runIf(SLOW)('B37: without `state`, a restart replays the messages from before several changes', async () => {
   const world = new ByzantineWorld({ log: { dir: 'log' } })
   const apps = await world.startAll()
   const [a] = apps

@@ -111,7 +111,7 @@ describe('a restored group', () => {
     ['the same members, from the first batch', 1, 1_048_576, members],
     ['other keys, from a checkpoint', 30, 131_072, listOf('abcd')],
   ]
-  test.each(cases.slice(0, byTier(2, 4)))(
+  test.runIf(SLOW).each(cases.slice(0, byTier(2, 4)))(
     'has the history and the states: %s',
     async (_, count, checkpointBytes, list) => {
       const { site, old } = await siteWith(count, checkpointBytes)
@@ -209,7 +209,7 @@ describe('a restored group', () => {
     expect(await site.until(refusal)).toBe('ERR_TUTTI_LINEAGE')
   })
 
-  test('B46: does not begin again beside a member that has gone on', async () => {
+  test.runIf(SLOW)('B46: does not begin again beside a member that has gone on', async () => {
     const { site } = await siteWith(1, 1_048_576)
     site.stop('abc')
     const archive = await site.backUp('d')

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { COMPARED, type Figure, measure, readRecords, type Score } from '../../compat/link-records.js'
 import { isWorse, LIMITS, objectionsTo, tradesIn } from '../../compat/link-trades.js'
 import { textOf } from '../../repo/docs/files.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 
 /** The worst figures that are accepted, whatever the releases reach. Every match counts. */
 const TARGETS: [names: RegExp, Score][] = [
@@ -34,7 +34,7 @@ function missedTargets(name: string, score: Score): string[] {
     .map(([figure, worst]) => `${figure} is ${score[figure]}, and the target is ${worst}`)
 }
 
-test.each(COMPARED.filter(({ name }) => CHOSEN.test(name)))(
+test.runIf(SLOW).each(COMPARED.filter(({ name }) => CHOSEN.test(name)))(
   '$name meets its targets, and keeps up with the best release',
   async scenario => {
     const { name } = scenario

@@ -51,7 +51,7 @@ function flood(group: Group, options = {}): void {
   offer()
 }
 
-test('a view change does not forget the rate', async () => {
+test.runIf(SLOW)('a view change does not forget the rate', async () => {
   // A new window would need four round trips of this path to fill it.
   const lan = new Lan({ latencyMs: [15, 15] })
   const [a, b, c] = await lan.members(3)

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 import { BareView } from './bare-view.js'
 
 const SENDER = 10
@@ -21,7 +21,7 @@ describe.each([
   ['with followers', 7],
   ['without followers', undefined],
 ])('in a large view %s', (_, votersMax) => {
-  test.each(byTier(FEW, MORE, [...MORE, [300, 0.02]]))(
+  test.runIf(SLOW).each(byTier(FEW, MORE, [...MORE, [300, 0.02]]))(
     'the sender does not take lost reports for a queue when %i members lose %f of all packets',
     (members, loss) => {
       const view = warmView(members, votersMax)

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { SLOW } from '../../tier.js'
 
 /**
  * A model of docs/internals/recovery.md#the-gate. It begins where model.test.ts ends: the members of a view deliver
@@ -101,17 +102,19 @@ function explore(fault?: Fault): string | null {
   return null
 }
 
-test('every change is shown in the end, and none is undone afterwards (R22, R23)', () => {
+test.runIf(SLOW)('every change is shown in the end, and none is undone afterwards (R22, R23)', () => {
   expect(explore()).toBeNull()
 })
 
-test.each<Fault>([
-  'shows a change on delivery',
-  'counts its own disk alone',
-  'shows the tail of a restart at once',
-  'counts disks that lack the view',
-  'opens the gate when it is excluded',
-])('a member that %s shows a change that is undone', fault => {
+test
+  .runIf(SLOW)
+  .each<Fault>([
+    'shows a change on delivery',
+    'counts its own disk alone',
+    'shows the tail of a restart at once',
+    'counts disks that lack the view',
+    'opens the gate when it is excluded',
+  ])('a member that %s shows a change that is undone', fault => {
   expect(explore(fault)).toBe('a change that was shown is undone')
 })
 

@@ -5,7 +5,7 @@ import { linesOf } from '../../../src/cli/top/lines.js'
 import { metricsText } from '../../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 let world: MajorityWorld
@@ -97,7 +97,7 @@ describe('a member that keeps the window closed (M4)', () => {
     expect(exclusionsOf([a, b, c])).toEqual([0, 0, 0])
   })
 
-  test('gets the time of `slowMember` to read', async () => {
+  test.runIf(SLOW)('gets the time of `slowMember` to read', async () => {
     const [, b, c] = await world.found(undefined, {
       limits,
       slowMember: JSON.parse('{"afterMs":8000,"then":"exclude"}'),

@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { checkOptions } from '../../../src/runtime/options.js'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_3 } from '../../compat/release.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 let world: MajorityWorld
@@ -27,7 +27,7 @@ test('a Byzantine member refuses it', () => {
   )
 })
 
-test('a rolling restart turns it on with the last server, and off with the first (M6)', async () => {
+test.runIf(SLOW)('a rolling restart turns it on with the last server, and off with the first (M6)', async () => {
   const members = await world.found(undefined, { confirm: 'all' })
   const guest = await world.spawn('guest', { ...GUEST, confirm: 'all' })
   const modes: string[] = []

@@ -66,15 +66,18 @@ const STALLS = [
   { stalled: 'z', ms: 8_000, changed: 'y', votersMax: 3 },
 ]
 
-test.each(SLOW ? STALLS : STALLS.slice(0, 1))('a join or leave in a stall stops nothing: %o (M7)', async stall => {
-  const { stalled, ms, changed, votersMax } = stall
-  const world = await Deployment.start({ votersMax })
-  await world.expectUndisturbed(() => {
-    world.pause(stalled, ms)
-    return changed === 'new' ? world.spawn(changed, GUEST) : world.apps[changed].group.leave()
-  })
-  expect(namesIn(world.apps.b).includes(changed)).toBe(changed === 'new')
-})
+test.runIf(SLOW).each(SLOW ? STALLS : STALLS.slice(0, 1))(
+  'a join or leave in a stall stops nothing: %o (M7)',
+  async stall => {
+    const { stalled, ms, changed, votersMax } = stall
+    const world = await Deployment.start({ votersMax })
+    await world.expectUndisturbed(() => {
+      world.pause(stalled, ms)
+      return changed === 'new' ? world.spawn(changed, GUEST) : world.apps[changed].group.leave()
+    })
+    expect(namesIn(world.apps.b).includes(changed)).toBe(changed === 'new')
+  },
+)
 
 test.runIf(SLOW)(
   'an early answer does not count after another stall, and the joiner learns whom it waits for (M7)',
@@ -95,13 +98,13 @@ test('a distant member does not keep a joiner waiting (M7)', async () => {
   expect(await world.timeOf(world.spawn('new', GUEST))).toBeLessThan(1_000)
 })
 
-test('a joiner waits no longer than the failure timeout for the ballot (M7)', async () => {
+test.runIf(SLOW)('a joiner waits no longer than the failure timeout for the ballot (M7)', async () => {
   const world = await Deployment.start()
   world.stallInTurn()
   expect(await world.timeOf(world.spawn('new', GUEST))).toBeLessThan(4_000)
 })
 
-test('a leave ends well, however long the failure timeout is (M7)', async () => {
+test.runIf(SLOW)('a leave ends well, however long the failure timeout is (M7)', async () => {
   const world = await Deployment.start({ failureTimeoutMs: 30_000 })
   world.stallInTurn()
   expect(await world.until(world.timeOf(world.apps.z.group.leave()))).toBeLessThan(4_500)

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { SeatMajority } from '../../../src/protocol/view/majority/seat-majority.js'
 import { isSeatMajority } from '../../../src/wire/seats.js'
 import { namesIn } from '../../setup/logged-world.js'
+import { SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 let world: MajorityWorld
@@ -36,7 +37,7 @@ describe('a message waits for a majority of the seats (M1)', () => {
     expect(a.texts).toEqual([])
   })
 
-  test('to hold it, even if all have its order run', async () => {
+  test.runIf(SLOW)('to hold it, even if all have its order run', async () => {
     const [a, b] = await world.found([...'abcde'])
     world.drop(({ isData, from, to, control }) => (isData && from === 'b' && to !== 'a') || !!control?.nack)
     void b.group.send('x')

@@ -32,7 +32,7 @@ test.runIf(FULL).each([
   expect([d.texts, e.texts]).toEqual(Array(2).fill(['kept', 'new']))
 })
 
-test('the longest log continues, also if its member has restarted and waits in `join`', async () => {
+test.runIf(SLOW)('the longest log continues, also if its member has restarted and waits in `join`', async () => {
   const world = new OperatedWorld()
   const [a] = await world.startAll('abcde')
   await world.confirm(a, 'early')

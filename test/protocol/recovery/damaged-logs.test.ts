@@ -4,7 +4,7 @@ import { summarize } from '../../../src/log/summary.js'
 import { DAMAGES, damageFile, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import { MajorityWorld } from '../majority/world.js'
 
 type Files = ReadonlyMap<string, Uint8Array>
@@ -98,20 +98,23 @@ async function isIntact(world: MajorityWorld, name: string): Promise<boolean> {
 }
 
 describe('at the start', () => {
-  test.each(['a', 'c'])('no damage to a file of %s costs a write, and all three serve again', async name => {
-    for (const [i, harm] of harmsOf(name).entries()) {
-      for (const order of FULL ? ORDERS : [ORDERS[i % ORDERS.length]]) {
-        const world = worldWith([harm], i)
-        const [before, wasIntact] = [filesOf(world, name), await isIntact(world, name)]
-        const what = `${JSON.stringify(harm)}, ${order}`
-        expect(await restart(world, order), what).toEqual([WRITES, WRITES, WRITES])
-        const aside = [...world.disk(name, 'log').files.keys()].flatMap(path => path.split('/')[1] ?? [])
-        expect(aside.sort(), what).toEqual(wasIntact ? [] : [...before.keys()])
+  test.runIf(SLOW).each(['a', 'c'])(
+    'no damage to a file of %s costs a write, and all three serve again',
+    async name => {
+      for (const [i, harm] of harmsOf(name).entries()) {
+        for (const order of FULL ? ORDERS : [ORDERS[i % ORDERS.length]]) {
+          const world = worldWith([harm], i)
+          const [before, wasIntact] = [filesOf(world, name), await isIntact(world, name)]
+          const what = `${JSON.stringify(harm)}, ${order}`
+          expect(await restart(world, order), what).toEqual([WRITES, WRITES, WRITES])
+          const aside = [...world.disk(name, 'log').files.keys()].flatMap(path => path.split('/')[1] ?? [])
+          expect(aside.sort(), what).toEqual(wasIntact ? [] : [...before.keys()])
+        }
       }
-    }
-  })
+    },
+  )
 
-  test('with two damaged logs the group has every write, or refuses and names the files', async () => {
+  test.runIf(SLOW)('with two damaged logs the group has every write, or refuses and names the files', async () => {
     const random = new SeededRandom(1)
     for (let seed = 0; seed < (FULL ? 40 : 4); seed++) {
       const harms = [random.pick(harmsOf('a')), random.pick(harmsOf('c'))]
@@ -165,7 +168,7 @@ describe('in a running server', () => {
     return { world, a, b, map }
   }
 
-  test.each(['corrupted', 'deleted'] as const)(
+  test.runIf(SLOW).each(['corrupted', 'deleted'] as const)(
     'a provider with a %s file stays, and heals after the joiner (R25)',
     async how => {
       const { world, a, b, map } = await damaged(how)
@@ -184,7 +187,7 @@ describe('in a running server', () => {
     },
   )
 
-  test('two damaged servers keep their logs, and go on (R25)', async () => {
+  test.runIf(SLOW)('two damaged servers keep their logs, and go on (R25)', async () => {
     const { world, a, b } = await damaged('corrupted', 'ab')
     expect(await world.isPending(world.replace('c', { state: undefined }))).toBe(true)
     const { id } = a.group.view
@@ -205,7 +208,7 @@ describe('in a running server', () => {
     expect(a.group.stats().awaitedDisks).toEqual([])
   })
 
-  test('old damage does not keep a server from returning, or from helping another to return', async () => {
+  test.runIf(SLOW)('old damage does not keep a server from returning, or from helping another to return', async () => {
     const world = new MajorityWorld()
     const [a, , c] = await world.found()
     for (let i = 0; i < 80; i++) await world.confirm(a, `${i}`.padEnd(200))

@@ -232,7 +232,7 @@ describe('a slow disk under load', () => {
     expect(world.reports.c).toEqual([])
   })
 
-  test('steps out once if its calls take too long, and then gets more time', async () => {
+  test.runIf(SLOW)('steps out once if its calls take too long, and then gets more time', async () => {
     const world = await new Servers().open('abc', OPTIONS.quorumMin)
     world.disk('c', 'log').delayMs = 7_000
     for (let round = 0; round < 3; round++) {

@@ -2,6 +2,7 @@ import { type ExportStream, exportTo } from 'tutti/export'
 import { lock } from 'tutti/lock'
 import { describe, expect, test } from 'vitest'
 import type { Application } from '../../setup/logged-world.js'
+import { SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from '../majority/world.js'
 
 /** A stream outside the group, which takes nothing while it is down. */
@@ -59,20 +60,23 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     ])
   })
 
-  test('a lock passes on only when its release is durable, so tokens rise whatever the clocks say (R22)', async () => {
-    const { world, a, loseTail } = await start()
-    const tokens: bigint[] = []
-    void lock(a.group, 'k', () => world.sleep(1_000).then(() => world.stall('write', 'b', 'c')))
-    void lock(a.group, 'k', ({ token }) => tokens.push(token))
-    await world.run(2_000)
-    for (const name of 'bc') world.setClock(name, -60_000)
-    expect(tokens).toEqual([])
-    const [b] = await loseTail()
-    await world.until(lock(b.group, 'k', ({ token }) => tokens.push(token)))
-    world.heal()
-    await world.runUntil(() => tokens.length === 2)
-    expect(tokens[1]).toBeGreaterThan(tokens[0])
-  })
+  test.runIf(SLOW)(
+    'a lock passes on only when its release is durable, so tokens rise whatever the clocks say (R22)',
+    async () => {
+      const { world, a, loseTail } = await start()
+      const tokens: bigint[] = []
+      void lock(a.group, 'k', () => world.sleep(1_000).then(() => world.stall('write', 'b', 'c')))
+      void lock(a.group, 'k', ({ token }) => tokens.push(token))
+      await world.run(2_000)
+      for (const name of 'bc') world.setClock(name, -60_000)
+      expect(tokens).toEqual([])
+      const [b] = await loseTail()
+      await world.until(lock(b.group, 'k', ({ token }) => tokens.push(token)))
+      world.heal()
+      await world.runUntil(() => tokens.length === 2)
+      expect(tokens[1]).toBeGreaterThan(tokens[0])
+    },
+  )
 
   test('an excluded member drops the changes that wait, and keeps its direct messages (R23)', async () => {
     const { world, a, b, loseTail } = await start()
@@ -139,7 +143,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     expect(map.get('k')).toBe(1)
   })
 
-  test.each(['group', 'channel'])('an export of the %s never has an orphan (R22, R23)', async kind => {
+  test.runIf(SLOW).each(['group', 'channel'])('an export of the %s never has an orphan (R22, R23)', async kind => {
     const { world, a, loseTail } = await start()
     const [stream, source] = [new Stream(), kind === 'group' ? a.group : a.group.channel('orders')]
     const exported = exportTo(source, stream).on('failed', () => {})
@@ -159,7 +163,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
   })
 })
 
-test('the export of a channel continues from checkpoints and logs after a restart of all', async () => {
+test.runIf(SLOW)('the export of a channel continues from checkpoints and logs after a restart of all', async () => {
   const [world, stream] = [new MajorityWorld(), new Stream()]
   const open = async (servers: Application[]) => {
     await world.until(Promise.all(servers.map(({ group }) => exportTo(group.channel('orders'), stream).ready)))

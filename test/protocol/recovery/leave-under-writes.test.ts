@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { SeatedWorld } from '../../setup/logged-world.js'
 import { SLOW } from '../../tier.js'
 
-test.each([8, 20])('a server leaves gracefully while it confirms a write every %i ms', async intervalMs => {
+test.runIf(SLOW).each([8, 20])('a server leaves gracefully while it confirms a write every %i ms', async intervalMs => {
   const world = new SeatedWorld()
   const [a, , c] = await world.found()
   for (let ms = 0; ms < 5_000; ms += intervalMs)

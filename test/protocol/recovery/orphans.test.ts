@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { beforeEach, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 let world: LoggedWorld
 let a: Application
@@ -62,7 +62,7 @@ test('a member whose state with orphans cannot be replaced ends with the remedy'
   expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
 })
 
-test('no checkpoint keeps orphans, whenever the application writes it', async () => {
+test.runIf(SLOW)('no checkpoint keeps orphans, whenever the application writes it', async () => {
   await orphan(() => a.group.send('lost'))
   world.heal()
   await world.runUntil(() => !a.group.self.voter)
@@ -88,16 +88,19 @@ test('a member whose checkpoint has orphans receives the whole log again (R18)',
   expect((await world.restart('d'))[0].texts).toEqual(['one', 'two'])
 })
 
-test('a member that has trimmed its log up to a checkpoint with orphans loses no earlier message (R18)', async () => {
-  await world.fill(a)
-  await world.confirm(a, 'kept')
-  const expected = [...a.texts, 'two']
-  await orphan(() => a.group.send('lost'))
-  for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
-  await world.run(500)
-  await rejoin()
-  expect(a.texts).toEqual(expected)
-})
+test.runIf(SLOW)(
+  'a member that has trimmed its log up to a checkpoint with orphans loses no earlier message (R18)',
+  async () => {
+    await world.fill(a)
+    await world.confirm(a, 'kept')
+    const expected = [...a.texts, 'two']
+    await orphan(() => a.group.send('lost'))
+    for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
+    await world.run(500)
+    await rejoin()
+    expect(a.texts).toEqual(expected)
+  },
+)
 
 test('a restarted member does not replay its orphans (R10, R12)', async () => {
   await orphan(() => a.group.send('lost'))
@@ -117,7 +120,7 @@ test('a map never shows an orphan, also if no other member has opened it', async
   expect([...(await world.openMap(b)).keys()]).toEqual(['kept'])
 })
 
-test('a checkpoint at an index before removed orphans does not void the last one', async () => {
+test.runIf(SLOW)('a checkpoint at an index before removed orphans does not void the last one', async () => {
   const map = await world.openMap(a)
   let index = 0
   a.group.on('message', message => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
 import { type Application, LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 describe('servers that have restarted the old group lose against a re-formed one', () => {
   const writes: Record<string, (world: SeatedWorld, member: Application) => Promise<unknown>> = {
@@ -40,7 +40,7 @@ describe('servers that have restarted the old group lose against a re-formed one
     expect(a.texts).toEqual(write === 'a message' ? ['before', 'after'] : ['before'])
   }
 
-  test.each(Object.keys(writes))('that has confirmed %s', write => meet(write, false))
+  test.runIf(SLOW).each(Object.keys(writes))('that has confirmed %s', write => meet(write, false))
   test.runIf(FULL).each(Object.keys(writes))('that has confirmed %s, and restarted', write => meet(write, true))
 })
 

@@ -199,14 +199,17 @@ describe('a lock', () => {
     expect(signal.aborted).toBe(true)
   })
 
-  test('outlasts a rolling restart in which each server stops as soon as the last one has joined', async () => {
-    const [a, b, c] = await world.found()
-    const signal = await hold(a)
-    await restart(b)
-    await restart(c)
-    await world.run(1_500)
-    expect(signal.aborted).toBe(false)
-  })
+  test.runIf(SLOW)(
+    'outlasts a rolling restart in which each server stops as soon as the last one has joined',
+    async () => {
+      const [a, b, c] = await world.found()
+      const signal = await hold(a)
+      await restart(b)
+      await restart(c)
+      await world.run(1_500)
+      expect(signal.aborted).toBe(false)
+    },
+  )
 
   test.runIf(FULL).each([1, 2, 3, 4])('outlasts every way of scaling, seed %i', async seed => {
     world = new SeatedWorld({ seed, loss: seed % 2 === 0 ? 0.02 : 0 })
@@ -231,23 +234,26 @@ describe('a lock', () => {
     })
   })
 
-  test('of a server that is cut off ends within the probation of a restart, which also binds later joiners', async () => {
-    const [a] = await world.found()
-    await world.spawn('d')
-    await world.spawn('e')
-    const signal = await hold(a)
-    world.partition(['a'])
-    world.cutPower('b', 'c', 'd', 'e')
-    const others = await world.restart('b', 'c')
-    // They take the seat of a, and then that of c.
-    others.push(...(await world.restart('d', 'e')))
-    await world.until(others[1].group.leave())
-    for (let ms = 0; ms < 1_000; ms += 10) {
-      expect(others.filter(({ group }) => group.hasQuorum)).toEqual([])
-      await world.run(10)
-    }
-    expect(signal.aborted).toBe(true)
-  })
+  test.runIf(SLOW)(
+    'of a server that is cut off ends within the probation of a restart, which also binds later joiners',
+    async () => {
+      const [a] = await world.found()
+      await world.spawn('d')
+      await world.spawn('e')
+      const signal = await hold(a)
+      world.partition(['a'])
+      world.cutPower('b', 'c', 'd', 'e')
+      const others = await world.restart('b', 'c')
+      // They take the seat of a, and then that of c.
+      others.push(...(await world.restart('d', 'e')))
+      await world.until(others[1].group.leave())
+      for (let ms = 0; ms < 1_000; ms += 10) {
+        expect(others.filter(({ group }) => group.hasQuorum)).toEqual([])
+        await world.run(10)
+      }
+      expect(signal.aborted).toBe(true)
+    },
+  )
 })
 
 test('a seat moves from a host with two to a spare on a host with none', async () => {

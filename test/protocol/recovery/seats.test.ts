@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { namesIn, SeatedWorld, votersIn } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -252,7 +252,7 @@ describe('a log that must be replaced (S5)', () => {
     expect([b.texts, hasFile('.state')]).toEqual([texts, true])
   })
 
-  test.each([
+  test.runIf(SLOW).each([
     ['.tmp', 'runs on'],
     ['.state', 'runs on'],
     ['.tmp', 'crashes'],

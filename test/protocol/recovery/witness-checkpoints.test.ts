@@ -77,7 +77,7 @@ test.runIf(FULL)('a witness asks the next server if one has no checkpoint', asyn
   expect(world.bytes('w', '.log')).toBeLessThan(25_000)
 })
 
-test('a witness warns if no server has one', async () => {
+test.runIf(SLOW)('a witness warns if no server has one', async () => {
   const world = new Witnessed()
   const a = await world.spawn('a', { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY }, quorumMin: 1 })
   await world.spawn('w')

@@ -2,7 +2,7 @@ import type { Group, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation, type SimulationOptions } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier } from '../../tier.js'
+import { byTier, SLOW } from '../../tier.js'
 import { packetsOf } from '../engine/packet.js'
 
 /** Timers and periodic traffic among many members, and with members that are far or on Wi-Fi. */
@@ -47,34 +47,40 @@ async function room(size: number, network: Partial<SimulationOptions> = {}, opti
 const p99Of = (delaysMs: number[][], count: number): number =>
   delaysMs.flat().sort((a, b) => a - b)[Math.floor(0.99 * count * delaysMs.length)] ?? Number.POSITIVE_INFINITY
 
-test('thirty idle members send few bytes of heartbeats, and few packets while their switch reboots', async () => {
-  const { sim, groups, sentOf } = await room(30)
-  await sim.run(1_000)
-  const bits = sentOf('beat').reduce((sum, { bytes }) => sum + 8 * (bytes + HEADERS_BYTES), 0)
-  expect(bits).toBeGreaterThan(0)
-  expect(bits).toBeLessThan(300_000)
+test.runIf(SLOW)(
+  'thirty idle members send few bytes of heartbeats, and few packets while their switch reboots',
+  async () => {
+    const { sim, groups, sentOf } = await room(30)
+    await sim.run(1_000)
+    const bits = sentOf('beat').reduce((sum, { bytes }) => sum + 8 * (bytes + HEADERS_BYTES), 0)
+    expect(bits).toBeGreaterThan(0)
+    expect(bits).toBeLessThan(300_000)
 
-  const { id } = groups[0].view
-  for (const [i, { self }] of groups.entries()) sim.at(sim.nowMs + 1_500 + 10 * i, sim.partition([self.name]))
-  for (let ms = 0; ms < 2_500; ms += 500) {
-    const { packets } = sim.traffic
-    await sim.run(500)
-    expect(sim.traffic.packets - packets).toBeLessThan(150 * groups.length)
-  }
-  for (const { reachesQuorum, view } of groups) expect([reachesQuorum, view.id]).toEqual([true, id])
-})
+    const { id } = groups[0].view
+    for (const [i, { self }] of groups.entries()) sim.at(sim.nowMs + 1_500 + 10 * i, sim.partition([self.name]))
+    for (let ms = 0; ms < 2_500; ms += 500) {
+      const { packets } = sim.traffic
+      await sim.run(500)
+      expect(sim.traffic.packets - packets).toBeLessThan(150 * groups.length)
+    }
+    for (const { reachesQuorum, view } of groups) expect([reachesQuorum, view.id]).toEqual([true, id])
+  },
+)
 
-test.each([{}, { votersMax: 5 }])('a far member does not delay the repairs of the others, with %j', async options => {
-  const { sim, groups, delaysMs, feed } = await room(10, {}, options)
-  const far = groups.findIndex(({ self, view }) => self.name === view.members[2].name)
-  sim.shape({ loss: 0.01 })
-  sim.impair({ delayMs: [100, 100] }, { to: `m${far}` })
-  await sim.run(1_500)
-  await feed([groups.at(far - 1)!], 200, 10)
-  expect(p99Of(delaysMs.toSpliced(far, 1), 200)).toBeLessThan(30)
-})
+test.runIf(SLOW).each([{}, { votersMax: 5 }])(
+  'a far member does not delay the repairs of the others, with %j',
+  async options => {
+    const { sim, groups, delaysMs, feed } = await room(10, {}, options)
+    const far = groups.findIndex(({ self, view }) => self.name === view.members[2].name)
+    sim.shape({ loss: 0.01 })
+    sim.impair({ delayMs: [100, 100] }, { to: `m${far}` })
+    await sim.run(1_500)
+    await feed([groups.at(far - 1)!], 200, 10)
+    expect(p99Of(delaysMs.toSpliced(far, 1), 200)).toBeLessThan(30)
+  },
+)
 
-test('tail probes leave room for five small feeds on slow and lossy multicast', async () => {
+test.runIf(SLOW)('tail probes leave room for five small feeds on slow and lossy multicast', async () => {
   const { sim, groups, delaysMs, feed } = await room(10, { latencyMs: [1.6, 2.4], links: { bytesPerMs: 12_500 } })
   sim.shape({ multicastBytesPerMs: 125, multicastLoss: 0.1 })
   await feed(groups.slice(0, 5), 300, 5)
@@ -109,13 +115,16 @@ test('the last packet of a steady feed is repaired after one and a half interval
   expect(delaysMs.map(({ length }) => length)).toEqual([6, 6, 6])
 })
 
-test.each(byTier([4], [1, 2, 3, 4]))('jitter at one member does not put a feed behind, with seed %i', async seed => {
-  const links = { bytesPerMs: 125_000, queueBytes: 1 << 20 }
-  const { sim, groups, delaysMs, feed } = await room(4, { seed, links, multicast: false })
-  sim.impair({ delayMs: [0, 200] }, { to: 'm3' })
-  await feed([groups[1]], 500, 10, 4_000)
-  expect(p99Of([delaysMs[2].slice(300)], 200)).toBeLessThan(500)
-})
+test.runIf(SLOW).each(byTier([4], [1, 2, 3, 4]))(
+  'jitter at one member does not put a feed behind, with seed %i',
+  async seed => {
+    const links = { bytesPerMs: 125_000, queueBytes: 1 << 20 }
+    const { sim, groups, delaysMs, feed } = await room(4, { seed, links, multicast: false })
+    sim.impair({ delayMs: [0, 200] }, { to: 'm3' })
+    await feed([groups[1]], 500, 10, 4_000)
+    expect(p99Of([delaysMs[2].slice(300)], 200)).toBeLessThan(500)
+  },
+)
 
 test.each([0, 1])('a lone durable write at rank %i of three takes 12 datagrams without multicast', async rank => {
   const { sim, groups, sentOf } = await room(

@@ -176,7 +176,7 @@ describe('a path that loses full-size packets and passes smaller ones', () => {
     }
   }
 
-  test.each(['to', 'from'] as const)(
+  test.runIf(SLOW).each(['to', 'from'] as const)(
     '%s one of twelve, which suppress each other’s NACKs: the others exclude it',
     where => {
       for (let seed = 1; seed <= byTier(1, 3); seed++) {

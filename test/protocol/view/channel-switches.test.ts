@@ -113,7 +113,7 @@ const anyMessages: fc.Arbitrary<Sent[]> = fc
 const RUNS = { seed: 1, numRuns: byTier(150, 1_000) }
 
 describe('messages on any channels', () => {
-  test('are read as they were sent, with and without padding', () => {
+  test.runIf(SLOW)('are read as they were sent, with and without padding', () => {
     const slabs = fc.constantFrom(1_024, 4_096, 65_536)
     const property = fc.property(anyMessages, fc.boolean(), slabs, (messages, isScarce, slabBytes) => {
       expect(read(write(messages, { isScarce }), { slabBytes })).toMatchObject({ messages, malformed: 0 })

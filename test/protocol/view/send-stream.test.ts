@@ -14,7 +14,7 @@ import { CAUSAL, ORDER_RUNS, SAFE_CLASS } from '../../../src/wire/order.js'
 import { readRuns } from '../../../src/wire/order-runs.js'
 import { PREFIX_BYTES, trainSlabs } from '../../../src/wire/packer.js'
 import { distance, plus } from '../../../src/wire/seqno.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 
 const PACKET_BYTES = 512
 const FIRST = -16
@@ -138,7 +138,7 @@ describe('a stream within one host', () => {
     expect(lengthsOf(new Bench(), sizes).at(-1)).toBe(PACKET_BYTES)
   })
 
-  test('has trains that the kernel cuts into its packets, however the sizes change', () => {
+  test.runIf(SLOW)('has trains that the kernel cuts into its packets, however the sizes change', () => {
     const burst = fc.record({
       count: fc.constantFrom(1, 2, 70, 130),
       length: fc.oneof(fc.integer({ min: 315, max: 480 }), fc.nat(600)),

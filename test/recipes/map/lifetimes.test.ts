@@ -2,7 +2,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 const LOGS = { log: { dir: 'log' } }
 const DEPLOYMENTS = [
@@ -225,7 +225,7 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
   })
 })
 
-test.each([
+test.runIf(SLOW).each([
   [10, 2],
   [3, 7],
 ])('an ephemeral entry that goes before its owner has caught up is not confirmed (%i, %i)', async (delayMs, ms) => {

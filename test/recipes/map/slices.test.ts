@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { SlicedQueue, STRIDE, visiting } from '../../../src/recipes/map/sliced-queue.js'
 import { TURN_STEPS, TurnBudget } from '../../../src/runtime/turn-budget.js'
 import { follow, mapWorld } from '../../setup/maps.js'
+import { SLOW } from '../../tier.js'
 
 const MANY = TURN_STEPS + 1_000
 const keysOf = (length: number): string[] => Array.from({ length }, (_, i) => `${i}`)
@@ -54,7 +55,7 @@ test('a view removes many entries at once, and their events follow in slices, ah
   expect(late).toEqual([`set ${MANY - 1} >2 write`])
 })
 
-test('many entries return in batches, and a call that depends on one does not overtake it', async () => {
+test.runIf(SLOW)('many entries return in batches, and a call that depends on one does not overtake it', async () => {
   const { sim, exclude, a, c } = await mapWorld<number>()
   await sim.until(fill(c.map, 1_200, 1, true))
   await exclude('c')
@@ -77,7 +78,7 @@ test('many entries return in batches, and a call that depends on one does not ov
   expect([...a.map.keys()].indexOf('1194')).toBeLessThan(600)
 })
 
-test('clear ends the return of entries', async () => {
+test.runIf(SLOW)('clear ends the return of entries', async () => {
   const { sim, exclude, a, c } = await mapWorld<number>()
   await sim.until(fill(c.map, 1_200, 1, true))
   const back = await exclude('c')

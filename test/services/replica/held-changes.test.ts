@@ -1,6 +1,7 @@
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
+import { SLOW } from '../../tier.js'
 import { LOGS, PARTS, servers } from './shop.js'
 
 /** A change moves one from the first account to the last, so a snapshot that mixes two versions has a wrong sum. */
@@ -79,7 +80,7 @@ test.each([
   await sim.runUntil(() => b.state[0] === -50)
 })
 
-test('a member that is excluded during a hold loses none of its changes', async () => {
+test.runIf(SLOW)('a member that is excluded during a hold loses none of its changes', async () => {
   const { sim, a, b, groups, hold } = await running(LOGS)
   for (let i = 0; i < 20; i++) hold()
   await sim.until(a.send(0))
@@ -90,7 +91,7 @@ test('a member that is excluded during a hold loses none of its changes', async 
   expect([await sim.until(b.send(0, { id: 'last' })), groups.b.stats().exclusions]).toEqual([3, 1])
 })
 
-test("the application's long snapshot is announced, and the patience ends with it", async () => {
+test.runIf(SLOW)("the application's long snapshot is announced, and the patience ends with it", async () => {
   const { sim, startAll, start, groups, checkpoint } = servers(LOGS)
   const [a] = await startAll(PARTS)
   await sim.until(a.send(400_000))

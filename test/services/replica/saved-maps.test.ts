@@ -3,7 +3,7 @@ import { ReplicatedMap } from 'tutti/map'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { newWorld } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -37,7 +37,7 @@ describe('a checkpoint of a group with replicated maps', () => {
     expect([...(await mapAt(await open('a'), 'stock'))]).toEqual(entries)
   })
 
-  test('reaches a joiner that needs messages which are gone', async () => {
+  test.runIf(SLOW)('reaches a joiner that needs messages which are gone', async () => {
     const group = await open('a')
     const map = await mapAt(group, 'stock')
     await fill(group, map, 4)

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import { JOURNAL, LOGS, PARTS, servers } from './shop.js'
 
 const LAZY = { ...PARTS, snapshot: parts => PARTS.snapshot(parts).values() }
 
-test.each([
+test.runIf(SLOW).each([
   ['large', PARTS, [1, 49_153, 120_000], {}],
   ['empty', PARTS, [1, 0, 2], {}],
   ['lazy', LAZY, [49_146, 0, 49_147], {}],
@@ -48,7 +48,7 @@ describe('a state that all have closed', () => {
     return { ...world, other, play, trim }
   }
 
-  test('is carried from checkpoint to checkpoint, and to a new server', async () => {
+  test.runIf(SLOW)('is carried from checkpoint to checkpoint, and to a new server', async () => {
     const { join, play, trim, reports } = await club()
     await play('a', 'e4', { ...JOURNAL, initial: () => ['board'] })
     await trim()
@@ -58,7 +58,7 @@ describe('a state that all have closed', () => {
     expect([state.length, await play('d', 'e4'), reports]).toEqual([3, { result: 2, state }, []])
   })
 
-  test('begins again after a drop', async () => {
+  test.runIf(SLOW)('begins again after a drop', async () => {
     const { sim, groups, play, trim } = await club()
     await play('a', 'e4')
     await trim()
@@ -69,7 +69,7 @@ describe('a state that all have closed', () => {
     expect([state.length, await play('c', 'd4')]).toEqual([2, { result: 2, state }])
   })
 
-  test('lets automatic checkpoints trim the log', async () => {
+  test.runIf(SLOW)('lets automatic checkpoints trim the log', async () => {
     const { sim, other, play, reports } = await club({ checkpointBytes: 100_000 })
     const { state } = await play('a', 'e4')
     for (let i = 0; i < 100; i++) await sim.until(other.send('x'.repeat(10_000)))

@@ -112,7 +112,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect((await sim.until(Promise.all(reopened), 1_000)).map(({ size }) => size)).toEqual(others.map(() => 0))
   })
 
-  test('still waits for a holder with the current copy', async () => {
+  test.runIf(SLOW)('still waits for a holder with the current copy', async () => {
     const { b, map } = await outdatedHolder({ writes: false })
     map.close()
     expect(await isPending(ReplicatedMap.open(b, 'prices'), 65_000)).toBe(true)

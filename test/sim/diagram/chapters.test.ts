@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { CHAPTERS, perform } from '../../../src/sim/diagram/chapters/index.js'
 import type { Mark } from '../../../src/sim/diagram/marks.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, FULL, SLOW } from '../../tier.js'
 import { countersOf, factsOf, knownAt, observe, packetsOf, statesOf } from './facts.js'
 
 const SEEDS = [1, 0, Number.MAX_SAFE_INTEGER, ...Array.from({ length: 200 }, (_, i) => i + 2)].slice(
@@ -119,7 +119,7 @@ describe.each(CHAPTERS)('the chapter $name', chapter => {
 })
 
 // The waits are random, so in a rare run every NACK leaves before the first one arrives.
-test('suppression saves most NACKs on average', async () => {
+test.runIf(SLOW)('suppression saves most NACKs on average', async () => {
   const script = CHAPTERS.find(({ name }) => name === 'nacks')!.scripts['With suppression']
   let sent = 0
   for (const seed of SEEDS) sent += Number(countersOf((await script(seed)).take())[0])

@@ -89,7 +89,7 @@ test.runIf(FULL)('a group that has formed behind a partition merges after it', a
   expect(factsOf(marks).views).toEqual(facts.views)
 })
 
-test('more than eight members suppress NACKs', async () => {
+test.runIf(SLOW)('more than eight members suppress NACKs', async () => {
   const { marks, facts } = await observePlayground(1, 9, [act(0, 'loss', '30')], 800)
   expect(factsOf(marks)).toEqual(facts)
   expect(facts.suppressed).toBeGreaterThan(0)

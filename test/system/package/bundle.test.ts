@@ -6,7 +6,7 @@ import { build } from 'esbuild'
 import { loadRelease, Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 const root = join(import.meta.dirname, '../../..')
 const entries = Object.values(manifest.exports).flatMap(entry => (typeof entry === 'string' ? [] : entry.default))
@@ -36,7 +36,7 @@ test('an import of tutti loads a few files, without the code of what the program
   expect(sources.filter(path => optional.test(path))).toEqual([])
 })
 
-test('a program that uses every entry point bundles without warnings', async () => {
+test.runIf(SLOW)('a program that uses every entry point bundles without warnings', async () => {
   const contents = entries.map((path, i) => `export * as entry${i} from '${path}'`).join('\n')
   const options = { bundle: true, platform: 'node', format: 'esm', packages: 'external', write: false } as const
   const { warnings } = await build({ ...options, logLevel: 'silent', stdin: { contents, resolveDir: root } })
@@ -57,7 +57,7 @@ test.skipIf(process.platform === 'win32')('tutti can be imported with 32 file de
   expect(execFileSync('sh', args, { cwd: root, encoding: 'utf8' })).toBe('function\n')
 })
 
-test('every entry point of the bundle exports what its module does, under unchanged names', async () => {
+test.runIf(SLOW)('every entry point of the bundle exports what its module does, under unchanged names', async () => {
   const namesIn = async (path: string) =>
     Object.entries(await import(pathToFileURL(join(root, path)).href))
       .map(([name, value]) => (typeof value === 'function' ? `${name} = ${value.name}` : name))
