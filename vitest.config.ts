@@ -45,8 +45,17 @@ const EXCLUSIVE = [
   'test/system/real/{group,hostile,large-group,load,scaling}.test.ts',
 ]
 
+const HOUR_MS = 3_600_000
+/** In .ci/run a simulation may get no CPU until the other stages have ended, so no test sets a limit of its own. */
+const CAMPAIGN_LIMITS = { testTimeout: (process.env.SOAK === '1' ? 24 : 1) * HOUR_MS, hookTimeout: HOUR_MS }
+
 const STAGES = [
-  { name: 'deterministic', include: ['test/**/*.test.ts'], exclude: [...REAL_TIME, ...EXCLUSIVE] },
+  {
+    name: 'deterministic',
+    include: ['test/**/*.test.ts'],
+    exclude: [...REAL_TIME, ...EXCLUSIVE],
+    ...(process.env.FULL === '1' && CAMPAIGN_LIMITS),
+  },
   // The quick ones mostly wait.
   { name: 'real-time', include: REAL_TIME, exclude: EXCLUSIVE, maxWorkers: process.env.FULL === '1' ? 2 : 3 },
   { name: 'exclusive', include: EXCLUSIVE, fileParallelism: false },

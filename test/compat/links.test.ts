@@ -37,7 +37,7 @@ describe('the recorded figures of the releases', () => {
   }
 
   if (RECORD_LINKS !== undefined)
-    test.each(COMPARED)('$name is recorded', { timeout: 600_000 }, async scenario => {
+    test.each(COMPARED)('$name is recorded', async scenario => {
       const isKept = RECORD_LINKS !== 'all' && isCurrent(scenario)
       writeRecords({ ...readRecords(), ...(!isKept && { [scenario.name]: await recordOf(scenario) }) })
       expect(isCurrent(scenario)).toBe(true)

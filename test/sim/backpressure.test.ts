@@ -102,7 +102,7 @@ test('a failure has the codes of its causes', () => {
 /** The next 29 seeds have no marathon, which takes seconds. */
 const FIRST_SEED = 30
 
-test.runIf(FULL)('protocols get on during backlogs', { timeout: 600_000 }, async () => {
+test.runIf(FULL)('protocols get on during backlogs', async () => {
   const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), FIRST_SEED, byTier(1, 18))
   expect(failed).toEqual([])
   const rare = ['calls with a time limit', 'refused by a full queue', 'joins', 'congestions']

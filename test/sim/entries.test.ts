@@ -158,14 +158,14 @@ test('every checker has a broken history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(ENTRY_CHECKERS)))
 })
 
-test.runIf(SLOW)('the guarantees hold through faults', { timeout: 600_000 }, async () => {
+test.runIf(SLOW)('the guarantees hold through faults', async () => {
   const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(1, 6))
   expect(failed).toEqual([])
   expect(figures['event: expired']).toBeGreaterThan(0)
   expect(figures['sums of balances read']).toBeGreaterThan(0)
 })
 
-test.runIf(FULL && hasRelease(V0_2))('they hold beside members of 0.2 (FULL=1)', { timeout: 600_000 }, async () => {
+test.runIf(FULL && hasRelease(V0_2))('they hold beside members of 0.2 (FULL=1)', async () => {
   const release = await loadRelease(buildRelease(V0_2))
   const { failed, figures } = await runWorkload(entriesWorkload({ release }), 1, 4)
   expect(failed).toEqual([])

@@ -11,7 +11,6 @@ import { byTier, casesByTier, SLOW, SOAK } from '../tier.js'
 
 const votersMax = 3
 const MESSAGES = byTier({ members: 6, seconds: 10, messages: 20 }, { seconds: 20 })
-const TIMEOUT_MS = 3_600_000
 
 test.runIf(SLOW).each(
   casesByTier(
@@ -22,7 +21,7 @@ test.runIf(SLOW).each(
     ],
     [0, 2],
   ),
-)('groups with followers keep every guarantee: %s', { timeout: TIMEOUT_MS }, async (_, workload, seeds) => {
+)('groups with followers keep every guarantee: %s', async (_, workload, seeds) => {
   expect((await runWorkload(workload, 1, seeds)).failed).toEqual([])
 })
 
@@ -37,7 +36,7 @@ test('only schedules with votersMax draw the faults of large groups', () => {
   expect(drawn({})).toEqual([])
 })
 
-test.runIf(SOAK)('a hundred members keep every guarantee', { timeout: TIMEOUT_MS }, async () => {
+test.runIf(SOAK)('a hundred members keep every guarantee', async () => {
   const workload = messageWorkload({ members: 100, votersMax: 7, seconds: 20 })
   expect((await runWorkload(workload, 1, 20)).failed).toEqual([])
 })

@@ -5,17 +5,13 @@ import { byTier, casesByTier, FULL, SLOW } from '../tier.js'
 
 const SEEDS = byTier(1, 1, 20)
 
-test.runIf(SLOW).each(casesByTier([true, false], [1]))(
-  'groups recover; logs: %s',
-  { timeout: SEEDS * 600_000 },
-  async logs => {
-    const { failed, figures } = await runWorkload(outagesWorkload({ logs, servers: 3, congested: false }), 2, SEEDS)
-    expect(failed).toEqual([])
-    expect(figures['the group must continue']).toBeGreaterThanOrEqual(2 * SEEDS)
-  },
-)
+test.runIf(SLOW).each(casesByTier([true, false], [1]))('groups recover; logs: %s', async logs => {
+  const { failed, figures } = await runWorkload(outagesWorkload({ logs, servers: 3, congested: false }), 2, SEEDS)
+  expect(failed).toEqual([])
+  expect(figures['the group must continue']).toBeGreaterThanOrEqual(2 * SEEDS)
+})
 
-test.runIf(FULL)('served groups recover', { timeout: SEEDS * 600_000 }, async () => {
+test.runIf(FULL)('served groups recover', async () => {
   const workload = outagesWorkload({ logs: true, servers: 3, confirm: 'majority', congested: false })
   let served = 0
   for (let seed = 1; seed <= 40 * SEEDS && served < SEEDS; seed++) {
@@ -27,9 +23,7 @@ test.runIf(FULL)('served groups recover', { timeout: SEEDS * 600_000 }, async ()
 })
 
 describe.runIf(FULL && hasRelease(V0_2))('with members of 0.2', () => {
-  test('groups recover during an upgrade, and when an older joiner switches seats off', {
-    timeout: 600_000,
-  }, async () => {
+  test('groups recover during an upgrade, and when an older joiner switches seats off', async () => {
     const release = await loadRelease(buildRelease(V0_2))
     const workload = outagesWorkload({ release, logs: true })
     let switches = 0
@@ -41,7 +35,7 @@ describe.runIf(FULL && hasRelease(V0_2))('with members of 0.2', () => {
     expect(switches).toBe(1)
   })
 
-  test('the checker finds that this release alone does not recover', { timeout: 600_000 }, async () => {
+  test('the checker finds that this release alone does not recover', async () => {
     const release = await loadRelease(buildRelease(V0_2))
     const workload = outagesWorkload({ release, upgrade: false, logs: false })
     const broken = new Set<string>()

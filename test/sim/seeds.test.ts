@@ -12,8 +12,6 @@ const SEEDS_MAX = 120
 /** Seeds 0 and 1 are long runs. */
 const FIRST = FULL ? 0 : 2
 const SHAPE = byTier<ScheduleOptions>({ members: 4, seconds: 10, messages: 30 }, {})
-/** Generous, because a busy machine takes many times as long. */
-const RUN_MS_MAX = 120_000
 
 /** Events that the full tier must include at least MET_MIN times, so that it tests them. */
 const MET = [
@@ -48,7 +46,7 @@ const MET_ORDERING = [
   'safeAtClose',
 ] as const
 
-it(`at least ${SEEDS} seeds keep every promise`, { timeout: SEEDS_MAX * RUN_MS_MAX }, async () => {
+it(`at least ${SEEDS} seeds keep every promise`, async () => {
   const common = MET.map(name => ({ name, left: MET_MIN }))
   const rare = [...MET_SELDOM, ...MET_ORDERING].map(name => ({ name, left: 1 }))
   let unmet = FULL ? [...common, ...rare] : []
@@ -61,15 +59,11 @@ it(`at least ${SEEDS} seeds keep every promise`, { timeout: SEEDS_MAX * RUN_MS_M
 })
 
 /** Small groups lose their quorum through faults that a larger group survives. */
-it.runIf(SLOW).each(byTier([2], [2, 3, 4]))(
-  'groups of %j keep every promise, too',
-  async members => {
-    const shape = { members, faults: 6 }
-    const { failed } = await runCampaign(members * 1_000, SMALL_SEEDS, shape)
-    expect(failed.map(run => report(run, shape))).toEqual([])
-  },
-  SMALL_SEEDS * RUN_MS_MAX,
-)
+it.runIf(SLOW).each(byTier([2], [2, 3, 4]))('groups of %j keep every promise, too', async members => {
+  const shape = { members, faults: 6 }
+  const { failed } = await runCampaign(members * 1_000, SMALL_SEEDS, shape)
+  expect(failed.map(run => report(run, shape))).toEqual([])
+})
 
 const report = ({ seed, violations }: Pick<Run, 'seed' | 'violations'>, shape?: ScheduleOptions): string =>
   [

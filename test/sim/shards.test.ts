@@ -130,13 +130,13 @@ test('every checker has a broken history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(SHARD_CHECKERS)))
 })
 
-test.runIf(FULL)('the guarantees hold through faults', { timeout: 600_000 }, async () => {
+test.runIf(FULL)('the guarantees hold through faults', async () => {
   const { failed, figures } = await runWorkload(shardsWorkload(), 1, byTier(1, 6))
   expect(failed).toEqual([])
   expect(figures['leases of shards']).toBeGreaterThan(0)
 })
 
-test.runIf(FULL && hasRelease(V0_2))('and beside members of 0.2', { timeout: 600_000 }, async () => {
+test.runIf(FULL && hasRelease(V0_2))('and beside members of 0.2', async () => {
   const release = await loadRelease(buildRelease(V0_2))
   expect((await runWorkload(shardsWorkload({ release }), 1, byTier(1, 5))).failed).toEqual([])
 })

@@ -5,7 +5,7 @@ import { byTier, FULL, SLOW, SOAK } from '../tier.js'
 
 const SEEDS = byTier(1, 64)
 
-test(`shared state keeps its guarantees in ${SEEDS} seeds`, { timeout: SEEDS * 60_000 }, async () => {
+test(`shared state keeps its guarantees in ${SEEDS} seeds`, async () => {
   const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)
   expect(failed).toEqual([])
   if (!FULL) return
@@ -22,7 +22,7 @@ test.runIf(SLOW)('equal seeds give equal histories', async () => {
 })
 
 describe.runIf(FULL && hasRelease())('with the previous release', () => {
-  test('a rolling upgrade keeps the guarantees', { timeout: 600_000 }, async () => {
+  test('a rolling upgrade keeps the guarantees', async () => {
     const seeds = SOAK ? 200 : 5
     const release = await loadRelease(buildRelease())
     const { failed, figures } = await runWorkload(stateWorkload({ release }), 1, seeds)

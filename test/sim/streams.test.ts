@@ -71,7 +71,7 @@ test.each<[string, string, Partial<StreamRecord>]>([
   expect(violations).toContainEqual({ checker, process: 'a', what: expect.stringContaining(what) })
 })
 
-test.runIf(FULL)('streams keep their guarantees through faults', { timeout: 600_000 }, async () => {
+test.runIf(FULL)('streams keep their guarantees through faults', async () => {
   const { failed, figures } = await runWorkload(streamsWorkload(), 1, byTier(1, 15))
   expect(failed).toEqual([])
   expect(figures['readers: ended']).toBeGreaterThan(0)

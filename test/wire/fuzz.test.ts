@@ -405,7 +405,7 @@ function liveGroup(net: Harness): { members: Member[]; view: number } {
 const counted = ({ engine }: Member) => Object.values(engine.counters.dropped).reduce((sum, count) => sum + count, 0)
 
 describe(`${HARMLESS} datagrams from outside the group`, () => {
-  test.runIf(SLOW)('are counted and dropped, and the group delivers every message', { timeout: 600_000 }, () => {
+  test.runIf(SLOW)('are counted and dropped, and the group delivers every message', () => {
     const net = new Harness({ config: { group: GROUP } })
     const { members, view } = liveGroup(net)
     const fuzzer = new Fuzzer(1, members, view)
@@ -444,7 +444,7 @@ describe(`${HARMLESS} datagrams from outside the group`, () => {
 
 describe(`${LIES} forged datagrams in the name of a member`, () => {
   // Without authentication, a process that forges packets can end a group. The only guarantee is that nothing throws.
-  test.runIf(SLOW)('can end a group, but cause no exception', { timeout: 600_000 }, () => {
+  test.runIf(SLOW)('can end a group, but cause no exception', () => {
     const generation = 500
     for (let seed = 0; seed < LIES / generation; seed++) {
       const net = new Harness({ seed, config: { group: GROUP } })

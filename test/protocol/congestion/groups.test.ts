@@ -140,34 +140,30 @@ test.runIf(FULL)('a member that was deaf for a while is not buried under its rep
   expect(drops / startsMs.length).toBeLessThan(100)
 })
 
-test.runIf(FULL)(
-  'a map reaches a joiner behind a port ten times slower, while the others keep writing',
-  async () => {
-    const megabytes = byTier(1, 4, 100)
-    const lan = new Lan()
-    const { sim } = lan
-    const groups = await lan.members(3)
-    const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open(group, 'files'))))
-    for (let i = 0; i < 10 * megabytes; i++) await sim.until(maps[0].set(`file ${i}`, new Uint8Array(100_000)))
-    sim.shape({ bytesPerMs: LINK / 10 }, 'late')
-    const opening = lan.join('late').then(group => ReplicatedMap.open(group, 'files'))
-    let [isOpen, writes, longestMs] = [false, 0, 0]
-    const writers = maps.map(async (map, writer) => {
-      for (; !isOpen; await sim.sleep(20)) {
-        const startMs = sim.nowMs
-        await map.set(`writer ${writer}`, 'x'.repeat(500))
-        longestMs = Math.max(longestMs, sim.nowMs - startMs)
-        writes++
-      }
-    })
-    // The port carries 1.25 MB a second.
-    const late = await sim.until(opening, 500 + 1_100 * megabytes)
-    isOpen = true
-    await sim.until(Promise.all(writers))
-    expect(late.size).toBe(10 * megabytes + maps.length)
-    expect(writes).toBeGreaterThan(50 * megabytes)
-    expect(longestMs).toBeLessThan(200)
-    expect(lan.exclusions).toBe(0)
-  },
-  600_000,
-)
+test.runIf(FULL)('a map reaches a joiner behind a port ten times slower, while the others keep writing', async () => {
+  const megabytes = byTier(1, 4, 100)
+  const lan = new Lan()
+  const { sim } = lan
+  const groups = await lan.members(3)
+  const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open(group, 'files'))))
+  for (let i = 0; i < 10 * megabytes; i++) await sim.until(maps[0].set(`file ${i}`, new Uint8Array(100_000)))
+  sim.shape({ bytesPerMs: LINK / 10 }, 'late')
+  const opening = lan.join('late').then(group => ReplicatedMap.open(group, 'files'))
+  let [isOpen, writes, longestMs] = [false, 0, 0]
+  const writers = maps.map(async (map, writer) => {
+    for (; !isOpen; await sim.sleep(20)) {
+      const startMs = sim.nowMs
+      await map.set(`writer ${writer}`, 'x'.repeat(500))
+      longestMs = Math.max(longestMs, sim.nowMs - startMs)
+      writes++
+    }
+  })
+  // The port carries 1.25 MB a second.
+  const late = await sim.until(opening, 500 + 1_100 * megabytes)
+  isOpen = true
+  await sim.until(Promise.all(writers))
+  expect(late.size).toBe(10 * megabytes + maps.length)
+  expect(writes).toBeGreaterThan(50 * megabytes)
+  expect(longestMs).toBeLessThan(200)
+  expect(lan.exclusions).toBe(0)
+})

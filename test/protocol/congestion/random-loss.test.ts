@@ -33,7 +33,6 @@ describe.each([
       expect(delayMs).toBeLessThan(3)
       expect(reportsMs).toBeLessThanOrEqual(1.25 * (2 * delayMs + stallMs))
     },
-    120_000,
   )
 
   test.runIf(FULL)('one slow port sets the rate under random loss too, and its queue stays short', () => {

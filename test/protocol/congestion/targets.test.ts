@@ -50,7 +50,6 @@ const CROWDS = [
 
 test.runIf(IS_FULL).each(CROWDS.slice(0, byTier(2, 2, 4)))(
   '%s, %s, repairs by parity, with little feedback',
-  { timeout: 900_000 },
   async (name, mode, least, controlMax) => {
     const { goodput, packets } = await simulateLinks({
       ...LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!,

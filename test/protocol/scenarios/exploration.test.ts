@@ -24,5 +24,5 @@ for (let shard = 0; shard < SHARDS; shard++) {
   const first = 1 + shard * count
   test(`plots ${first} to ${first + count - 1}: every promise is kept, and the living become one group`, () => {
     expect(explore(first, count)).toEqual([])
-  }, 300_000)
+  })
 }

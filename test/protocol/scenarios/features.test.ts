@@ -32,7 +32,7 @@ describe.runIf(FULL && hasRelease())('with members of the last release (FULL=1)'
   let old: typeof openGroup
   beforeAll(async () => {
     old = (await importRelease<typeof import('tutti')>('tutti')).openGroup
-  }, 120_000)
+  })
 
   test.each(['leave', 'crash'] as const)('roles and quorumMin begin after the %s of the old coordinator', async end => {
     const world = new World()

@@ -130,7 +130,7 @@ describe.runIf(FULL && hasRelease())('beside a member of the last release (FULL=
   let old: typeof openGroup
   beforeAll(async () => {
     old = (await importRelease<typeof import('tutti')>('tutti')).openGroup
-  }, 120_000)
+  })
 
   test('the size changes once the coordinator is a new member', async () => {
     const hosts = new Hosts(1)
