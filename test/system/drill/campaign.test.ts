@@ -43,7 +43,8 @@ describe.runIf(FULL && whyNoSite() === undefined)('the drill (FULL=1, root)', ()
   })
   afterAll(() => installation?.remove())
 
-  test.concurrent.for(SCHEDULES)('$layout.program survives a short schedule', async (schedule, { expect }) => {
+  // One at a time: eleven members that start together on two slow cores miss the bound on recovery.
+  test.for(SCHEDULES)('$layout.program survives a short schedule', async (schedule, { expect }) => {
     const outcome = await drill(schedule, installation.folder)
     expect(outcome.violations, reportOf(outcome)).toEqual([])
   })
