@@ -264,7 +264,8 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     if (isUp && (isBroken || current.scopeId !== at.scopeId)) return this.#moveTo(current)
     if (isUp && quietLooks === 0 && this.#company === 'on other hosts') return this.#stay()
     const isRenewalDue = quietLooks > 0 && (quietLooks <= RESUBSCRIBE_SECONDS || second % RESUBSCRIBE_SECONDS === 0)
-    if (isRenewalDue && this.#company !== 'on this host' && !at.loopback) this.inner.resubscribe()
+    // If a socket leaves by an address that is gone, Linux keeps the device in the group, and never reports it again.
+    if (isUp && isRenewalDue && this.#company !== 'on this host' && !at.loopback) this.inner.resubscribe()
     this.#listenElsewhere()
     if (this.#next !== null && performance.now() >= this.#next.atMs) {
       this.#home = this.#next.at

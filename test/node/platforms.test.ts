@@ -182,3 +182,17 @@ test('members of one host resubscribe each second once a host joins whose multic
   await vi.advanceTimersByTimeAsync(2_000)
   expect(drop).toHaveBeenCalledTimes(2)
 })
+
+test('a port resubscribes only while it has its address', async () => {
+  const linked = { en0: [{ address: '127.0.0.1' }] }
+  listInterfaces(linked)
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'], now: 0 })
+  await openPort({ peers: undefined, address: '239.255.77.1', interface: 'en0' })
+  const drop = vi.spyOn(Socket.prototype, 'dropMembership')
+  listInterfaces({})
+  await vi.advanceTimersByTimeAsync(4_500)
+  expect(drop).not.toHaveBeenCalled()
+  listInterfaces(linked)
+  await vi.advanceTimersByTimeAsync(1_000)
+  expect(drop).toHaveBeenCalledOnce()
+})
