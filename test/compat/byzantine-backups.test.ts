@@ -77,7 +77,7 @@ test('a backup that 0.3.0 has made of format-2 can be read', async () => {
   expect(await inspectBackup(`${ROOT}test/compat/byzantine.backup`, { members })).toMatchObject({ group: 'ledger' })
 })
 
-test('the commands say what a Byzantine group needs', async () => {
+test.runIf(SLOW)('the commands say what a Byzantine group needs', async () => {
   const dir = unpacked('format-2')
   const textOf = async (ended: ReturnType<typeof runHere>) => (await ended).stderr.replaceAll(/\s+/g, ' ')
   expect(await textOf(backUp(dir))).toContain('with --members')

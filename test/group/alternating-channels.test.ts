@@ -2,7 +2,7 @@ import type { Channel, Group, JoinOptions, SendOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf } from '../setup/world.js'
-import { byTier } from '../tier.js'
+import { byTier, SLOW } from '../tier.js'
 
 const LIMITS = { windowBytesMax: 16_384 }
 const newWorld = (seed = 1): Simulation => new Simulation({ seed, packetBytes: 512 })
@@ -229,7 +229,7 @@ describe('a train is few deliveries', () => {
     expect(await deliveriesOf(3, 20, {})).toBeLessThan(100)
   })
 
-  test('if its messages straddle packets', async () => {
+  test.runIf(SLOW)('if its messages straddle packets', async () => {
     // They take 515 packets, which may arrive one by one.
     expect(await deliveriesOf(1, 700, {})).toBeLessThanOrEqual(515)
   })

@@ -302,7 +302,7 @@ describe('a loop that awaits a call', () => {
       expect(await outcomeOf(WAITS[name], [20_000])).toBe('done')
     })
 
-    test.each(Object.keys(WAITS))('%s is told if they are more than it may read ahead', async name => {
+    test.runIf(SLOW).each(Object.keys(WAITS))('%s is told if they are more than it may read ahead', async name => {
       expect(await outcomeOf(WAITS[name], [300_000, 20_000])).toBe('ERR_TUTTI_UNREAD')
     })
   })

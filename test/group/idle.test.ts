@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Engine } from '../../src/protocol/engine/engine.js'
 import { SimClock } from '../../src/sim/sim-clock.js'
 import { membersOf } from '../setup/world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 /** What a member does while nothing is sent, and that it notices failures as quickly as a busy one. */
 
@@ -74,7 +74,7 @@ describe('an idle member of three', () => {
     }
   })
 
-  test('reports the next leader as soon as the lease of a silent one has ended', async () => {
+  test.runIf(SLOW)('reports the next leader as soon as the lease of a silent one has ended', async () => {
     for (const [seed, phaseMs] of PHASES_MS.entries()) {
       const { sim, groups } = await idleGroup(seed, phaseMs)
       const [, b] = groups
@@ -91,7 +91,7 @@ describe('an idle member of three', () => {
     }
   })
 
-  test('knows that it has no quorum when it resumes from a suspension', async () => {
+  test.runIf(SLOW)('knows that it has no quorum when it resumes from a suspension', async () => {
     for (const [seed, phaseMs] of PHASES_MS.entries()) {
       const { sim, groups } = await idleGroup(seed, phaseMs)
       const [a] = groups

@@ -51,7 +51,7 @@ test('a follower has the round trip of the core', async () => {
   for (const group of groups) expect(group.stats().roundTripMs).toBeCloseTo(6, 0)
 })
 
-test('a sender that keeps no backlog has its rate, and no limit', async () => {
+test.runIf(SLOW)('a sender that keeps no backlog has its rate, and no limit', async () => {
   const { sim, groups } = await lanOf('ab', { links: LINK })
   const [a] = groups
   for (let ms = 0; ms < 3_000; ms += 5) sim.at(sim.nowMs + ms, () => a.send(new Uint8Array(1_000)))

@@ -3,7 +3,7 @@ import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { World } from '../setup/world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 async function started(names: string, common: JoinOptions): Promise<World> {
   const world = new World({}, common)
@@ -30,16 +30,19 @@ describe('a group that outgrows its stated majority', () => {
     expect(warned(world, 'TUTTI_OUTGROWN')).toBe(expected)
   })
 
-  test('does not warn during a rolling deployment, even if the next member is always there early', async () => {
-    const world = await started('ax', { servers: 1 })
-    await world.run(35_000)
-    await world.add('y')
-    await world.leave('a')
-    await world.run(35_000)
-    await world.leave('x')
-    await world.run(61_000)
-    expect(warned(world, 'TUTTI_OUTGROWN')).toBe('')
-  })
+  test.runIf(SLOW)(
+    'does not warn during a rolling deployment, even if the next member is always there early',
+    async () => {
+      const world = await started('ax', { servers: 1 })
+      await world.run(35_000)
+      await world.add('y')
+      await world.leave('a')
+      await world.run(35_000)
+      await world.leave('x')
+      await world.run(61_000)
+      expect(warned(world, 'TUTTI_OUTGROWN')).toBe('')
+    },
+  )
 })
 
 describe('a program without a stated size', () => {

@@ -54,7 +54,7 @@ test.runIf(SLOW)('the wills of a crashed broker are published once', async () =>
   expect(panel.payloads).toEqual(['gone'])
 })
 
-test('a message that needs no storage does not overtake one that does', async () => {
+test.runIf(SLOW)('a message that needs no storage does not overtake one that does', async () => {
   const texts = Array.from({ length: 30 }, (_, i) => `${i}`)
   for (const [i, payload] of texts.entries()) {
     brokers[0].publish(
@@ -67,7 +67,7 @@ test('a message that needs no storage does not overtake one that does', async ()
   expect(valve.payloads).toEqual(texts)
 })
 
-test('a QoS 2 message that a client repeats at another broker is published once', async () => {
+test.runIf(SLOW)('a QoS 2 message that a client repeats at another broker is published once', async () => {
   panel.ignored = 'pubrec'
   panel.publish('valve/1', 'open', 2, false, 77)
   await idle()

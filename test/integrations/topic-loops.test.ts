@@ -153,7 +153,7 @@ describe('a request in the loop of a full subscription', () => {
     expect(await work(40, 1, lasting)).toMatchObject({ outcome: 'done', seconds: 0 })
   })
 
-  test('gets its reply through a callback once the loop counts as stuck', async () => {
+  test.runIf(SLOW)('gets its reply through a callback once the loop counts as stuck', async () => {
     const callback = (bus: TopicBus) => () => new Promise(resolve => bus.subscribe('reply', resolve))
     expect(await work(40, 1, callback)).toMatchObject({ outcome: 'done', seconds: 5 })
   })

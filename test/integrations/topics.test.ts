@@ -164,7 +164,7 @@ describe('beyond highWaterMark', () => {
     expect(subscription.dropped).toBe(0)
   })
 
-  test('a subscription that closes frees the publishers', async () => {
+  test.runIf(SLOW)('a subscription that closes frees the publishers', async () => {
     const { buses } = await busesOf('ab')
     const subscription = buses[1].subscribe('x', { highWaterMark: 1 })
     const progress = flood(buses[0], 300, FAST)
@@ -173,17 +173,20 @@ describe('beyond highWaterMark', () => {
     await sim.until(progress.done)
   })
 
-  test('without a quorum, a loop of safe messages lets the member run, and any other one waits', async () => {
-    const { buses } = await busesOf('abc', QUIET)
-    sim.partition(['c'])
-    await sim.runUntil(() => !buses[2].hasQuorum)
-    await sim.run(1_000)
-    const [safe, fast] = [{}, FAST].map(options => flood(buses[2], 200, options))
-    for (let i = 0; i < 1_000; i++) await undefined
-    expect(safe.count).toBe(0)
-    await sim.until(safe.done, 100)
-    expect(fast.count).toBeLessThan(200)
-  })
+  test.runIf(SLOW)(
+    'without a quorum, a loop of safe messages lets the member run, and any other one waits',
+    async () => {
+      const { buses } = await busesOf('abc', QUIET)
+      sim.partition(['c'])
+      await sim.runUntil(() => !buses[2].hasQuorum)
+      await sim.run(1_000)
+      const [safe, fast] = [{}, FAST].map(options => flood(buses[2], 200, options))
+      for (let i = 0; i < 1_000; i++) await undefined
+      expect(safe.count).toBe(0)
+      await sim.until(safe.done, 100)
+      expect(fast.count).toBeLessThan(200)
+    },
+  )
 
   test.runIf(FULL)('a loop can await its own publications', async () => {
     const { buses } = await busesOf('ab')
@@ -229,7 +232,7 @@ describe('beyond highWaterMark', () => {
 })
 
 describe('a retained value', () => {
-  test('reaches later subscriptions and members, also when its publisher has gone', async () => {
+  test.runIf(SLOW)('reaches later subscriptions and members, also when its publisher has gone', async () => {
     const [a] = await membersOf(sim, ['a', 'b'])
     const bus = new TopicBus(a)
     const calls = [
@@ -297,7 +300,7 @@ describe('a retained value', () => {
     expect(log).toEqual(Array.from({ length: count }, (_, i) => `x=${i}`))
   })
 
-  test("comes again after 'missed', and a lost one does not undo a later one", async () => {
+  test.runIf(SLOW)("comes again after 'missed', and a lost one does not undo a later one", async () => {
     const { groups, buses } = await busesOf('abc')
     const log = read(buses[2].subscribe('*'))
     buses[2].on('missed', () => log.push('missed'))

@@ -49,7 +49,7 @@ async function keep(beginsAfter?: number): Promise<string> {
 
 const oneLine = (text: string): string => text.replaceAll('\n', ' ')
 
-test('`tutti log` names the file, and --removed prints its messages', async () => {
+test.runIf(SLOW)('`tutti log` names the file, and --removed prints its messages', async () => {
   await keep()
   expect(oneLine((await runHere('log', host.dir)).stdout)).toContain(
     'Messages 2 to 5 were removed at 1970-01-01T00:00:00Z, because the group did not have them. They are kept in removed-1-1-5.backup.',
@@ -85,7 +85,7 @@ test('a file with only the newest messages says so, and cannot be restored', asy
   expect(await readdir(host.dir)).not.toContain('out')
 })
 
-test('a damaged file is reported, and the log counts as intact', async () => {
+test.runIf(SLOW)('a damaged file is reported, and the log counts as intact', async () => {
   const file = await keep()
   await writeFile(file, (await readFile(file)).subarray(0, 40))
   expect(await runHere('log', host.dir)).toMatchObject({ code: 0, stdout: expect.stringContaining('is damaged') })

@@ -4,6 +4,7 @@ import { lock } from 'tutti/lock'
 import { runCoordinator, runOnce } from 'tutti/run-once'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
+import { SLOW } from '../tier.js'
 
 const PRIMARY = { primaryOnly: true }
 const nothing = () => {}
@@ -41,7 +42,7 @@ test.for([
   expect(warned('TUTTI_BOTH_SIDES').map(text => /(\w+) succeeds/.exec(text)![1])).toEqual(calls)
 })
 
-test('runOnce waits for the primary side, even if the partition begins during the call', async () => {
+test.runIf(SLOW)('runOnce waits for the primary side, even if the partition begins during the call', async () => {
   const { sim, groups, split, warned } = await open()
   const [a, , c] = groups
   await sim.until(Promise.all(groups.map(group => runOnce(group, 'first', PRIMARY))))

@@ -3,7 +3,7 @@ import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf } from '../setup/world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 /** The holder of a lock stalls, in a group whose `failureTimeoutMs` is raised. */
 
@@ -81,7 +81,7 @@ test('a holder keeps its lock through a stall that delays a view change', async 
   expect(held.untilMs).toBeUndefined()
 })
 
-test('a holder keeps its lock if it runs for only a tenth of the time', async () => {
+test.runIf(SLOW)('a holder keeps its lock if it runs for only a tenth of the time', async () => {
   const { sim, name, held } = await start(5)
   for (let i = 0; i < 20; i++) {
     sim.pause(name, 900)

@@ -281,7 +281,7 @@ describe('a checkpoint', () => {
     return { group, state }
   }
 
-  test('replaces the messages before it', async () => {
+  test.runIf(SLOW)('replaces the messages before it', async () => {
     const a = await counting('a')
     const b = await counting('b')
     for (let i = 0; i < 300; i++) await sim.until(a.group.send(`m${i}`))

@@ -97,7 +97,7 @@ test('only what enlarges a map or the retained values is refused', async () => {
     expect(await outcome(call()), String(call)).toBe('done')
 })
 
-test('an excluded member restores its ephemeral entries, and learns what it has missed', async () => {
+test.runIf(SLOW)('an excluded member restores its ephemeral entries, and learns what it has missed', async () => {
   const { sim, a, c, reach, grow } = await quotaWorld()
   await sim.until(c.map.set('own', 1, { ephemeral: true }))
   for (const [share, expected] of [

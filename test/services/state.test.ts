@@ -3,7 +3,7 @@ import type { Group, GroupState, JoinOptions, StateOrigin } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { SMALL_WINDOW } from '../setup/world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -195,7 +195,7 @@ test('a member whose snapshot fails emits an error, and the joiner fails with it
   expect(errors).toEqual(['state.snapshot failed: out of paper'])
 })
 
-test('messages that wait for the state hold no window closed up to the limit (C17)', async () => {
+test.runIf(SLOW)('messages that wait for the state hold no window closed up to the limit (C17)', async () => {
   const a = await open('a', { limits: SMALL_WINDOW })
   const late = new Journal()
   let release = () => {}

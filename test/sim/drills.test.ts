@@ -9,7 +9,7 @@ import { type Move, Moves } from '../../src/sim/cluster/moves.js'
 import type { ClusterOptions } from '../../src/sim/cluster/options.js'
 import { LAGGARD_CHECKERS } from '../../src/sim/cluster/progress.js'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
-import { casesByTier, FULL } from '../tier.js'
+import { casesByTier, FULL, SLOW } from '../tier.js'
 
 async function serversOf(seed: number, options: ClusterOptions) {
   const cluster = new SimCluster(
@@ -48,12 +48,15 @@ describe('a laggard', () => {
     expect(judge(LAGGARD_CHECKERS, writes).violations).toHaveLength(violations)
   })
 
-  test.each(casesByTier(TROUBLES, [2]))("with %s holds up no write with confirm: 'majority'", async trouble => {
-    const { cluster, random, violationsOf } = await serversOf(1, { confirm: 'majority' })
-    const { name } = cluster.processes[0].group!.view.members[2]
-    expect(await violationsOf(timeWritesBeside(cluster, name, trouble, random))).toEqual([])
-    expect(cluster.timedWrites.length).toBeGreaterThan(50)
-  })
+  test.runIf(SLOW).each(casesByTier(TROUBLES, [2]))(
+    "with %s holds up no write with confirm: 'majority'",
+    async trouble => {
+      const { cluster, random, violationsOf } = await serversOf(1, { confirm: 'majority' })
+      const { name } = cluster.processes[0].group!.view.members[2]
+      expect(await violationsOf(timeWritesBeside(cluster, name, trouble, random))).toEqual([])
+      expect(cluster.timedWrites.length).toBeGreaterThan(50)
+    },
+  )
 
   test.runIf(FULL).each([
     ['pauses', 'all', 2],

@@ -25,7 +25,7 @@ test.runIf(FULL).each([false, true])('replays and orphans are not violations (wi
   expect((await restartWithOrphan(hasMap)).check()).toEqual([])
 })
 
-test('messages of its first view that a member restores from a checkpoint are not missing', async () => {
+test.runIf(SLOW)('messages of its first view that a member restores from a checkpoint are not missing', async () => {
   const world = new LoggedWorld()
   const [a, b, c] = await world.startThree()
   const checkpoint = () => world.until(Promise.all([a, b].map(({ group }) => group.checkpoint())))

@@ -42,7 +42,7 @@ test.runIf(SLOW)('a server that is cut off is silent at once, and then an absent
   expect([await look(5_000), raised(a)]).toEqual([[], []])
 })
 
-test('a lone server has no quorum', async () => {
+test.runIf(SLOW)('a lone server has no quorum', async () => {
   const { sim, look } = await start(SEATED)
   sim.partition(['a'], ['b', 'c'])
   expect(await look(5_000)).toEqual([
@@ -90,7 +90,7 @@ test('a member whose answers are always late is not silent', async () => {
   expect(textsOf(reports)).toEqual([])
 })
 
-test('a member without a view shows that in its metrics and to an observer', async () => {
+test.runIf(SLOW)('a member without a view shows that in its metrics and to an observer', async () => {
   const { sim, c } = await start(SEATED)
   sim.partition(['a', 'b'], ['c'])
   await sim.run(5_000)

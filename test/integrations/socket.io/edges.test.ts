@@ -6,7 +6,7 @@ import { Simulation } from 'tutti/sim'
 import { type AdapterOptions, createAdapter } from 'tutti/socket.io'
 import { afterEach, expect, test, vi } from 'vitest'
 import { membersOf } from '../../setup/world.js'
-import { byTier, casesByTier, FULL } from '../../tier.js'
+import { byTier, casesByTier, FULL, SLOW } from '../../tier.js'
 import { MemoryClient } from './memory-client.js'
 import { settle, settled, until } from './world.js'
 
@@ -129,7 +129,7 @@ test("whenBlocked: 'local' does not take the wait for the first lease for an out
   expect([groups[0].hasQuorum, ...clients.map(eventsOf)]).toEqual([false, ['early'], ['early'], ['early']])
 })
 
-test('data that cannot travel is reported, and harms nothing else', async () => {
+test.runIf(SLOW)('data that cannot travel is reported, and harms nothing else', async () => {
   const { sim, servers, clients, errors } = await open()
   const socket = clients[0].socket!
   const data = { name: 'ann', tree: nested(200), odd: JSON.parse('{"__proto__":1}') }

@@ -3,7 +3,7 @@ import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import { balance, client, closeAll, serve, settled, until } from './world.js'
 
 let sim: Simulation
@@ -143,7 +143,7 @@ describe('without a majority', () => {
     await expectEqual(world, 1)
   })
 
-  test("with whenBlocked: 'local', the clients of a server receive its broadcasts", async () => {
+  test.runIf(SLOW)("with whenBlocked: 'local', the clients of a server receive its broadcasts", async () => {
     const { servers, clients, groups } = await open({ whenBlocked: 'local' })
     sim.partition(['a'], ['b'], ['c'])
     await until(sim, () => !groups[0].hasQuorum)
@@ -212,7 +212,7 @@ describe('a client that returns', () => {
   })
 })
 
-test('malformed messages are dropped and counted', async () => {
+test.runIf(SLOW)('malformed messages are dropped and counted', async () => {
   const world = await open()
   const { groups, servers } = world
   const intruder = await sim.join('orders', { name: 'd', packetBytes: 512 })

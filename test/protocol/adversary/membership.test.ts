@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import type { Member, Packet } from '../engine/harness.js'
 import { Story, viewsOf } from '../scenarios/story.js'
 
@@ -157,7 +157,7 @@ test.each([1, 2, 3, 4])('ten members that start at once are together after at mo
   expect(story.faults).toEqual([])
 })
 
-test('a leaver that stands still for ten seconds in the middle still leaves in order', () => {
+test.runIf(SLOW)('a leaver that stands still for ten seconds in the middle still leaves in order', () => {
   for (const afterMs of [1, 2, 4, 6, 8]) {
     const story = new Story()
     const [a, b, c] = story.group('a', 'b', 'c')

@@ -44,7 +44,7 @@ describe.each([
   ['without logs', SETUP],
   ['with logs', LOGGED],
 ])('%s', (_, setup) => {
-  test('a key is replaced, and the history, the states and the writes in flight carry over', async () => {
+  test.runIf(SLOW)('a key is replaced, and the history, the states and the writes in flight carry over', async () => {
     const world = new ByzantineWorld(setup)
     const [a, b, c, d] = await world.startAll()
     const views: ViewEvent[] = []
@@ -354,34 +354,37 @@ test('B28: a removed member stays until a quorum of the new ones has the state',
   await world.runUntil(() => d.errors.length > 0)
 })
 
-test('B26, B28: a lagging member catches up although only one honest member has decided the last batch', async () => {
-  const world = new ByzantineWorld(SETUP)
-  const [a, b, c, d] = await world.startAll()
-  const entering = enter(world, 'd', NEW_D, true)
-  world.auditor.faulty.add('b')
-  b.texts.push('a wrong state')
-  const connectC = world.partition(['c'])
-  for (let i = 0; i < 6; i++) await world.until(a.group.send(`${i}`.repeat(70_000)))
-  await world.run(300)
-  // d misses b's commit, and the next epoch does not answer its key.
-  const { frames } = world.auditor.lives.get('d#1')!
-  const signed = frames.length
-  world.impair({ delayMs: [20, 20] }, { to: 'd' })
-  for (const { group } of [a, b, d]) void group.reconfigure({ members: NEW_D })
-  await world.runUntil(() => frames.slice(signed).some(({ vote }) => vote))
-  const mendB = world.cut('b', 'd')
-  await world.runUntil(() => a.group.view.id === 2 && b.group.view.id === 2)
-  mendB()
-  // c hears of the new epoch long before d vouches for a's checkpoint.
-  const mendD = world.cut('d', 'c')
-  connectC()
-  await world.run(3_000)
-  expect(d.errors).toEqual([])
-  mendD()
-  await expectInStep(world, [a, c, ...(await world.until(entering))])
-  await world.runUntil(() => d.errors.length > 0)
-  expect(d.errors).toMatchObject([{ code: 'ERR_TUTTI_REMOVED' }])
-})
+test.runIf(SLOW)(
+  'B26, B28: a lagging member catches up although only one honest member has decided the last batch',
+  async () => {
+    const world = new ByzantineWorld(SETUP)
+    const [a, b, c, d] = await world.startAll()
+    const entering = enter(world, 'd', NEW_D, true)
+    world.auditor.faulty.add('b')
+    b.texts.push('a wrong state')
+    const connectC = world.partition(['c'])
+    for (let i = 0; i < 6; i++) await world.until(a.group.send(`${i}`.repeat(70_000)))
+    await world.run(300)
+    // d misses b's commit, and the next epoch does not answer its key.
+    const { frames } = world.auditor.lives.get('d#1')!
+    const signed = frames.length
+    world.impair({ delayMs: [20, 20] }, { to: 'd' })
+    for (const { group } of [a, b, d]) void group.reconfigure({ members: NEW_D })
+    await world.runUntil(() => frames.slice(signed).some(({ vote }) => vote))
+    const mendB = world.cut('b', 'd')
+    await world.runUntil(() => a.group.view.id === 2 && b.group.view.id === 2)
+    mendB()
+    // c hears of the new epoch long before d vouches for a's checkpoint.
+    const mendD = world.cut('d', 'c')
+    connectC()
+    await world.run(3_000)
+    expect(d.errors).toEqual([])
+    mendD()
+    await expectInStep(world, [a, c, ...(await world.until(entering))])
+    await world.runUntil(() => d.errors.length > 0)
+    expect(d.errors).toMatchObject([{ code: 'ERR_TUTTI_REMOVED' }])
+  },
+)
 
 test('a send that is still in flight at the end of an epoch is confirmed when it is delivered, once', async () => {
   const world = new ByzantineWorld()

@@ -3,7 +3,7 @@ import { SeededRandom } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import type { ByzantineFrame } from '../../../src/protocol/byzantine/messages.js'
 import { batchDigest } from '../../../src/protocol/byzantine/statements.js'
-import { byTier } from '../../tier.js'
+import { byTier, SLOW } from '../../tier.js'
 import { batchOf, Council, Seat } from './council.js'
 
 const SCHEDULES = byTier(60, 1_000, 20_000)
@@ -89,7 +89,7 @@ class Schedule {
   }
 }
 
-test.each([
+test.runIf(SLOW).each([
   [1, 4, SCHEDULES],
   [2, 7, SCHEDULES / 10],
 ])(

@@ -11,7 +11,7 @@ import { digestOf, MEMBERS_MAX } from '../../../src/protocol/byzantine/roster.js
 import { Outbox } from '../../../src/protocol/contract/outbox.js'
 import { lengthOf } from '../../../src/wire/header.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
-import { byTier } from '../../tier.js'
+import { byTier, SLOW } from '../../tier.js'
 import { batchOf, Council } from './council.js'
 
 const council = new Council()
@@ -104,7 +104,7 @@ describe('wire format', () => {
     expect(lengthOf(outbox.bytes[0], 0)).toBe(1_184)
   })
 
-  test('a member that garbles its frames stops nobody', async () => {
+  test.runIf(SLOW)('a member that garbles its frames stops nobody', async () => {
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll()
     const random = new SeededRandom(1)

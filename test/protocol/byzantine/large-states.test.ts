@@ -122,23 +122,26 @@ describe('a large snapshot', () => {
     expect(add.mock.calls.at(-1)?.[0]).toMatchObject({ name: 'text', version: 2 })
   })
 
-  test('B34: a member that cannot fetch it warns, opens the state from the changes, and then makes checkpoints', async () => {
-    const world = new ByzantineWorld({ checkpointBytes: 65_536 })
-    const [a, b, c, d] = await world.startAll()
-    const [replica] = await begin(world, [a, b, c])
-    stopDownloads()
-    for (let i = 0; i < 2; i++) {
-      await world.until(replica.send(LARGE))
-      await world.talk(a, 22)
-    }
-    expect([a.warnings, d.warnings]).toEqual([[], ['TUTTI_CHECKPOINT_SKIPPED']])
-    expect(await inspect(world, d)).toEqual([replica.state, 3])
-    await world.talk(a, 1)
-    const sizes = watchCheckpoints()
-    await world.talk(a, 8)
-    expect(sizes()).not.toContain(null)
-    expect(await inspect(world, d)).toEqual([replica.state, 0])
-  })
+  test.runIf(SLOW)(
+    'B34: a member that cannot fetch it warns, opens the state from the changes, and then makes checkpoints',
+    async () => {
+      const world = new ByzantineWorld({ checkpointBytes: 65_536 })
+      const [a, b, c, d] = await world.startAll()
+      const [replica] = await begin(world, [a, b, c])
+      stopDownloads()
+      for (let i = 0; i < 2; i++) {
+        await world.until(replica.send(LARGE))
+        await world.talk(a, 22)
+      }
+      expect([a.warnings, d.warnings]).toEqual([[], ['TUTTI_CHECKPOINT_SKIPPED']])
+      expect(await inspect(world, d)).toEqual([replica.state, 3])
+      await world.talk(a, 1)
+      const sizes = watchCheckpoints()
+      await world.talk(a, 8)
+      expect(sizes()).not.toContain(null)
+      expect(await inspect(world, d)).toEqual([replica.state, 0])
+    },
+  )
 
   test.runIf(FULL)('one that is due when a key is replaced is completed by the new members', async () => {
     const world = new ByzantineWorld(LOGGED)

@@ -7,7 +7,7 @@ import { approvalText, listDigest } from '../../../src/protocol/byzantine/succes
 import { checkOptions } from '../../../src/runtime/options.js'
 import { decodeAnswer } from '../../../src/wire/approval.js'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 const NEW_D = { ...members, d: 'new d' }
 const SECRET = 'a secret that is long enough for a group'
@@ -51,7 +51,7 @@ async function command(
   return reconfigure(operator, { approve, timeoutMs: 10_000, waiting: note, postponed: note })
 }
 
-test('two operators and a call replace a key while a member is down', async () => {
+test.runIf(SLOW)('two operators and a call replace a key while a member is down', async () => {
   const world = new ByzantineWorld()
   const [a] = await world.startAll()
   world.crash('d')
@@ -78,7 +78,7 @@ test('one operator with 2k + 1 keys changes a group with a secret to a list of s
   expect(a.view.members).toHaveLength(7)
 })
 
-test('B38: the command waits until a quorum of the new members runs, and names the others', async () => {
+test.runIf(SLOW)('B38: the command waits until a quorum of the new members runs, and names the others', async () => {
   const world = new ByzantineWorld()
   const [a] = await world.startAll()
   world.crash('c')

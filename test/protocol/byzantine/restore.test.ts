@@ -132,18 +132,21 @@ describe('a restored group', () => {
     },
   )
 
-  test.each([members, listOf('wxyz')])('B41: gives its state to members with empty logs: %o', async list => {
-    const { site, old } = await siteWith(1, 1_048_576)
-    const names = Object.keys(list).join('')
-    site.stop('abc')
-    await site.restore(await site.backUp('d'), names.slice(0, 2), list)
-    // These hear only one restored member at first.
-    const early = site.spawnAll(names[0] + names[2], list)
-    await site.run(1_000)
-    const apps = await site.until(Promise.all([...early, ...site.spawnAll(names[1] + names[3], list)]))
-    await site.expectHistory(apps, old[3].texts)
-    expect(await entriesAt(apps[3])).toEqual([['key', 'value']])
-  })
+  test.runIf(SLOW).each([members, listOf('wxyz')])(
+    'B41: gives its state to members with empty logs: %o',
+    async list => {
+      const { site, old } = await siteWith(1, 1_048_576)
+      const names = Object.keys(list).join('')
+      site.stop('abc')
+      await site.restore(await site.backUp('d'), names.slice(0, 2), list)
+      // These hear only one restored member at first.
+      const early = site.spawnAll(names[0] + names[2], list)
+      await site.run(1_000)
+      const apps = await site.until(Promise.all([...early, ...site.spawnAll(names[1] + names[3], list)]))
+      await site.expectHistory(apps, old[3].texts)
+      expect(await entriesAt(apps[3])).toEqual([['key', 'value']])
+    },
+  )
 
   test.runIf(FULL)('runs beside the old one, and can be backed up and restored in its turn', async () => {
     const { site, old } = await siteWith(10)
@@ -195,19 +198,22 @@ describe('a restored group', () => {
     await site.expectHistory(apps, [])
   })
 
-  test.each(['the old log', 'another backup', 'another label'])('B42: refuses a member with %s', async kind => {
-    const { site, old } = await siteWith(2)
-    const first = await site.backUp('c')
-    await site.talk(old[0], 1)
-    site.stop('ab')
-    const second = await site.backUp('d')
-    await site.restore(first, 'abc', members)
-    if (kind === 'another backup') await site.restore(second, 'd', members)
-    if (kind === 'another label') await site.restore(first, 'd', members, { label: 'again' })
-    const refusal = site.spawnAll('d', members, kind === 'the old log' ? 'log' : 'new')[0].catch(({ code }) => code)
-    await site.expectHistory(await site.restart('abc', members), old[2].texts)
-    expect(await site.until(refusal)).toBe('ERR_TUTTI_LINEAGE')
-  })
+  test.runIf(SLOW).each(['the old log', 'another backup', 'another label'])(
+    'B42: refuses a member with %s',
+    async kind => {
+      const { site, old } = await siteWith(2)
+      const first = await site.backUp('c')
+      await site.talk(old[0], 1)
+      site.stop('ab')
+      const second = await site.backUp('d')
+      await site.restore(first, 'abc', members)
+      if (kind === 'another backup') await site.restore(second, 'd', members)
+      if (kind === 'another label') await site.restore(first, 'd', members, { label: 'again' })
+      const refusal = site.spawnAll('d', members, kind === 'the old log' ? 'log' : 'new')[0].catch(({ code }) => code)
+      await site.expectHistory(await site.restart('abc', members), old[2].texts)
+      expect(await site.until(refusal)).toBe('ERR_TUTTI_LINEAGE')
+    },
+  )
 
   test.runIf(SLOW)('B46: does not begin again beside a member that has gone on', async () => {
     const { site } = await siteWith(1, 1_048_576)
@@ -225,7 +231,7 @@ describe('a restored group', () => {
     expect(site.reports.some(({ remedy }) => /the log of d has.*tutti restore/.test(remedy))).toBe(true)
   })
 
-  test('B47: refuses a member of an earlier restore of the same backup', async () => {
+  test.runIf(SLOW)('B47: refuses a member of an earlier restore of the same backup', async () => {
     const { site, old } = await siteWith(1, 1_048_576)
     site.stop('abc')
     const archive = await site.backUp('d')

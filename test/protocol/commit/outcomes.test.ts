@@ -4,7 +4,7 @@ import { HeuristicError, type Participant, type TransactionsOptions, transaction
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { hasRelease, importRelease, V0_2 } from '../../compat/release.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 /** Resources that outlive their members. A part is the time that `prepare` takes, or a reason to refuse. */
 function bank(join: JoinOptions = {}, options: TransactionsOptions = {}) {
@@ -175,7 +175,7 @@ test('every voter keeps the outcomes (T13)', async () => {
   expect([stage.log.at(-1), stage.errors]).toEqual(['west commit x', []])
 })
 
-test.each([
+test.runIf(SLOW).each([
   ['a stale copy', false],
   ['a new table', true],
 ])('after %s has replaced the outcome, a participant keeps its part (T13)', async (_, isAfresh) => {

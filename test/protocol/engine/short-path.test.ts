@@ -79,7 +79,7 @@ describe('the short path gives the history of the long one', () => {
     },
   )
 
-  test.each([100, 1_000])('in a feed of %i bytes a message that outlasts its window', async bytes => {
+  test.runIf(SLOW).each([100, 1_000])('in a feed of %i bytes a message that outlasts its window', async bytes => {
     const { expected } = await compare(async () => {
       const sim = new Simulation({ seed: 1, receiveBufferBytes: 16_384 })
       const [a] = await groupsOf(sim, 'abc', { limits: { windowBytesMax: 16_384 } })

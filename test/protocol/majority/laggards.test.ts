@@ -35,7 +35,7 @@ const GROUPS = [
 ]
 
 describe.each(GROUPS)('in $title', ({ names, guests, votersMax }) => {
-  test.each(Object.entries(TROUBLES))('no write waits for a server that %s', async (_, trouble) => {
+  test.runIf(SLOW).each(Object.entries(TROUBLES))('no write waits for a server that %s', async (_, trouble) => {
     const members = await world.found([...names], { votersMax, failureTimeoutMs: 3_000 })
     for (let i = 0; i < guests; i++) members.push(await world.spawn(`guest${i}`, GUEST))
     await world.run(500)
@@ -64,7 +64,7 @@ describe('a member that keeps the window closed (M4)', () => {
     return resumed.resolve
   }
 
-  test('is excluded after the failure timeout, and returns through the log', async () => {
+  test.runIf(SLOW)('is excluded after the failure timeout, and returns through the log', async () => {
     const [a, b, c] = await world.found(undefined, { limits })
     const readOn = stopReading(c)
     const sent = flood(b)
@@ -79,7 +79,7 @@ describe('a member that keeps the window closed (M4)', () => {
     expect(c.texts).toEqual(a.texts)
   })
 
-  test('stays if it is merely far away', async () => {
+  test.runIf(SLOW)('stays if it is merely far away', async () => {
     const [a, b, c] = await world.found(undefined, { limits })
     world.distance('c', 150)
     await world.until(flood(b))

@@ -64,7 +64,7 @@ test('a single server has it, and does not wait for its guest', async () => {
   expect(await world.longestWrite(a, 300)).toBeLessThan(50)
 })
 
-test('a server that lacks it for a minute is named', async () => {
+test.runIf(SLOW)('a server that lacks it for a minute is named', async () => {
   await Promise.all([world.spawn('a'), world.spawn('b', { confirm: undefined }), world.spawn('c', { confirm: 'all' })])
   await world.run(61_000)
   expect(world.warnings).toEqual([expect.stringMatching(/^a TUTTI_CONFIRM: .* at b, c$/)])

@@ -12,7 +12,7 @@ beforeEach(() => {
 })
 
 describe('a message waits for a majority of the seats (M1)', () => {
-  test.each([
+  test.runIf(SLOW).each([
     ['one of three', 'abc', 'bc'],
     ['two of four', 'abcd', 'cd'],
     ['two of five', 'abcde', 'cde'],

@@ -75,7 +75,7 @@ describe('a lock in a bare majority of the seats', () => {
     expect([namesIn(members[0]), held.untilMs]).toEqual([['a', 'b', 'c'], undefined])
   })
 
-  test('ends before the others grant it after a restart with a shorter timeout', async () => {
+  test.runIf(SLOW)('ends before the others grant it after a restart with a shorter timeout', async () => {
     const { held } = await start()
     world.partition(['a'])
     world.cutPower('b')

@@ -12,7 +12,7 @@ import { checkRestoreOptions, type RestoreOptions } from '../../../src/runtime/r
 import { SeededRandom } from '../../../src/sim/random.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 const CHECKPOINTS: JoinOptions = { log: { dir: 'log', sync: 'never', checkpointBytes: 2_000 } }
@@ -119,7 +119,7 @@ test.each(['open', 'closed'])('a custom state survives that the source has never
   expect([x.texts, (await world.until(x.group.replicate('sum', SUM))).state]).toEqual([['1', '2'], 3])
 })
 
-test('a restored group has its new options, frees old locks with higher tokens, and restarts', async () => {
+test.runIf(SLOW)('a restored group has its new options, frees old locks with higher tokens, and restarts', async () => {
   const world = new OperatedWorld()
   await world.run(5_000)
   const [a] = await world.startAll('abc', { failureTimeoutMs: 1_000 })

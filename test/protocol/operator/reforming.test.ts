@@ -77,24 +77,27 @@ test('a minority is not re-formed while the operator reaches a quorum', async ()
   await expect(world.until(planReform(await world.operator(), 'c'))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
 })
 
-test('a member whose quorum is back refuses, and a copy of that instruction has no effect later', async () => {
-  const world = new OperatedWorld()
-  const [, , c] = await world.startAll('abc')
-  const { lineage, id } = c.group.view
-  const operator = await world.operator()
-  for (const name of 'ab') world.pause(name, 8_000)
-  await world.run(3_000)
-  const plan = await world.until(planReform(operator))
-  await world.run(5_000)
-  await expect(world.until(reviewPlan(operator, plan))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
-  await expect(world.until(reformGroup(operator, plan))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
+test.runIf(SLOW)(
+  'a member whose quorum is back refuses, and a copy of that instruction has no effect later',
+  async () => {
+    const world = new OperatedWorld()
+    const [, , c] = await world.startAll('abc')
+    const { lineage, id } = c.group.view
+    const operator = await world.operator()
+    for (const name of 'ab') world.pause(name, 8_000)
+    await world.run(3_000)
+    const plan = await world.until(planReform(operator))
+    await world.run(5_000)
+    await expect(world.until(reviewPlan(operator, plan))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
+    await expect(world.until(reformGroup(operator, plan))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
 
-  world.cutPower('a', 'b')
-  await world.run(3_000)
-  for (const repeat of world.repetitions) repeat()
-  await world.run(1_000)
-  expect(c.group.view).toMatchObject({ lineage, id })
-})
+    world.cutPower('a', 'b')
+    await world.run(3_000)
+    for (const repeat of world.repetitions) repeat()
+    await world.run(1_000)
+    expect(c.group.view).toMatchObject({ lineage, id })
+  },
+)
 
 test.runIf(SLOW)('a plan is void once its founder is in another view', async () => {
   const { world, d, operator } = await stranded()

@@ -195,7 +195,7 @@ describe('in a running server', () => {
     expect([codesOf(world), a.group.view.id]).toEqual([['a TUTTI_LOG_DAMAGED', 'b TUTTI_LOG_DAMAGED'], id])
   })
 
-  test('two damaged servers do not count on each other (R25)', async () => {
+  test.runIf(SLOW)('two damaged servers do not count on each other (R25)', async () => {
     const world = new MajorityWorld()
     const [a, b] = await world.found()
     await world.fill(a, 60)
@@ -222,7 +222,7 @@ describe('in a running server', () => {
     expect([c.texts, c.errors, votersIn(c)]).toEqual([a.texts, [], ['a', 'b', 'c']])
   })
 
-  test('a map that the damaged log cannot supply opens after the healing', async () => {
+  test.runIf(SLOW)('a map that the damaged log cannot supply opens after the healing', async () => {
     const world = new MajorityWorld()
     const [a] = await world.found()
     const map = await world.openMap(a)
@@ -245,24 +245,27 @@ test('a damaged log is replaced although its server knows the address of only on
   expect((await world.openMap(await joining)).size).toBe(WRITES)
 })
 
-test('a founder whose log has lost all but its first start rejoins, although it has restarted alone', async () => {
-  const world = new MajorityWorld()
-  const founding = world.spawn('a')
-  await world.run(2_000)
-  const early = filesOf(world, 'a')
-  const [, b] = await Promise.all([founding, world.spawn('b'), world.spawn('c')])
-  await world.confirm(b, 'one')
-  world.crash('a')
-  for (const file of filesOf(world, 'a').keys()) replaceFile(world.disk('a', 'log'), file, early.get(file))
-  world.partition(['a'])
-  const joining = world.spawn('a')
-  await world.run(5_000)
-  world.heal()
-  await world.until(joining, 8_000)
-  await world.confirm(b, 'two')
-  world.cutPower('a', 'b', 'c')
-  for (const { texts } of await world.restart('a', 'b')) expect(texts).toEqual(['one', 'two'])
-})
+test.runIf(SLOW)(
+  'a founder whose log has lost all but its first start rejoins, although it has restarted alone',
+  async () => {
+    const world = new MajorityWorld()
+    const founding = world.spawn('a')
+    await world.run(2_000)
+    const early = filesOf(world, 'a')
+    const [, b] = await Promise.all([founding, world.spawn('b'), world.spawn('c')])
+    await world.confirm(b, 'one')
+    world.crash('a')
+    for (const file of filesOf(world, 'a').keys()) replaceFile(world.disk('a', 'log'), file, early.get(file))
+    world.partition(['a'])
+    const joining = world.spawn('a')
+    await world.run(5_000)
+    world.heal()
+    await world.until(joining, 8_000)
+    await world.confirm(b, 'two')
+    world.cutPower('a', 'b', 'c')
+    for (const { texts } of await world.restart('a', 'b')) expect(texts).toEqual(['one', 'two'])
+  },
+)
 
 describe('a copy of a log', () => {
   async function copied() {

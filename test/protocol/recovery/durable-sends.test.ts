@@ -4,7 +4,7 @@ import type { Waiting } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 test('a durable send reports the disks for which it waits', async () => {
   const world = new LoggedWorld()
@@ -171,7 +171,7 @@ describe('a member without a log in a group with logs', () => {
     await expect(world.spawn(name)).rejects.toThrow('the members of the group keep no logs')
   })
 
-  test('sends messages for the log also while it is excluded', async () => {
+  test.runIf(SLOW)('sends messages for the log also while it is excluded', async () => {
     const world = new LoggedWorld()
     const [a] = await world.startThree()
     const guest = await world.spawn('guest', GUEST)

@@ -78,7 +78,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     },
   )
 
-  test('an excluded member drops the changes that wait, and keeps its direct messages (R23)', async () => {
+  test.runIf(SLOW)('an excluded member drops the changes that wait, and keeps its direct messages (R23)', async () => {
     const { world, a, b, loseTail } = await start()
     const [map, seen] = [await world.openMap(a), [] as string[]]
     map.on('change', key => seen.push(key))

@@ -35,7 +35,7 @@ async function rejoin(): Promise<number> {
   return orphans
 }
 
-test('an application with orphans receives `reset`, and then the history of the group', async () => {
+test.runIf(SLOW)('an application with orphans receives `reset`, and then the history of the group', async () => {
   await orphan(() => a.group.send('lost'))
   expect(a.texts).toEqual(['one', 'lost'])
   expect(await rejoin()).toBe(1)
@@ -50,7 +50,7 @@ test.runIf(FULL)('a checkpoint replaces a state with orphans, without `reset`', 
   expect([a.texts, a.errors]).toEqual([['one', 'two'], []])
 })
 
-test('a member whose state with orphans cannot be replaced ends with the remedy', async () => {
+test.runIf(SLOW)('a member whose state with orphans cannot be replaced ends with the remedy', async () => {
   a.group.removeAllListeners('reset')
   await orphan(() => a.group.send('lost'))
   world.heal()
@@ -76,7 +76,7 @@ test.runIf(SLOW)('no checkpoint keeps orphans, whenever the application writes i
   expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
 })
 
-test('a member whose checkpoint has orphans receives the whole log again (R18)', async () => {
+test.runIf(SLOW)('a member whose checkpoint has orphans receives the whole log again (R18)', async () => {
   await world.until(a.group.checkpoint())
   await orphan(() => a.group.send('lost'))
   // This one replaces the first, and the log before it is released.
@@ -109,7 +109,7 @@ test('a restarted member does not replay its orphans (R10, R12)', async () => {
   expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
 })
 
-test('a map never shows an orphan, also if no other member has opened it', async () => {
+test.runIf(SLOW)('a map never shows an orphan, also if no other member has opened it', async () => {
   const map = await world.openMap(a)
   await world.until(map.set('kept', 1))
   const b = await orphan(() => map.set('lost', 2))

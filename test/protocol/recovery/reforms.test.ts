@@ -61,23 +61,26 @@ test('old servers that a re-formed group has invited do not restart theirs while
   expect(a.group.view.lineage).toBe(c.group.view.lineage)
 })
 
-test('an old server gets its copy in `discarded` if the group was re-formed without its confirmed write', async () => {
-  const world = new SeatedWorld()
-  const [a, , c] = await world.found()
-  const [old, stale] = [await world.openMap(a), await world.openMap(c)]
-  const heal = world.partition(['a', 'b'])
-  await world.until(old.set('confirmed', 1))
-  c.group.reform()
-  await world.spawn('d')
-  await world.run(2_000)
-  await world.until(stale.set('after', 2))
-  const discarded = []
-  old.on('discarded', entries => discarded.push(...entries))
-  heal()
-  await world.runUntil(() => namesIn(a).length === 4)
-  await world.run(500)
-  expect([discarded, [...old]]).toEqual([[['confirmed', 1]], [['after', 2]]])
-})
+test.runIf(SLOW)(
+  'an old server gets its copy in `discarded` if the group was re-formed without its confirmed write',
+  async () => {
+    const world = new SeatedWorld()
+    const [a, , c] = await world.found()
+    const [old, stale] = [await world.openMap(a), await world.openMap(c)]
+    const heal = world.partition(['a', 'b'])
+    await world.until(old.set('confirmed', 1))
+    c.group.reform()
+    await world.spawn('d')
+    await world.run(2_000)
+    await world.until(stale.set('after', 2))
+    const discarded = []
+    old.on('discarded', entries => discarded.push(...entries))
+    heal()
+    await world.runUntil(() => namesIn(a).length === 4)
+    await world.run(500)
+    expect([discarded, [...old]]).toEqual([[['confirmed', 1]], [['after', 2]]])
+  },
+)
 
 describe('a member that re-forms a running group by mistake loses', () => {
   async function reformApart(world: LoggedWorld, [a, , c]: Application[], meanwhile = async () => {}): Promise<void> {
@@ -100,7 +103,7 @@ describe('a member that re-forms a running group by mistake loses', () => {
     await reformApart(world, await world.startThree())
   })
 
-  test('if it lacks the voters to confirm a write', async () => {
+  test.runIf(SLOW)('if it lacks the voters to confirm a write', async () => {
     const world = new SeatedWorld()
     const members = await world.found()
     await reformApart(world, members, async () => void (await world.until(members[2].group.send('alone'))))

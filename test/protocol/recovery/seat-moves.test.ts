@@ -31,7 +31,7 @@ const leaveTogether = (members: readonly Application[], ms = 500) =>
   world.until(Promise.all(members.map(({ group }) => group.leave())), ms)
 
 describe('leavers', () => {
-  test('hand their seats to spares before they go', async () => {
+  test.runIf(SLOW)('hand their seats to spares before they go', async () => {
     const old = await world.found()
     await world.write(old[0], 'one')
     const [d] = await world.restart('d', 'e', 'f')
@@ -185,7 +185,7 @@ describe('a lock', () => {
     expect([a.group.hasQuorum, signal.aborted]).toEqual([false, true])
   })
 
-  test('does not outlast a stall of its holder during a view change that lowers the timeout', async () => {
+  test.runIf(SLOW)('does not outlast a stall of its holder during a view change that lowers the timeout', async () => {
     const [, , c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
     const patient = await world.spawn('d', { failureTimeoutMs: 10_000 })
     const signal = await hold(c)

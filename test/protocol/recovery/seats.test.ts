@@ -17,7 +17,7 @@ describe('the first founding', () => {
     expect(votersIn(a)).toEqual(['a', 'b', 'c'])
   })
 
-  test('is not repeated by a lost disk and a new server (S6)', async () => {
+  test.runIf(SLOW)('is not repeated by a lost disk and a new server (S6)', async () => {
     const [a] = await world.found()
     await world.write(a, 'one')
     world.cutPower('a', 'b', 'c')
@@ -148,7 +148,7 @@ describe('a seat', () => {
     expect(b.texts).toEqual(['one', 'two'])
   })
 
-  test('is not given to a further member until one is free', async () => {
+  test.runIf(SLOW)('is not given to a further member until one is free', async () => {
     const [a, b] = await world.found()
     const d = await world.spawn('d')
     await world.write(d, 'one')
@@ -175,7 +175,7 @@ describe('a seat', () => {
     expect((await world.restart('e', 'f'))[1].texts).toEqual(['d', 'e', 'f'])
   })
 
-  test('is added when the group grows, and removed when it shrinks', async () => {
+  test.runIf(SLOW)('is added when the group grows, and removed when it shrinks', async () => {
     const members = await world.found()
     world.servers = 5
     members.push(await world.spawn('d'), await world.spawn('e'))
@@ -203,7 +203,7 @@ test('a group without seats adopts them in a rolling restart', async () => {
   expect((await world.restart('b', 'c'))[1].texts).toEqual(['one', 'two'])
 })
 
-test('a log that has promised a failed restart joins in a higher era (S3)', async () => {
+test.runIf(SLOW)('a log that has promised a failed restart joins in a higher era (S3)', async () => {
   const [a] = await world.found()
   await world.write(a, 'one')
   // So c has the best log, and begins ballots that nobody receives.

@@ -104,7 +104,7 @@ test.runIf(SLOW)('a leader and shards stay while the servers restart, and move w
   expect(holders()).toMatch(/yyy$/)
 })
 
-test('plain messages stay while an ordinary server has a seat, even an absent one', async () => {
+test.runIf(SLOW)('plain messages stay while an ordinary server has a seat, even an absent one', async () => {
   const world = new ServedWorld()
   const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
   const x = await world.client('x')

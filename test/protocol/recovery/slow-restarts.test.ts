@@ -19,7 +19,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     return world
   }
 
-  test('passes over the best log if that receives nothing', async () => {
+  test.runIf(SLOW)('passes over the best log if that receives nothing', async () => {
     const world = await afterPowerCut()
     const repairs = ['b', 'c'].map(name => world.cut(name, 'a'))
     const fromMs = world.nowMs
@@ -34,7 +34,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     expect(a.texts).toEqual(b.texts)
   })
 
-  test('passes over the best log if its disk hangs, without waiting for log.timeoutMs', async () => {
+  test.runIf(SLOW)('passes over the best log if its disk hangs, without waiting for log.timeoutMs', async () => {
     const world = await afterPowerCut()
     void world.spawn('a', { log: { dir: 'log', timeoutMs: 30_000 } }).catch(() => {})
     await world.run(200)

@@ -88,7 +88,7 @@ test.runIf(SLOW)('tail probes leave room for five small feeds on slow and lossy 
   expect(p99Of(delaysMs, 300)).toBeLessThan(300)
 })
 
-test.each([
+test.runIf(SLOW).each([
   { size: 3, options: {}, announcesMax: 2, nacksMax: 2 },
   { size: 14, options: {}, announcesMax: 1, nacksMax: 5 },
   // The sender also announces that the packet is stable.

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { STATUS_MS } from '../../../src/wire/timing.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import type { Member, Packet } from '../engine/harness.js'
 import { fifo, safe } from './orders.js'
 import { deliveriesOf, Story } from './story.js'
@@ -44,7 +44,7 @@ describe('acknowledgements', () => {
     expect(ms).toBeLessThan(STATUS_MS / 25)
   })
 
-  test('in a large group each member acknowledges a safe message to its sender alone (C22)', () => {
+  test.runIf(SLOW)('in a large group each member acknowledges a safe message to its sender alone (C22)', () => {
     const story = new Story()
     const members = story.group(...crowd)
     members[1].send('m', null, safe(fifo))

@@ -74,7 +74,7 @@ describe('votes', () => {
     await world.runUntil(() => last.view.members.length === 4 && last.hasQuorum, 5_000)
   })
 
-  test('rolling restarts set, raise and keep the limit', async () => {
+  test.runIf(SLOW)('rolling restarts set, raise and keep the limit', async () => {
     const world = new World()
     for (const name of 'abcdef') await world.add(name)
     const counts: number[] = []
@@ -148,7 +148,7 @@ describe('failures', () => {
     expect(namesAt(world, 'a')).toBe('abcdefhijkl')
   })
 
-  test('a follower that misses the decision fetches it, and is not excluded', async () => {
+  test.runIf(SLOW)('a follower that misses the decision fetches it, and is not excluded', async () => {
     const world = await largeGroup()
     const watch = world.onStep('accept', () => {
       watch()

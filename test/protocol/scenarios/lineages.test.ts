@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Message } from '../../../src/base/delivery.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story, viewsOf } from './story.js'
 
@@ -111,7 +111,7 @@ describe('returning to a lineage', () => {
       expect(story.faults).toEqual([])
     })
 
-  test('a process that may not found does not keep others from founding', () => {
+  test.runIf(SLOW)('a process that may not found does not keep others from founding', () => {
     for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
       const story = new Story({ seed })
       const [a, , c] = story.group('a', 'b', 'c')

@@ -540,7 +540,7 @@ test('a survivor does not wait for more processes beside a lighter group that ru
   expect(shop.reportedLosses).toEqual(['c'])
 })
 
-test('a survivor follows another one into a lighter lineage that has confirmed writes', async () => {
+test.runIf(SLOW)('a survivor follows another one into a lighter lineage that has confirmed writes', async () => {
   const shop = await stocked('abcde', { quorumMin: 2 })
   await shop.powerOff('abc')
   const connectD = shop.partition(['d'])

@@ -3,7 +3,7 @@ import type { Group, GroupState, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 
 /** What can happen between a joiner's first view and the moment at which its `join` resolves. */
 
@@ -75,26 +75,29 @@ test.each(SEEDS)('a joiner founds a group if its own has excluded it and has end
   expect(j.group!.view.lineage).not.toBe(lineage)
 })
 
-test.each(SEEDS)('a joiner without the state outlasts the last messages of a lineage that ends (%i)', async seed => {
-  const sim = new Simulation({ seed })
-  sim.partition(['a', 'j'])
-  const b = await join(sim, 'b', { state: stateOf('b') })
-  await join(sim, 'c', { state: stateOf('c') })
-  await sim.until(ReplicatedMap.open(b, 'prices').then(prices => prices.set('tea', 3)))
-  const a = await join(sim, 'a', { state: { ...stateOf('a'), snapshot: () => new Promise(() => {}) } })
-  const state = stateOf('j')
-  const j = start(sim, 'j', { state })
-  await sim.runUntil(() => viewOf(a) === 'a (j)')
+test.runIf(SLOW).each(SEEDS)(
+  'a joiner without the state outlasts the last messages of a lineage that ends (%i)',
+  async seed => {
+    const sim = new Simulation({ seed })
+    sim.partition(['a', 'j'])
+    const b = await join(sim, 'b', { state: stateOf('b') })
+    await join(sim, 'c', { state: stateOf('c') })
+    await sim.until(ReplicatedMap.open(b, 'prices').then(prices => prices.set('tea', 3)))
+    const a = await join(sim, 'a', { state: { ...stateOf('a'), snapshot: () => new Promise(() => {}) } })
+    const state = stateOf('j')
+    const j = start(sim, 'j', { state })
+    await sim.runUntil(() => viewOf(a) === 'a (j)')
 
-  // Some of these become safe only with the decision to merge.
-  sim.heal()
-  while (viewOf(a) === 'a (j)') {
-    a.send('last', { safe: true }).catch(() => {})
-    await sim.run(0.5)
-  }
-  await sim.runUntil(() => j.group !== undefined)
-  expect([j.group!.view.lineage, state.value]).toEqual([b.view.lineage, 'b'])
-})
+    // Some of these become safe only with the decision to merge.
+    sim.heal()
+    while (viewOf(a) === 'a (j)') {
+      a.send('last', { safe: true }).catch(() => {})
+      await sim.run(0.5)
+    }
+    await sim.runUntil(() => j.group !== undefined)
+    expect([j.group!.view.lineage, state.value]).toEqual([b.view.lineage, 'b'])
+  },
+)
 
 test.each(SEEDS)('a joiner that enters its group twice receives nothing from before the gap (%i)', async seed => {
   const sim = new Simulation({ seed })
@@ -245,7 +248,7 @@ test.runIf(FULL).each(SEEDS)(
   },
 )
 
-test('a late answer to a repeated invitation causes no further view', async () => {
+test.runIf(SLOW)('a late answer to a repeated invitation causes no further view', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const sim = new Simulation({ seed })
     const a = await join(sim, 'a')

@@ -107,7 +107,7 @@ describe('an entry with a ttl', () => {
     expect(sim.nowMs - endMs).toBeLessThan(50)
   })
 
-  test('keeps its time at a member that catches up from its log', async () => {
+  test.runIf(SLOW)('keeps its time at a member that catches up from its log', async () => {
     const { sim, exclude, a, b, c } = await mapWorld(LOGS)
     const back = await exclude('c')
     const endMs = sim.nowMs + 8_000
@@ -121,7 +121,7 @@ describe('an entry with a ttl', () => {
     expect(sim.nowMs - endMs).toBeLessThan(50)
   })
 
-  test('is gone when the map opens after a restart of all servers, before they have a lease', async () => {
+  test.runIf(SLOW)('is gone when the map opens after a restart of all servers, before they have a lease', async () => {
     const sim = new Simulation({ seed: 1 })
     const start = () =>
       [...'abc'].map(name => ReplicatedMap.open(sim.join('orders', { name, servers: 3, ...LOGS }), 'data'))
@@ -175,7 +175,7 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
     expect(seen.sort()).toEqual(['', '', 'b undefined b', 'c', 'c', 'c undefined c'])
   })
 
-  test('returns after an exclusion, unless it was taken, deleted or has run out', async () => {
+  test.runIf(SLOW)('returns after an exclusion, unless it was taken, deleted or has run out', async () => {
     const { sim, exclude, a, c } = await mapWorld<number>(options)
     for (const key of ['back', 'count', 'taken', 'deleted']) await sim.until(c.map.set(key, 1, { ephemeral: true }))
     await sim.until(c.map.set('short', 1, { ephemeral: true, ttl: 500 }))
@@ -196,21 +196,24 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
     expect([...a.map.keys()]).toEqual(['taken'])
   })
 
-  test.each(['leaves', 'crashes'])('is not revived by increments that began before its owner %s', async how => {
-    const { sim, a, b, c } = await mapWorld<number>(options)
-    await sim.until(Promise.all([c.map.set('k', 0, { ephemeral: true }), b.map.set('kept', 0, { ephemeral: true })]))
-    await sim.run(10)
-    sim.impair({ delayMs: [1, 3] })
-    if (how === 'leaves') void c.group.leave()
-    else sim.crash('c')
-    const calls: Promise<number>[] = []
-    while ([a, b].some(({ group }) => group.view.members.length === 3)) {
-      for (const { map } of [a, b]) if (map.has('k')) calls.push(map.increment('k'), map.increment('kept'))
-      await sim.run(how === 'leaves' ? 0.2 : 3)
-    }
-    await sim.until(Promise.all(calls).then(() => a.map.sync()))
-    expect([...a.map]).toEqual([['kept', calls.length / 2]])
-  })
+  test.runIf(SLOW).each(['leaves', 'crashes'])(
+    'is not revived by increments that began before its owner %s',
+    async how => {
+      const { sim, a, b, c } = await mapWorld<number>(options)
+      await sim.until(Promise.all([c.map.set('k', 0, { ephemeral: true }), b.map.set('kept', 0, { ephemeral: true })]))
+      await sim.run(10)
+      sim.impair({ delayMs: [1, 3] })
+      if (how === 'leaves') void c.group.leave()
+      else sim.crash('c')
+      const calls: Promise<number>[] = []
+      while ([a, b].some(({ group }) => group.view.members.length === 3)) {
+        for (const { map } of [a, b]) if (map.has('k')) calls.push(map.increment('k'), map.increment('kept'))
+        await sim.run(how === 'leaves' ? 0.2 : 3)
+      }
+      await sim.until(Promise.all(calls).then(() => a.map.sync()))
+      expect([...a.map]).toEqual([['kept', calls.length / 2]])
+    },
+  )
 
   test('outlives its owner if it was written again without the option', async () => {
     const { sim, a, c } = await mapWorld(options)

@@ -3,6 +3,7 @@ import { lock } from 'tutti/lock'
 import type { ReplicatedMap } from 'tutti/map'
 import { expect, expectTypeOf, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
+import { SLOW } from '../../tier.js'
 
 const transfer = (map: ReplicatedMap<number>, from: string, to: string) =>
   map.updateMany([from, to], ([debited = 0, credited = 0]) => [debited - 1, credited + 1])
@@ -20,7 +21,7 @@ test('writes, creates and deletes in one change, and resolves with the values', 
   expect(seen).toEqual(Array(3).fill('x,2 z,1'))
 })
 
-test('loses no transfer when members compete for overlapping keys in any order', async () => {
+test.runIf(SLOW)('loses no transfer when members compete for overlapping keys in any order', async () => {
   const { sim, a, b, c } = await mapWorld<number>()
   const sums = new Set<number>()
   b.map.on('change', () => sums.add([...b.map.values()].reduce((sum, value) => sum + value)))
@@ -35,24 +36,27 @@ test('loses no transfer when members compete for overlapping keys in any order',
   expect([Object.fromEntries(a.map), [...sums]]).toEqual([{ x: 15, y: -15, z: 0 }, [0]])
 })
 
-test.each([0, 60])('ends although others update each key without a break, and its callback takes %i ms', async ms => {
-  const { sim, a, b, c } = await mapWorld<number>()
-  sim.impair({ delayMs: [2, 2] })
-  let isDone = false
-  const busy = async (map: ReplicatedMap<number>, key: string) => {
-    while (!isDone) await map.update(key, (count = 0) => count + 1)
-  }
-  const others = Promise.all([busy(a.map, 'x'), busy(b.map, 'x'), busy(b.map, 'y')])
-  await sim.until(
-    c.map.updateMany(['x', 'y', 'z'], ([x, y]) => sim.sleep(ms).then(() => [x, y, 1])),
-    2_000,
-  )
-  isDone = true
-  await sim.until(others)
-  expect(c.map.get('z')).toBe(1)
-})
+test.runIf(SLOW).each([0, 60])(
+  'ends although others update each key without a break, and its callback takes %i ms',
+  async ms => {
+    const { sim, a, b, c } = await mapWorld<number>()
+    sim.impair({ delayMs: [2, 2] })
+    let isDone = false
+    const busy = async (map: ReplicatedMap<number>, key: string) => {
+      while (!isDone) await map.update(key, (count = 0) => count + 1)
+    }
+    const others = Promise.all([busy(a.map, 'x'), busy(b.map, 'x'), busy(b.map, 'y')])
+    await sim.until(
+      c.map.updateMany(['x', 'y', 'z'], ([x, y]) => sim.sleep(ms).then(() => [x, y, 1])),
+      2_000,
+    )
+    isDone = true
+    await sim.until(others)
+    expect(c.map.get('z')).toBe(1)
+  },
+)
 
-test('two calls that need the locks of the same keys do not wait for each other', async () => {
+test.runIf(SLOW)('two calls that need the locks of the same keys do not wait for each other', async () => {
   const { sim, a, b, c } = await mapWorld<number>()
   const slow = (map: ReplicatedMap<number>, keys: string[]) =>
     map.updateMany(keys, values => sim.sleep(30).then(() => values.map((value = 0) => value + 1)))

@@ -1,5 +1,6 @@
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
+import { SLOW } from '../../tier.js'
 import { LOGS, PARTS, servers } from './shop.js'
 
 async function running() {
@@ -52,7 +53,7 @@ describe('after an exclusion', () => {
     expect([c.state, counts.snapshots]).toEqual([a.state, 1])
   })
 
-  test('a copy stays if the trimmed records had no changes of it', async () => {
+  test.runIf(SLOW)('a copy stays if the trimmed records had no changes of it', async () => {
     const { sim, a, c, groups, counts, exclude, checkpoint } = await running()
     const channel = groups.a.channel('news', { receive: false })
     for (const text of 'xyz')
@@ -89,20 +90,23 @@ describe('after a restart', () => {
     expect(reports).toEqual([expect.stringMatching(/^ERR_TUTTI_STATE .*fetched instead: too old/)])
   })
 
-  test.each(['a checkpoint', 'a record'])('a timer in %s keeps its time, whatever the clock says', async where => {
-    const { sim, restart, mapAt, checkpoint } = await running()
-    const a = await mapAt('a')
-    await sim.until(a.set('tea', 1, { ttl: 20_000 }))
-    const dueMs = sim.nowMs + 20_000
-    if (where === 'a checkpoint') await checkpoint()
-    await sim.run(5_000)
-    sim.setClock('c', 60_000)
-    await restart()
-    const c = await mapAt('c')
-    a.close()
-    await sim.runUntil(() => !c.has('tea'))
-    expect(Math.abs(sim.nowMs - dueMs)).toBeLessThan(500)
-  })
+  test.runIf(SLOW).each(['a checkpoint', 'a record'])(
+    'a timer in %s keeps its time, whatever the clock says',
+    async where => {
+      const { sim, restart, mapAt, checkpoint } = await running()
+      const a = await mapAt('a')
+      await sim.until(a.set('tea', 1, { ttl: 20_000 }))
+      const dueMs = sim.nowMs + 20_000
+      if (where === 'a checkpoint') await checkpoint()
+      await sim.run(5_000)
+      sim.setClock('c', 60_000)
+      await restart()
+      const c = await mapAt('c')
+      a.close()
+      await sim.runUntil(() => !c.has('tea'))
+      expect(Math.abs(sim.nowMs - dueMs)).toBeLessThan(500)
+    },
+  )
 
   test('a copy that differs stays so, until its member begins with an empty directory', async () => {
     const { sim, c, groups, restart, checkpoint, a } = await running()

@@ -25,7 +25,7 @@ async function running(options = {}) {
   return { ...world, a, b, hold }
 }
 
-test('a digest or a snapshot over several turns has no change that follows its request', async () => {
+test.runIf(SLOW)('a digest or a snapshot over several turns has no change that follows its request', async () => {
   const { sim, a, groups, join } = await running()
   const d = await join('d')
   await sim.run(100)
@@ -67,7 +67,7 @@ test('a handler of calls runs at its place among the held changes', async () => 
   expect(seen).toEqual([0, -1])
 })
 
-test.each([
+test.runIf(SLOW).each([
   [64 << 20, true],
   [100_000, false],
 ])('with heldBytesMax %i, all held changes count as read: %s', async (heldBytesMax, isRead) => {
@@ -111,7 +111,7 @@ test.runIf(SLOW)("the application's long snapshot is announced, and the patience
   expect(groups.d.stats().exclusions).toBe(1)
 })
 
-test('maps go on during a hold, so an ephemeral entry goes with its owner', async () => {
+test.runIf(SLOW)('maps go on during a hold, so an ephemeral entry goes with its owner', async () => {
   const { sim, groups, hold } = await running()
   const [b, c] = await sim.until(Promise.all([...'bc'].map(name => ReplicatedMap.open(groups[name], 'present'))))
   await sim.until(c.set('c', 1, { ephemeral: true }).then(() => b.sync()))

@@ -64,7 +64,7 @@ describe('a checkpoint of a group with replicated maps', () => {
     expect([...(await mapAt(c, 'stock'))]).toEqual([...stock])
   })
 
-  test('keeps the changes of a custom state that is not open', async () => {
+  test.runIf(SLOW)('keeps the changes of a custom state that is not open', async () => {
     const sum = { initial: () => 0, apply: (state: number, change: number) => state + change }
     const group = await open('a')
     const closed = await sim.until(group.replicate('sum', sum))
@@ -74,7 +74,7 @@ describe('a checkpoint of a group with replicated maps', () => {
     expect((await sim.until(group.replicate('sum', sum))).state).toBe(7)
   })
 
-  test('has the maps of earlier processes', async () => {
+  test.runIf(SLOW)('has the maps of earlier processes', async () => {
     const first = await open('a')
     await sim.until((await mapAt(first, 'prices')).set('tea', 1))
     await sim.until(first.checkpoint())

@@ -129,7 +129,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await isPending(ReplicatedMap.open(third, 'prices'), 65_000)).toBe(true)
   })
 
-  test('gives a holder that returns too late the new state, and its own copy in an event', async () => {
+  test.runIf(SLOW)('gives a holder that returns too late the new state, and its own copy in an event', async () => {
     const { b, stale } = await givenUp()
     const discarded: unknown[] = []
     stale.on('discarded', copy => discarded.push(...copy))
@@ -417,16 +417,19 @@ describe('writes', () => {
 })
 
 describe('a copy', () => {
-  test('reaches a member that is opening it before its last holder leaves, however long that takes', async () => {
-    const old = await start('old')
-    const map = await mapAt(old)
-    await sim.until(Promise.all(Array.from({ length: 300 }, (_, i) => map.set(`cart ${i}`, 'x'.repeat(10_000)))))
-    const opening = ReplicatedMap.open(await start('new'), 'prices')
-    await sim.run(2)
-    sim.impair({ delayMs: [100, 100] })
-    await sim.until(old.leave())
-    expect((await sim.until(opening)).size).toBe(300)
-  })
+  test.runIf(SLOW)(
+    'reaches a member that is opening it before its last holder leaves, however long that takes',
+    async () => {
+      const old = await start('old')
+      const map = await mapAt(old)
+      await sim.until(Promise.all(Array.from({ length: 300 }, (_, i) => map.set(`cart ${i}`, 'x'.repeat(10_000)))))
+      const opening = ReplicatedMap.open(await start('new'), 'prices')
+      await sim.run(2)
+      sim.impair({ delayMs: [100, 100] })
+      await sim.until(old.leave())
+      expect((await sim.until(opening)).size).toBe(300)
+    },
+  )
 
   test.runIf(FULL)('holds its last holder back for longer than unsent messages would', async () => {
     const old = await start('old')

@@ -44,7 +44,7 @@ test.runIf(SLOW)('a program that uses every entry point bundles without warnings
 })
 
 // An import of node:process evaluates every property of `process`, and so opens the standard input.
-test('an import of tutti leaves the standard input alone', () => {
+test.runIf(SLOW)('an import of tutti leaves the standard input alone', () => {
   const program = `
     Object.defineProperty(process, 'stdin', { get: () => console.log('opened') })
     await import('tutti')`
