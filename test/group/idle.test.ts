@@ -2,6 +2,7 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Engine } from '../../src/protocol/engine/engine.js'
 import { SimClock } from '../../src/sim/sim-clock.js'
+import { otherSimulationsEnd } from '../setup/other-simulations.js'
 import { membersOf } from '../setup/world.js'
 import { FULL, SLOW } from '../tier.js'
 
@@ -21,6 +22,7 @@ async function idleGroup(seed = 1, idleMs = 0) {
 
 /** Timers, full turns of the engine and packets of the average member in a second. */
 async function ratesIn(sim: Simulation) {
+  await otherSimulationsEnd()
   const [timers, turns] = [vi.spyOn(SimClock.prototype, 'fire'), vi.spyOn(Engine.prototype, 'endTurn')]
   onTestFinished(() => void vi.restoreAllMocks())
   const { packets } = sim.traffic

@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest'
 import { Engine } from '../../src/protocol/engine/engine.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { isSame } from '../../src/wire/endpoints.js'
+import { otherSimulationsEnd } from '../setup/other-simulations.js'
 import { Feed, lanOf } from '../setup/traffic.js'
 import { casesByTier, FULL, SLOW } from '../tier.js'
 
@@ -220,6 +221,7 @@ test('a view change does not wait for the cap of the only member that holds the 
 test('a member at the lowest cap keeps its place, and runs no more often than its packets require', async () => {
   const { sim, groups } = await capped('abc', {}, {}, 10_000)
   const [a] = groups
+  await otherSimulationsEnd()
   const endTurn = vi.spyOn(Engine.prototype, 'endTurn')
   const turnsIn = async (ms: number): Promise<number> => {
     endTurn.mockClear()

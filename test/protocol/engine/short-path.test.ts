@@ -3,6 +3,7 @@ import { callsWorkload, messageWorkload, Simulation, stateWorkload, topicsWorklo
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Engine } from '../../../src/protocol/engine/engine.js'
 import { ViewStreams } from '../../../src/protocol/view/view-streams.js'
+import { otherSimulationsEnd } from '../../setup/other-simulations.js'
 import { byTier, FULL, SLOW, SOAK } from '../../tier.js'
 
 const { endShortTurn } = Engine.prototype
@@ -136,6 +137,7 @@ test('a steady feed takes the short path at its sender and its receivers, and ne
     }
   }
   await send(100)
+  await otherSimulationsEnd()
   const long = vi.spyOn(Engine.prototype, 'endTurn')
   const before = a.stats().packetsOut
   await send(100)
