@@ -96,7 +96,7 @@ export class DelayController implements Controller {
     const isRecovering = this.#isRecovering
     this.#isRecovering = false
     const { priorWindowBytes } = this.#external
-    const isJitter = this.#heavyJitter.endRound(round)
+    const isJitter = this.#heavyJitter.endRound(round, this.#estimate.stallMs)
     this.#updateExternalDelay(round, isJitter)
     const isOverflow = this.#detectCongestionLoss(round, isRecovering)
     this.#policer.endRound(round, round.leastDelayMs - this.#estimate.leastMs, this.windowBytes <= 2 * bytesMin)

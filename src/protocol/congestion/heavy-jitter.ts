@@ -6,6 +6,8 @@ const JITTER_MS_MIN = 2
  * many times the measured jitter.
  */
 const JITTERS_MAX = 80
+/** Host stalls cause jitter too, and make a bulk sender look like a feed. Its queue lasts up to this many. */
+const QUEUE_STALLS = 4
 /** A longer delay always counts as a queue, because heartbeats might wait in it. */
 const DELAY_MS_MAX = 220
 /** For this many rounds after it was application-limited, a sender may be a feed that is catching up. */
@@ -21,13 +23,13 @@ export class HeavyJitter {
   #roundsLeft = 0
   #lastBytesPerMs = 0
 
-  /** Returns whether to ignore the delay of this round. */
-  endRound({ jitterMs, delayMs, bytesPerMs, lost, streams, wasAppLimited }: Round): boolean {
+  /** Returns whether to ignore the delay of this round. @param stallMs  see `PathEstimate` */
+  endRound({ jitterMs, delayMs, bytesPerMs, lost, streams, wasAppLimited }: Round, stallMs: number): boolean {
     const isSteady = Math.abs(bytesPerMs - this.#lastBytesPerMs) < STEADY * bytesPerMs
     this.#lastBytesPerMs = bytesPerMs
     if (delayMs > DELAY_MS_MAX) this.#roundsLeft = 0
     else this.#roundsLeft = wasAppLimited ? FEED_ROUNDS : this.#roundsLeft - 1
     if (this.#roundsLeft <= 0 || lost > 0 || streams > 1 || (isSteady && !wasAppLimited)) return false
-    return jitterMs >= Math.max(JITTER_MS_MIN, delayMs / JITTERS_MAX)
+    return delayMs >= QUEUE_STALLS * stallMs && jitterMs >= Math.max(JITTER_MS_MIN, delayMs / JITTERS_MAX)
   }
 }

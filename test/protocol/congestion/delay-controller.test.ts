@@ -224,6 +224,16 @@ describe('the congestion window', () => {
     expect(new Link({ jitterMs: 1 }).settled().delayMs).toSatisfy((ms: number) => ms > 8 && ms < 12)
   })
 
+  test('does not lengthen the queue of a bulk sender that stalls make look like a feed', () => {
+    const link = new Link({ stallMs: 20, jitterMs: 3 })
+    const { delayMs } = link.settled()
+    for (let i = 0; i < 5; i++) {
+      const changes = { stallMs: 20, jitterMs: 3, wasAppLimited: i === 0, bytesPerMs: i % 2 ? 11_000 : 14_000 }
+      link.path.endRound(roundOf(link.windowBytes, link.windowBytes / link.bytesPerMs, changes), BYTES_MAX)
+    }
+    expect(link.windowBytes / link.bytesPerMs).toBeLessThan(1.25 * delayMs)
+  })
+
   test('keeps its size for a feed whose route becomes longer', () => {
     const link = new Link({ wasLimited: false })
     link.baseMs = 100

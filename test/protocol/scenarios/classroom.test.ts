@@ -126,6 +126,14 @@ test.runIf(SLOW).each(byTier([4], [1, 2, 3, 4]))(
   },
 )
 
+test.runIf(SLOW)('less jitter does not put a larger feed behind', async () => {
+  const links = { bytesPerMs: 125_000, queueBytes: 1 << 20 }
+  const { sim, groups, delaysMs, feed } = await room(4, { seed: 1, links, multicast: false })
+  sim.impair({ delayMs: [0, 50] }, { to: 'm3' })
+  await feed([groups[1]], 500, 10, 20_000)
+  expect(p99Of([delaysMs[2].slice(300)], 200)).toBeLessThan(100)
+})
+
 test.each([0, 1])('a lone durable write at rank %i of three takes 12 datagrams without multicast', async rank => {
   const { sim, groups, sentOf } = await room(
     3,
