@@ -1,3 +1,4 @@
+import { PARITY_MEMBERS_MAX } from '../multicast/parity-hold.js'
 import { SMALL_GROUP } from '../multicast/round-trip.js'
 import type { BulkStreams } from './bulk-streams.js'
 import type { ReportDetails } from './flight.js'
@@ -274,8 +275,9 @@ export class CongestionControl {
     const { leastMs, delayMs } = this.path.estimate
     if (receivers <= SMALL_GROUP || randomLossRate * windowBytes <= this.#packetBytes) return bytesMax
     const pathBytes = (windowBytes * leastMs) / Math.max(ROUND_TRIP_MS_MIN, delayMs)
-    const parityBytes = Math.max(bytesMax / PARITY_ROUND_TRIPS, PARITY_QUEUE_MS * this.path.deliveredBytesPerMs)
-    return Math.min(bytesMax, Math.max(Math.min(bytesMax / REPAIR_ROUND_TRIPS, parityBytes), 2 * pathBytes))
+    const roundTrips = receivers <= PARITY_MEMBERS_MAX ? PARITY_ROUND_TRIPS : REPAIR_ROUND_TRIPS
+    const repairBytes = Math.max(bytesMax / roundTrips, PARITY_QUEUE_MS * this.path.deliveredBytesPerMs)
+    return Math.min(bytesMax, Math.max(Math.min(bytesMax / REPAIR_ROUND_TRIPS, repairBytes), 2 * pathBytes))
   }
 
   #resize(nowMs: number): void {

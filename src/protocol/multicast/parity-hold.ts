@@ -1,6 +1,8 @@
 import { PARITY_SPAN } from '../../wire/parity.js'
 import { distance } from '../../wire/seqno.js'
 
+/** In a larger view most NACKs are suppressed, so a sender cannot tell which packets may share a parity packet. */
+export const PARITY_MEMBERS_MAX = 250
 /** Repairs wait once this many members have requested packets within RECENT_PACKETS. */
 const REQUESTERS_MIN = 6
 const RECENT_PACKETS = 4 * PARITY_SPAN

@@ -15,6 +15,7 @@ import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
 import type { FailureTimeouts } from '../membership/failure/failure-detector.js'
 import { windowOf } from '../multicast/flow-control.js'
+import { PARITY_MEMBERS_MAX } from '../multicast/parity-hold.js'
 import type { ReceiveWindow } from '../multicast/receive-window.js'
 import { type RoundTrip, SMALL_GROUP } from '../multicast/round-trip.js'
 import type { SendWindow } from '../multicast/send-window.js'
@@ -172,7 +173,7 @@ export class ViewStreams {
     }
     const { endpoints } = this.contacts
     const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)
-    const hasParity = hasFeature(view, PARITY_REPAIRS)
+    const hasParity = hasFeature(view, PARITY_REPAIRS) && topology.size <= PARITY_MEMBERS_MAX
     this.recovery = new LossRecovery({
       endpoints,
       beating: topology.coreSize,

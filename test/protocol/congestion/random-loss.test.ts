@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { byTier, FULL, SLOW } from '../../tier.js'
 import { BareView } from './bare-view.js'
 
@@ -55,4 +55,15 @@ test.each([
   view.transfer(1, 300)
   for (const host of view.hosts) host.loss = loss
   expect(view.transfer(1, 3_000, 2_000)).toBeGreaterThan(2_000)
+})
+
+test.runIf(SLOW).each([
+  [100, true],
+  [300, false],
+])('whether a view of %i members repairs by parity: %s', (members, hasParity) => {
+  const view = warmView(members, 7)
+  const onParity = vi.spyOn(view.hosts[0].streams, 'onParity')
+  for (const host of view.hosts) host.loss = 0.01
+  expect(view.transfer(SENDER, 1_000)).toBeGreaterThan(5_000)
+  expect(onParity.mock.calls.length > 0).toBe(hasParity)
 })
