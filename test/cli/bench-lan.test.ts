@@ -35,7 +35,7 @@ function run(...common: string[]) {
   }
 }
 
-test('a run waits for its members, refuses other settings, and gives all the result', async () => {
+test.runIf(FULL)('a run waits for its members, refuses other settings, and gives all the result', async () => {
   const start = run('--seconds', '0.5', '--senders', '1', '--order', 'total')
   const b = start('b')
   await b.says('waiting for 1 more of 2')

@@ -80,7 +80,7 @@ async function continueLogs(file: string, ending: string): Promise<void> {
 
 /** The members mostly wait, so the groups of all archives run side by side. */
 async function forAllArchives(check: (file: string) => Promise<void>): Promise<void> {
-  const files = [...new Set([...readdirSync(FIXTURES), ...recorded])]
+  const files = [...new Set([...casesByTier(readdirSync(FIXTURES), [0, 2]), ...recorded])]
   const results = await Promise.allSettled(files.map(check))
   for (const [i, result] of results.entries())
     if (result.status === 'rejected') throw new Error(files[i], { cause: result.reason })

@@ -53,7 +53,7 @@ const WAYS: SendOptions[] = [
 ]
 
 describe('small messages share packets', () => {
-  test.each([2, 1_000].flatMap(places => [...WAYS, 'tell' as const].map(way => ({ places, way }))))(
+  test.each((SLOW ? [2, 1_000] : [2]).flatMap(places => [...WAYS, 'tell' as const].map(way => ({ places, way }))))(
     'on $places channels: $way',
     async ({ places, way }) => {
       const sim = newWorld()
@@ -84,8 +84,9 @@ const MODES: Record<string, JoinOptions> = {
   sealed: { order: 'total', secret: 'a secret that is long enough for a group' },
   'with a follower': { order: 'total', votersMax: 3 },
 }
+const TRIED = SLOW ? Object.keys(MODES) : ['causal', 'total and safe']
 
-describe.each(Object.keys(MODES))('under loss and through a crash, each channel keeps its guarantees: %s', mode => {
+describe.each(TRIED)('under loss and through a crash, each channel keeps its guarantees: %s', mode => {
   test.each(Array.from({ length: byTier(1, 3, 30) }, (_, i) => i + 1))('seed %i', async seed => {
     const [count, places] = [300, 2 + (seed % 4)]
     const sim = new Simulation({ seed })

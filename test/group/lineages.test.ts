@@ -2,7 +2,7 @@ import type { Group } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { listen } from '../setup/world.js'
-import { FULL } from '../tier.js'
+import { FULL, SLOW } from '../tier.js'
 
 /**
  * Two lineages meet while processes pause, leave, or lose a quorum: the live members continue. Each of these schedules once
@@ -49,7 +49,7 @@ function atNext(sim: Simulation, step: Parameters<Simulation['onStep']>[0], name
   })
 }
 
-describe.each([0, 1, 2])('in world %i', nth => {
+describe.each(SLOW ? [0, 1, 2] : [0])('in world %i', nth => {
   test('a member accepts an invitation only while it has a reason to, so two lineages never end for each other', async () => {
     // 1. a has no quorum, and requests to join m's lineage. 2. m pauses. 3. a's lineage regains its quorum, and is the one that
     // continues. 4. m resumes, requests to join a's lineage, and reads a's old request.
@@ -171,7 +171,7 @@ async function group(seed: number, names: readonly string[]): Promise<{ sim: Sim
   return { sim, members }
 }
 
-describe.each([1, 2, 3, 4, 5])('with seed %i', seed => {
+describe.each(SLOW ? [1, 2, 3, 4, 5] : [1])('with seed %i', seed => {
   test('a member without a quorum keeps its vote while another member of its view has a quorum', async () => {
     // a crashes while the switch restarts. Then b receives c and d, but c receives only b. No member can continue
     // before that link is back.

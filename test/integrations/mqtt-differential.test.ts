@@ -9,7 +9,7 @@ import { brokerAt, closeAll, Device, settle } from './mqtt-world.js'
 const TOPICS = ['a', 'a/x', 'a/y/z', 'b/x', 'c']
 /** They do not overlap: aedes's own persistence would repeat a queued copy at every reconnect. */
 const FILTERS = ['a/#', 'b/+', 'c']
-const SEEDS = Array.from({ length: byTier(2, 15, 500) }, (_, i) => i + 1)
+const SEEDS = Array.from({ length: byTier(1, 15, 500) }, (_, i) => i + 1)
 
 type Step = (device: Device, brokers: readonly Aedes[]) => void
 
