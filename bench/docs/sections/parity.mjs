@@ -9,19 +9,20 @@ import { aptLine } from '../../peers/packages.mjs'
 const PARITY_SEGMENTS = 16
 
 export default {
-  roundSeconds: 30,
-  settings: { seconds: 5 },
-  smoke: { seconds: 0.5 },
+  roundSeconds: 60,
+  settings: { seconds: 5, warmUpSeconds: 20 },
+  smoke: { seconds: 0.5, warmUpSeconds: 0.5 },
   columns: { goodput: 'goodput, %', wire: 'bytes on the wire per byte' },
-  method: ({ seconds }) => `Payload at the slowest receiver over ${seconds} s, after a warm-up of 2 s. NORM may send
-    ${PARITY_SEGMENTS} Reed-Solomon segments for each block of 64, on request.`,
-  async *round({ seconds }) {
+  method: ({ seconds, warmUpSeconds }) => `Payload at the slowest receiver over ${seconds} s, after a warm-up of
+    ${warmUpSeconds} s. NORM may send ${PARITY_SEGMENTS} Reed-Solomon segments for each block of 64, on request.`,
+  async *round({ seconds, warmUpSeconds }) {
     const obstacle = whyNoShapedLinks()
     if (obstacle !== undefined) throw new Error(obstacle)
     const norm = new Norm()
     if (!norm.isInstalled) throw new Error(`packages are missing: ${aptLine(norm.packages)}`)
     norm.prepare(tmpdir())
-    const [scenario] = realScenarios([LINK_SCENARIOS.find(({ name }) => name === 'eleven-loss5/8M')], seconds)
+    const [links] = realScenarios([LINK_SCENARIOS.find(({ name }) => name === 'eleven-loss5/8M')], seconds)
+    const scenario = { ...links, warmUpMs: 1_000 * warmUpSeconds }
     const contenders = { tutti, [`NORM ${norm.version()}`]: (_, lan) => norm.contender(scenario, lan, PARITY_SEGMENTS) }
     for (const [name, contender] of Object.entries(contenders)) {
       const { goodput, wireBytesPerByte } = await measureContender(scenario, contender)
