@@ -13,9 +13,9 @@ const DEAF = { kind: 'firewall', host: 2, incoming: 'drop', outgoing: 'accept' }
 const by = (name: string, atMs: number, what: Observation): Entry => ({ process: `${name}#1`, atMs, ...what })
 const traced = (name: string, atMs: number, line: object): Entry =>
   by(name, atMs, { type: 'trace', line: { process: `${name}#1`, ...line } as TraceLine })
-const view = (names: string[], atMs: number, lineage: string, id: number, transfer: string[] = []): Entry[] => {
+const view = (names: string[], atMs: number, lineage: string, id: number): Entry[] => {
   const members = names.map(name => ({ name, incarnation: name, voter: true }))
-  return names.map(name => traced(name, atMs, { event: 'view', lineage, id, members, primary: true, transfer }))
+  return names.map(name => traced(name, atMs, { event: 'view', lineage, id, members, primary: true }))
 }
 const grant = (name: string, atMs: number, token: string) => by(name, atMs, { type: 'grant', token })
 const read = (sinceMs: number, a: number, damaged: string[] = []) =>
@@ -61,7 +61,8 @@ const MERGE = [
   ...view(NAMES, 21_000, 'first', 3),
 ]
 const MESSAGE = { event: 'message', from: 'a', incarnation: 'a', view: 1, order: 'fifo', data: 'hello' }
-const SURVIVAL = [...view(['c'], 6_000, 'second', 2, ['c']), ...view(['a', 'b'], 6_000, 'first', 2), ...MERGE]
+const SURVIVAL = [...view(['c'], 6_000, 'second', 2), ...view(['a', 'b'], 6_000, 'first', 2), ...MERGE]
+const ABANDONING = by('c', 6_001, { type: 'note', text: 'warning TUTTI_POSSIBLE_LOSS: the quorum was lost' })
 /** A message just before the split, which only its sender delivers. */
 const unheard = (name: string): Entry[] => [
   traced(name, 5_500, { op: 'send', id: '1', data: 'hello' }),
@@ -75,7 +76,7 @@ const BROKEN: [keyof typeof CHECKERS, string, Change][] = [
   ['settled-trace', 'a message that never arrives', { add: [traced('a', 400, { op: 'send', data: 'hello' }), traced('a', 500, MESSAGE)] }],
   ['settled-trace', "a survivor's lost message under drop", { program: 'lan', add: [...unheard('c'), ...SURVIVAL] }],
   ['settled-trace', 'a loss within the quorum under reject', { program: 'lan', fault: REJECT, add: [...unheard('a'), ...SURVIVAL] }],
-  ['settled-trace', 'an unreported loss in an abandoned view', { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SPLIT, ...MERGE] }],
+  ['settled-trace', 'an unreported loss in an abandoned view', { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SURVIVAL, ABANDONING] }],
   ['one-lineage', 'a split under drop', { program: 'lan', add: [...SPLIT, ...MERGE] }],
   ['one-lineage', 'a split of servers under reject', { fault: REJECT, add: [...SPLIT, ...MERGE] }],
   ['one-holder', 'two holders', { add: [grant('b', 6_900, '6')] }],
