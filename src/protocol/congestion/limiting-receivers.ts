@@ -4,6 +4,8 @@ import type { FlowControl } from '../multicast/flow-control.js'
 import type { Flight, ReportDetails, SentPackets } from './flight.js'
 import { UNTIMED } from './host-delay.js'
 
+/** When a sender slows down, every polled receiver reports that directly. More of them would swamp it. */
+export const POLLED_MEMBERS_MAX = 300
 /** With three polls in a flow-control window, one lost answer does not close it. */
 const POLLS_PER_WINDOW = 3
 const POLL_MS_MAX = 250

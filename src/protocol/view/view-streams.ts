@@ -9,7 +9,7 @@ import { Topology } from '../../wire/topology.js'
 import { Train } from '../../wire/train.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { streamOfRank } from '../congestion/bulk-streams.js'
-import { LimitingReceivers } from '../congestion/limiting-receivers.js'
+import { LimitingReceivers, POLLED_MEMBERS_MAX } from '../congestion/limiting-receivers.js'
 import type { Path } from '../congestion/path.js'
 import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
@@ -162,7 +162,7 @@ export class ViewStreams {
     if (throttle.congestion && size > SMALL_GROUP && hasFewReports(view)) {
       const seats = majority?.ranks.filter(rank => rank !== this.rank)
       // A sender that has the only seat follows its fastest receiver.
-      if (seats?.length !== 0)
+      if (seats === undefined ? size <= POLLED_MEMBERS_MAX : seats.length > 0)
         throttle.congestion.limiting = new LimitingReceivers(
           throttle.congestion.flight,
           this.out,
@@ -173,7 +173,7 @@ export class ViewStreams {
     }
     const { endpoints } = this.contacts
     const control = (to: Endpoint | null, body: ControlBody) => environment.control(to, this, body)
-    const hasParity = hasFeature(view, PARITY_REPAIRS) && topology.size <= PARITY_MEMBERS_MAX
+    const hasParity = hasFeature(view, PARITY_REPAIRS) && size <= PARITY_MEMBERS_MAX
     this.recovery = new LossRecovery({
       endpoints,
       beating: topology.coreSize,

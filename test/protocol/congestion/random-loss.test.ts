@@ -67,3 +67,12 @@ test.runIf(SLOW).each([
   expect(view.transfer(SENDER, 1_000)).toBeGreaterThan(5_000)
   expect(onParity.mock.calls.length > 0).toBe(hasParity)
 })
+
+test.runIf(FULL)('loss in a view of 500 members causes no implosion of reports at the sender', () => {
+  const view = warmView(500, 7)
+  const onControl = vi.spyOn(view.hosts[SENDER].streams, 'onControl')
+  for (const host of view.hosts) host.loss = 0.01
+  expect(view.transfer(SENDER, 1_200)).toBeGreaterThan(5_000)
+  const reporters = new Set(onControl.mock.calls.filter(([, body]) => body.report).map(([rank]) => rank))
+  expect(reporters.size).toBeLessThan(100)
+})
