@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import ts from 'typescript'
+import ts from '../typescript.js'
 
 /** Names by the place where users meet them: `tutti/map: import`, `tutti: Group`, `command line: tutti bench`. */
 export type Names = Record<string, string[]>

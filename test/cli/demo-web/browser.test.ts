@@ -1,12 +1,11 @@
-import { existsSync } from 'node:fs'
-import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core'
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { DemoSite } from '../../../src/cli/demo/web/site.js'
 import { CHAPTERS } from '../../../src/sim/diagram/chapters/index.js'
+import { BROWSER, launchBrowser } from '../../browser.js'
 import { append, countersOf, type Facts, noFacts, observe, observePlayground } from '../../sim/diagram/facts.js'
-import { FULL, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
-const CHROMIUM = '/usr/bin/chromium'
 const PHONE = { viewport: { width: 390, height: 844 } }
 const MIB = 2 ** 20
 
@@ -36,14 +35,14 @@ async function clockMs(page: Page): Promise<number> {
   return Number.parseFloat(clock) * (clock.endsWith('ms') ? 1 : 1_000)
 }
 
-describe.skipIf(!FULL || !existsSync(CHROMIUM))(`in a browser (FULL=1, ${CHROMIUM})`, () => {
+describe.runIf(BROWSER)('in a browser (FULL=1, Chromium)', () => {
   let problems: string[] = []
   const site = new DemoSite(error => problems.push(error.message))
   let browser: Browser
   let url: string
   beforeAll(async () => {
     url = `http://127.0.0.1:${await site.listen('127.0.0.1', 0)}/`
-    browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
+    browser = await launchBrowser()
   })
   afterAll(async () => {
     await browser.close()

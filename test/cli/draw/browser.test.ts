@@ -1,10 +1,8 @@
-import { existsSync } from 'node:fs'
-import { type Browser, chromium, type Page } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { BROWSER, launchBrowser } from '../../browser.js'
 import { ownGroup } from '../pipe-process.js'
 import { killAll, Whiteboard } from './whiteboard.js'
-
-const CHROMIUM = '/usr/bin/chromium'
 
 /** A place in parts of the paper. */
 type Place = readonly [x: number, y: number]
@@ -49,10 +47,10 @@ class Sheet {
   }
 }
 
-describe.skipIf(process.env.FULL !== '1' || !existsSync(CHROMIUM))(`in browsers (FULL=1, ${CHROMIUM})`, () => {
+describe.runIf(BROWSER)('in browsers (FULL=1, Chromium)', () => {
   let browser: Browser
   beforeAll(async () => {
-    browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
+    browser = await launchBrowser()
   })
   afterAll(async () => {
     await browser.close()

@@ -1,23 +1,21 @@
 // The status page in Chromium, for simulated groups.
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { type Browser, chromium } from 'playwright-core'
+import type { Browser } from 'playwright-core'
 import type { Group } from 'tutti'
 import { observePage } from 'tutti/observe'
 import { Simulation } from 'tutti/sim'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { FULL } from '../../tier.js'
+import { BROWSER, launchBrowser } from '../../browser.js'
 
-const CHROMIUM = '/usr/bin/chromium'
 const PHONE = { width: 360, height: 640 }
 
-describe.skipIf(!FULL || !existsSync(CHROMIUM))('in a browser (FULL=1, Chromium)', () => {
+describe.runIf(BROWSER)('in a browser (FULL=1, Chromium)', () => {
   let browser: Browser
   beforeAll(async () => {
-    browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
+    browser = await launchBrowser()
   })
   afterAll(() => browser.close())
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import ts from 'typescript'
 import packageJson from '../../../package.json' with { type: 'json' }
+import ts from '../../typescript.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 

@@ -1,8 +1,8 @@
 import { format } from 'node:util'
 import type * as tutti from 'tutti'
 import { Simulation } from 'tutti/sim'
-import ts from 'typescript'
 import { expect, test } from 'vitest'
+import ts from '../../typescript.js'
 import { filesIn, textOf } from './files.js'
 import { SETUPS } from './snippet-setups.js'
 

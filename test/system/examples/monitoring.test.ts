@@ -1,11 +1,9 @@
-import { existsSync } from 'node:fs'
-import { type Browser, chromium, type Page } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { afterEach, describe, expect, test } from 'vitest'
+import { BROWSER, launchBrowser } from '../../browser.js'
 import { freePort } from '../../ports.js'
 import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
-
-const CHROMIUM = '/usr/bin/chromium'
 
 let browser: Browser | undefined
 afterEach(async () => {
@@ -35,14 +33,12 @@ test.runIf(FULL)('the example reports its health and its metrics, and leaves on 
     .toMatch(/^tutti_members\{group="orders"\} 1$/m)
 })
 
-const isSkipped = process.env.FULL !== '1' || !existsSync(CHROMIUM)
-
-describe.skipIf(isSkipped)('in a browser (FULL=1, Chromium)', () => {
+describe.runIf(BROWSER)('in a browser (FULL=1, Chromium)', () => {
   const names = (page: Page) => page.locator('tbody b').allTextContents()
 
   test('a killed member leaves the page', async () => {
     const members = await start('anna', 'bruno', 'cello')
-    browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
+    browser = await launchBrowser()
     const page = await browser.newPage()
     const errors: Error[] = []
     page.on('pageerror', error => errors.push(error))
@@ -55,7 +51,7 @@ describe.skipIf(isSkipped)('in a browser (FULL=1, Chromium)', () => {
 
   test('the page fits a phone, in both colour schemes', async () => {
     const [{ url }] = await start('a-member-with-a-name-that-is-longer-than-the-line-of-a-phone', 'bruno')
-    browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
+    browser = await launchBrowser()
     const grounds: string[] = []
     for (const colorScheme of ['light', 'dark'] as const) {
       const page = await browser.newPage({ colorScheme, viewport: { width: 360, height: 640 } })

@@ -1,12 +1,10 @@
-import { existsSync } from 'node:fs'
-import { chromium, type Page } from 'playwright-core'
+import type { Page } from 'playwright-core'
 import { io } from 'socket.io-client'
 import { afterEach, expect, test } from 'vitest'
+import { BROWSER, launchBrowser } from '../../browser.js'
 import { freePort } from '../../ports.js'
 import { FULL } from '../../tier.js'
 import { type Example, examples, killExamples } from './example.js'
-
-const CHROMIUM = '/usr/bin/chromium'
 
 const run = examples({ join: { expect: 2 } })
 afterEach(killExamples)
@@ -37,12 +35,12 @@ test.runIf(FULL)('a client of one server receives the message of a client of the
   }
 })
 
-test.skipIf(process.env.FULL !== '1' || !existsSync(CHROMIUM))(
+test.runIf(BROWSER)(
   'two browsers chat through two servers, and miss nothing while one restarts (FULL=1, Chromium)',
   async () => {
     const ports = [freePort(), freePort()]
     const [first] = await Promise.all(ports.map(start))
-    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
+    const browser = await launchBrowser()
     try {
       const pages = await Promise.all(ports.map(() => browser.newPage({ viewport: { width: 380, height: 600 } })))
       const expectMessages = async (...messages: string[]) => {

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import ts from 'typescript'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
+import ts from '../../typescript.js'
 
 const root = join(import.meta.dirname, '../../..')
 

@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import ts from 'typescript'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { freePort } from '../../ports.js'
+import ts from '../../typescript.js'
 
 const root = join(import.meta.dirname, '../../..')
 const entries = Object.entries(manifest.exports).flatMap(([path, entry]) =>

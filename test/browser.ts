@@ -1,0 +1,14 @@
+import { existsSync } from 'node:fs'
+import type { Browser } from 'playwright-core'
+import { FULL } from './tier.js'
+
+const CHROMIUM = '/usr/bin/chromium'
+
+/** Whether this run includes the tests in a browser. */
+export const BROWSER = FULL && existsSync(CHROMIUM)
+
+export async function launchBrowser(): Promise<Browser> {
+  // The import takes over a second, which a run that skips these tests need not spend.
+  const { chromium } = await import('playwright-core')
+  return chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] })
+}
