@@ -105,7 +105,7 @@ export const LARGE_STATES = 1 << 27
 
 /**
  * Above four members, the sequencer collects the reports on safe packets. Above eight, only a sender's limiting
- * receivers answer each of its requests.
+ * receivers answer each of its requests, unless the view is too large to poll (limiting-receivers.ts).
  */
 export const FEW_REPORTS = 1 << 28
 

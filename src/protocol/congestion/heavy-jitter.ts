@@ -6,7 +6,7 @@ const JITTER_MS_MIN = 2
  * many times the measured jitter.
  */
 const JITTERS_MAX = 80
-/** Host stalls cause jitter too, and make a bulk sender look like a feed. Its queue lasts up to this many. */
+/** Host stalls make a bulk sender look like a feed. A delay below this multiple of a stall may be its own queue. */
 const QUEUE_STALLS = 4
 /** A longer delay always counts as a queue, because heartbeats might wait in it. */
 const DELAY_MS_MAX = 220
