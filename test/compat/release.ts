@@ -50,7 +50,7 @@ export function buildRelease(commit: Release = V0_1): string {
 /** The module that a source file of the release has become, such as `src/group/group.js`. */
 export function importModule<Module>(path: string, commit: Release): Promise<Module> {
   const dir = buildRelease(commit)
-  return import(pathToFileURL(join(dir, isBundled(dir) ? 'build' : 'dist', path)).href)
+  return import(/* @vite-ignore */ pathToFileURL(join(dir, isBundled(dir) ? 'build' : 'dist', path)).href)
 }
 
 /** An entry point of the release: `await importRelease<typeof import('tutti/map')>('tutti/map')`. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { SAFE_CLASS } from '../../../src/protocol/engine/engine.js'
-import { FULL } from '../../tier.js'
+import { FULL, SLOW } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 
 /** A pair that cannot reach each other may cost so many views in this time: it merges again less and less often. */
@@ -79,7 +79,7 @@ describe('one dead link, one way (C12)', () => {
   })
 
   for (const [from, to] of ['ca', 'ac', 'cb', 'bc', 'ab', 'ba']) {
-    test(`from ${from} to ${to}, for a minute: few views, and one group afterwards`, () => {
+    test.runIf(SLOW || from === 'c')(`from ${from} to ${to}, for a minute: few views, and one group afterwards`, () => {
       const story = new Story()
       const members = story.group('a', 'b', 'c')
       story.cut(from, to)

@@ -4,7 +4,7 @@ import { Redis } from 'ioredis'
 import { expect, onTestFinished, test } from 'vitest'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { mapWorld } from '../../setup/maps.js'
-import { byTier } from '../../tier.js'
+import { byTier, SLOW } from '../../tier.js'
 import { isInstalled, RunningServer, redis } from './export-servers.js'
 
 const [TICK_MS, REDIS_TICK_MS] = [100, 3_600_000]
@@ -16,7 +16,7 @@ end`
 const DELETE_IF_EVEN = `local value = tonumber(redis.call('GET', KEYS[1]))
 return value and value % 2 == 0 and redis.call('DEL', KEYS[1]) or 0`
 
-test.runIf(isInstalled(redis))('ttl behaves as in Redis', { timeout: 600_000 }, async () => {
+test.runIf(SLOW && isInstalled(redis))('ttl behaves as in Redis', { timeout: 600_000 }, async () => {
   const server = await RunningServer.start(redis)
   const client = new Redis(`redis://${server.url}`)
   onTestFinished(async () => {
