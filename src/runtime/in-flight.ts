@@ -62,9 +62,10 @@ export class InFlight {
   #pruneAt = PRUNE_MIN
   /** Packet numbers rise within an order, so the sends that a delivery settles stand at the front. */
   readonly #safe = new Map<Order, Fifo<SafeEntry>>()
-  /** The last view that was given to the application, and whether this member came to it from the view before. */
+  /** The last view that was given to the application, unless this member has lost it. */
   #view: View | null = null
-  #hasStayed = false
+  /** The lineages of the views that this member has closed on its way there. Survivors continue in a new one. */
+  readonly #closed = new Set<string>()
   /** By order: the packet of that view up to which this member has delivered its own safe messages. */
   readonly #delivered = new Map<Order, number>()
 
@@ -97,8 +98,8 @@ export class InFlight {
     for (const event of batch) {
       if (event.type === 'view') {
         this.#settleAll()
+        if (this.#view !== null) this.#closed.add(this.#view.lineage)
         this.#view = event.view
-        this.#hasStayed = event.change.stayed.length > 0
         this.#delivered.clear()
         this.#settleAll()
       } else if (
@@ -142,6 +143,8 @@ export class InFlight {
       else entry.waiting.reject(error)
       return false
     })
+    this.#view = null
+    this.#closed.clear()
     return lost
   }
 
@@ -213,8 +216,9 @@ export class InFlight {
   /** Every member has a message that was delivered as safe, and all that its sender sent before it in that order. */
   #isDelivered({ sent, order, seq, spansViews }: SendEntry): boolean {
     const view = this.#view
-    if (sent.lineage !== view?.lineage) return false
-    if (sent.view !== view.id && !spansViews) return this.#hasStayed && sent.view < view.id
+    if (view === null) return false
+    if (sent.view !== view.id && !spansViews) return this.#closed.has(sent.lineage) && sent.view < view.id
+    if (sent.lineage !== view.lineage) return false
     const last = this.#delivered.get(order)
     return last !== undefined && distance(seq, last) <= 0
   }

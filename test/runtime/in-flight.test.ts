@@ -119,15 +119,26 @@ describe('a safe send', () => {
     expect(sending.fate).toBe('sent in x 2')
   })
 
-  test('resolves when this member enters the next view of its lineage, but not one of another lineage', () => {
+  test.each(['x', 'y'])('resolves when this member enters the next view, in lineage %s', lineage => {
     const { settle, take } = member()
     settle(view(1))
-    const old = take(SAFE_TOTAL, 1, 5)
-    settle(view(7, 'y', []))
-    const other = take(SAFE_TOTAL, 7, 3, 'y')
-    expect([old.fate, other.fate]).toEqual(['waits', 'waits'])
-    settle(view(8, 'y'))
-    expect([old.fate, other.fate]).toEqual(['waits', 'sent in y 7'])
+    const sending = take(SAFE_TOTAL, 1, 5)
+    settle(view(2, lineage, []))
+    expect(sending.fate).toBe('sent in x 1')
+  })
+
+  test('does not resolve by the views that this member had before it lost one', () => {
+    const { unconfirmed, settle, take } = member()
+    settle(view(1), view(2, 'y'), view(9, 'y'))
+    unconfirmed.lost({ lineage: 'y', upTo: 4, isKnown: false, isCausalKnown: true })
+    expect(take(SAFE_TOTAL, 3, 5).fate).toBe('waits')
+  })
+
+  test('resolves though survivors have closed its view, and begun a lineage, before the send is registered', () => {
+    const { settle, take } = member()
+    settle(view(1))
+    settle(own(1, 5), view(2, 'y'), view(3, 'y'))
+    expect(take(SAFE_TOTAL, 1, 5).fate).toBe('sent in x 1')
   })
 
   test('does not resolve with deliveries of another lineage’s view that has the same number', () => {
@@ -175,14 +186,13 @@ describe('a delivery inspects few sends', () => {
     expect(sendings.every(({ fate }) => fate === 'sent in x 1')).toBe(true)
   })
 
-  test('so it settles a send behind one of an ended lineage only together with that one', () => {
+  test('and reaches a send that stood behind one of an ended lineage', () => {
     const { unconfirmed, settle, take } = member()
     settle(view(1))
     const old = take(SAFE_TOTAL, 1, 5)
-    settle(view(7, 'y', []))
     const other = take(SAFE_TOTAL, 7, 3, 'y')
-    settle(own(7, 3))
     unconfirmed.lost({ lineage: 'x', upTo: 4, isKnown: false, isCausalKnown: true })
+    settle(view(7, 'y', []), own(7, 3))
     expect([old.fate, other.fate]).toEqual(['ERR_TUTTI_FATE_UNKNOWN', 'sent in y 7'])
   })
 })

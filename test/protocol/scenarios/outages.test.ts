@@ -1,4 +1,4 @@
-import type { JoinOptions } from 'tutti'
+import type { Endpoint, Group, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Census } from '../../../src/protocol/membership/quorum/census.js'
@@ -131,17 +131,53 @@ describe('if the dead voters cannot have decided anything', () => {
   })
 })
 
+/** A firewall makes all others look dead to these members. Returns a function that removes it. */
+function refuseProbesOf(...side: Group[]): () => void {
+  const isInside = ({ address }: Endpoint) => side.some(({ self }) => self.endpoint.address === address)
+  const { probe } = SimNetwork.prototype
+  const firewall = vi.spyOn(SimNetwork.prototype, 'probe').mockImplementation(function (from, to, bytes) {
+    if (side.some(({ self }) => self.name === from.process.name) && !isInside(to)) from.process.refuse(to)
+    else probe.call(this, from, to, bytes)
+  })
+  const remove = () => firewall.mockRestore()
+  onTestFinished(remove)
+  return remove
+}
+
+test.runIf(SLOW)(
+  'a survivor that its old lineage readmits and excludes reports no earlier message as lost',
+  async () => {
+    const shop = new Shop(1)
+    for (const name of 'abcd') await shop.open(name)
+    const { a, c, d } = shop.groups
+    const { lineage } = a.view
+    const codes: string[] = []
+    c.on('lost', (_, { code }) => codes.push(code))
+    for (let i = 0; i < 20; i++) {
+      await shop.until(c.send(`hello ${i}`))
+      await shop.run(5)
+    }
+    const repairs = [refuseProbesOf(c, d), shop.partition(['c', 'd'])]
+    await shop.runUntil(() => c.view.lineage !== lineage && a.view.members.length === 2)
+    expect(shop.lastView('c').change.stayed).toHaveLength(2)
+    // The old lineage becomes the heavier one.
+    await shop.until(shop.maps.a.set('pears', 4))
+    for (const repair of repairs) repair()
+    await shop.runUntil(() => c.view.lineage === lineage)
+    shop.pause('c', 3_000)
+    await shop.runUntil(() => shop.logs.c.includes('excluded'))
+    await shop.untilOne(...'abcd')
+    expect(shop.logs.a).toContain('c: hello 19')
+    expect(codes).toEqual([])
+  },
+)
+
 test('a member that survivors took for dead is not told that its delivered message is lost', async () => {
   const shop = await stocked('abc', { failureTimeoutMs: 3_000 })
   const { b, c } = shop.groups
   const codes: string[] = []
   b.on('lost', (_, { code }) => codes.push(code))
-  const { probe } = SimNetwork.prototype
-  const firewall = vi.spyOn(SimNetwork.prototype, 'probe').mockImplementation(function (from, to, bytes) {
-    if (from.process.name === 'c') from.process.refuse(to)
-    else probe.call(this, from, to, bytes)
-  })
-  onTestFinished(() => firewall.mockRestore())
+  refuseProbesOf(c)
   const connect = shop.partition(['c'])
   shop.cut('c', 'a')
   await shop.until(b.send('hello'))

@@ -181,9 +181,16 @@ export const orderMutants = [
   {
     name: 'orders: resolves a safe send with a delivery of another view',
     file: 'src/runtime/in-flight.ts',
-    find: 'if (sent.view !== view.id && !spansViews) return this.#hasStayed && sent.view < view.id',
-    replace: 'if (sent.view < view.id) return this.#hasStayed',
+    find: 'if (sent.view !== view.id && !spansViews) return this.#closed.has(sent.lineage) && sent.view < view.id',
+    replace: 'if (sent.view < view.id) return this.#closed.has(sent.lineage)',
     tests: ['test/runtime/in-flight.test.ts'],
+  },
+  {
+    name: 'orders: keeps the sends of a view that survivors have closed',
+    file: 'src/runtime/in-flight.ts',
+    find: 'this.#closed.add(this.#view.lineage)',
+    replace: 'this.#closed.add(event.view.lineage)',
+    tests: ['test/protocol/scenarios/outages.test.ts'],
   },
   {
     name: 'orders: resolves a safe send without a decision or a delivery',
