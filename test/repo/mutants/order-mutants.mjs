@@ -188,9 +188,9 @@ export const orderMutants = [
   {
     name: 'orders: keeps the sends of a view that survivors have closed',
     file: 'src/runtime/in-flight.ts',
-    find: 'this.#closed.add(this.#view.lineage)',
-    replace: 'this.#closed.add(event.view.lineage)',
-    tests: ['test/protocol/scenarios/outages.test.ts'],
+    find: 'this.#closed.has(sent.lineage)',
+    replace: 'sent.lineage === view.lineage',
+    tests: ['test/runtime/in-flight.test.ts'],
   },
   {
     name: 'orders: resolves a safe send without a decision or a delivery',
