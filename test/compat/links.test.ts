@@ -22,9 +22,10 @@ describe('the recorded figures of the releases', () => {
   const { RECORD_LINKS } = process.env
   const RECORD = 'RECORD_LINKS=1 npm test -- compat/links && npm run format'
 
-  async function recordOf(scenario: LinkScenario): Promise<Recorded> {
-    const releases: Recorded['releases'] = {}
-    for (const commit of RELEASES) {
+  /** Measures the releases of which `known` has no current figures. */
+  async function recordOf(scenario: LinkScenario, known?: Recorded): Promise<Recorded> {
+    const releases = known?.digest === digestOf(scenario) ? { ...known.releases } : {}
+    for (const commit of RELEASES.filter(commit => !(commit in releases))) {
       const baseline = await loadRelease(buildRelease(commit))
       releases[commit] = optionsLacking(scenario, baseline).length > 0 ? null : await measure(scenario, baseline)
     }
@@ -38,8 +39,8 @@ describe('the recorded figures of the releases', () => {
 
   if (RECORD_LINKS !== undefined)
     test.each(COMPARED)('$name is recorded', async scenario => {
-      const isKept = RECORD_LINKS !== 'all' && isCurrent(scenario)
-      writeRecords({ ...readRecords(), ...(!isKept && { [scenario.name]: await recordOf(scenario) }) })
+      const known = RECORD_LINKS === 'all' ? undefined : readRecords()[scenario.name]
+      writeRecords({ ...readRecords(), [scenario.name]: await recordOf(scenario, known) })
       expect(isCurrent(scenario)).toBe(true)
     })
 

@@ -3,7 +3,7 @@ import manifest from '../../package.json' with { type: 'json' }
 import { releaseOf, supports } from '../../src/services/compat/releases.js'
 import { FEATURES, MACHINES, MAP_ENTRIES, SHARED_STATE } from '../../src/wire/features.js'
 import { FULL } from '../tier.js'
-import { hasRelease, importModule, V0_2, V0_3, V0_4 } from './release.js'
+import { hasRelease, importModule, V0_2, V0_3, V0_4, V0_5 } from './release.js'
 
 test('a set of features needs the release that added the last of them', () => {
   expect([SHARED_STATE, SHARED_STATE | MAP_ENTRIES, MAP_ENTRIES | MACHINES].map(releaseOf)).toEqual([
@@ -11,7 +11,7 @@ test('a set of features needs the release that added the last of them', () => {
     '0.3',
     '0.4',
   ])
-  expect(manifest.version.startsWith(`${releaseOf(FEATURES)}.`)).toBe(true)
+  expect(supports(manifest.version, FEATURES)).toBe(true)
 })
 
 test('a later release has all features', () => {
@@ -22,6 +22,7 @@ test.runIf(FULL && hasRelease(V0_2)).each([
   ['0.2.0', V0_2],
   ['0.3.0', V0_3],
   ['0.4.0', V0_4],
+  ['0.5.0', V0_5],
 ] as const)('the table has exactly the features that %s announces', async (version, commit) => {
   const release = await importModule<{ FEATURES: number }>('src/wire/features.js', commit)
   const bits = Array.from({ length: 31 }, (_, bit) => 1 << bit)

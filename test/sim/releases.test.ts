@@ -14,7 +14,7 @@ import {
 } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { type Ability, lacks } from '../../src/sim/abilities.js'
-import { buildRelease, hasRelease, RELEASES, V0_1, V0_2, V0_3, V0_4 } from '../compat/release.js'
+import { buildRelease, hasRelease, RELEASES, V0_1, V0_2, V0_3, V0_4, V0_5 } from '../compat/release.js'
 import { FULL } from '../tier.js'
 
 const timeout = 120_000
@@ -47,6 +47,7 @@ describe.runIf(FULL && RELEASES.every(commit => hasRelease(commit)))('workloads 
     [V0_2, ABILITIES],
     [V0_3, []],
     [V0_4, []],
+    [V0_5, []],
   ] as const)('know what %s lacks', { timeout }, async (commit, lacking) => {
     const release = await loadRelease(buildRelease(commit))
     expect(ABILITIES.filter(ability => lacks(release, ability))).toEqual(lacking)
