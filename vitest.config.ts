@@ -2,8 +2,8 @@ import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import packageJson from './package.json' with { type: 'json' }
-
-if (process.env.SOAK === '1') process.env.FULL = '1'
+import { filesLeftOut, tierPlugin } from './test/repo/tiers/plugin.js'
+import { FULL, SOAK, TAGS, TAGS_LEFT_OUT } from './test/tier.js'
 
 const at = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
@@ -47,17 +47,17 @@ const EXCLUSIVE = [
 
 const HOUR_MS = 3_600_000
 /** In .ci/run a simulation may get no CPU until the other stages have ended, so no test sets a limit of its own. */
-const CAMPAIGN_LIMITS = { testTimeout: (process.env.SOAK === '1' ? 24 : 1) * HOUR_MS, hookTimeout: HOUR_MS }
+const CAMPAIGN_LIMITS = { testTimeout: (SOAK ? 24 : 1) * HOUR_MS, hookTimeout: HOUR_MS }
 
 const STAGES = [
   {
     name: 'deterministic',
     include: ['test/**/*.test.ts'],
     exclude: [...REAL_TIME, ...EXCLUSIVE],
-    ...(process.env.FULL === '1' && CAMPAIGN_LIMITS),
+    ...(FULL && CAMPAIGN_LIMITS),
   },
   // The quick ones mostly wait.
-  { name: 'real-time', include: REAL_TIME, exclude: EXCLUSIVE, maxWorkers: process.env.FULL === '1' ? 2 : 3 },
+  { name: 'real-time', include: REAL_TIME, exclude: EXCLUSIVE, maxWorkers: FULL ? 2 : 3 },
   { name: 'exclusive', include: EXCLUSIVE, fileParallelism: false },
 ]
 
@@ -76,11 +76,14 @@ class LongestFirst extends BaseSequencer {
  */
 const LESS_OPTIMIZATION = ['--max-inlined-bytecode-size-cumulative=200', '--max-optimized-bytecode-size=1500']
 
+const leftOut = filesLeftOut(at('.'), TAGS_LEFT_OUT)
+
 const everyStage = {
+  tags: TAGS,
   // A test replaces an import of src/node.
   server: { deps: { external: [/\/build\/(src(?!\/node)|bench)\//, /\/dist\/(src|bench|chunks)\//] } },
   // Simulations allocate much and keep little.
-  execArgv: ['--max-semi-space-size=64', ...(process.env.FULL === '1' ? [] : LESS_OPTIMIZATION)],
+  execArgv: ['--max-semi-space-size=64', ...(FULL ? [] : LESS_OPTIMIZATION)],
   // Modules are loaded, and compiled, once a worker and not once a file: that is more than half of all time.
   isolate: false,
   testTimeout: 120_000,
@@ -96,6 +99,7 @@ const everyStage = {
  * alias reaches the imports of a built module.
  */
 const lowestPeers = {
+  plugins: [tierPlugin(TAGS_LEFT_OUT)],
   resolve: {
     alias: [
       ...entryPoints(sourceOf),
@@ -120,10 +124,16 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       ...STAGES.map((stage, i) => ({
+        plugins: [tierPlugin(TAGS_LEFT_OUT)],
         resolve: { alias },
-        test: { ...everyStage, ...stage, sequence: { groupOrder: i + 1 } },
+        test: {
+          ...everyStage,
+          ...stage,
+          exclude: [...(stage.exclude ?? []), ...leftOut],
+          sequence: { groupOrder: i + 1 },
+        },
       })),
-      ...(process.env.FULL === '1' ? [lowestPeers] : []),
+      ...(FULL ? [lowestPeers] : []),
     ],
   },
 })

@@ -1,11 +1,9 @@
 import { existsSync } from 'node:fs'
 import type { Browser } from 'playwright-core'
-import { FULL } from './tier.js'
 
 const CHROMIUM = '/usr/bin/chromium'
 
-/** Whether this run includes the tests in a browser. */
-export const BROWSER = FULL && existsSync(CHROMIUM)
+export const hasBrowser = existsSync(CHROMIUM)
 
 export async function launchBrowser(): Promise<Browser> {
   // The import takes over a second, which a run that skips these tests need not spend.

@@ -2,8 +2,12 @@
 
 export const SOAK = process.env.SOAK === '1'
 export const FULL = SOAK || process.env.FULL === '1'
-/** For a test that is too slow for `npm test`, and that a mutant may need. */
-export const SLOW = FULL || process.env.MUTANT === '1'
+
+export const TAGS = [
+  { name: 'slow', description: 'Runs with FULL=1' },
+  { name: 'soak', description: 'Runs with SOAK=1' },
+]
+export const TAGS_LEFT_OUT = SOAK ? [] : FULL ? ['soak'] : ['slow', 'soak']
 
 /** The size of a campaign in `npm test`, in CI, and in `npm run soak`. */
 export const byTier = <T>(quick: T, full: T, soak: T = full): T => (SOAK ? soak : FULL ? full : quick)

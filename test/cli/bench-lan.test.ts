@@ -7,7 +7,6 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { distFile } from '../../src/base/package-files.js'
 import { warnIfBusy } from '../../src/cli/bench/output.js'
-import { FULL } from '../tier.js'
 import { ownGroup } from './pipe-process.js'
 
 /** Returns a function that starts a member of one run. */
@@ -35,7 +34,7 @@ function run(...common: string[]) {
   }
 }
 
-test.runIf(FULL)('a run waits for its members, refuses other settings, and gives all the result', async () => {
+test('a run waits for its members, refuses other settings, and gives all the result', { tags: 'slow' }, async () => {
   const start = run('--seconds', '0.5', '--senders', '1', '--order', 'total')
   const b = start('b')
   await b.says('waiting for 1 more of 2')
@@ -52,7 +51,7 @@ test.runIf(FULL)('a run waits for its members, refuses other settings, and gives
   expect(await b.ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/\na .*\nb .*in order.*The limit/s) })
 })
 
-test.runIf(FULL)('a latecomer is turned away, and a crash or Ctrl-C gives a partial result', async () => {
+test('a latecomer is turned away, and a crash or Ctrl-C gives a partial result', { tags: 'slow' }, async () => {
   const start = run('--members', '3', '--seconds', '100')
   const [a, b, c] = ['a', 'b', 'c'].map(name => start(name))
   await c.says('messages/s')
@@ -67,7 +66,7 @@ test.runIf(FULL)('a latecomer is turned away, and a crash or Ctrl-C gives a part
   expect(await b.ended).toMatchObject({ code: 1, stdout: expect.stringContaining('a dropped out') })
 })
 
-test.runIf(FULL)('a run with logs leaves their directory as it was', async () => {
+test('a run with logs leaves their directory as it was', { tags: 'slow' }, async () => {
   const dir = mkdtempSync(join(os.tmpdir(), 'tutti-'))
   onTestFinished(() => rmSync(dir, { recursive: true }))
   writeFileSync(join(dir, 'kept'), '')

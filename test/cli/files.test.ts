@@ -11,7 +11,6 @@ import { fileURLToPath } from 'node:url'
 import { type Group, join as joinGroup } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
-import { FULL, SLOW } from '../tier.js'
 import { ownGroup } from './pipe-process.js'
 import { runHere } from './run-here.js'
 
@@ -95,7 +94,7 @@ async function begun(receiver: Tutti, folder: string): Promise<void> {
   await expect.poll(() => filesIn(folder).filter(name => name.endsWith('.part'))).toHaveLength(1)
 }
 
-test.runIf(SLOW)('files arrive under the names that people and other systems give them', async () => {
+test('files arrive under the names that people and other systems give them', { tags: 'slow' }, async () => {
   const kept = [
     'image.iso',
     '.env',
@@ -144,7 +143,7 @@ test('wrong usage is refused before a member joins', async () => {
     })
 })
 
-describe.runIf(FULL)('FULL=1', () => {
+describe('with several processes', { tags: 'slow' }, () => {
   test('the sender waits for its receivers, and says who has the file', async () => {
     const content = fileOf('a.iso', 100_000)
     for (const [folder, before] of [
@@ -171,8 +170,7 @@ describe.runIf(FULL)('FULL=1', () => {
   })
 
   const WITH_SMALL_DISK = ['unshare', '-rm', 'sh', '-c', 'mount -t tmpfs -o size=1m none "$0" && exec "$@"']
-  const hasSmallDisks =
-    FULL && spawnSync(WITH_SMALL_DISK[0], [...WITH_SMALL_DISK.slice(1), tmpdir(), 'true']).status === 0
+  const hasSmallDisks = spawnSync(WITH_SMALL_DISK[0], [...WITH_SMALL_DISK.slice(1), tmpdir(), 'true']).status === 0
 
   test.runIf(hasSmallDisks)('a receiver with a full disk holds nobody up, and has room again afterwards', async () => {
     const content = fileOf('large', 8_000_000)

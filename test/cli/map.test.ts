@@ -2,7 +2,6 @@ import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../ports.js'
-import { FULL } from '../tier.js'
 import { killAll, PipeProcess, runTutti } from './pipe-process.js'
 
 afterEach(killAll)
@@ -68,7 +67,7 @@ test('a pipe writes and watches a map, and tutti state shows the lifetimes', asy
   await expect.poll(() => [...map.keys()]).toEqual(['api/big'])
 })
 
-test.runIf(FULL)('--watch needs --map (FULL=1)', async () => {
+test('--watch needs --map', { tags: 'slow' }, async () => {
   expect(await runTutti(['pipe', 'shop', '--watch', '--interface', '127.0.0.1'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('--map'),

@@ -2,7 +2,6 @@ import { once } from 'node:events'
 import { type Group, join } from 'tutti'
 import { expect, onTestFinished, test } from 'vitest'
 import { loopback, temporaryDirectory, until } from '../compat/loopback.js'
-import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 import { runHere } from './run-here.js'
 
@@ -18,7 +17,7 @@ function place() {
   return { tutti, start }
 }
 
-test.runIf(FULL)('tutti remove makes a member leave', async () => {
+test('tutti remove makes a member leave', { tags: 'slow' }, async () => {
   const { tutti, start } = place()
   const [a, b] = [await start('a'), await start('b')]
   const error = new Promise(resolve => b.once('error', resolve))
@@ -45,7 +44,7 @@ test('tutti backup copies a running group, and tutti restore starts a new one fr
   expect([message.from.name, message.text()]).toEqual(['a', 'kept'])
 })
 
-test.runIf(FULL)('tutti state shows a group without a quorum, and tutti reform continues it (FULL=1)', async () => {
+test('tutti state shows a group without a quorum, and tutti reform continues it', { tags: 'slow' }, async () => {
   const { tutti, start } = place()
   const dir = temporaryDirectory()
   const [a, b] = [await start('a', temporaryDirectory()), await start('b', dir)]

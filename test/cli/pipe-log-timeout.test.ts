@@ -1,11 +1,12 @@
+// @module-tag slow
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { FULL } from '../tier.js'
 import { ownGroup, runTutti } from './pipe-process.js'
 
-test.runIf(FULL)('a pipe passes --log-timeout-ms to join, and only with --log (FULL=1)', async () => {
+test('a pipe passes --log-timeout-ms to join, and only with --log', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'tutti-pipe-'))
   onTestFinished(() => rmSync(dir, { recursive: true }))
   const run = (...flags: string[]) => runTutti(['pipe', ...ownGroup(), '--log-timeout-ms', ...flags])

@@ -5,7 +5,6 @@ import { TuttiError } from 'tutti'
 import { describe, expect, it } from 'vitest'
 import { EventOutput } from '../../src/cli/pipe/event-output.js'
 import { PipeSession } from '../../src/cli/pipe/session.js'
-import { FULL } from '../tier.js'
 import { FakeGroup } from './fake-group.js'
 
 type Line = Record<string, unknown>
@@ -97,7 +96,7 @@ describe('pipe session', () => {
     expect((await events()).filter(line => line.event === 'sent')).toMatchObject([{ id: '1', view: 1 }])
   })
 
-  it.runIf(FULL)('holds a bounded number of sends before the first view, and refuses further ones', async () => {
+  it('holds a bounded number of sends before the first view, and refuses further ones', { tags: 'slow' }, async () => {
     const { group, session, events, send } = open()
     for (let i = 0; i < 10_003; i++) send(`m${i}`, String(i))
     const refused = (await events()).filter(line => line.event === 'error')
@@ -112,29 +111,28 @@ describe('pipe session', () => {
     expect(group.given).toHaveLength(10_000)
   })
 
-  it.runIf(FULL)(
-    'reads no more input while flow control holds the group back, and passes on a bounded number',
-    async () => {
-      const { group, session, send, idle } = open()
-      group.install(1)
-      group.isOpen = false
-      void session.follow()
-      for (let i = 0; i < 5_000; i++) send(`m${i}`)
-      await turn()
-      expect(session.isBusy).toBe(true)
-      expect(group.untaken).toBeGreaterThan(100)
-      expect(group.untaken).toBeLessThan(2_000)
-      const idleBefore = idle.length
-      group.open()
-      while (group.given.length < 5_000) await turn()
-      await turn()
-      expect(session.isBusy).toBe(false)
-      expect(idle.length).toBeGreaterThan(idleBefore)
-      expect(group.given).toEqual(Array.from({ length: 5_000 }, (_, i) => `m${i}`))
-    },
-  )
+  it('reads no more input while flow control holds the group back, and passes on a bounded number', {
+    tags: 'slow',
+  }, async () => {
+    const { group, session, send, idle } = open()
+    group.install(1)
+    group.isOpen = false
+    void session.follow()
+    for (let i = 0; i < 5_000; i++) send(`m${i}`)
+    await turn()
+    expect(session.isBusy).toBe(true)
+    expect(group.untaken).toBeGreaterThan(100)
+    expect(group.untaken).toBeLessThan(2_000)
+    const idleBefore = idle.length
+    group.open()
+    while (group.given.length < 5_000) await turn()
+    await turn()
+    expect(session.isBusy).toBe(false)
+    expect(idle.length).toBeGreaterThan(idleBefore)
+    expect(group.given).toEqual(Array.from({ length: 5_000 }, (_, i) => `m${i}`))
+  })
 
-  it.runIf(FULL)('reads events from the group only as fast as its own reader reads them', async () => {
+  it('reads events from the group only as fast as its own reader reads them', { tags: 'slow' }, async () => {
     const { stream, group, session } = open({ highWaterMark: 1_000 })
     group.install(1)
     void session.follow()

@@ -1,5 +1,4 @@
 import { afterAll, expect, test } from 'vitest'
-import { SLOW } from '../tier.js'
 import { killAll, type Line, ownGroup, PipeProcess } from './pipe-process.js'
 
 afterAll(killAll)
@@ -52,7 +51,7 @@ test.concurrent('a program gives its state to a joiner, which receives it before
   expect(stateAfter(c.events)).toEqual(stateAfter(b.events))
 })
 
-test.runIf(SLOW).concurrent('wrong answers are refused, and the request remains open', async () => {
+test.concurrent('wrong answers are refused, and the request remains open', { tags: 'slow' }, async () => {
   const group = ownGroup()
   const a = program('a', group)
   await a.first('view')

@@ -1,5 +1,4 @@
 import { afterEach, expect, test } from 'vitest'
-import { FULL } from '../tier.js'
 import { killAll, ownGroup, PipeProcess } from './pipe-process.js'
 
 afterEach(killAll)
@@ -61,7 +60,7 @@ test('a pipe writes streams, and reads them if it has opted in', async () => {
   expect([await a.leave(), await b.leave()]).toEqual([0, 0])
 })
 
-test.runIf(FULL)('a program that does not read holds the writer up, and can discard the stream (FULL=1)', async () => {
+test('a program that does not read holds the writer up, and can discard the stream', { tags: 'slow' }, async () => {
   const [a, b] = await pair()
   const data = 'x'.repeat(1_000_000)
   a.command({ op: 'stream', stream: 's' })

@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { checkTrace } from '../../src/sim/checkers/index.js'
-import { byTier, FULL, SLOW } from '../tier.js'
 import { killAll, type Line, ownGroup, PipeProcess, runTutti, traceOf } from './pipe-process.js'
 
 afterEach(killAll)
@@ -14,31 +13,28 @@ const linesOf = (stdout: string): Line[] =>
 const areVoters = ({ members }: Line) => members.every(({ voter }: Line) => voter)
 
 describe('tutti pipe with real processes', () => {
-  it.runIf(FULL)(
-    'delivers every message once and in order to all members, in spite of packet loss (FULL=1)',
-    async () => {
-      const group = ownGroup()
-      const members = ['a', 'b', 'c', 'd'].map(
-        (name, i) => new PipeProcess(name, [...group, '--expect', '4', '--faults', 'loss=0.1', '--seed', String(i)]),
-      )
-      await Promise.all(members.map(member => member.first('view')))
-      const sent = await Promise.all(members.map(member => member.sendFor(0.5)))
-      const all = sent.reduce((sum, count) => sum + count)
-      await Promise.all(members.map(member => member.until(() => member.of('message').length >= all)))
-      const stats = await Promise.all(members.map(member => member.stats()))
-      for (const receiver of members) {
-        members.forEach((sender, i) => {
-          const from = receiver.of('message').filter(line => line.from === sender.name)
-          expect(from.map(line => line.data)).toEqual(Array.from({ length: sent[i] }, (_, n) => `${sender.name} ${n} `))
-        })
-      }
-      expect(stats.reduce((sum, each) => sum + each.repairsSent, 0)).toBeGreaterThan(0)
-      expect(checkTrace(traceOf(members))).toEqual([])
-      for (const member of members) expect(await member.leave()).toBe(0)
-    },
-  )
+  it('delivers every message once and in order to all members, in spite of packet loss', { tags: 'slow' }, async () => {
+    const group = ownGroup()
+    const members = ['a', 'b', 'c', 'd'].map(
+      (name, i) => new PipeProcess(name, [...group, '--expect', '4', '--faults', 'loss=0.1', '--seed', String(i)]),
+    )
+    await Promise.all(members.map(member => member.first('view')))
+    const sent = await Promise.all(members.map(member => member.sendFor(0.5)))
+    const all = sent.reduce((sum, count) => sum + count)
+    await Promise.all(members.map(member => member.until(() => member.of('message').length >= all)))
+    const stats = await Promise.all(members.map(member => member.stats()))
+    for (const receiver of members) {
+      members.forEach((sender, i) => {
+        const from = receiver.of('message').filter(line => line.from === sender.name)
+        expect(from.map(line => line.data)).toEqual(Array.from({ length: sent[i] }, (_, n) => `${sender.name} ${n} `))
+      })
+    }
+    expect(stats.reduce((sum, each) => sum + each.repairsSent, 0)).toBeGreaterThan(0)
+    expect(checkTrace(traceOf(members))).toEqual([])
+    for (const member of members) expect(await member.leave()).toBe(0)
+  })
 
-  it.runIf(FULL)('sends a `tell` to one member only', async () => {
+  it('sends a `tell` to one member only', { tags: 'slow' }, async () => {
     const group = ownGroup()
     const [a, b, c] = ['a', 'b', 'c'].map(name => new PipeProcess(name, [...group, '--expect', '3']))
     await Promise.all([a, b, c].map(member => member.first('view')))
@@ -56,7 +52,7 @@ describe('tutti pipe with real processes', () => {
     for (const member of [c, b, a]) expect(await member.leave()).toBe(0)
   })
 
-  it.runIf(FULL)('writes `ready` before the other members have joined, then each view', async () => {
+  it('writes `ready` before the other members have joined, then each view', { tags: 'slow' }, async () => {
     const group = ownGroup()
     const a = new PipeProcess('a', [...group, '--expect', '2'])
     const ready = await a.first('ready')
@@ -91,8 +87,9 @@ describe('tutti pipe with real processes', () => {
     expect(await member.leave()).toBe(0)
   })
 
-  it.runIf(FULL && process.platform !== 'win32')(
+  it.runIf(process.platform !== 'win32')(
     'names its new incarnation if it is excluded before its first view',
+    { tags: 'slow' },
     async () => {
       const group = ownGroup()
       const [a] = ['a', 'b'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
@@ -110,7 +107,7 @@ describe('tutti pipe with real processes', () => {
     },
   )
 
-  it.runIf(FULL)('makes the senders wait for a slow reader, and loses nothing (FULL=1)', async () => {
+  it('makes the senders wait for a slow reader, and loses nothing', { tags: 'slow' }, async () => {
     const group = ownGroup()
     const [fast, slow] = ['fast', 'slow'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
     // Each view begins with an empty window, so the test waits for the last view.
@@ -129,8 +126,9 @@ describe('tutti pipe with real processes', () => {
     for (const member of [fast, slow]) expect(await member.leave()).toBe(0)
   })
 
-  it.runIf(FULL).each(byTier<NodeJS.Signals[]>(['SIGTERM'], ['SIGTERM', 'SIGINT', 'SIGHUP']))(
+  it.each(['SIGTERM', 'SIGINT', 'SIGHUP'])(
     'leaves in order on %s, also if the signal comes many times',
+    { tags: 'slow' },
     async signal => {
       const group = ownGroup()
       const [a, b] = ['a', 'b'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
@@ -144,7 +142,7 @@ describe('tutti pipe with real processes', () => {
     },
   )
 
-  it.runIf(FULL)('leaves in order when its reader closes the output', async () => {
+  it('leaves in order when its reader closes the output', { tags: 'slow' }, async () => {
     const group = ownGroup()
     const [a, b] = ['a', 'b'].map(name => new PipeProcess(name, [...group, '--expect', '2']))
     await Promise.all([a.first('view'), b.first('view')])
@@ -156,43 +154,42 @@ describe('tutti pipe with real processes', () => {
     expect(await a.leave()).toBe(0)
   })
 
-  it.runIf(SLOW)(
-    'sends all messages of its input, skips blank lines and byte order marks, and leaves at the end',
-    async () => {
-      const input =
-        '\ufeff{"op":"send","data":"1","id":"a"}\r\n\r\n \t\n\nrubbish\n\ufeff{"op":"fly","id":"b"}\n{"op":"checkpoint","id":"c"}\n{"op":"send","data":"2"}'
-      const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a'], { input })
-      expect(stderr).toBe('')
-      expect(code).toBe(0)
-      const lines = linesOf(stdout)
-      expect(lines.filter(line => line.event === 'message').map(line => line.data)).toEqual(['1', '2'])
-      expect(lines.filter(line => line.event === 'error').map(line => [line.code, line.id])).toEqual([
-        ['ERR_TUTTI_COMMAND', undefined],
-        ['ERR_TUTTI_COMMAND', 'b'],
-        ['ERR_TUTTI_COMMAND', 'c'],
-      ])
-      expect(lines.filter(line => line.event === 'sent').map(line => line.id)).toEqual(['a'])
-      expect(lines.at(-1).event).toBe('left')
-    },
-  )
+  it('sends all messages of its input, skips blank lines and byte order marks, and leaves at the end', {
+    tags: 'slow',
+  }, async () => {
+    const input =
+      '\ufeff{"op":"send","data":"1","id":"a"}\r\n\r\n \t\n\nrubbish\n\ufeff{"op":"fly","id":"b"}\n{"op":"checkpoint","id":"c"}\n{"op":"send","data":"2"}'
+    const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a'], { input })
+    expect(stderr).toBe('')
+    expect(code).toBe(0)
+    const lines = linesOf(stdout)
+    expect(lines.filter(line => line.event === 'message').map(line => line.data)).toEqual(['1', '2'])
+    expect(lines.filter(line => line.event === 'error').map(line => [line.code, line.id])).toEqual([
+      ['ERR_TUTTI_COMMAND', undefined],
+      ['ERR_TUTTI_COMMAND', 'b'],
+      ['ERR_TUTTI_COMMAND', 'c'],
+    ])
+    expect(lines.filter(line => line.event === 'sent').map(line => line.id)).toEqual(['a'])
+    expect(lines.at(-1).event).toBe('left')
+  })
 
-  it.runIf(FULL)(
-    'exits with 1 and writes an error for each unsent id if it cannot leave within 5 s (FULL=1)',
-    async () => {
-      const input = '{"op":"send","data":"1","id":"a"}\n{"op":"send","data":"2","id":"b"}\n'
-      const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a', '--expect', '2'], {
-        input,
-      })
-      expect(code).toBe(1)
-      expect(stderr.trim().split('\n').at(-1)).toMatch(/^tutti: .*\(ERR_TUTTI_LEAVE_TIMEOUT\)$/)
-      const errors = linesOf(stdout).filter(line => line.event === 'error')
-      expect(errors.map(line => line.id)).toEqual(['a', 'b', undefined])
-      expect(new Set(errors.map(line => line.code))).toEqual(new Set(['ERR_TUTTI_LEAVE_TIMEOUT']))
-    },
-  )
+  it('exits with 1 and writes an error for each unsent id if it cannot leave within 5 s', {
+    tags: 'slow',
+  }, async () => {
+    const input = '{"op":"send","data":"1","id":"a"}\n{"op":"send","data":"2","id":"b"}\n'
+    const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a', '--expect', '2'], {
+      input,
+    })
+    expect(code).toBe(1)
+    expect(stderr.trim().split('\n').at(-1)).toMatch(/^tutti: .*\(ERR_TUTTI_LEAVE_TIMEOUT\)$/)
+    const errors = linesOf(stdout).filter(line => line.event === 'error')
+    expect(errors.map(line => line.id)).toEqual(['a', 'b', undefined])
+    expect(new Set(errors.map(line => line.code))).toEqual(new Set(['ERR_TUTTI_LEAVE_TIMEOUT']))
+  })
 
-  it.runIf(FULL && process.platform !== 'win32')(
-    'exits at the end of its input even if it cannot join the group (FULL=1)',
+  it.runIf(process.platform !== 'win32')(
+    'exits at the end of its input even if it cannot join the group',
+    { tags: 'slow' },
     async () => {
       const group = ownGroup()
       const a = new PipeProcess('a', group)
@@ -215,60 +212,56 @@ describe('tutti pipe with real processes', () => {
     },
   )
 
-  it.runIf(FULL)(
-    'leaves in order while flow control holds messages back: those fail, and no member delivers them (FULL=1)',
-    async () => {
-      const group = ownGroup()
-      const a = new PipeProcess('a', group)
-      await a.first('view')
-      const b = new PipeProcess('b', group)
-      await a.until(
-        () =>
-          a
-            .of('view')
-            .at(-1)
-            ?.members.filter(({ voter }: Line) => voter).length === 2,
-      )
-      b.pause()
-      const padding = 'x'.repeat(8_000)
-      for (let i = 0; i < 1_500; i++) a.send(`${i} ${padding}`, String(i))
-      await a.first('blocked')
-      a.kill('SIGTERM')
-      expect(await a.ended).toBe(1)
-      expect(a.stderr).toMatch(/ERR_TUTTI_LEAVE_TIMEOUT/)
-      b.resume()
-      await b.until(() => b.of('view').at(-1)?.members.length === 1)
-      const failed = new Set(a.of('error').map(({ id }) => id))
-      const delivered = b.of('message').map(({ data }) => data.split(' ')[0])
-      expect(failed.size).toBeGreaterThan(1)
-      expect(delivered.filter(id => failed.has(id))).toEqual([])
-      expect(delivered).toEqual(expect.arrayContaining(a.of('sent').map(({ id }) => id)))
-      // The younger of two members continues, because the older one has left in order.
-      b.send('alone', 'alone')
-      await b.until(() => b.of('sent').length === 1)
-      expect(await b.leave()).toBe(0)
-    },
-  )
+  it('leaves in order while flow control holds messages back: those fail, and no member delivers them', {
+    tags: 'slow',
+  }, async () => {
+    const group = ownGroup()
+    const a = new PipeProcess('a', group)
+    await a.first('view')
+    const b = new PipeProcess('b', group)
+    await a.until(
+      () =>
+        a
+          .of('view')
+          .at(-1)
+          ?.members.filter(({ voter }: Line) => voter).length === 2,
+    )
+    b.pause()
+    const padding = 'x'.repeat(8_000)
+    for (let i = 0; i < 1_500; i++) a.send(`${i} ${padding}`, String(i))
+    await a.first('blocked')
+    a.kill('SIGTERM')
+    expect(await a.ended).toBe(1)
+    expect(a.stderr).toMatch(/ERR_TUTTI_LEAVE_TIMEOUT/)
+    b.resume()
+    await b.until(() => b.of('view').at(-1)?.members.length === 1)
+    const failed = new Set(a.of('error').map(({ id }) => id))
+    const delivered = b.of('message').map(({ data }) => data.split(' ')[0])
+    expect(failed.size).toBeGreaterThan(1)
+    expect(delivered.filter(id => failed.has(id))).toEqual([])
+    expect(delivered).toEqual(expect.arrayContaining(a.of('sent').map(({ id }) => id)))
+    // The younger of two members continues, because the older one has left in order.
+    b.send('alone', 'alone')
+    await b.until(() => b.of('sent').length === 1)
+    expect(await b.leave()).toBe(0)
+  })
 
-  it.runIf(FULL)(
-    'writes an error for each of thousands of unsent messages, also to a slow reader (FULL=1)',
-    async () => {
-      const member = new PipeProcess('a', [...ownGroup(), '--expect', '2'])
-      await member.first('ready')
-      const ids = Array.from({ length: 9_000 }, (_, i) => String(i))
-      for (const id of ids) member.send('held', id)
-      member.endInput()
-      const slow = setInterval(() => {
-        member.pause()
-        setTimeout(() => member.resume(), 20)
-      }, 60)
-      expect(await member.ended).toBe(1)
-      clearInterval(slow)
-      expect(member.of('error').map(({ id }) => id)).toEqual([...ids, undefined])
-    },
-  )
+  it('writes an error for each of thousands of unsent messages, also to a slow reader', { tags: 'slow' }, async () => {
+    const member = new PipeProcess('a', [...ownGroup(), '--expect', '2'])
+    await member.first('ready')
+    const ids = Array.from({ length: 9_000 }, (_, i) => String(i))
+    for (const id of ids) member.send('held', id)
+    member.endInput()
+    const slow = setInterval(() => {
+      member.pause()
+      setTimeout(() => member.resume(), 20)
+    }, 60)
+    expect(await member.ended).toBe(1)
+    clearInterval(slow)
+    expect(member.of('error').map(({ id }) => id)).toEqual([...ids, undefined])
+  })
 
-  it.runIf(FULL)('refuses a second member with the same name (FULL=1)', async () => {
+  it('refuses a second member with the same name', { tags: 'slow' }, async () => {
     const group = ownGroup()
     const first = new PipeProcess('a', group)
     await first.first('view')

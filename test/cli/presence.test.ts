@@ -3,7 +3,6 @@ import { shards } from 'tutti/shards'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { shardLines, shardsIn } from '../../src/cli/shard-lines.js'
 import { lockOf } from '../../src/services/machines/shards.js'
-import { FULL } from '../tier.js'
 import { killAll, ownGroup, PipeProcess, runTutti } from './pipe-process.js'
 
 afterEach(killAll)
@@ -22,7 +21,7 @@ test('tutti state tells the shards that a member holds from those that it waits 
   ])
 })
 
-test.runIf(FULL)('pipe, state and top show metadata, departures and shards (FULL=1)', async () => {
+test('pipe, state and top show metadata, departures and shards', { tags: 'slow' }, async () => {
   const where = ownGroup()
   const options = { interface: '127.0.0.1', port: Number(where.at(-1)), failureTimeoutMs: 10_000 }
   const group = await join(where[0], { ...options, name: 'a', meta: { zone: 'eu' } })

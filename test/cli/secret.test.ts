@@ -5,7 +5,6 @@ import { pino } from 'pino'
 import { join, openObserver } from 'tutti'
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readSecrets } from '../../src/cli/secrets.js'
-import { casesByTier, FULL } from '../tier.js'
 import { ownGroup, runTutti } from './pipe-process.js'
 import { runHere } from './run-here.js'
 
@@ -34,11 +33,11 @@ test('an empty variable is not an open group, and a secret in place of a path is
   expect(() => readSecrets([SECRET])).toThrow(/^(?!.*of a test).*ENOENT/)
 })
 
-test.runIf(FULL).each([
+test.each([
   [{}, 1],
   [{ secret: undefined }, 0],
   [{ secret: SECRET }, 0],
-])('a program that ignores TUTTI_SECRET is warned: %o', async (options, count) => {
+])('a program that ignores TUTTI_SECRET is warned: %o', { tags: 'slow' }, async (options, count) => {
   vi.stubEnv('TUTTI_SECRET', SECRET)
   const [name, , , , port] = ownGroup()
   const lines: string[] = []
@@ -54,10 +53,9 @@ test.each(['--secret', '--secret-fil'])('the value of the unknown option %s is n
   expect(stderr).not.toContain(SECRET)
 })
 
-test
-  .runIf(FULL)
-  .each(casesByTier([{}, { peers: '127.0.0.1' }, { faults: 'loss=0.05,duplicate=0.1,corrupt=0.02', seed: 1 }], [2]))(
+test.each([{}, { peers: '127.0.0.1' }, { faults: 'loss=0.05,duplicate=0.1,corrupt=0.02', seed: 1 }])(
   'sealed members exchange trains over sockets, and answer an observer: %o',
+  { tags: 'slow' },
   async more => {
     const [name, , , , port] = ownGroup()
     const options = { interface: '127.0.0.1', port: Number(port), secret: SECRET, ...more }
@@ -81,7 +79,9 @@ test
   },
 )
 
-test.runIf(FULL)('commands reach a closed group with its secret, and say why they cannot without it', async () => {
+test('commands reach a closed group with its secret, and say why they cannot without it', {
+  tags: 'slow',
+}, async () => {
   const { stdout: secret } = await runTutti(['key', '--secret'])
   expect(secret).toMatch(/^[\w-]{43}\n$/)
   writeFileSync(file, secret)
@@ -102,7 +102,7 @@ test.runIf(FULL)('commands reach a closed group with its secret, and say why the
   expect(await runTutti(['state', ...args])).toMatchObject({ code: 0 })
 })
 
-test.runIf(FULL)('top with a secret says that a group is open, and follows the steps that close it', async () => {
+test('top with a secret says that a group is open, and follows the steps that close it', { tags: 'slow' }, async () => {
   writeFileSync(file, SECRET)
   const args = ownGroup()
   const start = async (options: object) => {

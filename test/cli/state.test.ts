@@ -6,50 +6,49 @@ import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryDirectory } from '../compat/loopback.js'
 import { freePort } from '../ports.js'
-import { casesByTier, FULL } from '../tier.js'
+import { casesByTier } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
 const port = freePort()
 const where = ['--interface', '127.0.0.1', '--port', String(port)]
 const state = (...args: string[]) => runTutti(['state', 'shop', ...args, ...where])
 
-test.runIf(FULL)(
-  'a witness that starts first keeps the map of a server, and tutti state shows and drops it (FULL=1)',
-  async () => {
-    const witness = spawn(process.execPath, ['dist/src/cli/main.js', 'witness', 'shop', '--name', 'witness', ...where])
-    onTestFinished(() => void witness.kill('SIGKILL'))
-    const group = await join('shop', {
-      name: 'a',
-      interface: '127.0.0.1',
-      port,
-      expect: 2,
-      failureTimeoutMs: 10_000,
-      waiting() {},
-    })
-    onTestFinished(() => group.leave())
-    const map = await ReplicatedMap.open(group, 'prices')
-    await map.set('tea\x1b[2J', { cents: 300n })
+test('a witness that starts first keeps the map of a server, and tutti state shows and drops it', {
+  tags: 'slow',
+}, async () => {
+  const witness = spawn(process.execPath, ['dist/src/cli/main.js', 'witness', 'shop', '--name', 'witness', ...where])
+  onTestFinished(() => void witness.kill('SIGKILL'))
+  const group = await join('shop', {
+    name: 'a',
+    interface: '127.0.0.1',
+    port,
+    expect: 2,
+    failureTimeoutMs: 10_000,
+    waiting() {},
+  })
+  onTestFinished(() => group.leave())
+  const map = await ReplicatedMap.open(group, 'prices')
+  await map.set('tea\x1b[2J', { cents: 300n })
 
-    const { stdout } = await lock(group, 'printer', () => state())
-    expect(stdout).toMatch(/^map prices +1 +(a, witness|witness, a) +- +-$/m)
-    expect(stdout).toMatch(/^printer +a +\d+ +-$/m)
-    expect(await state('--drop', 'prices')).toMatchObject({ code: 1, stderr: expect.stringContaining('is open at a') })
+  const { stdout } = await lock(group, 'printer', () => state())
+  expect(stdout).toMatch(/^map prices +1 +(a, witness|witness, a) +- +-$/m)
+  expect(stdout).toMatch(/^printer +a +\d+ +-$/m)
+  expect(await state('--drop', 'prices')).toMatchObject({ code: 1, stderr: expect.stringContaining('is open at a') })
 
-    await group.leave()
-    expect((await state('prices')).stdout).toBe("'tea\\x1B[2J' => { cents: 300n }\n")
-    expect(JSON.parse((await state('map prices', '--json')).stdout)).toEqual({
-      key: 'tea\x1b[2J',
-      value: { cents: '300' },
-    })
-    expect((await state('--drop', 'prices')).stdout).toBe('dropped map prices\n')
-    expect(await state('prices')).toMatchObject({ code: 2, stderr: expect.stringContaining("no map 'prices'") })
+  await group.leave()
+  expect((await state('prices')).stdout).toBe("'tea\\x1B[2J' => { cents: 300n }\n")
+  expect(JSON.parse((await state('map prices', '--json')).stdout)).toEqual({
+    key: 'tea\x1b[2J',
+    value: { cents: '300' },
+  })
+  expect((await state('--drop', 'prices')).stdout).toBe('dropped map prices\n')
+  expect(await state('prices')).toMatchObject({ code: 2, stderr: expect.stringContaining("no map 'prices'") })
 
-    witness.kill('SIGTERM')
-    expect(await once(witness, 'exit')).toEqual([0, null])
-  },
-)
+  witness.kill('SIGTERM')
+  expect(await once(witness, 'exit')).toEqual([0, null])
+})
 
-test.runIf(FULL)('a witness with a log votes, and gives its log to a server that has lost its disk', async () => {
+test('a witness with a log votes, and gives its log to a server that has lost its disk', { tags: 'slow' }, async () => {
   const args = ['witness', 'logged', '--log', temporaryDirectory(), ...where]
   const witness = spawn(process.execPath, ['dist/src/cli/main.js', ...args])
   onTestFinished(() => void witness.kill('SIGKILL'))
@@ -66,37 +65,36 @@ test.runIf(FULL)('a witness with a log votes, and gives its log to a server that
   expect(prices).toEqual([undefined, 3])
 })
 
-test.runIf(FULL)(
-  'tutti state shows one holder for the spellings of a lock, and binary data as arrays (FULL=1)',
-  async () => {
-    const group = await join('shop', { name: 'a', interface: '127.0.0.1', port, failureTimeoutMs: 10_000 })
-    onTestFinished(() => group.leave())
-    const map = await ReplicatedMap.open(group, 'files')
-    const { buffer } = Uint8Array.of(1, 2)
-    await map.set('all', [
-      Buffer.of(1, 2),
-      buffer,
-      new DataView(buffer, 1),
-      Float32Array.of(1.5),
-      BigInt64Array.of(7n),
-      new Date(0),
-    ])
-    expect(JSON.parse((await state('files', '--json')).stdout).value).toEqual([
-      [1, 2],
-      [1, 2],
-      [2],
-      [1.5],
-      ['7'],
-      '1970-01-01T00:00:00.000Z',
-    ])
+test('tutti state shows one holder for the spellings of a lock, and binary data as arrays', {
+  tags: 'slow',
+}, async () => {
+  const group = await join('shop', { name: 'a', interface: '127.0.0.1', port, failureTimeoutMs: 10_000 })
+  onTestFinished(() => group.leave())
+  const map = await ReplicatedMap.open(group, 'files')
+  const { buffer } = Uint8Array.of(1, 2)
+  await map.set('all', [
+    Buffer.of(1, 2),
+    buffer,
+    new DataView(buffer, 1),
+    Float32Array.of(1.5),
+    BigInt64Array.of(7n),
+    new Date(0),
+  ])
+  expect(JSON.parse((await state('files', '--json')).stdout).value).toEqual([
+    [1, 2],
+    [1, 2],
+    [2],
+    [1.5],
+    ['7'],
+    '1970-01-01T00:00:00.000Z',
+  ])
 
-    const [{ token, stdout }] = await Promise.all([
-      lock(group, 42 as never, async ({ token }) => ({ token, ...(await state('--json')) })),
-      lock(group, '42', () => {}),
-    ])
-    expect(JSON.parse(stdout).locks).toEqual([{ name: '42', holder: 'a', token: `${token}`, waiting: ['a'] }])
-  },
-)
+  const [{ token, stdout }] = await Promise.all([
+    lock(group, 42 as never, async ({ token }) => ({ token, ...(await state('--json')) })),
+    lock(group, '42', () => {}),
+  ])
+  expect(JSON.parse(stdout).locks).toEqual([{ name: '42', holder: 'a', token: `${token}`, waiting: ['a'] }])
+})
 
 // With the name of a map, no survey uses up the time in which a member with a vote would found the group.
 test.each(casesByTier(['nobody prices', 'nobody'], [0]))('tutti state %s founds no group, and gives up', async args => {

@@ -3,7 +3,6 @@ import { TopicBus } from 'tutti/bus'
 import { expect, onTestFinished, test } from 'vitest'
 import { DemoPlayer } from '../../src/cli/demo/stage.js'
 import { freePort } from '../ports.js'
-import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
 async function market() {
@@ -54,7 +53,7 @@ test('a pipe publishes and subscribes', async () => {
   expect((await bus.subscribe('>').next()).value).toMatchObject({ topic: 'q.b', data: [1, null] })
 })
 
-test.runIf(FULL)('tutti state prints retained values (FULL=1)', async () => {
+test('tutti state prints retained values', { tags: 'slow' }, async () => {
   const { bus, where } = await market()
   const state = (...args: string[]) => runTutti(['state', ...where, ...args])
   await bus.publish('q.\x1b[2J', { cents: 300n }, { retain: true })

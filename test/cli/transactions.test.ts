@@ -1,14 +1,13 @@
+// @module-tag slow
+
 import { join } from 'tutti'
 import { transactions } from 'tutti/transactions'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { DemoPlayer } from '../../src/cli/demo/stage.js'
 import { freePort } from '../ports.js'
-import { FULL } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
-const full = test.runIf(FULL)
-
-full('a pipe calls and votes; tutti state lists what it leaves in doubt, and forgets it (FULL=1)', async () => {
+test('a pipe calls and votes; tutti state lists what it leaves in doubt, and forgets it', async () => {
   const port = freePort()
   const where = ['shop', '--interface', '127.0.0.1', '--port', String(port)]
   const group = await join('shop', { name: 'a', interface: '127.0.0.1', port, failureTimeoutMs: 10_000, waiting() {} })
@@ -63,7 +62,7 @@ full('a pipe calls and votes; tutti state lists what it leaves in doubt, and for
   expect(participant.abort).toHaveBeenCalledOnce()
 })
 
-full('tutti demo commit shows that only two-phase commit blocks (FULL=1)', async () => {
+test('tutti demo commit shows that only two-phase commit blocks', async () => {
   const { code, stdout, stderr } = await runTutti(['demo', 'commit', '--json'])
   expect([code, stderr]).toEqual([0, ''])
   expect(JSON.parse(stdout).results).toMatchObject([{ blocked: false }, { blocked: true }, { blocked: false }])

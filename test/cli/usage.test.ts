@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { byTier, FULL } from '../tier.js'
+import { byTier } from '../tier.js'
 import { ownGroup, runTutti } from './pipe-process.js'
 import { commandsIn, runHere } from './run-here.js'
 
@@ -34,7 +34,7 @@ describe('usage', () => {
     expect(stdout.split('\n').filter(line => line.length > 80)).toEqual([])
   })
 
-  it.runIf(FULL)('the help ends without an error when its reader closes the output', async () => {
+  it('the help ends without an error when its reader closes the output', { tags: 'slow' }, async () => {
     const { code, stderr } = await runTutti(['bench', '--help'], { reads: 'nothing' })
     expect({ code, stderr }).toEqual({ code: 1, stderr: '' })
   })
@@ -117,36 +117,33 @@ describe('usage', () => {
     },
   )
 
-  it.runIf(FULL)('a failure is one line on standard error, and exit code 1', async () => {
+  it('a failure is one line on standard error, and exit code 1', { tags: 'slow' }, async () => {
     const { code, stderr } = await runTutti(['pipe', 'orders', '--interface', 'nothing0'])
     expect(stderr).toMatch(/^tutti: .*nothing0.*\(ERR_TUTTI_INTERFACE\)\n$/)
     expect(code).toBe(1)
   })
 })
 
-describe('demo', () => {
-  it.runIf(FULL)(
-    'explains itself in lines of 80 columns, without colour when piped, and shows equal digests',
-    async () => {
-      const { code, stdout, stderr } = await runTutti(['demo', '--seconds', '1', '--members', '3'])
-      expect(stderr).toBe('')
-      expect(stdout).toMatch(/view \d+: .*\n +because cello was excluded/)
-      expect(stdout).toMatch(/cello is killed \(kill -9\)\n[\s\S]*cello starts again, and reads its log\n/)
-      expect(stdout).toMatch(/cello was killed, and has all [\d,]+ earlier messages again from its log/)
-      expect(stdout).toMatch(/Digests are equal/)
-      expect(stdout.split('\n').filter(line => line.length > 80)).toEqual([])
-      expect(stdout).not.toContain('\x1b')
-      expect(code).toBe(0)
-    },
-  )
+describe('demo', { tags: 'slow' }, () => {
+  it('explains itself in lines of 80 columns, without colour when piped, and shows equal digests', async () => {
+    const { code, stdout, stderr } = await runTutti(['demo', '--seconds', '1', '--members', '3'])
+    expect(stderr).toBe('')
+    expect(stdout).toMatch(/view \d+: .*\n +because cello was excluded/)
+    expect(stdout).toMatch(/cello is killed \(kill -9\)\n[\s\S]*cello starts again, and reads its log\n/)
+    expect(stdout).toMatch(/cello was killed, and has all [\d,]+ earlier messages again from its log/)
+    expect(stdout).toMatch(/Digests are equal/)
+    expect(stdout.split('\n').filter(line => line.length > 80)).toEqual([])
+    expect(stdout).not.toContain('\x1b')
+    expect(code).toBe(0)
+  })
 
-  it.runIf(FULL)('ends without an error when its reader closes the output (FULL=1)', async () => {
+  it('ends without an error when its reader closes the output', async () => {
     const { code, stderr } = await runTutti(['demo', '--seconds', '2', '--members', '3'], { reads: 'some' })
     expect(stderr).toBe('')
     expect(code).toBe(1)
   })
 
-  it.runIf(FULL)('prints its results as JSON (FULL=1)', async () => {
+  it('prints its results as JSON', async () => {
     const { code, stdout } = await runTutti(['demo', '--seconds', '2', '--members', '3', '--loss', '0.2', '--json'])
     const result = JSON.parse(stdout)
     expect(result).toMatchObject({ equal: true, faults: [] })
@@ -162,8 +159,8 @@ describe('demo', () => {
   })
 })
 
-describe('chat', () => {
-  it.runIf(FULL)('prints the messages and the members of the group', async () => {
+describe('chat', { tags: 'slow' }, () => {
+  it('prints the messages and the members of the group', async () => {
     const { code, stdout } = await runTutti(['chat', ...ownGroup(), '--name', 'alice'], {
       input: 'hello\n\nbye \u001b[2J\n',
     })
@@ -172,8 +169,8 @@ describe('chat', () => {
   })
 })
 
-describe('chat with a closed output', () => {
-  it.runIf(FULL)('fails, because not all of its input was sent', async () => {
+describe('chat with a closed output', { tags: 'slow' }, () => {
+  it('fails, because not all of its input was sent', async () => {
     const input = 'hello\n'.repeat(20_000)
     const { code, stderr } = await runTutti(['chat', ...ownGroup(), '--name', 'alice'], { reads: 'nothing', input })
     expect(stderr).toBe('tutti: not all of the input was sent: write EPIPE (ERR_TUTTI_LEFT)\n')
@@ -181,7 +178,7 @@ describe('chat with a closed output', () => {
   })
 })
 
-describe.runIf(FULL)('commands whose output is closed (FULL=1)', () => {
+describe('commands whose output is closed', { tags: 'slow' }, () => {
   it.each([
     ['chat', ...ownGroup(), '--name', 'alice'],
     ['sim', '--seed', '1', '--members', '2', '--seconds', '10', '--messages', '5'],
@@ -193,8 +190,8 @@ describe.runIf(FULL)('commands whose output is closed (FULL=1)', () => {
   })
 })
 
-describe('bench', () => {
-  it.runIf(FULL)('prints its results as JSON, and its progress on standard error (FULL=1)', async () => {
+describe('bench', { tags: 'slow' }, () => {
+  it('prints its results as JSON, and its progress on standard error', async () => {
     const args = ['--sizes', '1000', '--members', '2', '--seconds', '0.3', '--repetitions', '1', '--json']
     const { code, stdout, stderr } = await runTutti(['bench', 'w1', ...args])
     const { results } = JSON.parse(stdout)
@@ -215,7 +212,7 @@ describe('bench', () => {
     expect(code).toBe(0)
   })
 
-  it.runIf(FULL)('compares ordinary programs with the batch listener', async () => {
+  it('compares ordinary programs with the batch listener', async () => {
     const args = ['--sizes', '100', '--members', '2', '--seconds', '0.3', '--repetitions', '1', '--json']
     const { programs } = JSON.parse((await runTutti(['bench', 'w0', ...args])).stdout)
     expect(programs.map(({ program }: { program: string }) => program)).toEqual([
@@ -230,7 +227,7 @@ describe('bench', () => {
     }
   })
 
-  it.runIf(FULL)('compares the orders, measures latencies, and draws both', async () => {
+  it('compares the orders, measures latencies, and draws both', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'tutti-bench-'))
     const file = join(folder, 'results.svg')
     const small = ['--sizes', '100', '--members', '2', '--seconds', '0.3', '--repetitions', '1', '--samples', '20']
@@ -258,7 +255,7 @@ describe('bench', () => {
     }
   })
 
-  it.runIf(FULL)('measures throughput under loss, or reports why it cannot', async () => {
+  it('measures throughput under loss, or reports why it cannot', async () => {
     const small = ['--loss', '0,20', '--members', '2', '--seconds', '0.3', '--repetitions', '1']
     const { code, stdout } = await runTutti(['bench', 'w5', ...small, '--json'])
     const { loss } = JSON.parse(stdout)
@@ -276,7 +273,7 @@ describe('bench', () => {
     }
   })
 
-  it.runIf(FULL)('measures the failover after killing, stopping and adding members', async () => {
+  it('measures the failover after killing, stopping and adding members', async () => {
     const { code, stdout } = await runTutti(['bench', 'w4', '--repetitions', '1', '--json'])
     const { results, failover } = JSON.parse(stdout)
     expect(results).toEqual([])
@@ -290,7 +287,7 @@ describe('bench', () => {
 })
 
 describe('probe', () => {
-  it.runIf(FULL)('reports that multicast works on loopback', async () => {
+  it('reports that multicast works on loopback', { tags: 'slow' }, async () => {
     const { code, stdout } = await runHere('probe', '--interface', '127.0.0.1', '--seconds', '0.3')
     expect(stdout).toMatch(/\(127\.0\.0\.1\b.*: multicast works within this host; no other host was heard/)
     expect(code).toBe(0)

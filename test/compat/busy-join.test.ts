@@ -1,12 +1,13 @@
+// @module-tag slow
+
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { FULL } from '../tier.js'
 import { hasRelease, importRelease, V0_2 } from './release.js'
 
 const BACKLOG = 500
 
-test.runIf(FULL && hasRelease(V0_2))(
+test.runIf(hasRelease(V0_2))(
   'a joiner gets its vote although an older member has queued its report behind many windows',
   async () => {
     const release = await importRelease<typeof import('tutti')>('tutti', V0_2)

@@ -6,7 +6,6 @@ import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { readPublicKeys, writeKeyPairs } from '../../src/cli/key-files.js'
 import { runHere } from '../cli/run-here.js'
-import { byTier, SLOW } from '../tier.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { ROOT } from './release.js'
 
@@ -28,8 +27,9 @@ const FIXTURES: [name: string, entries: number, needsTrust: boolean][] = [
   ['format-4', 17, true],
 ]
 
-test.runIf(SLOW).each(FIXTURES.slice(0, byTier(1, 2)))(
+test.each(FIXTURES.slice(0, 2))(
   'one log of %s starts a group with another name and other members',
+  { tags: 'slow' },
   async (fixture, size, needsTrust) => {
     const dir = unpacked(fixture)
     const saved = await backUp(dir, ...known(dir), '--json')
@@ -77,7 +77,7 @@ test('a backup that 0.3.0 has made of format-2 can be read', async () => {
   expect(await inspectBackup(`${ROOT}test/compat/byzantine.backup`, { members })).toMatchObject({ group: 'ledger' })
 })
 
-test.runIf(SLOW)('the commands say what a Byzantine group needs', async () => {
+test('the commands say what a Byzantine group needs', { tags: 'slow' }, async () => {
   const dir = unpacked('format-2')
   const textOf = async (ended: ReturnType<typeof runHere>) => (await ended).stderr.replaceAll(/\s+/g, ' ')
   expect(await textOf(backUp(dir))).toContain('with --members')

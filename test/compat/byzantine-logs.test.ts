@@ -5,7 +5,6 @@ import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { writeKeyPairs } from '../../src/cli/key-files.js'
-import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
 import { buildRelease, hasRelease, ROOT, V0_2 } from './release.js'
 
@@ -47,10 +46,10 @@ async function withMaps(dir: string, use: (maps: ReplicatedMap<unknown>[]) => Pr
   }
 }
 
-test.runIf(FULL).each([
+test.each([
   [2, ENTRIES],
   [4, new Map([...ENTRIES, ...LARGE])],
-])('logs of format %i open whole, and can be continued', async (format, entries) => {
+])('logs of format %i open whole, and can be continued', { tags: 'slow' }, async (format, entries) => {
   if (process.env.RECORD_BYZANTINE === String(format)) await record(format, entries)
   const dir = temporaryDirectory()
   execFileSync('tar', ['-xzf', fixtureOf(format), '-C', dir])
@@ -82,7 +81,7 @@ async function replaceKey(dir: string) {
   await Promise.all(groups.map(group => group.leave()))
 }
 
-test.runIf(FULL)('logs with a replaced key open whole, and 0.2 refuses them', async () => {
+test('logs with a replaced key open whole, and 0.2 refuses them', { tags: 'slow' }, async () => {
   if (process.env.RECORD_BYZANTINE === '4-epochs') {
     const dir = temporaryDirectory()
     execFileSync('tar', ['-xzf', fixtureOf(2), '-C', dir])

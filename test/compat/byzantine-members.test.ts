@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { pino } from 'pino'
 import { loadRelease, Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'

@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process'
 import { SlabPool } from 'tutti'
 import { type BenchOutput, HEADLINE_API, lossSeries, throughputGroups } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
-import { SOAK } from '../tier.js'
 import { ROOT } from './release.js'
 
 test('a kept slab never returns to its pool', () => {
@@ -15,7 +14,7 @@ test('a kept slab never returns to its pool', () => {
   expect(pool.take()).not.toBe(kept)
 })
 
-describe.runIf(process.env.FULL === '1')('tutti bench --api (FULL=1)', () => {
+describe('tutti bench --api', { tags: 'slow' }, () => {
   function bench(args: string): BenchOutput {
     const line = `dist/src/cli/main.js bench ${args} --json --members 2 --sizes 100 --seconds 0.3 --repetitions 1`
     return JSON.parse(execFileSync(process.execPath, line.split(' '), { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' }))
@@ -28,13 +27,13 @@ describe.runIf(process.env.FULL === '1')('tutti bench --api (FULL=1)', () => {
     expect(throughputGroups(results)).toMatchObject([{ kinds: [{ name: 'fifo' }, { name: 'fifo, message listener' }] }])
   })
 
-  test.runIf(SOAK)('message applies to w2 and w3 (SOAK=1)', () => {
+  test('message applies to w2 and w3', { tags: 'soak' }, () => {
     const { results, latency } = bench('w2 w3 --api message --samples 5')
     expect(results.map(({ api }) => api)).toEqual(Array(4).fill('message'))
     expect(latency!.points[0].p50Ms).toBeGreaterThan(0)
   })
 
-  test.runIf(SOAK)('message applies to w5 (SOAK=1)', ({ skip }) => {
+  test('message applies to w5', { tags: 'soak' }, ({ skip }) => {
     const loss = bench('w5 --api message --loss 0').loss!
     if ('skipped' in loss) return skip(loss.skipped)
     expect(loss.points.map(({ api }) => api)).toEqual(['message', 'message'])

@@ -1,11 +1,12 @@
+// @module-tag slow
+
 import { type Group, openGroup } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { FULL } from '../tier.js'
 import { hasRelease, importRelease, RELEASES } from './release.js'
 
-test.runIf(FULL && RELEASES.every(hasRelease)).each(RELEASES)(
-  'members of %s exclude one whose disk hangs, and admit it again (FULL=1)',
+test.runIf(RELEASES.every(hasRelease)).each(RELEASES)(
+  'members of %s exclude one whose disk hangs, and admit it again',
   async commit => {
     const release = await importRelease<typeof import('tutti')>('tutti', commit)
     const sim = new Simulation({ seed: 1 })

@@ -4,7 +4,6 @@ import { backupLog, restoreLog } from 'tutti/log'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test } from 'vitest'
 import { BOOK, SHOP } from '../services/replica/shop.js'
-import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { buildRelease, hasRelease, ROOT, V0_3 } from './release.js'
 
@@ -17,18 +16,19 @@ function extract(): string {
   return dir
 }
 
-test.runIf(process.env.RECORD_FORMAT === '5')('record', async () => {
-  const dir = temporaryDirectory()
-  const group = await join('formats', optionsOf(`${dir}/a`))
-  const [shop, book] = await Promise.all([group.replicate('shop', SHOP), group.replicate('book', BOOK)])
-  await Promise.all([shop.send(1, { id: 'saved' }), book.send('first')])
-  await group.checkpoint()
-  await Promise.all([shop.send(2, { id: 'logged' }), book.send(7), group.replicate('unchanged', SHOP)])
-  await (await ReplicatedMap.open(group, 'accounts')).updateMany(['ann', 'bob'], () => [-5, 5])
-  await group.leave()
-  await backupLog(`${dir}/a`, `${dir}/backup`)
-  execFileSync('tar', ['-czf', FIXTURE, '--owner=0', '--group=0', '-C', dir, 'a', 'backup'])
-})
+if (process.env.RECORD_FORMAT === '5')
+  test('record', async () => {
+    const dir = temporaryDirectory()
+    const group = await join('formats', optionsOf(`${dir}/a`))
+    const [shop, book] = await Promise.all([group.replicate('shop', SHOP), group.replicate('book', BOOK)])
+    await Promise.all([shop.send(1, { id: 'saved' }), book.send('first')])
+    await group.checkpoint()
+    await Promise.all([shop.send(2, { id: 'logged' }), book.send(7), group.replicate('unchanged', SHOP)])
+    await (await ReplicatedMap.open(group, 'accounts')).updateMany(['ann', 'bob'], () => [-5, 5])
+    await group.leave()
+    await backupLog(`${dir}/a`, `${dir}/backup`)
+    execFileSync('tar', ['-czf', FIXTURE, '--owner=0', '--group=0', '-C', dir, 'a', 'backup'])
+  })
 
 test.each(['a', 'restored'])('a log of format 5 opens whole (%s)', async name => {
   const dir = extract()
@@ -46,14 +46,14 @@ test.each(['a', 'restored'])('a log of format 5 opens whole (%s)', async name =>
   expect(Object.fromEntries(await ReplicatedMap.open(group, 'accounts'))).toEqual({ ann: -5, bob: 5 })
 })
 
-test.runIf(FULL && hasRelease(V0_3))('0.3 refuses it', async () => {
+test.runIf(hasRelease(V0_3))('0.3 refuses it', { tags: 'slow' }, async () => {
   const older = await import(`${buildRelease(V0_3)}/dist/src/index.js`)
   await expect(older.join('formats', optionsOf(`${extract()}/a`))).rejects.toMatchObject({
     code: 'ERR_TUTTI_UNSUPPORTED',
   })
 })
 
-test.runIf(FULL && hasRelease(V0_3))('0.3 refuses the log of a server that has pledged', async () => {
+test.runIf(hasRelease(V0_3))('0.3 refuses the log of a server that has pledged', { tags: 'slow' }, async () => {
   const [dir, network] = [temporaryDirectory(), loopback()]
   const options = name => ({ ...network, name, servers: 2, log: { dir: `${dir}/${name}` } })
   const [a, b] = await Promise.all([...'ab'].map(name => join('formats', options(name))))

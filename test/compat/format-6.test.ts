@@ -3,7 +3,6 @@ import { join } from 'tutti'
 import { backupLog, restoreLog } from 'tutti/log'
 import { expect, onTestFinished, test } from 'vitest'
 import { PARTS, SHOP } from '../services/replica/shop.js'
-import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { buildRelease, hasRelease, ROOT, V0_4 } from './release.js'
 
@@ -19,12 +18,13 @@ async function write(dir: string) {
   await group.leave()
 }
 
-test.runIf(process.env.RECORD_FORMAT === '6')('record', async () => {
-  const dir = temporaryDirectory()
-  await write(`${dir}/a`)
-  await backupLog(`${dir}/a`, `${dir}/backup`)
-  execFileSync('tar', ['-czf', FIXTURE, '--owner=0', '--group=0', '-C', dir, 'a', 'backup'])
-})
+if (process.env.RECORD_FORMAT === '6')
+  test('record', async () => {
+    const dir = temporaryDirectory()
+    await write(`${dir}/a`)
+    await backupLog(`${dir}/a`, `${dir}/backup`)
+    execFileSync('tar', ['-czf', FIXTURE, '--owner=0', '--group=0', '-C', dir, 'a', 'backup'])
+  })
 
 test.each(['a', 'restored'])('a log of format 6 opens whole (%s)', async name => {
   const dir = temporaryDirectory()
@@ -38,7 +38,7 @@ test.each(['a', 'restored'])('a log of format 6 opens whole (%s)', async name =>
   expect(parts.state.map(({ length }) => length)).toEqual([60_000, 0, 1])
 })
 
-test.runIf(FULL && hasRelease(V0_4))('0.4 refuses it', async () => {
+test.runIf(hasRelease(V0_4))('0.4 refuses it', { tags: 'slow' }, async () => {
   const older = await import(`${buildRelease(V0_4)}/dist/src/index.js`)
   const dir = `${temporaryDirectory()}/a`
   await write(dir)

@@ -1,8 +1,9 @@
+// @module-tag slow
+
 import { openGroup } from 'tutti'
 import { loadRelease } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SMALL_NETWORK, World } from '../setup/world.js'
-import { SLOW } from '../tier.js'
 import { buildRelease, hasRelease, V0_3 } from './release.js'
 
 /** c is excluded again while its request for the log waits behind a large message. @param old  runs 0.3 */
@@ -34,9 +35,9 @@ async function expectWholeLog(old?: string): Promise<void> {
   expect(bytesAt('c')).toBeLessThan(1.2 * bytesAt('a'))
 }
 
-test.runIf(SLOW)('a request for the log does not outlive its incarnation', () => expectWholeLog())
+test('a request for the log does not outlive its incarnation', () => expectWholeLog())
 
-test.runIf(SLOW && hasRelease(V0_3)).each([
+test.runIf(hasRelease(V0_3)).each([
   ['provider', 'a'],
   ['joiner', 'c'],
 ])('the log is sent only once with a %s of 0.3', (_, name) => expectWholeLog(name))

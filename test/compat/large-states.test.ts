@@ -1,7 +1,8 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
 import { LOGS, PARTS, servers } from '../services/replica/shop.js'
-import { FULL } from '../tier.js'
 import { buildRelease, hasRelease, V0_4 } from './release.js'
 
 const older = async () => (await loadRelease(buildRelease(V0_4))).openGroup
@@ -22,7 +23,7 @@ const ORDERS = {
   },
 }
 
-describe.runIf(FULL && hasRelease(V0_4))('beside 0.4', () => {
+describe.runIf(hasRelease(V0_4))('beside 0.4', () => {
   test.each([{}, LOGS])('the digests stay equal through a rolling upgrade, and back (%j)', async options => {
     const { sim, start, groups, checkpoint } = servers(options)
     const old = await older()

@@ -1,15 +1,15 @@
 import { LINK_SCENARIOS, type LinkScenario, optionsLacking, simulateLinks } from 'tutti/bench'
 import { loadRelease } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { FULL, SOAK } from '../tier.js'
 import { COMPARED, digestOf, measure, type Recorded, readRecords, writeRecords } from './link-records.js'
 import { buildRelease, hasRelease, importRelease, RELEASES, V0_2 } from './release.js'
 
 /** The goodput of a group of 0.2 alone. */
 const RELEASED = { 'one/208K': 0.69, 'four/208K': 0.68, 'loss1/208K': 0.65 }
 
-test.runIf(FULL && hasRelease(V0_2)).each(Object.entries(RELEASED))(
+test.runIf(hasRelease(V0_2)).each(Object.entries(RELEASED))(
   'with an older member, %s works as well as it did in that release',
+  { tags: 'slow' },
   async (name, goodput) => {
     const release = await importRelease<typeof import('tutti')>('tutti', V0_2)
     const figures = await simulateLinks(LINK_SCENARIOS.find(each => each.name === name)!, { release })
@@ -52,8 +52,9 @@ describe('the recorded figures of the releases', () => {
     expect(Object.keys(readRecords()), RECORD).toEqual(COMPARED.map(({ name }) => name))
   })
 
-  test.runIf(SOAK && RELEASES.every(commit => hasRelease(commit))).each(COMPARED)(
+  test.runIf(RELEASES.every(commit => hasRelease(commit))).each(COMPARED)(
     'are what they reach in $name with this simulator',
+    { tags: 'soak' },
     async scenario => {
       expect(await recordOf(scenario), RECORD.replace('=1', '=all')).toEqual(readRecords()[scenario.name])
     },

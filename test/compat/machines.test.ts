@@ -1,7 +1,8 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
 import { BOOK, LOGS, SHOP, servers } from '../services/replica/shop.js'
-import { FULL } from '../tier.js'
 import { buildRelease, hasRelease, V0_3 } from './release.js'
 
 const PLAIN = { ...SHOP, apply: (state, count) => ({ free: state.free - count }) }
@@ -29,7 +30,7 @@ describe.runIf(hasRelease(V0_3)).each([{}, LOGS])('beside a member of 0.3 (%j)',
     await expect(start('old', machine, {}, await older())).rejects.toThrow('upgrade this member')
   })
 
-  test.runIf(FULL)('a rolling upgrade ends with equal copies, although its snapshots are lossy', async () => {
+  test('a rolling upgrade ends with equal copies, although its snapshots are lossy', async () => {
     const { sim, start, groups } = servers(options)
     const openGroup = await older()
     const copies = await Promise.all([...'abc'].map(name => start(name, BOOK, {}, openGroup)))

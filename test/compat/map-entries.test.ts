@@ -1,9 +1,10 @@
+// @module-tag slow
+
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ReplicaLog } from '../../src/services/replica/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { follow, mapWorld } from '../setup/maps.js'
-import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { buildRelease, hasRelease, type Release, V0_1, V0_2, V0_3 } from './release.js'
 
@@ -25,36 +26,36 @@ function admitOlderLogs(): void {
 }
 
 describe.runIf(hasRelease(V0_2))('with an older member', () => {
-  test.each([[V0_2, 'old'], ...(FULL ? [[V0_1, 'the members that run tutti 0.1']] : [])] as [Release, string][])(
-    'of %s, only sync and watch work until it has left',
-    async (commit, who) => {
-      const { sim, join, open, a } = await mixedWorld(commit)
-      await sim.until(a.map.increment('k'))
-      const old = await join()
-      const map = await open(old)
-      const [events, changes] = [follow(a.map.watch()), [] as string[]]
-      map.on('change', key => changes.push(key))
-      for (const call of [
-        () => a.map.set('k', 2, { ttl: 5 }),
-        () => a.map.add('new', 2, { ephemeral: true }),
-        () => a.map.update('k', () => 2, { ttl: 5 }),
-        () => a.map.increment('k'),
-        () => a.map.delete('k', { if: () => true }),
-      ])
-        await expect(sim.until<unknown>(call())).rejects.toMatchObject({
-          code: 'ERR_TUTTI_UNSUPPORTED',
-          message: expect.stringMatching(`upgrade ${who}$`),
-        })
-      await sim.until(map.update('k', (count = 0) => count + 1))
-      await sim.until(a.map.sync())
-      await sim.until(old.leave())
-      expect([events, changes]).toEqual([['set k 1>2 write'], ['k']])
-      await sim.run(commit === V0_1 ? 1_000 : 10)
-      expect(await sim.until(a.map.increment('k'))).toBe(3)
-    },
-  )
+  test.each([
+    [V0_2, 'old'],
+    [V0_1, 'the members that run tutti 0.1'],
+  ] as [Release, string][])('of %s, only sync and watch work until it has left', async (commit, who) => {
+    const { sim, join, open, a } = await mixedWorld(commit)
+    await sim.until(a.map.increment('k'))
+    const old = await join()
+    const map = await open(old)
+    const [events, changes] = [follow(a.map.watch()), [] as string[]]
+    map.on('change', key => changes.push(key))
+    for (const call of [
+      () => a.map.set('k', 2, { ttl: 5 }),
+      () => a.map.add('new', 2, { ephemeral: true }),
+      () => a.map.update('k', () => 2, { ttl: 5 }),
+      () => a.map.increment('k'),
+      () => a.map.delete('k', { if: () => true }),
+    ])
+      await expect(sim.until<unknown>(call())).rejects.toMatchObject({
+        code: 'ERR_TUTTI_UNSUPPORTED',
+        message: expect.stringMatching(`upgrade ${who}$`),
+      })
+    await sim.until(map.update('k', (count = 0) => count + 1))
+    await sim.until(a.map.sync())
+    await sim.until(old.leave())
+    expect([events, changes]).toEqual([['set k 1>2 write'], ['k']])
+    await sim.run(commit === V0_1 ? 1_000 : 10)
+    expect(await sim.until(a.map.increment('k'))).toBe(3)
+  })
 
-  test.runIf(FULL).each([{}, { log: { dir: 'log' } }])(
+  test.each([{}, { log: { dir: 'log' } }])(
     'entries still expire and go, and it cannot open their map (%j)',
     async options => {
       admitOlderLogs()

@@ -1,7 +1,9 @@
+// @module-tag slow
+
 import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { byTier, FULL } from '../tier.js'
+import { SOAK } from '../tier.js'
 import { hasRelease, importRelease, V0_2 } from './release.js'
 
 const NAMES = ['a', 'b', 'c', 'd']
@@ -11,7 +13,7 @@ const MESSAGES = 400
 const BURST = 50
 const SIZES = [20, 20, 300, 1_000, 1_000, 3_000, 20_000]
 const LIMITS = { windowBytesMax: 131_072 }
-const SEEDS = Array.from({ length: byTier(1, 1, 20) }, (_, i) => i + 1)
+const SEEDS = Array.from({ length: SOAK ? 20 : 1 }, (_, i) => i + 1)
 
 /** The members that run the release. The first member coordinates, orders and, in a Byzantine group, is the primary. */
 const MIXES = ['a', 'ac', 'bcd']
@@ -61,7 +63,7 @@ class Member {
   }
 }
 
-describe.runIf(FULL && hasRelease(V0_2))(`members of ${V0_2} beside current ones (FULL=1, git history)`, () => {
+describe.runIf(hasRelease(V0_2))(`members of ${V0_2} beside current ones (git history)`, () => {
   describe.each(Object.keys(MODES))('deliver everything in order under load and loss: %s', mode => {
     test.each(SEEDS.flatMap(seed => MIXES.map(old => [old, seed] as const)))('old: %s, seed %i', async (old, seed) => {
       const release = await importRelease<typeof import('tutti')>('tutti', V0_2)

@@ -4,7 +4,7 @@ import { lock } from 'tutti/lock'
 import { backupLog, inspectLog, restoreLog } from 'tutti/log'
 import { runOnce } from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
-import { casesByTier, FULL } from '../tier.js'
+import { casesByTier } from '../tier.js'
 import {
   ENDINGS,
   ENTRIES,
@@ -87,7 +87,7 @@ async function forAllArchives(check: (file: string) => Promise<void>): Promise<v
 }
 
 describe('the logs of each archive', () => {
-  test.runIf(FULL)('can be backed up, and restored to a new group', () => forAllArchives(restoreBackup))
+  test('can be backed up, and restored to a new group', { tags: 'slow' }, () => forAllArchives(restoreBackup))
 
   test.each(casesByTier(ENDINGS, [1]))('open whole, and can be continued (%s)', ending =>
     forAllArchives(file => continueLogs(file, ending)),

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { planReform, reformGroup } from '../../src/cli/operator/reforming.js'
 import { removeMember } from '../../src/cli/operator/removal.js'

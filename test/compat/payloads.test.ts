@@ -5,7 +5,6 @@ import * as lock from 'tutti/lock'
 import * as map from 'tutti/map'
 import * as runOnce from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
-import { FULL } from '../tier.js'
 import { CONVERSATIONS, type Library } from './conversations.js'
 import { hasRelease, importRelease, RELEASES, type Release, ROOT, V0_1, V0_2 } from './release.js'
 import { isPacked, type Payload, Wiretap } from './wiretap.js'
@@ -117,8 +116,8 @@ test('the packed vectors decode to their meaning, and encode to their bytes', ()
   }
 })
 
-describe.each(RELEASES)('with a member of %s (FULL=1, git history)', commit => {
-  const eachConversation = test.runIf(FULL && hasRelease(commit)).each(Object.keys(CONVERSATIONS))
+describe.each(RELEASES)('with a member of %s (git history)', { tags: 'slow' }, commit => {
+  const eachConversation = test.runIf(hasRelease(commit)).each(Object.keys(CONVERSATIONS))
 
   eachConversation('a member sends and understands the payloads of %s', async conversation => {
     if (process.env.RECORD_PAYLOADS === '1' && commit === V0_1) {

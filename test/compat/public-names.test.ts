@@ -1,12 +1,13 @@
+// @module-tag slow
+
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { FULL } from '../tier.js'
 import { type Names, publicNames } from './public-names.js'
 import { ROOT } from './release.js'
 
 const FIXTURES = `${ROOT}test/compat/names`
 
-describe.runIf(FULL || process.env.RECORD_RELEASE)('public names (FULL=1)', () => {
+describe('public names', () => {
   let current: Names
 
   beforeAll(async () => {

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { releaseOf, supports } from '../../src/services/compat/releases.js'
 import { FEATURES, MACHINES, MAP_ENTRIES, SHARED_STATE } from '../../src/wire/features.js'
-import { FULL } from '../tier.js'
 import { hasRelease, importModule, V0_2, V0_3, V0_4, V0_5 } from './release.js'
 
 test('a set of features needs the release that added the last of them', () => {
@@ -18,12 +17,12 @@ test('a later release has all features', () => {
   expect(['0.1.0', '0.10.0', '1.0.0'].map(version => supports(version, FEATURES))).toEqual([false, true, true])
 })
 
-test.runIf(FULL && hasRelease(V0_2)).each([
+test.runIf(hasRelease(V0_2)).each([
   ['0.2.0', V0_2],
   ['0.3.0', V0_3],
   ['0.4.0', V0_4],
   ['0.5.0', V0_5],
-] as const)('the table has exactly the features that %s announces', async (version, commit) => {
+] as const)('the table has exactly the features that %s announces', { tags: 'slow' }, async (version, commit) => {
   const release = await importModule<{ FEATURES: number }>('src/wire/features.js', commit)
   const bits = Array.from({ length: 31 }, (_, bit) => 1 << bit)
   expect(bits.filter(bit => supports(version, bit))).toEqual(bits.filter(bit => release.FEATURES & bit))

@@ -3,7 +3,6 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, renameS
 import { createRequire } from 'node:module'
 import { join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { SLOW } from '../tier.js'
 
 /** Builds an earlier release from the git history, for tests that run it beside the current code. */
 
@@ -20,20 +19,15 @@ export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 /** Below node_modules, a release finds the installed dependencies, and the test runner loads it untransformed. */
 const CACHE = join(ROOT, 'node_modules/.cache/tutti-releases')
 
-const isInHistory = (commit: Release): boolean =>
+/** A shallow clone or a source archive has no release. */
+export const hasRelease = (commit: Release = V0_1): boolean =>
   spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status === 0
-
-/**
- * Whether a test may use the release. The quick tier builds none, except to catch mutants, and a shallow clone or a
- * source archive has none.
- */
-export const hasRelease = (commit: Release = V0_1): boolean => SLOW && isInHistory(commit)
 
 /** The directory of the built release. The first call takes several seconds. */
 export function buildRelease(commit: Release = V0_1): string {
   const dir = join(CACHE, commit)
   if (existsSync(dir)) return dir
-  if (!isInHistory(commit)) throw new Error(`the git history lacks the release ${commit}: run git fetch --unshallow`)
+  if (!hasRelease(commit)) throw new Error(`the git history lacks the release ${commit}: run git fetch --unshallow`)
   mkdirSync(CACHE, { recursive: true })
   const draft = mkdtempSync(`${dir}-`)
   try {

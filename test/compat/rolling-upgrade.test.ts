@@ -1,7 +1,8 @@
+// @module-tag slow
+
 import { type ChildProcess, fork } from 'node:child_process'
 import type { JoinOptions } from 'tutti'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { FULL } from '../tier.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
 import { buildRelease, hasRelease, RELEASES, ROOT } from './release.js'
 
@@ -75,8 +76,8 @@ class Server {
   }
 }
 
-describe.each(RELEASES)('a rolling upgrade from %s (FULL=1, git history)', release => {
-  test.runIf(FULL && hasRelease(release)).each(['without logs', 'with logs'])('loses nothing %s', async mode => {
+describe.each(RELEASES)('a rolling upgrade from %s (git history)', release => {
+  test.runIf(hasRelease(release)).each(['without logs', 'with logs'])('loses nothing %s', async mode => {
     const logs = mode === 'with logs' ? temporaryDirectory() : undefined
     const network = loopback()
     const start = (build: string, name: string) =>

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ReplicaLog } from '../../src/services/replica/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'

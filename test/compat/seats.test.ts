@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
 import { SeatedWorld, votersIn } from '../setup/logged-world.js'

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import type { Group, JoinOptions } from 'tutti'
 import { shards } from 'tutti/shards'
 import { loadRelease, Simulation } from 'tutti/sim'

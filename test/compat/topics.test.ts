@@ -1,10 +1,12 @@
+// @module-tag slow
+
 import { TopicBus } from 'tutti/bus'
 import { loadRelease, runWorkload, Simulation, topicsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, FULL } from '../tier.js'
+import { SOAK } from '../tier.js'
 import { buildRelease, hasRelease, V0_1, V0_2, V0_3 } from './release.js'
 
-for (const commit of FULL ? ([V0_1, V0_2] as const) : ([V0_2] as const))
+for (const commit of [V0_1, V0_2] as const)
   test.runIf(hasRelease(commit))(
     `a member of ${commit} shares plain messages, and is named while it prevents retained ones`,
     async () => {
@@ -37,12 +39,12 @@ for (const commit of FULL ? ([V0_1, V0_2] as const) : ([V0_2] as const))
     },
   )
 
-test.runIf(FULL && hasRelease(V0_2))('topics keep their guarantees through an upgrade from 0.2 (FULL=1)', async () => {
+test.runIf(hasRelease(V0_2))('topics keep their guarantees through an upgrade from 0.2', async () => {
   const workload = topicsWorkload({ release: await loadRelease(buildRelease(V0_2)) })
-  expect((await runWorkload(workload, 1, byTier(3, 3, 100))).failed).toEqual([])
+  expect((await runWorkload(workload, 1, SOAK ? 100 : 3)).failed).toEqual([])
 })
 
-test.runIf(FULL && hasRelease(V0_3))('topics keep their guarantees through an upgrade from 0.3 (FULL=1)', async () => {
+test.runIf(hasRelease(V0_3))('topics keep their guarantees through an upgrade from 0.3', async () => {
   const workload = topicsWorkload({ release: await loadRelease(buildRelease(V0_3)) })
-  expect((await runWorkload(workload, 1, byTier(3, 3, 100))).failed).toEqual([])
+  expect((await runWorkload(workload, 1, SOAK ? 100 : 3)).failed).toEqual([])
 })

@@ -1,9 +1,10 @@
+// @module-tag slow
+
 import type { Group } from 'tutti'
 import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { transactions } from 'tutti/transactions'
 import { describe, expect, test, vi } from 'vitest'
-import { FULL } from '../tier.js'
 import { hasRelease, importRelease, V0_2 } from './release.js'
 
 async function mixedPair() {
@@ -30,7 +31,7 @@ function read(reader: Group, call: () => Promise<unknown>) {
   return result
 }
 
-describe.runIf(FULL && hasRelease(V0_2))('a loop does not deadlock behind the backlog of a member of 0.2', () => {
+describe.runIf(hasRelease(V0_2))('a loop does not deadlock behind the backlog of a member of 0.2', () => {
   test.each([
     [40, 'held'],
     [500, 'ERR_TUTTI_UNREAD'],

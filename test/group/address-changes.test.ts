@@ -7,7 +7,6 @@ import { hash32 } from '../../src/wire/checksum.js'
 import { encodeControl } from '../../src/wire/control-codec.js'
 import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { World } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 async function started(names: string, options = {}) {
   const world = new World({ seed: 1 }, options)
@@ -104,7 +103,7 @@ test('an outsider cannot divert a member that answers at its endpoint', async ()
   expect(world.groups.a.stats().dropped).toEqual(dropped)
 })
 
-test.runIf(FULL && hasRelease(V0_4))('beside a member of 0.4, one that moves rejoins', async () => {
+test.runIf(hasRelease(V0_4))('beside a member of 0.4, one that moves rejoins', { tags: 'slow' }, async () => {
   const world = await started('ab')
   await world.add('c', {}, (await loadRelease(buildRelease(V0_4))).openGroup)
   world.move('b')

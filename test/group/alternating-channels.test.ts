@@ -2,7 +2,7 @@ import type { Channel, Group, JoinOptions, SendOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf } from '../setup/world.js'
-import { byTier, SLOW } from '../tier.js'
+import { byTier } from '../tier.js'
 
 const LIMITS = { windowBytesMax: 16_384 }
 const newWorld = (seed = 1): Simulation => new Simulation({ seed, packetBytes: 512 })
@@ -53,7 +53,7 @@ const WAYS: SendOptions[] = [
 ]
 
 describe('small messages share packets', () => {
-  test.each((SLOW ? [2, 1_000] : [2]).flatMap(places => [...WAYS, 'tell' as const].map(way => ({ places, way }))))(
+  test.each(byTier([2], [2, 1_000]).flatMap(places => [...WAYS, 'tell' as const].map(way => ({ places, way }))))(
     'on $places channels: $way',
     async ({ places, way }) => {
       const sim = newWorld()
@@ -84,7 +84,7 @@ const MODES: Record<string, JoinOptions> = {
   sealed: { order: 'total', secret: 'a secret that is long enough for a group' },
   'with a follower': { order: 'total', votersMax: 3 },
 }
-const TRIED = SLOW ? Object.keys(MODES) : ['causal', 'total and safe']
+const TRIED = byTier(['causal', 'total and safe'], Object.keys(MODES))
 
 describe.each(TRIED)('under loss and through a crash, each channel keeps its guarantees: %s', mode => {
   test.each(Array.from({ length: byTier(1, 3, 30) }, (_, i) => i + 1))('seed %i', async seed => {
@@ -230,7 +230,7 @@ describe('a train is few deliveries', () => {
     expect(await deliveriesOf(3, 20, {})).toBeLessThan(100)
   })
 
-  test.runIf(SLOW)('if its messages straddle packets', async () => {
+  test('if its messages straddle packets', { tags: 'slow' }, async () => {
     // They take 515 packets, which may arrive one by one.
     expect(await deliveriesOf(1, 700, {})).toBeLessThanOrEqual(515)
   })

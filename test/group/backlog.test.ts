@@ -5,7 +5,6 @@ import type { Simulation } from 'tutti/sim'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
-import { byTier, casesByTier, FULL, SLOW } from '../tier.js'
 
 /** Protocols beside messages that wait for a reader. */
 
@@ -35,17 +34,12 @@ function queueJobs(sender: Group, reader: Group, count = 100) {
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i)
 
 describe('behind a window that stays closed', () => {
-  test.runIf(SLOW).each(
-    casesByTier(
-      [
-        ['the sequencer', 0, {}],
-        ['another member', 1, {}],
-        ['the sequencer of a view with followers', 0, { votersMax: 3 }],
-        ['a follower', 4, { votersMax: 3 }],
-      ],
-      [0],
-    ),
-  )('%s sends more votes than the reserve has room for', async (_, rank, options) => {
+  test.each([
+    ['the sequencer', 0, {}],
+    ['another member', 1, {}],
+    ['the sequencer of a view with followers', 0, { votersMax: 3 }],
+    ['a follower', 4, { votersMax: 3 }],
+  ])('%s sends more votes than the reserve has room for', { tags: 'slow' }, async (_, rank, options) => {
     const groups = await membersOf(sim, ['a', 'b', 'c', 'd', 'e'], { ...QUIET, ...options })
     const [sender, caller, reader] = [groups[rank], groups[2], groups[3]]
     const participant = { prepare() {}, commit() {}, abort() {} }
@@ -69,11 +63,13 @@ describe('behind a window that stays closed', () => {
     expect(jobs.read).toEqual(upTo(100))
   })
 
-  test.runIf(FULL)('a member without a backlog writes many windows, although a message of it is unread', async () => {
+  test('a member without a backlog writes many windows, although a message of it is unread', {
+    tags: 'slow',
+  }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
     const [map, copy] = await openMaps([a, b])
     const jobs = queueJobs(a, b, 1)
-    const writes = byTier(1_500, 5_000)
+    const writes = 5_000
     await sim.until(Promise.all(upTo(writes).map(i => map.set('apples', String(i).padEnd(1_000)))))
     await sim.run(100)
     expect(Number(copy.get('apples'))).toBe(writes - 1)
@@ -82,7 +78,7 @@ describe('behind a window that stays closed', () => {
     expect(jobs.read).toEqual([0])
   })
 
-  test.runIf(FULL)('a state reaches a member that does not read the messages to it', async () => {
+  test('a state reaches a member that does not read the messages to it', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
     const [map] = await openMaps([a])
     await sim.until(Promise.all(upTo(1_000).map(i => map.set(`product ${i}`, 'x'.repeat(1_000)))))
@@ -142,7 +138,7 @@ describe('what users can observe keeps its order', () => {
     expect(applied).toEqual(upTo(accepted))
   })
 
-  test.runIf(SLOW)('writes that fill the window apply in order across view changes', async () => {
+  test('writes that fill the window apply in order across view changes', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
     const [map, copy] = await openMaps([a, b])
     const applied: number[] = []
@@ -217,13 +213,13 @@ describe('a loop that awaits a call', () => {
       expect(await sim.until(result, 2_000)).toBe('30 cents')
     })
 
-    test.runIf(FULL)('is told if the reply is further away than it may read ahead', async () => {
+    test('is told if the reply is further away than it may read ahead', { tags: 'slow' }, async () => {
       const { a, b, result } = await start()
       tell(a, b, 5_000)
       expect(await sim.until(result, 7_000)).toBe('ERR_TUTTI_UNREAD')
     })
 
-    test.runIf(FULL)('gets a late reply, however many messages to the group wait meanwhile', async () => {
+    test('gets a late reply, however many messages to the group wait meanwhile', { tags: 'slow' }, async () => {
       const { a, result } = await start(8_000)
       for (let i = 0; i < 5_000; i++) a.send('x'.repeat(1_000)).catch(() => {})
       expect(await sim.until(result, 9_000)).toBe('30 cents')
@@ -256,10 +252,10 @@ describe('a loop that awaits a call', () => {
     expect(await sim.until(result, 7_000)).toBe('sent')
   })
 
-  test.runIf(FULL).each([
+  test.each([
     [1_000, 'held'],
     [5_000, 'ERR_TUTTI_UNREAD'],
-  ])('a lock whose holder has sent %i kB ends with %s', async (kilobytes, outcome) => {
+  ])('a lock whose holder has sent %i kB ends with %s', { tags: 'slow' }, async (kilobytes, outcome) => {
     const [a, b] = await membersOf(sim, ['a', 'b'], LIMITS)
     a.on('message', () => {})
     const result = inLoop(b, () => lock(b, 'import', () => 'held'))
@@ -302,9 +298,13 @@ describe('a loop that awaits a call', () => {
       expect(await outcomeOf(WAITS[name], [20_000])).toBe('done')
     })
 
-    test.runIf(SLOW).each(Object.keys(WAITS))('%s is told if they are more than it may read ahead', async name => {
-      expect(await outcomeOf(WAITS[name], [300_000, 20_000])).toBe('ERR_TUTTI_UNREAD')
-    })
+    test.each(Object.keys(WAITS))(
+      '%s is told if they are more than it may read ahead',
+      { tags: 'slow' },
+      async name => {
+        expect(await outcomeOf(WAITS[name], [300_000, 20_000])).toBe('ERR_TUTTI_UNREAD')
+      },
+    )
   })
 })
 
@@ -321,40 +321,41 @@ describe('unread messages stay bounded', () => {
     expect(jobs.accepted).toBe(accepted)
   })
 
-  test.runIf(SLOW).each(casesByTier([{}, { votersMax: 3 }], [0]))(
-    'a view change opens no new window (%o)',
-    async options => {
-      const [a, , , b] = await membersOf(sim, ['a', 'x', 'y', 'b'], { ...QUIET, ...options })
-      const jobs = queueJobs(a, b, 500)
-      for (let i = 0; i < 20; i++) await sim.until((await join('visitor', options)).leave())
-      expect(jobs.accepted * 1_000).toBeLessThan(2.5 * WINDOW_BYTES)
-      jobs.resume()
-      await sim.runUntil(() => jobs.read.length === 500)
-      expect(jobs.read).toEqual(upTo(500))
+  test.each([{}, { votersMax: 3 }])('a view change opens no new window (%o)', { tags: 'slow' }, async options => {
+    const [a, , , b] = await membersOf(sim, ['a', 'x', 'y', 'b'], { ...QUIET, ...options })
+    const jobs = queueJobs(a, b, 500)
+    for (let i = 0; i < 20; i++) await sim.until((await join('visitor', options)).leave())
+    expect(jobs.accepted * 1_000).toBeLessThan(2.5 * WINDOW_BYTES)
+    jobs.resume()
+    await sim.runUntil(() => jobs.read.length === 500)
+    expect(jobs.read).toEqual(upTo(500))
+  })
+
+  test.each(['send', 'tell'])(
+    'short-lived senders fill heldBytesMax, and no more (%s)',
+    { tags: 'slow' },
+    async method => {
+      const heldBytesMax = 50_000
+      const [server] = await membersOf(sim, ['server'], { ...QUIET, limits: { heldBytesMax } })
+      const send = (job: Group) =>
+        method === 'send' ? job.send('x'.repeat(10_000)) : job.tell('server', 'x'.repeat(10_000))
+      const windowBytes = method === 'send' ? WINDOW_BYTES : 262_144
+      let accepted = 0
+      let last!: Group
+      for (let i = 0; i < 50 && accepted === i; i++) {
+        if (i > 0) await sim.until(last.leave())
+        last = await join('job', { voter: false, receive: false })
+        void send(last).then(() => accepted++)
+        await sim.run(200)
+      }
+      expect(accepted * 10_000).toBeGreaterThanOrEqual(heldBytesMax)
+      expect(accepted * 10_000).toBeLessThanOrEqual(heldBytesMax + windowBytes + 20_000)
+
+      const waited = accepted + 1
+      let read = 0
+      server.on('message', () => read++).on('told', () => read++)
+      await sim.run(1_000)
+      expect([accepted, read]).toEqual([waited, waited])
     },
   )
-
-  test.runIf(FULL).each(['send', 'tell'])('short-lived senders fill heldBytesMax, and no more (%s)', async method => {
-    const heldBytesMax = 50_000
-    const [server] = await membersOf(sim, ['server'], { ...QUIET, limits: { heldBytesMax } })
-    const send = (job: Group) =>
-      method === 'send' ? job.send('x'.repeat(10_000)) : job.tell('server', 'x'.repeat(10_000))
-    const windowBytes = method === 'send' ? WINDOW_BYTES : 262_144
-    let accepted = 0
-    let last!: Group
-    for (let i = 0; i < 50 && accepted === i; i++) {
-      if (i > 0) await sim.until(last.leave())
-      last = await join('job', { voter: false, receive: false })
-      void send(last).then(() => accepted++)
-      await sim.run(200)
-    }
-    expect(accepted * 10_000).toBeGreaterThanOrEqual(heldBytesMax)
-    expect(accepted * 10_000).toBeLessThanOrEqual(heldBytesMax + windowBytes + 20_000)
-
-    const waited = accepted + 1
-    let read = 0
-    server.on('message', () => read++).on('told', () => read++)
-    await sim.run(1_000)
-    expect([accepted, read]).toEqual([waited, waited])
-  })
 })

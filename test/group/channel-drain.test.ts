@@ -3,7 +3,6 @@ import type { Channel, Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { SLOW } from '../tier.js'
 
 const DATA = new Uint8Array(400)
 
@@ -42,7 +41,7 @@ test('the group emits drain after any refused offer, and a channel only after it
   expect(drains.sort()).toEqual(['chat', 'news', 'orders'])
 })
 
-test.runIf(SLOW)('loops that always have more to send take turns', async () => {
+test('loops that always have more to send take turns', { tags: 'slow' }, async () => {
   for (const group of [a, b]) listen(group)
   const sources = [a, publisher('chat'), publisher('news')]
   const counts = [0, 0, 0]

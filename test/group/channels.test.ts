@@ -2,7 +2,6 @@ import type { Channel } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -103,21 +102,20 @@ test('names of channels are checked', async () => {
   }
 })
 
-test.runIf(FULL)(
-  'any number of channels can come and go, and messages of a closed one keep their channel',
-  async () => {
-    const [a, b] = await membersOf(sim, ['a', 'b'])
-    const [old, fresh] = [log(b.channel('old')), log(b.channel('fresh'))]
-    listen(a)
-    listen(b)
-    while (a.offer('x'.repeat(400)));
-    const closed = a.channel('old')
-    const queued = closed.send('queued')
-    closed.close()
-    for (let job = 0; job < 40_000; job++) a.channel(`job ${job}`).close()
-    await sim.until(Promise.all([queued, closed.send('late'), a.channel('fresh').send('new')]))
-    await sim.runUntil(() => fresh.includes('a: new'))
-    expect(old).toEqual(['a: queued', 'a: late'])
-    expect(fresh).toEqual(['a: new'])
-  },
-)
+test('any number of channels can come and go, and messages of a closed one keep their channel', {
+  tags: 'slow',
+}, async () => {
+  const [a, b] = await membersOf(sim, ['a', 'b'])
+  const [old, fresh] = [log(b.channel('old')), log(b.channel('fresh'))]
+  listen(a)
+  listen(b)
+  while (a.offer('x'.repeat(400)));
+  const closed = a.channel('old')
+  const queued = closed.send('queued')
+  closed.close()
+  for (let job = 0; job < 40_000; job++) a.channel(`job ${job}`).close()
+  await sim.until(Promise.all([queued, closed.send('late'), a.channel('fresh').send('new')]))
+  await sim.runUntil(() => fresh.includes('a: new'))
+  expect(old).toEqual(['a: queued', 'a: late'])
+  expect(fresh).toEqual(['a: new'])
+})

@@ -2,7 +2,6 @@ import { Message } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { iterate, listen, membersOf, newWorld, votersOf } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {
@@ -257,7 +256,7 @@ test('one process can join several groups, each with its own views and messages'
   expect(logs[3].at(-1)).toBe('a: still here')
 })
 
-test.runIf(FULL)('a sender that fills its window all the time is not reported as waiting', async () => {
+test('a sender that fills its window all the time is not reported as waiting', { tags: 'slow' }, async () => {
   sim = new Simulation({ seed: 3, packetBytes: 512, latencyMs: [5, 6] })
   const waiting: string[] = []
   const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { windowBytesMax: 16_384 } })

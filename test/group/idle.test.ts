@@ -4,7 +4,6 @@ import { Engine } from '../../src/protocol/engine/engine.js'
 import { SimClock } from '../../src/sim/sim-clock.js'
 import { otherSimulationsEnd } from '../setup/other-simulations.js'
 import { membersOf } from '../setup/world.js'
-import { FULL, SLOW } from '../tier.js'
 
 /** What a member does while nothing is sent, and that it notices failures as quickly as a busy one. */
 
@@ -61,10 +60,10 @@ describe('an idle member of three', () => {
     expect(bursts.length / SECONDS).toBeLessThan(11)
   })
 
-  test.runIf(FULL).each([
+  test.each([
     ['a crashed one within 130 ms', false, 0, 130],
     ['a silent one after 500 to 630 ms', true, 495, 630],
-  ])('excludes %s', async (_, isSilent, msMin, msMax) => {
+  ])('excludes %s', { tags: 'slow' }, async (_, isSilent, msMin, msMax) => {
     for (const [seed, phaseMs] of PHASES_MS.entries()) {
       const { sim, groups } = await idleGroup(seed, phaseMs)
       const [victim] = groups.splice(seed % NAMES.length, 1)
@@ -76,7 +75,7 @@ describe('an idle member of three', () => {
     }
   })
 
-  test.runIf(SLOW)('reports the next leader as soon as the lease of a silent one has ended', async () => {
+  test('reports the next leader as soon as the lease of a silent one has ended', { tags: 'slow' }, async () => {
     for (const [seed, phaseMs] of PHASES_MS.entries()) {
       const { sim, groups } = await idleGroup(seed, phaseMs)
       const [, b] = groups
@@ -93,7 +92,7 @@ describe('an idle member of three', () => {
     }
   })
 
-  test.runIf(SLOW)('knows that it has no quorum when it resumes from a suspension', async () => {
+  test('knows that it has no quorum when it resumes from a suspension', { tags: 'slow' }, async () => {
     for (const [seed, phaseMs] of PHASES_MS.entries()) {
       const { sim, groups } = await idleGroup(seed, phaseMs)
       const [a] = groups

@@ -18,7 +18,6 @@ import { createAdapter } from 'tutti/socket.io'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { ownGroup } from '../cli/pipe-process.js'
-import { FULL } from '../tier.js'
 import { optionWarningsOf } from './option-warnings-of.js'
 
 let sim: simulator.Simulation
@@ -125,11 +124,11 @@ test.each(Object.keys(CALLS))('%s warns once of an unknown option', async call =
   expect(warnings).toEqual([expect.stringContaining(`${call} ignores the unknown option colour; `)])
 })
 
-test.runIf(FULL).each([
+test.each([
   ['runW5', bench.runW5],
   ['runW7', bench.runW7],
   ['simulateLinks', (options: never) => bench.simulateLinks(null as never, options)],
-] as const)('%s warns before it builds a network', async (call, run) => {
+] as const)('%s warns before it builds a network', { tags: 'slow' }, async (call, run) => {
   const stop = () => {
     throw new Error('far enough')
   }

@@ -2,7 +2,7 @@ import type { Group } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { listen } from '../setup/world.js'
-import { FULL, SLOW } from '../tier.js'
+import { casesByTier } from '../tier.js'
 
 /**
  * Two lineages meet while processes pause, leave, or lose a quorum: the live members continue. Each of these schedules once
@@ -49,7 +49,7 @@ function atNext(sim: Simulation, step: Parameters<Simulation['onStep']>[0], name
   })
 }
 
-describe.each(SLOW ? [0, 1, 2] : [0])('in world %i', nth => {
+describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
   test('a member accepts an invitation only while it has a reason to, so two lineages never end for each other', async () => {
     // 1. a has no quorum, and requests to join m's lineage. 2. m pauses. 3. a's lineage regains its quorum, and is the one that
     // continues. 4. m resumes, requests to join a's lineage, and reads a's old request.
@@ -69,8 +69,9 @@ describe.each(SLOW ? [0, 1, 2] : [0])('in world %i', nth => {
     await expectToContinue(sim, members, ['a', 'b', 'c', 'm'])
   })
 
-  test.runIf(FULL).each([700, 10_000])(
+  test.each([700, 10_000])(
     'a lineage does not end for one that died while its only survivor paused, %i ms',
+    { tags: 'slow' },
     async ms => {
       const { sim, members, heal } = await sides(['a', 'b', 'c'], ['m', 'n', 'o'], (left, right) => right < left, nth)
       heal()
@@ -89,7 +90,9 @@ describe.each(SLOW ? [0, 1, 2] : [0])('in world %i', nth => {
     },
   )
 
-  test.runIf(FULL)('a lineage does not end for an invitation that waited in a socket during a pause', async () => {
+  test('a lineage does not end for an invitation that waited in a socket during a pause', {
+    tags: 'slow',
+  }, async () => {
     const { sim, members, heal } = await sides(['a'], ['m', 'n'], (left, right) => left < right, nth)
     await sim.until(members.a.send('history, so that this lineage wins'))
     heal()
@@ -171,7 +174,7 @@ async function group(seed: number, names: readonly string[]): Promise<{ sim: Sim
   return { sim, members }
 }
 
-describe.each(SLOW ? [1, 2, 3, 4, 5] : [1])('with seed %i', seed => {
+describe.each(casesByTier([1, 2, 3, 4, 5], [0]))('with seed %i', seed => {
   test('a member without a quorum keeps its vote while another member of its view has a quorum', async () => {
     // a crashes while the switch restarts. Then b receives c and d, but c receives only b. No member can continue
     // before that link is back.

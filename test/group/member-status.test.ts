@@ -2,7 +2,6 @@ import { once } from 'node:events'
 import type { Group, Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { SLOW } from '../tier.js'
 
 /** The place of a member in its group: leader, quorum, and the reasons for which calls wait. */
 
@@ -111,7 +110,7 @@ describe('a call that does not finish for two seconds', () => {
     await joining
   })
 
-  test.runIf(SLOW)('an excluded member does not blame multicast once its group has ended', async () => {
+  test('an excluded member does not blame multicast once its group has ended', { tags: 'slow' }, async () => {
     const [, , c] = await membersOf(sim, ['a', 'b', 'c'])
     c.on('waiting', waiting)
     for (const name of ['a', 'b']) sim.cut(name, 'c', { multicastOnly: true })

@@ -12,7 +12,6 @@ import type { Peer } from '../../src/wire/view-codec.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { peerOf, viewOf } from '../protocol/membership/views.js'
 import { newWorld } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 const metasAt = ({ view }: Group) => Object.fromEntries(view.members.map(({ name, meta }) => [name, meta]))
 /** Metadata with so many bytes as JSON. */
@@ -40,8 +39,9 @@ test('every member has the metadata in views, messages and departures, also afte
   expect(c.self).not.toHaveProperty('meta')
 })
 
-test.runIf(FULL).each([{}, { servers: 2 }])(
+test.each([{}, { servers: 2 }])(
   'a restart from logs has new metadata, and replays the old: %o',
+  { tags: 'slow' },
   async more => {
     const sim = newWorld()
     const start = (run: number) =>
@@ -135,14 +135,14 @@ test.each(['[1]', '{', '{"a":1e20}', '{"a": 1}', JSON.stringify(sized(513))])('m
   expect(decodeMeta(text)).toBeUndefined()
 })
 
-describe.runIf(hasRelease(V0_2))('with a member of 0.2', () => {
+describe.runIf(hasRelease(V0_2))('with a member of 0.2', { tags: 'slow' }, () => {
   async function world() {
     const { openGroup } = await loadRelease(buildRelease(V0_2))
     const sim = newWorld()
     return { sim, joinOld: () => sim.until(sim.launch('old', 'api', { name: 'old' }, openGroup)) }
   }
 
-  test.runIf(FULL)('join names the member to upgrade, and succeeds once that one has left', async () => {
+  test('join names the member to upgrade, and succeeds once that one has left', async () => {
     const { sim, joinOld } = await world()
     await sim.join('api', { name: 'a' })
     const old = await joinOld()

@@ -2,7 +2,6 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Batch, Group, Message, Order } from '../../src/index.js'
 import type { Simulation } from '../../src/sim/index.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 /** Orders, safe delivery and batches as an application sees them. */
 
@@ -130,7 +129,7 @@ describe('safe delivery', () => {
     expect(members[0].stats().safeDelivered).toBeGreaterThan(2)
   })
 
-  test.runIf(FULL)('works in a group too large for reports to all members', async () => {
+  test('works in a group too large for reports to all members', { tags: 'slow' }, async () => {
     const names = Array.from({ length: 18 }, (_, i) => `m${i}`)
     const members = await Promise.all(
       names.map(name => sim.join('orders', { packetBytes: 512, name, expect: names.length })),
@@ -186,7 +185,7 @@ describe('batches', () => {
     expect(seen.filter(line => line.startsWith('in'))).toHaveLength(20)
   })
 
-  test.runIf(FULL)('contain messages that the application may keep, as do listeners and iterators', async () => {
+  test('contain messages that the application may keep, as do listeners and iterators', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const kept: Message[][] = [[], [], []]
     a.on('message', message => kept[0].push(message))

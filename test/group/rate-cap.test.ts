@@ -6,7 +6,7 @@ import { checkOptions } from '../../src/runtime/options.js'
 import { isSame } from '../../src/wire/endpoints.js'
 import { otherSimulationsEnd } from '../setup/other-simulations.js'
 import { Feed, lanOf } from '../setup/traffic.js'
-import { casesByTier, FULL, SLOW } from '../tier.js'
+import { casesByTier } from '../tier.js'
 
 /** The option `bytesPerSecondMax`. */
 
@@ -54,17 +54,12 @@ test.each([
   expect(checkOptions('orders', { bytesPerSecondMax }).bytesPerSecondMax).toBe(checked)
 })
 
-test.runIf(FULL).each(
-  casesByTier(
-    [
-      [10_000, 1_000],
-      [CAP, 20],
-      [CAP, 1_000],
-      [3_000_000, 10_000],
-    ],
-    [0, 2],
-  ),
-)('a cap of %i bytes is reached and kept, with messages of %i', async (cap, messageBytes) => {
+test.each([
+  [10_000, 1_000],
+  [CAP, 20],
+  [CAP, 1_000],
+  [3_000_000, 10_000],
+])('a cap of %i bytes is reached and kept, with messages of %i', { tags: 'slow' }, async (cap, messageBytes) => {
   const { sim, groups } = await capped('abc', {}, {}, cap)
   const feed = new Feed(groups[0], messageBytes)
   expectAtCap(await ratesOf(sim, groups[0], 3), cap)
@@ -72,7 +67,7 @@ test.runIf(FULL).each(
   expect(groups[0].stats().limitedBy).toBe('cap')
 })
 
-test.runIf(FULL)('direct messages keep the cap', async () => {
+test('direct messages keep the cap', { tags: 'slow' }, async () => {
   const { sim, groups } = await capped('abc')
   new Feed(groups[0], 1_000, 'b')
   expectAtCap(await ratesOf(sim, groups[0], 3))
@@ -86,7 +81,7 @@ test.each(casesByTier([20_000, CAP], [0]))('the streams of a member share a cap 
   for (const { bytes } of feeds) expect(bytes / (4 * cap)).toBeGreaterThan(0.27)
 })
 
-test.runIf(SLOW)('a direct message waits only for its turn behind a bulk stream', async () => {
+test('a direct message waits only for its turn behind a bulk stream', { tags: 'slow' }, async () => {
   const { sim, groups } = await capped('ab')
   const [a, b] = groups
   new Feed(a)
@@ -101,45 +96,46 @@ test.runIf(SLOW)('a direct message waits only for its turn behind a bulk stream'
   expect(Math.max(...delaysMs)).toBeLessThan(10)
 })
 
-test.runIf(FULL)('new streams bring no credit', async () => {
+test('new streams bring no credit', { tags: 'slow' }, async () => {
   const { sim, groups } = await capped('abcdefgh', {}, {}, 10_000)
   const [a, ...others] = groups
   for (const { self } of others) for (let i = 0; i < 8; i++) a.tell(self, new Uint8Array(1_000))
   expectAtCap(await ratesOf(sim, a, 5), 10_000, 0.9)
 })
 
-test.runIf(FULL).each([undefined, 'b'])('a message larger than the window leaves at the cap (to: %s)', async to => {
-  const { sim, groups } = await capped('ab', {}, { limits: { windowBytesMax: 65_536 } })
-  const [a, b] = groups
-  const lengths: number[] = []
-  b.on(to ? 'told' : 'message', ({ data }) => lengths.push(data.length))
-  const message = new Uint8Array(3 * CAP)
-  const sent = to ? a.tell(b.self, message) : a.send(message)
-  a.on('waiting', () => {})
-  expectAtCap(await ratesOf(sim, a, 3))
-  await sim.until(sent, 200)
-  await sim.run(10)
-  expect(lengths).toEqual([3 * CAP])
-  expect(a.stats().blocks).toBe(0)
-})
-
-test.runIf(FULL).each(casesByTier([0.01, 0.1, 0.3], [1]))(
-  'repairs count, and are not starved, with a loss of %f',
-  async loss => {
-    const { sim, groups } = await capped('abc')
-    const [a, , c] = groups
-    let deliveredBytes = 0
-    c.on('message', ({ data }) => {
-      deliveredBytes += data.length
-    })
-    sim.impair({ loss }, { from: 'a' })
-    const feed = new Feed(a, 50_000)
-    // Above 20 %, a sender may slow down for a few seconds to find out whether the loss is that of a policer.
-    expectAtCap(await ratesOf(sim, a, 4), CAP, loss > 0.2 ? 0.5 : 0.85)
-    expect(a.stats().repairsSent).toBeGreaterThan(0)
-    expect(feed.bytes - deliveredBytes).toBeLessThanOrEqual(100_000)
+test.each([undefined, 'b'])(
+  'a message larger than the window leaves at the cap (to: %s)',
+  { tags: 'slow' },
+  async to => {
+    const { sim, groups } = await capped('ab', {}, { limits: { windowBytesMax: 65_536 } })
+    const [a, b] = groups
+    const lengths: number[] = []
+    b.on(to ? 'told' : 'message', ({ data }) => lengths.push(data.length))
+    const message = new Uint8Array(3 * CAP)
+    const sent = to ? a.tell(b.self, message) : a.send(message)
+    a.on('waiting', () => {})
+    expectAtCap(await ratesOf(sim, a, 3))
+    await sim.until(sent, 200)
+    await sim.run(10)
+    expect(lengths).toEqual([3 * CAP])
+    expect(a.stats().blocks).toBe(0)
   },
 )
+
+test.each([0.01, 0.1, 0.3])('repairs count, and are not starved, with a loss of %f', { tags: 'slow' }, async loss => {
+  const { sim, groups } = await capped('abc')
+  const [a, , c] = groups
+  let deliveredBytes = 0
+  c.on('message', ({ data }) => {
+    deliveredBytes += data.length
+  })
+  sim.impair({ loss }, { from: 'a' })
+  const feed = new Feed(a, 50_000)
+  // Above 20 %, a sender may slow down for a few seconds to find out whether the loss is that of a policer.
+  expectAtCap(await ratesOf(sim, a, 4), CAP, loss > 0.2 ? 0.5 : 0.85)
+  expect(a.stats().repairsSent).toBeGreaterThan(0)
+  expect(feed.bytes - deliveredBytes).toBeLessThanOrEqual(100_000)
+})
 
 /** Compares the counter of the first member with what reaches the others from it, which includes its heartbeats. */
 async function expectOnWire(sim: Simulation, [sender, ...others]: readonly Group[]): Promise<void> {
@@ -155,14 +151,14 @@ async function expectOnWire(sim: Simulation, [sender, ...others]: readonly Group
   expect(arrivedBytes / 3 / mean(rates)).toBeLessThan(1.06)
 }
 
-test.runIf(FULL)('with peers, each copy counts', async () => {
+test('with peers, each copy counts', { tags: 'slow' }, async () => {
   const { sim, groups } = await capped('abcd', { multicast: false }, { peers: [] })
   const feed = new Feed(groups[0])
   await expectOnWire(sim, groups)
   expect(feed.bytes / CAP).toBeCloseTo(0.97, 1)
 })
 
-test.runIf(FULL)('with peers, repairs stay within the cap too', async () => {
+test('with peers, repairs stay within the cap too', { tags: 'slow' }, async () => {
   const { sim, groups } = await capped('abcd', { multicast: false }, { peers: [] })
   sim.impair({ loss: 0.05 }, { from: 'a' })
   new Feed(groups[0])
@@ -170,14 +166,15 @@ test.runIf(FULL)('with peers, repairs stay within the cap too', async () => {
   expect(groups[0].stats().repairsSent).toBeGreaterThan(50)
 })
 
-test.runIf(FULL)('the seal counts', async () => {
+test('the seal counts', { tags: 'slow' }, async () => {
   const { sim, groups } = await capped('ab', {}, { secret: SECRET, packetBytes: 560 })
   new Feed(groups[0])
   await expectOnWire(sim, groups)
 })
 
-test.runIf(FULL).each(casesByTier([10_000, CAP], [0]))(
+test.each([10_000, CAP])(
   'frequent view changes neither wait for a cap of %i nor lift it',
+  { tags: 'slow' },
   async cap => {
     const { sim, groups } = await capped('abc', {}, {}, cap)
     const [a] = groups

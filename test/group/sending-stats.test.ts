@@ -4,7 +4,6 @@ import type { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { ByzantineWorld } from '../setup/byzantine-world.js'
 import { Feed, LINK, lanOf, samples } from '../setup/traffic.js'
-import { casesByTier, FULL, SLOW } from '../tier.js'
 
 /** `bytesPerSecond`, `roundTripMs` and `limitedBy`. */
 
@@ -51,7 +50,7 @@ test('a follower has the round trip of the core', async () => {
   for (const group of groups) expect(group.stats().roundTripMs).toBeCloseTo(6, 0)
 })
 
-test.runIf(SLOW)('a sender that keeps no backlog has its rate, and no limit', async () => {
+test('a sender that keeps no backlog has its rate, and no limit', { tags: 'slow' }, async () => {
   const { sim, groups } = await lanOf('ab', { links: LINK })
   const [a] = groups
   for (let ms = 0; ms < 3_000; ms += 5) sim.at(sim.nowMs + ms, () => a.send(new Uint8Array(1_000)))
@@ -59,35 +58,33 @@ test.runIf(SLOW)('a sender that keeps no backlog has its rate, and no limit', as
   expect(a.stats().bytesPerSecond / 200_000).toBeCloseTo(1.03, 1)
 })
 
-test.runIf(FULL).each(casesByTier([undefined, 'b'], [1]))(
-  'a full link is the limit until the sender stops (to: %s)',
-  async to => {
-    const { sim, groups } = await lanOf('abc', { links: SLOW_LINK })
-    const [a, b] = groups
-    const idleMs = a.stats().roundTripMs!
-    const feed = new Feed(a, 1_000, to)
-    expect(await limitsOf(sim, a)).toEqual(['network'])
-    expect(a.stats().bytesPerSecond / 1_250_000).toBeGreaterThan(0.8)
-    expect(a.stats().bytesPerSecond / 1_250_000).toBeLessThan(1)
-    expect(a.stats().roundTripMs).toBeGreaterThan(idleMs + 1)
-    expect(b.stats()).toMatchObject({ bytesPerSecond: 0, limitedBy: null })
-    await sim.until(feed.stop())
-    await sim.run(1_200)
-    expect(a.stats()).toMatchObject({ bytesPerSecond: 0, limitedBy: null })
-    await sim.run(3_000)
-    expect(a.stats().roundTripMs).toBeLessThan(idleMs + 0.5)
-  },
-)
+test.each([undefined, 'b'])('a full link is the limit until the sender stops (to: %s)', { tags: 'slow' }, async to => {
+  const { sim, groups } = await lanOf('abc', { links: SLOW_LINK })
+  const [a, b] = groups
+  const idleMs = a.stats().roundTripMs!
+  const feed = new Feed(a, 1_000, to)
+  expect(await limitsOf(sim, a)).toEqual(['network'])
+  expect(a.stats().bytesPerSecond / 1_250_000).toBeGreaterThan(0.8)
+  expect(a.stats().bytesPerSecond / 1_250_000).toBeLessThan(1)
+  expect(a.stats().roundTripMs).toBeGreaterThan(idleMs + 1)
+  expect(b.stats()).toMatchObject({ bytesPerSecond: 0, limitedBy: null })
+  await sim.until(feed.stop())
+  await sim.run(1_200)
+  expect(a.stats()).toMatchObject({ bytesPerSecond: 0, limitedBy: null })
+  await sim.run(3_000)
+  expect(a.stats().roundTripMs).toBeLessThan(idleMs + 0.5)
+})
 
-test.runIf(FULL)('a window that gaps keep closed is the fault of the network', async () => {
+test('a window that gaps keep closed is the fault of the network', { tags: 'slow' }, async () => {
   const { sim, groups } = await lanOf('abc', { latencyMs: [2, 2] }, { limits: { windowBytesMax: 16_384 } })
   sim.impair({ loss: 0.2 }, { from: 'a', to: 'c' })
   new Feed(groups[0])
   expect(await limitsOf(sim, groups[0])).toEqual(['network'])
 })
 
-test.runIf(FULL).each(casesByTier([undefined, 'b', 'a'], [0]))(
+test.each([undefined, 'b', 'a'])(
   'an application that reads slowly is the limit (to: %s)',
+  { tags: 'slow' },
   async to => {
     const { sim, groups } = await lanOf('ab', { links: LINK }, {}, {}, to ?? 'b')
     readSlowly(sim, groups[to === 'a' ? 0 : 1], 5)
@@ -96,20 +93,20 @@ test.runIf(FULL).each(casesByTier([undefined, 'b', 'a'], [0]))(
   },
 )
 
-test.runIf(FULL)('a slow reader is the limit of a sender whose cap is higher', async () => {
+test('a slow reader is the limit of a sender whose cap is higher', { tags: 'slow' }, async () => {
   const { sim, groups } = await lanOf('ab', {}, { bytesPerSecondMax: 10_000_000 }, {}, 'b')
   readSlowly(sim, groups[1], 5)
   new Feed(groups[0], 10_000)
   expect(await limitsOf(sim, groups[0])).toEqual(['reader'])
 })
 
-test.runIf(FULL)('a slow link is the limit of a sender whose cap is higher', async () => {
+test('a slow link is the limit of a sender whose cap is higher', { tags: 'slow' }, async () => {
   const { sim, groups } = await lanOf('ab', { links: SLOW_LINK }, { bytesPerSecondMax: 2_500_000 })
   new Feed(groups[0])
   expect(await limitsOf(sim, groups[0])).toEqual(['network'])
 })
 
-test.runIf(FULL)('a state transfer shows at its provider', async () => {
+test('a state transfer shows at its provider', { tags: 'slow' }, async () => {
   const restore = async (chunks: AsyncIterable<Buffer>): Promise<void> => {
     for await (const _ of chunks);
   }
@@ -122,7 +119,7 @@ test.runIf(FULL)('a state transfer shows at its provider', async () => {
   await sim.until(joining)
 })
 
-test.runIf(SLOW)('a member that has left has no limit', async () => {
+test('a member that has left has no limit', { tags: 'slow' }, async () => {
   const { sim, groups } = await lanOf('ab', {}, {}, {}, 'b')
   const [a] = groups
   a.on('waiting', () => {})

@@ -1,7 +1,6 @@
 import { Group, TuttiError } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {
@@ -52,7 +51,7 @@ test('the caller may reuse its bytes once a message is accepted', async () => {
   expect(log.at(-1)).toBe('a: original')
 })
 
-test.runIf(FULL)('the caller may reuse a Buffer too, even if the message is larger than the window', async () => {
+test('the caller may reuse a Buffer too, even if the message is larger than the window', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'])
   listen(a)
   const came: Uint8Array[] = []
@@ -361,7 +360,7 @@ describe('tell', () => {
     await expect(a.tell('nobody', '?')).rejects.toThrow('nobody')
   })
 
-  test.runIf(FULL)('rejects if the receiver leaves while the message waits', async () => {
+  test('rejects if the receiver leaves while the message waits', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     listen(a)
     const waiting: Promise<unknown>[] = []

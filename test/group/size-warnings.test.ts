@@ -3,7 +3,6 @@ import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { World } from '../setup/world.js'
-import { FULL, SLOW } from '../tier.js'
 
 async function started(names: string, common: JoinOptions): Promise<World> {
   const world = new World({}, common)
@@ -17,8 +16,8 @@ const warned = ({ warnings }: World, code: string): string =>
     .sort()
     .join('')
 
-describe('a group that outgrows its stated majority', () => {
-  test.runIf(FULL).each<[string, JoinOptions, string]>([
+describe('a group that outgrows its stated majority', { tags: 'slow' }, () => {
+  test.each<[string, JoinOptions, string]>([
     ['ab', { servers: 1 }, 'ab'],
     ['abcd', { quorumMin: 2 }, 'abcd'],
     ['abcd', { quorumMin: 2, votersMax: 3 }, ''],
@@ -30,19 +29,16 @@ describe('a group that outgrows its stated majority', () => {
     expect(warned(world, 'TUTTI_OUTGROWN')).toBe(expected)
   })
 
-  test.runIf(SLOW)(
-    'does not warn during a rolling deployment, even if the next member is always there early',
-    async () => {
-      const world = await started('ax', { servers: 1 })
-      await world.run(35_000)
-      await world.add('y')
-      await world.leave('a')
-      await world.run(35_000)
-      await world.leave('x')
-      await world.run(61_000)
-      expect(warned(world, 'TUTTI_OUTGROWN')).toBe('')
-    },
-  )
+  test('does not warn during a rolling deployment, even if the next member is always there early', async () => {
+    const world = await started('ax', { servers: 1 })
+    await world.run(35_000)
+    await world.add('y')
+    await world.leave('a')
+    await world.run(35_000)
+    await world.leave('x')
+    await world.run(61_000)
+    expect(warned(world, 'TUTTI_OUTGROWN')).toBe('')
+  })
 })
 
 describe('a program without a stated size', () => {

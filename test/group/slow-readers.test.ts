@@ -4,7 +4,6 @@ import type { Group, JoinOptions, Waiting } from 'tutti'
 import type { Simulation, SimulationOptions } from 'tutti/sim'
 import { afterEach, describe, expect, test } from 'vitest'
 import { Feed, lanOf, SlowReader, samples } from '../setup/traffic.js'
-import { byTier, casesByTier, FULL, SLOW } from '../tier.js'
 
 const limits = { windowBytesMax: 65_536 }
 const excluding = (afterMs: number): JoinOptions => ({
@@ -34,46 +33,37 @@ async function pace(sim: Simulation, group: Group, ms: number): Promise<void> {
   }
 }
 
-describe('a reader that is slow but steady', () => {
-  test.runIf(FULL).each(casesByTier([16_384, 65_536, 2_097_152], [0]))(
-    'is named once with a window of %i bytes',
-    async windowBytesMax => {
-      const { sim, sender, blocks, waits, reader } = await feedOf('abc', 'c', { limits: { windowBytesMax } })
-      const slow = reader('c', 20)
-      const feed = new Feed(sender)
-      await sim.run(1_000)
-      const named = await samples(sim, byTier(3_000, 7_000), () => [
-        sender.stats().slowReaders,
-        sender.survey().waiting,
-      ])
-      for (const each of named) expect(each).toEqual([['c'], { reason: 'window', members: ['c'] }])
-      expect(blocks).toEqual(['window: c'])
-      expect(waits).toMatchObject([{ call: 'send', reason: 'window', members: ['c'] }])
-      slow.ms = 0
-      await sim.until(feed.stop())
-      await sim.run(1_000)
-      expect(blocks).toEqual(['window: c', 'end of window'])
-      expect([sender.stats().slowReaders, sender.survey().waiting]).toEqual([[], null])
-    },
-  )
+describe('a reader that is slow but steady', { tags: 'slow' }, () => {
+  test.each([16_384, 65_536, 2_097_152])('is named once with a window of %i bytes', async windowBytesMax => {
+    const { sim, sender, blocks, waits, reader } = await feedOf('abc', 'c', { limits: { windowBytesMax } })
+    const slow = reader('c', 20)
+    const feed = new Feed(sender)
+    await sim.run(1_000)
+    const named = await samples(sim, 7_000, () => [sender.stats().slowReaders, sender.survey().waiting])
+    for (const each of named) expect(each).toEqual([['c'], { reason: 'window', members: ['c'] }])
+    expect(blocks).toEqual(['window: c'])
+    expect(waits).toMatchObject([{ call: 'send', reason: 'window', members: ['c'] }])
+    slow.ms = 0
+    await sim.until(feed.stop())
+    await sim.run(1_000)
+    expect(blocks).toEqual(['window: c', 'end of window'])
+    expect([sender.stats().slowReaders, sender.survey().waiting]).toEqual([[], null])
+  })
 
-  test.runIf(FULL).each(casesByTier([16_384, 65_536, 2_097_152], [1]))(
-    'is excluded with a window of %i bytes',
-    async windowBytesMax => {
-      const options = { ...excluding(1_000), limits: { windowBytesMax } }
-      const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', options)
-      reader('c', 20)
-      new Feed(sender)
-      await sim.run(990)
-      expect(excluded).toEqual([])
-      await sim.runUntil(() => excluded.length > 0, 600)
-      await sim.run(10)
-      expect(excluded).toEqual(['c slow'])
-      expect(blocks).toEqual(['window: c', 'end of window'])
-    },
-  )
+  test.each([16_384, 65_536, 2_097_152])('is excluded with a window of %i bytes', async windowBytesMax => {
+    const options = { ...excluding(1_000), limits: { windowBytesMax } }
+    const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', options)
+    reader('c', 20)
+    new Feed(sender)
+    await sim.run(990)
+    expect(excluded).toEqual([])
+    await sim.runUntil(() => excluded.length > 0, 600)
+    await sim.run(10)
+    expect(excluded).toEqual(['c slow'])
+    expect(blocks).toEqual(['window: c', 'end of window'])
+  })
 
-  test.runIf(SLOW)('is excluded although the view changes again and again', async () => {
+  test('is excluded although the view changes again and again', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', excluding(2_000))
     reader('c', 5)
     void pace(sim, sender, 0.2)
@@ -87,23 +77,20 @@ describe('a reader that is slow but steady', () => {
     expect(blocks.slice(0, 2)).toEqual(['window: c', 'end of window'])
   })
 
-  test.runIf(FULL).each(casesByTier([16_384, 1_048_576], [0]))(
-    'is told from its section with a window of %i bytes',
-    async windowBytesMax => {
-      const options = { ...excluding(1_500), votersMax: 3, limits: { windowBytesMax } }
-      const { sim, sender, blocks, excluded, reader } = await feedOf('abcdefghi', 'h', options)
-      reader('h', 20)
-      new Feed(sender)
-      await sim.runUntil(() => excluded.length > 0, 3_500)
-      await sim.run(10)
-      expect(excluded).toEqual(['h slow'])
-      // A report can open the window just after the first event, and before the reader counts as slow.
-      expect([...new Set(blocks)]).toEqual(['window: h', 'end of window'])
-      expect(blocks.at(-1)).toBe('end of window')
-    },
-  )
+  test.each([16_384, 1_048_576])('is told from its section with a window of %i bytes', async windowBytesMax => {
+    const options = { ...excluding(1_500), votersMax: 3, limits: { windowBytesMax } }
+    const { sim, sender, blocks, excluded, reader } = await feedOf('abcdefghi', 'h', options)
+    reader('h', 20)
+    new Feed(sender)
+    await sim.runUntil(() => excluded.length > 0, 3_500)
+    await sim.run(10)
+    expect(excluded).toEqual(['h slow'])
+    // A report can open the window just after the first event, and before the reader counts as slow.
+    expect([...new Set(blocks)]).toEqual(['window: h', 'end of window'])
+    expect(blocks.at(-1)).toBe('end of window')
+  })
 
-  test.runIf(SLOW)('is named without a member of its section that cannot answer the sender', async () => {
+  test('is named without a member of its section that cannot answer the sender', async () => {
     const { sim, sender, blocks, reader } = await feedOf('abcdefghi', 'h', { votersMax: 3 })
     reader('h', 20)
     sim.cut('g', 'a')
@@ -112,7 +99,7 @@ describe('a reader that is slow but steady', () => {
     expect(blocks).toEqual(['window: h'])
   })
 
-  test.runIf(FULL)("is named but not excluded if it is the sender's own", async () => {
+  test("is named but not excluded if it is the sender's own", async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'a', excluding(500))
     reader('a', 5)
     new Feed(sender)
@@ -120,25 +107,22 @@ describe('a reader that is slow but steady', () => {
     expect([blocks, excluded]).toEqual([['window: a'], []])
   })
 
-  test.runIf(FULL).each(casesByTier(['b', 'a'], [0]))(
-    'is named, and not excluded, if it holds up tells (to: %s)',
-    async to => {
-      const { sim, sender, blocks, waits, excluded, reader } = await feedOf('abc', to, excluding(500))
-      reader(to, 2)
-      const feed = new Feed(sender, 1_000, to)
-      await sim.run(6_000)
-      expect(waits).toMatchObject([{ call: 'send', reason: 'window', members: [to] }])
-      expect([sender.stats().slowReaders, sender.survey().waiting]).toEqual([[to], { reason: 'window', members: [to] }])
-      expect([blocks, excluded]).toEqual([[], []])
-      await sim.until(feed.stop())
-      await sim.run(1_000)
-      expect(sender.stats().slowReaders).toEqual([])
-    },
-  )
+  test.each(['b', 'a'])('is named, and not excluded, if it holds up tells (to: %s)', async to => {
+    const { sim, sender, blocks, waits, excluded, reader } = await feedOf('abc', to, excluding(500))
+    reader(to, 2)
+    const feed = new Feed(sender, 1_000, to)
+    await sim.run(6_000)
+    expect(waits).toMatchObject([{ call: 'send', reason: 'window', members: [to] }])
+    expect([sender.stats().slowReaders, sender.survey().waiting]).toEqual([[to], { reason: 'window', members: [to] }])
+    expect([blocks, excluded]).toEqual([[], []])
+    await sim.until(feed.stop())
+    await sim.run(1_000)
+    expect(sender.stats().slowReaders).toEqual([])
+  })
 })
 
-describe('several readers', () => {
-  test.runIf(FULL)('that are equally slow are named and excluded together', async () => {
+describe('several readers', { tags: 'slow' }, () => {
+  test('that are equally slow are named and excluded together', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abcde', 'de', excluding(1_000))
     for (const name of 'de') reader(name, 5)
     new Feed(sender)
@@ -147,7 +131,7 @@ describe('several readers', () => {
     expect(blocks).toContain('window: d e')
   })
 
-  test.runIf(FULL)('that take turns are named in one block, and one is excluded', async () => {
+  test('that take turns are named in one block, and one is excluded', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abcde', 'de', excluding(1_000))
     const readers = [reader('d', 0), reader('e', 0)]
     for (let turn = 0; turn < 20; turn++) {
@@ -161,7 +145,7 @@ describe('several readers', () => {
     expect(blocks).toEqual(['window: d', 'window: d e'])
   })
 
-  test.runIf(FULL)('are not named after they have recovered, although another one stays slow', async () => {
+  test('are not named after they have recovered, although another one stays slow', async () => {
     const { sim, sender, blocks, reader } = await feedOf('abc', 'bc')
     const [b, c] = [reader('b', 5), reader('c', 0)]
     new Feed(sender)
@@ -174,12 +158,12 @@ describe('several readers', () => {
   })
 })
 
-describe('nobody is named or excluded', () => {
-  test.runIf(FULL)('for a reader that stalls now and then', async () => {
+describe('nobody is named or excluded', { tags: 'slow' }, () => {
+  test('for a reader that stalls now and then', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', excluding(500))
     const stalling = reader('c', 0)
     void pace(sim, sender, 1)
-    const stalls = byTier(3, 8)
+    const stalls = 8
     for (let i = 0; i < stalls; i++) {
       stalling.pausedUntilMs = sim.nowMs + 400
       await sim.run(1_000)
@@ -188,7 +172,7 @@ describe('nobody is named or excluded', () => {
     expect([blocks, excluded]).toEqual([[], []])
   })
 
-  test.runIf(FULL)('for a reader that is two thirds as fast as the sender', async () => {
+  test('for a reader that is two thirds as fast as the sender', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', excluding(500))
     const steady = reader('c', 3)
     void pace(sim, sender, 2)
@@ -197,7 +181,7 @@ describe('nobody is named or excluded', () => {
     expect([blocks, excluded]).toEqual([[], []])
   })
 
-  test.runIf(SLOW)('for a reader that gets through the window in 30 ms, however fast the sender is', async () => {
+  test('for a reader that gets through the window in 30 ms, however fast the sender is', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', excluding(500))
     reader('c', 0.45)
     new Feed(sender)
@@ -205,7 +189,7 @@ describe('nobody is named or excluded', () => {
     expect([sender.stats().limitedBy, blocks, excluded]).toEqual(['reader', [], []])
   })
 
-  test.runIf(FULL)('for a stall of the sender itself', async () => {
+  test('for a stall of the sender itself', async () => {
     const options = { ...excluding(500), failureTimeoutMs: 5_000 }
     const { sim, sender, excluded, reader } = await feedOf('abc', 'c', options)
     // The reader is still behind when the sender runs again.
@@ -218,20 +202,15 @@ describe('nobody is named or excluded', () => {
   })
 
   const SLOW_PORT = { bytesPerMs: 125, queueBytes: 32_000 }
-  describe.each(casesByTier([undefined, 3], [0]))('with votersMax %s', votersMax => {
-    test.runIf(SLOW).each(
-      casesByTier<[string, (sim: Simulation) => void, JoinOptions?]>(
-        [
-          ['a slow port', sim => sim.shape(SLOW_PORT, 'e')],
-          ['a slow port of the sequencer', sim => sim.shape(SLOW_PORT, 'a')],
-          ['loss', sim => sim.impair({ loss: 0.3 }, { to: 'e' })],
-          ['lost reports', sim => sim.impair({ loss: 0.3 }, { from: 'e' })],
-          ['order runs that come late', sim => sim.impair({ delayMs: [200, 200] }, { from: 'a', to: 'e' })],
-          ['the cap', () => {}, { bytesPerSecondMax: 50_000 }],
-        ],
-        [0, 2, 4, 5],
-      ),
-    )('for %s', async (_, impair, more) => {
+  describe.each([undefined, 3])('with votersMax %s', votersMax => {
+    test.each([
+      ['a slow port', sim => sim.shape(SLOW_PORT, 'e')],
+      ['a slow port of the sequencer', sim => sim.shape(SLOW_PORT, 'a')],
+      ['loss', sim => sim.impair({ loss: 0.3 }, { to: 'e' })],
+      ['lost reports', sim => sim.impair({ loss: 0.3 }, { from: 'e' })],
+      ['order runs that come late', sim => sim.impair({ delayMs: [200, 200] }, { from: 'a', to: 'e' })],
+      ['the cap', () => {}, { bytesPerSecondMax: 50_000 }],
+    ])('for %s', async (_, impair, more) => {
       const options = { ...excluding(200), failureTimeoutMs: 5_000, votersMax, ...more }
       const { sim, groups, excluded, reader } = await feedOf('abcde', 'e', options, { links: { bytesPerMs: 1_250 } })
       reader('e', 0)
@@ -283,20 +262,19 @@ describe('an excluded reader', () => {
     expect(warnings).toEqual(expected)
   })
 
-  test.runIf(FULL)(
-    'that returns with its backlog is excluded again, and holds the others up less and less',
-    async () => {
-      const { sim, sender, excluded, reader } = await feedOf('abc', 'c', excluding(500))
-      reader('c', 200)
-      void pace(sim, sender, 2)
-      await sim.run(12_000)
-      expect(excluded.length).toBeGreaterThan(2)
-      expect(new Set(excluded)).toEqual(new Set(['c slow']))
-      expect(sender.stats().messagesOut).toBeGreaterThan(0.7 * 6_000)
-    },
-  )
+  test('that returns with its backlog is excluded again, and holds the others up less and less', {
+    tags: 'slow',
+  }, async () => {
+    const { sim, sender, excluded, reader } = await feedOf('abc', 'c', excluding(500))
+    reader('c', 200)
+    void pace(sim, sender, 2)
+    await sim.run(12_000)
+    expect(excluded.length).toBeGreaterThan(2)
+    expect(new Set(excluded)).toEqual(new Set(['c slow']))
+    expect(sender.stats().messagesOut).toBeGreaterThan(0.7 * 6_000)
+  })
 
-  test.runIf(FULL)('that skips its backlog and keeps up from then on stays', async () => {
+  test('that skips its backlog and keeps up from then on stays', { tags: 'slow' }, async () => {
     const { sim, groups, sender, excluded } = await feedOf('abc', 'c', excluding(500))
     let [exclusionsAhead, ms] = [0, 50]
     groups[2].on('rejoining', () => exclusionsAhead++)

@@ -1,7 +1,6 @@
 import type { Group } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { SLOW } from '../tier.js'
 
 /** Direct messages between members whose incarnations or lineages end. */
 
@@ -92,7 +91,7 @@ describe('an excluded member', () => {
     expect(directIn(logOfB)).toEqual(['c to me: behind', 'c to me: later'])
   })
 
-  test.runIf(SLOW)('reads messages to its earlier incarnation, and then those to the new one', async () => {
+  test('reads messages to its earlier incarnation, and then those to the new one', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     for (const group of [a, b]) listen(group)
     const iterator = c[Symbol.asyncIterator]()

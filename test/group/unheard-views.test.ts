@@ -2,7 +2,6 @@ import type { Channel, Group, GroupEvent, Member, ViewEvent } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { FULL, SLOW } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -53,7 +52,7 @@ function expectConsistent(events: GroupEvent[], before: readonly Member[] = []):
   }
 }
 
-test.runIf(FULL)('64 views wait as they are', async () => {
+test('64 views wait as they are', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a'])
   const heard = eventsOf(a.channel('heard'))
   const unheard = a.channel('unheard')
@@ -62,7 +61,7 @@ test.runIf(FULL)('64 views wait as they are', async () => {
   expect(await readLate(unheard)).toEqual(heard)
 })
 
-test.runIf(FULL)('older views become one, whose change is the difference from the first', async () => {
+test('older views become one, whose change is the difference from the first', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b', 'c'])
   const before = a.view.members
   const [heard, channel] = [eventsOf(a.channel('heard')), a.channel('unheard')]
@@ -82,7 +81,7 @@ test.runIf(FULL)('older views become one, whose change is the difference from th
   expect([joined, left, stayed].map(namesOf)).toEqual([['d'], ['b', 'job'], ['a', 'c']])
 })
 
-test.runIf(SLOW)('a late listener gets the same as a late iterator', async () => {
+test('a late listener gets the same as a late iterator', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a'])
   const [one, other] = [a.channel('one'), a.channel('other')]
   await runJobs(40)
@@ -91,7 +90,7 @@ test.runIf(SLOW)('a late listener gets the same as a late iterator', async () =>
   expect(await readLate(other)).toEqual(events)
 })
 
-test.runIf(FULL)('unread messages stay in their views', async () => {
+test('unread messages stay in their views', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a'])
   for (const text of ['one', 'two', 'three']) {
     await runJobs(15)
@@ -104,7 +103,7 @@ test.runIf(FULL)('unread messages stay in their views', async () => {
   expect(viewsIn(events)).toHaveLength(64 + 4 * 2)
 })
 
-test.runIf(FULL)('of old exclusions the last one stays, and the view after it begins anew', async () => {
+test('of old exclusions the last one stays, and the view after it begins anew', { tags: 'slow' }, async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   for (const group of [a, b]) listen(group)
   for (let i = 0; i < 3; i++) {
@@ -122,7 +121,7 @@ test.runIf(FULL)('of old exclusions the last one stays, and the view after it be
   expect(events[2]).toMatchObject({ type: 'view', change: { left: [], stayed: [] } })
 })
 
-test.runIf(SLOW)('a lost merge stays, and nobody counts as having stayed across it', async () => {
+test('a lost merge stays, and nobody counts as having stayed across it', { tags: 'slow' }, async () => {
   const [a, , c] = await membersOf(sim, ['a', 'b', 'c'], { partition: 'continue' })
   for (let i = 0; i < 2; i++) {
     sim.partition(['a', 'b'], ['c'])

@@ -3,7 +3,7 @@ import { type Export, type Exported, type ExportStream, exportTo } from 'tutti/e
 import { SeededRandom, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { byTier, FULL } from '../tier.js'
+import { SOAK } from '../tier.js'
 
 let sim: Simulation
 let stream: TestStream
@@ -65,7 +65,9 @@ function received(group: Group): string[] {
 const openAll = (groups: readonly Group[]): Export[] => groups.map(group => exportTo(group, stream))
 
 describe('an export', () => {
-  test.runIf(FULL)('has each safe message in total order once, with its sender, and no other message', async () => {
+  test('has each safe message in total order once, with its sender, and no other message', {
+    tags: 'slow',
+  }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const all = received(groups[1])
     const exports = openAll(groups)
@@ -83,8 +85,9 @@ describe('an export', () => {
     expect(stream.messages.every(({ from, data }) => Buffer.from(data).toString().startsWith(from))).toBe(true)
   })
 
-  test.runIf(FULL).each(Array.from({ length: byTier(1, 4, 10) }, (_, i) => i))(
+  test.each(Array.from({ length: SOAK ? 10 : 4 }, (_, i) => i))(
     'goes on exactly where a crashed exporter has stopped, seed %i',
+    { tags: 'slow' },
     async seed => {
       const random = new SeededRandom(seed)
       const groups = await membersOf(sim, ['a', 'b', 'c', 'd', 'e'])
@@ -104,7 +107,7 @@ describe('an export', () => {
     },
   )
 
-  test.runIf(FULL)('hands messages that the stream has not accepted to members that join later', async () => {
+  test('hands messages that the stream has not accepted to members that join later', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b'])
     const all = received(groups[0])
     openAll(groups)
@@ -121,7 +124,7 @@ describe('an export', () => {
     expect(stream.texts).toEqual(all)
   })
 
-  test.runIf(FULL)('stays exact if the group excludes the exporter, which returns', async () => {
+  test('stays exact if the group excludes the exporter, which returns', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const all = received(groups[1])
     const exports = openAll(groups)
@@ -140,7 +143,7 @@ describe('an export', () => {
     expect(stream.texts).toEqual([...all, 'alone'])
   })
 
-  test.runIf(FULL)('writes nothing without a quorum, and goes on with it', async () => {
+  test('writes nothing without a quorum, and goes on with it', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const exports = openAll(groups)
     await sim.until(groups[0].send('with', SAFE))
@@ -188,7 +191,7 @@ describe('an export', () => {
     expect(stream.texts).toEqual(['sale'])
   })
 
-  test.runIf(FULL)('survives a crash of all members that keep logs', async () => {
+  test('survives a crash of all members that keep logs', { tags: 'slow' }, async () => {
     const names = ['a', 'b', 'c']
     const options = (name: string) => ({ name, expect: 3, packetBytes: 512, log: { dir: name } })
     const start = () => Promise.all(names.map(name => sim.join('orders', options(name))))
@@ -214,7 +217,7 @@ describe('an export that fails', () => {
     return failures
   }
 
-  test.runIf(FULL)('reports it once, and tries again', async () => {
+  test('reports it once, and tries again', { tags: 'slow' }, async () => {
     const [a] = await membersOf(sim, ['a', 'b'])
     const own = exportTo(a, stream)
     const failures = failuresOf(own)

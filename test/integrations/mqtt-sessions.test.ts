@@ -3,7 +3,6 @@ import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
-import { SLOW } from '../tier.js'
 import { brokerAt, Device, settle } from './mqtt-world.js'
 
 let sim: Simulation
@@ -28,7 +27,9 @@ beforeEach(async () => {
 })
 afterEach(() => void vi.useRealTimers())
 
-test.runIf(SLOW)('a session and retained messages survive a crash, and reach a broker that starts later', async () => {
+test('a session and retained messages survive a crash, and reach a broker that starts later', {
+  tags: 'slow',
+}, async () => {
   sim.crash('c')
   await sim.runUntil(() => groups[0].view.members.length === 2)
   panel.publish('valve/1', 'open', 1)
@@ -44,7 +45,7 @@ test.runIf(SLOW)('a session and retained messages survive a crash, and reach a b
   expect(valve.payloads).toEqual(['open', 'auto'])
 })
 
-test.runIf(SLOW)('the wills of a crashed broker are published once', async () => {
+test('the wills of a crashed broker are published once', { tags: 'slow' }, async () => {
   sim.crash('c')
   await sim.runUntil(() => groups[0].view.members.length === 2)
   for (let minute = 0; minute < 13; minute++) {
@@ -54,7 +55,7 @@ test.runIf(SLOW)('the wills of a crashed broker are published once', async () =>
   expect(panel.payloads).toEqual(['gone'])
 })
 
-test.runIf(SLOW)('a message that needs no storage does not overtake one that does', async () => {
+test('a message that needs no storage does not overtake one that does', { tags: 'slow' }, async () => {
   const texts = Array.from({ length: 30 }, (_, i) => `${i}`)
   for (const [i, payload] of texts.entries()) {
     brokers[0].publish(
@@ -67,7 +68,7 @@ test.runIf(SLOW)('a message that needs no storage does not overtake one that doe
   expect(valve.payloads).toEqual(texts)
 })
 
-test.runIf(SLOW)('a QoS 2 message that a client repeats at another broker is published once', async () => {
+test('a QoS 2 message that a client repeats at another broker is published once', { tags: 'slow' }, async () => {
   panel.ignored = 'pubrec'
   panel.publish('valve/1', 'open', 2, false, 77)
   await idle()
@@ -88,7 +89,7 @@ test('overlapping subscriptions leave nothing in the queue', async () => {
   expect(valve.payloads).toEqual(['open'])
 })
 
-test.runIf(SLOW)('a connected client keeps a subscription from the losing side of a partition', async () => {
+test('a connected client keeps a subscription from the losing side of a partition', { tags: 'slow' }, async () => {
   const heal = sim.partition(['c'])
   await sim.runUntil(() => groups[2].view.members.length === 1 && groups[0].view.members.length === 2)
   valve.subscribe('pump', 1)

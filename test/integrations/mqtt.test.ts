@@ -4,7 +4,6 @@ import type { Aedes } from 'aedes'
 import mqtt, { type MqttClient } from 'mqtt'
 import type { Group } from 'tutti'
 import { afterEach, expect, test } from 'vitest'
-import { FULL } from '../tier.js'
 import { leaveAll, localMembers } from './local-members.js'
 import { brokerAt } from './mqtt-world.js'
 
@@ -35,7 +34,9 @@ async function connect(port: number, clientId: string): Promise<MqttClient> {
   return client
 }
 
-test.runIf(FULL)('clients of two brokers receive the QoS 1 messages of both in the order of each sender', async () => {
+test('clients of two brokers receive the QoS 1 messages of both in the order of each sender', {
+  tags: 'slow',
+}, async () => {
   const ports = await Promise.all((await localMembers(2)).map(startBroker))
   const both = await Promise.all(ports.map((port, i) => connect(port, `client-${i}`)))
   const logs = both.map(client => {

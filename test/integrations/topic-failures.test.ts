@@ -2,7 +2,6 @@ import type { JoinOptions } from 'tutti'
 import { type PublishOptions, type SubscribeOptions, TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
 import { newWorld } from '../setup/world.js'
-import { SLOW } from '../tier.js'
 
 const RETAIN = { retain: true }
 
@@ -192,7 +191,7 @@ describe('a subscription with unread messages at a gap', () => {
     expect(await sequenceOf(() => ({}))).toEqual(['event kept plain (kept)', 1])
   })
 
-  test.runIf(SLOW)('handles the message that makes room for the gap before the event', async () => {
+  test('handles the message that makes room for the gap before the event', { tags: 'slow' }, async () => {
     expect(await sequenceOf(() => ({ highWaterMark: 1 }))).toEqual(['kept plain cleared event (kept)', 0])
   })
 })

@@ -8,7 +8,6 @@ import { TURN_STEPS, TurnBudget } from '../../src/runtime/turn-budget.js'
 import { TOPICS_MACHINE, type TopicChange } from '../../src/services/machines/topics.js'
 import { matches } from '../../src/sim/workloads/topics/history.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { SLOW } from '../tier.js'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -153,12 +152,12 @@ describe('a request in the loop of a full subscription', () => {
     expect(await work(40, 1, lasting)).toMatchObject({ outcome: 'done', seconds: 0 })
   })
 
-  test.runIf(SLOW)('gets its reply through a callback once the loop counts as stuck', async () => {
+  test('gets its reply through a callback once the loop counts as stuck', { tags: 'slow' }, async () => {
     const callback = (bus: TopicBus) => () => new Promise(resolve => bus.subscribe('reply', resolve))
     expect(await work(40, 1, callback)).toMatchObject({ outcome: 'done', seconds: 5 })
   })
 
-  test.runIf(SLOW)('is reported, and then fails, if the reply is too far behind', async () => {
+  test('is reported, and then fails, if the reply is too far behind', { tags: 'slow' }, async () => {
     const { outcome, remedies } = await work(150, 4_000, ownSubscription)
     expect(outcome).toBe('ERR_TUTTI_UNREAD')
     expect(remedies).toContainEqual(expect.stringContaining('the subscription to job is full'))

@@ -6,7 +6,6 @@ import { TOPICS_MACHINE } from '../../src/services/machines/topics.js'
 import { ValueReader } from '../../src/services/msgpack/reader.js'
 import { ByzantineWorld } from '../setup/byzantine-world.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { FULL, SLOW } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -145,26 +144,30 @@ describe('beyond highWaterMark', () => {
     return Object.assign(progress, { done: loop() })
   }
 
-  test.runIf(SLOW).each([
+  test.each([
     ['plain', FAST],
     ['retained', { retain: true, safe: false }],
-  ])("'wait' slows the publisher of %s messages, names the member, and loses nothing", async (_, options) => {
-    const { groups, buses } = await busesOf('ab')
-    const blocked: unknown[] = []
-    groups[0].on('blocked', (...event) => blocked.push(event))
-    const subscription = buses[1].subscribe('x', { highWaterMark: 10 })
-    await sim.run(100)
-    const progress = flood(buses[0], 1_000, options)
-    await sim.run(2_000)
-    expect(progress.count).toBeLessThan(200)
-    expect(blocked).toEqual([['window', ['b']]])
-    const log = read(subscription)
-    await sim.until(progress.done)
-    await sim.runUntil(() => log.length === 1_000)
-    expect(subscription.dropped).toBe(0)
-  })
+  ])(
+    "'wait' slows the publisher of %s messages, names the member, and loses nothing",
+    { tags: 'slow' },
+    async (_, options) => {
+      const { groups, buses } = await busesOf('ab')
+      const blocked: unknown[] = []
+      groups[0].on('blocked', (...event) => blocked.push(event))
+      const subscription = buses[1].subscribe('x', { highWaterMark: 10 })
+      await sim.run(100)
+      const progress = flood(buses[0], 1_000, options)
+      await sim.run(2_000)
+      expect(progress.count).toBeLessThan(200)
+      expect(blocked).toEqual([['window', ['b']]])
+      const log = read(subscription)
+      await sim.until(progress.done)
+      await sim.runUntil(() => log.length === 1_000)
+      expect(subscription.dropped).toBe(0)
+    },
+  )
 
-  test.runIf(SLOW)('a subscription that closes frees the publishers', async () => {
+  test('a subscription that closes frees the publishers', { tags: 'slow' }, async () => {
     const { buses } = await busesOf('ab')
     const subscription = buses[1].subscribe('x', { highWaterMark: 1 })
     const progress = flood(buses[0], 300, FAST)
@@ -173,22 +176,21 @@ describe('beyond highWaterMark', () => {
     await sim.until(progress.done)
   })
 
-  test.runIf(SLOW)(
-    'without a quorum, a loop of safe messages lets the member run, and any other one waits',
-    async () => {
-      const { buses } = await busesOf('abc', QUIET)
-      sim.partition(['c'])
-      await sim.runUntil(() => !buses[2].hasQuorum)
-      await sim.run(1_000)
-      const [safe, fast] = [{}, FAST].map(options => flood(buses[2], 200, options))
-      for (let i = 0; i < 1_000; i++) await undefined
-      expect(safe.count).toBe(0)
-      await sim.until(safe.done, 100)
-      expect(fast.count).toBeLessThan(200)
-    },
-  )
+  test('without a quorum, a loop of safe messages lets the member run, and any other one waits', {
+    tags: 'slow',
+  }, async () => {
+    const { buses } = await busesOf('abc', QUIET)
+    sim.partition(['c'])
+    await sim.runUntil(() => !buses[2].hasQuorum)
+    await sim.run(1_000)
+    const [safe, fast] = [{}, FAST].map(options => flood(buses[2], 200, options))
+    for (let i = 0; i < 1_000; i++) await undefined
+    expect(safe.count).toBe(0)
+    await sim.until(safe.done, 100)
+    expect(fast.count).toBeLessThan(200)
+  })
 
-  test.runIf(FULL)('a loop can await its own publications', async () => {
+  test('a loop can await its own publications', { tags: 'slow' }, async () => {
     const { buses } = await busesOf('ab')
     let count = 0
     const echo = async () => {
@@ -232,7 +234,7 @@ describe('beyond highWaterMark', () => {
 })
 
 describe('a retained value', () => {
-  test.runIf(SLOW)('reaches later subscriptions and members, also when its publisher has gone', async () => {
+  test('reaches later subscriptions and members, also when its publisher has gone', { tags: 'slow' }, async () => {
     const [a] = await membersOf(sim, ['a', 'b'])
     const bus = new TopicBus(a)
     const calls = [
@@ -285,7 +287,7 @@ describe('a retained value', () => {
     expect(log).toEqual(['x=1 (retained)', 'y=2', 'y=3'])
   })
 
-  test.runIf(SLOW)("keeps its place among the publisher's messages through a view change", async () => {
+  test("keeps its place among the publisher's messages through a view change", { tags: 'slow' }, async () => {
     const { buses } = await busesOf('ab')
     const log = read(buses[1].subscribe('x'))
     const joining = join('c')
@@ -300,7 +302,7 @@ describe('a retained value', () => {
     expect(log).toEqual(Array.from({ length: count }, (_, i) => `x=${i}`))
   })
 
-  test.runIf(SLOW)("comes again after 'missed', and a lost one does not undo a later one", async () => {
+  test("comes again after 'missed', and a lost one does not undo a later one", { tags: 'slow' }, async () => {
     const { groups, buses } = await busesOf('abc')
     const log = read(buses[2].subscribe('*'))
     buses[2].on('missed', () => log.push('missed'))
@@ -346,7 +348,9 @@ describe('a retained value', () => {
     ])
   })
 
-  test.runIf(SLOW)('that is not safe holds up no later message if only the others have delivered it', async () => {
+  test('that is not safe holds up no later message if only the others have delivered it', {
+    tags: 'slow',
+  }, async () => {
     const { groups, buses } = await busesOf('abc', { ...QUIET, log: { dir: 'log' } })
     const log = read(buses[0].subscribe('x'))
     await sim.until(buses[2].publish('x', 1, RETAIN))

@@ -7,7 +7,6 @@ import { PersistentState } from '../../src/log/persistent-state.js'
 import { runHere } from '../cli/run-here.js'
 import { loopback, temporaryDirectory } from '../compat/loopback.js'
 import { ROOT } from '../compat/release.js'
-import { FULL, SLOW } from '../tier.js'
 
 /** A directory with the logs a, b and c of a stopped group. */
 function stopped(): string {
@@ -19,8 +18,8 @@ function stopped(): string {
 const contentsOf = (dir: string) => readdirSync(dir).map(name => [name, readFileSync(`${dir}/${name}`, 'base64')])
 const lastSegmentOf = (dir: string) => `${dir}/${readdirSync(dir).findLast(name => name.endsWith('.log'))}`
 
-describe("the backup of a stopped member's log", () => {
-  test.runIf(FULL)('is private, changes nothing in the log, and overwrites no file', async () => {
+describe("the backup of a stopped member's log", { tags: 'slow' }, () => {
+  test('is private, changes nothing in the log, and overwrites no file', async () => {
     const dir = stopped()
     appendFileSync(lastSegmentOf(`${dir}/a`), 'torn')
     const before = contentsOf(`${dir}/a`)
@@ -32,26 +31,23 @@ describe("the backup of a stopped member's log", () => {
     await expect(backupLog(`${dir}/b`, `${dir}/absent/file`)).rejects.toThrow('cannot be written (ENOENT)')
   })
 
-  test.runIf(FULL)(
-    'is refused for a log that is in use, damaged, salvaged, empty or Byzantine without keys, and leaves no file',
-    async () => {
-      const dir = stopped()
-      const out = temporaryDirectory()
-      const codeOf = (name: string) => backupLog(`${dir}/${name}`, `${out}/file`).catch(({ code }) => code)
-      const log = await openFileLog({ dir: `${dir}/a`, group: 'old-logs' })
-      expect(await codeOf('a')).toBe('ERR_TUTTI_LOG_LOCKED')
-      await log.close()
-      writeFileSync(lastSegmentOf(`${dir}/c`), readFileSync(lastSegmentOf(`${dir}/c`)).fill(1, 2_000, 2_010))
-      expect(await codeOf('c')).toBe('ERR_TUTTI_LOG_CORRUPT')
-      await salvageLog(`${dir}/c`, `${dir}/salvaged`)
-      expect(await codeOf('salvaged')).toBe('ERR_TUTTI_LOG_CORRUPT')
-      await (await openFileLog({ dir: `${dir}/empty`, group: 'old-logs' })).close()
-      expect(await codeOf('empty')).toBe('ERR_TUTTI_STATE')
-      execFileSync('tar', ['-xzf', `${ROOT}test/compat/format-2.tar.gz`, '-C', dir])
-      expect(await codeOf('d')).toBe('ERR_TUTTI_OPTION')
-      expect(readdirSync(out)).toEqual([])
-    },
-  )
+  test('is refused for a log that is in use, damaged, salvaged, empty or Byzantine without keys, and leaves no file', async () => {
+    const dir = stopped()
+    const out = temporaryDirectory()
+    const codeOf = (name: string) => backupLog(`${dir}/${name}`, `${out}/file`).catch(({ code }) => code)
+    const log = await openFileLog({ dir: `${dir}/a`, group: 'old-logs' })
+    expect(await codeOf('a')).toBe('ERR_TUTTI_LOG_LOCKED')
+    await log.close()
+    writeFileSync(lastSegmentOf(`${dir}/c`), readFileSync(lastSegmentOf(`${dir}/c`)).fill(1, 2_000, 2_010))
+    expect(await codeOf('c')).toBe('ERR_TUTTI_LOG_CORRUPT')
+    await salvageLog(`${dir}/c`, `${dir}/salvaged`)
+    expect(await codeOf('salvaged')).toBe('ERR_TUTTI_LOG_CORRUPT')
+    await (await openFileLog({ dir: `${dir}/empty`, group: 'old-logs' })).close()
+    expect(await codeOf('empty')).toBe('ERR_TUTTI_STATE')
+    execFileSync('tar', ['-xzf', `${ROOT}test/compat/format-2.tar.gz`, '-C', dir])
+    expect(await codeOf('d')).toBe('ERR_TUTTI_OPTION')
+    expect(readdirSync(out)).toEqual([])
+  })
 })
 
 describe('restoring', () => {
@@ -61,7 +57,7 @@ describe('restoring', () => {
     return { dir, file: `${dir}/file` }
   }
 
-  test.runIf(SLOW)('gives the group another name and other options, and no votes of the old member', async () => {
+  test('gives the group another name and other options, and no votes of the old member', { tags: 'slow' }, async () => {
     const { dir, file } = await backedUp()
     const flags = '--group staging --servers 5 --failure-timeout-ms 2000 --slow-member 500 --json'.split(' ')
     const { code, stdout } = await runHere('restore', file, `${dir}/new`, ...flags)
@@ -83,7 +79,9 @@ describe('restoring', () => {
     expect(readdirSync(dir)).not.toContain('new')
   })
 
-  test.runIf(FULL)('refuses a backup that is cut off, changed or extended anywhere, and leaves no log', async () => {
+  test('refuses a backup that is cut off, changed or extended anywhere, and leaves no log', {
+    tags: 'slow',
+  }, async () => {
     const { dir, file } = await backedUp()
     const whole = readFileSync(file)
     const places = [15, 20, 24, 39, 60, whole.length >> 1, whole.length - 25, whole.length - 24, whole.length - 1]

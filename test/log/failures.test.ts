@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import type { LogPort } from '../../src/base/ports.js'
 import { openFileLog } from '../../src/node/file-log.js'
-import { FULL } from '../tier.js'
 import { type SimHost, simHost } from './hosts.js'
 import { entry, Progress, readAll, textsOf } from './log-suite.js'
 
@@ -69,8 +68,8 @@ describe('a hung disk', () => {
   })
 })
 
-describe('a full disk', () => {
-  it.runIf(FULL)('has room for votes in the reserve, and continues when there is room again', async () => {
+describe('a full disk', { tags: 'slow' }, () => {
+  it('has room for votes in the reserve, and continues when there is room again', async () => {
     const host = simHost()
     host.disk.bytesMax = 9 * MEGABYTE
     const [log, progress] = await started(host, { reserveBytes: 8 * MEGABYTE })
@@ -88,7 +87,7 @@ describe('a full disk', () => {
     expect(await host.until(readAll(log))).toHaveLength(2)
   })
 
-  it.runIf(FULL)('fails if there is no room for half a minute', async () => {
+  it('fails if there is no room for half a minute', async () => {
     const host = simHost()
     host.disk.bytesMax = MEGABYTE
     const [log, progress] = await started(host)
@@ -100,7 +99,7 @@ describe('a full disk', () => {
   })
 
   const isRoot = process.getuid?.() === 0
-  it.runIf(FULL && isRoot)('is handled on a real file system (root)', async () => {
+  it.runIf(isRoot)('is handled on a real file system (root)', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'tutti-full-'))
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=20m', 'tmpfs', dir])
     try {

@@ -9,13 +9,13 @@ import { SeededRandom } from '../../src/sim/random.js'
 import { fromHex } from '../../src/wire/bytes.js'
 import { encodeView } from '../../src/wire/view-codec.js'
 import { incarnationOf, viewOf } from '../protocol/membership/views.js'
-import { FULL } from '../tier.js'
+import { byTier } from '../tier.js'
 import { simHost } from './hosts.js'
 
 const HOST = { progressed() {}, full() {}, stalled() {}, failed() {} }
 const MESSAGE_BYTES = 200
 
-test.each(Array.from({ length: FULL ? 100 : 10 }, (_, seed) => seed))(
+test.each(Array.from({ length: byTier(10, 100) }, (_, seed) => seed))(
   'a log has the messages of a plain array (seed %i)',
   async seed => {
     const [random, host] = [new SeededRandom(seed), simHost()]

@@ -10,7 +10,6 @@ import { pack, packState } from '../../src/services/msgpack/index.js'
 import { channelTag } from '../../src/wire/channel-tags.js'
 import { runHere } from '../cli/run-here.js'
 import { installed, viewOf } from '../protocol/membership/views.js'
-import { SLOW } from '../tier.js'
 import { type FileHost, fileHost } from './hosts.js'
 
 let host: FileHost
@@ -49,7 +48,7 @@ async function keep(beginsAfter?: number): Promise<string> {
 
 const oneLine = (text: string): string => text.replaceAll('\n', ' ')
 
-test.runIf(SLOW)('`tutti log` names the file, and --removed prints its messages', async () => {
+test('`tutti log` names the file, and --removed prints its messages', { tags: 'slow' }, async () => {
   await keep()
   expect(oneLine((await runHere('log', host.dir)).stdout)).toContain(
     'Messages 2 to 5 were removed at 1970-01-01T00:00:00Z, because the group did not have them. They are kept in removed-1-1-5.backup.',
@@ -70,7 +69,7 @@ test.runIf(SLOW)('`tutti log` names the file, and --removed prints its messages'
   })
 })
 
-test.runIf(SLOW)('the file can be restored', async () => {
+test('the file can be restored', { tags: 'slow' }, async () => {
   const out = join(host.dir, 'out')
   await restoreLog(await keep(), out)
   expect((await inspectLog(out)).index).toBe(5)
@@ -85,7 +84,7 @@ test('a file with only the newest messages says so, and cannot be restored', asy
   expect(await readdir(host.dir)).not.toContain('out')
 })
 
-test.runIf(SLOW)('a damaged file is reported, and the log counts as intact', async () => {
+test('a damaged file is reported, and the log counts as intact', { tags: 'slow' }, async () => {
   const file = await keep()
   await writeFile(file, (await readFile(file)).subarray(0, 40))
   expect(await runHere('log', host.dir)).toMatchObject({ code: 0, stdout: expect.stringContaining('is damaged') })

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -26,7 +28,7 @@ async function kill(...members: PipeProcess[]): Promise<void> {
   await Promise.all(members.map(({ ended }) => ended))
 }
 
-describe.runIf(process.env.FULL === '1')('tutti log (FULL=1)', () => {
+describe('tutti log', () => {
   it('--reform continues a group of which only one log is left', async () => {
     const members = ['a', 'b', 'c'].map(name => start(name, '--expect', '3'))
     members[0].send('one', '1', { durable: true })

@@ -11,7 +11,6 @@ import {
   LOG_VERSION,
   LOG_VERSION_MAX,
 } from '../../src/log/segment.js'
-import { FULL } from '../tier.js'
 import { type FileHost, fileHost } from './hosts.js'
 import { entry, Progress, readAll, textsOf } from './log-suite.js'
 
@@ -78,7 +77,7 @@ function blocksOf(bytes: Uint8Array): number[] {
 }
 
 describe('a torn log', () => {
-  it.runIf(FULL)('opens after a cut at every byte of its last block', async () => {
+  it('opens after a cut at every byte of its last block', { tags: 'slow' }, async () => {
     await write(['one', 'two', 'the last one'])
     const path = join(host.dir, FIRST)
     const bytes = await readFile(path)
@@ -134,7 +133,7 @@ describe('a corrupt log', () => {
     message: expect.stringContaining(`${file} is damaged or incomplete at offset ${offset},`),
   })
 
-  it.runIf(FULL)('is refused with its file and offset if a bit below the synced mark is flipped', async () => {
+  it('is refused with its file and offset if a bit below the synced mark is flipped', { tags: 'slow' }, async () => {
     await write(['one', 'two'.repeat(100), 'three'])
     const path = join(host.dir, FIRST)
     const bytes = await readFile(path)

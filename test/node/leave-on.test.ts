@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { afterAll, expect, test } from 'vitest'
 import { freePort } from '../ports.js'
-import { FULL, SLOW } from '../tier.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -63,7 +62,7 @@ posix('a listener that the application added with `once` finishes its shutdown',
   expect(await run(handler + program, process.execPath)).toMatchObject({ code: 7 })
 })
 
-test.runIf(FULL).concurrent('on Windows, the process exits with the number of the signal', async () => {
+test.concurrent('on Windows, the process exits with the number of the signal', { tags: 'slow' }, async () => {
   const emit = `Object.defineProperty(process, 'platform', { value: 'win32' }).emit('SIGTERM', 'SIGTERM')`
   expect(await run(program.replace(/process\.kill.*/, emit), process.execPath)).toMatchObject({ code: 143 })
 })
@@ -80,7 +79,7 @@ posix('a member that is still joining leaves too', async () => {
   expect(await run(joining, process.execPath)).toEqual({ output: 'ERR_TUTTI_LEFT\n', code: 0, signal: null })
 })
 
-test.runIf(SLOW).concurrent('join warns in a worker thread, which receives no signals', async () => {
+test.concurrent('join warns in a worker thread, which receives no signals', { tags: 'slow' }, async () => {
   const inWorker = `
     const { parentPort } = require('node:worker_threads')
     process.on('warning', ({ message }) => parentPort.postMessage(message))

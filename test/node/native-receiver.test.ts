@@ -12,7 +12,7 @@ import { PollPolicy } from '../../src/node/poll-policy.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
 import { HEADER_BYTES, lengthOf, writeU16 } from '../../src/wire/header.js'
 import { freePort } from '../ports.js'
-import { byTier, SLOW } from '../tier.js'
+import { byTier } from '../tier.js'
 import { sockets } from './loopback.js'
 
 const libc = await loadNative()
@@ -249,7 +249,7 @@ describe.runIf(libc)('tutti falls back to dgram and loses nothing', () => {
   })
 })
 
-describe.runIf(libc)('no descriptor outlives a member in a worker thread', () => {
+describe.runIf(libc)('no descriptor outlives a member in a worker thread', { tags: 'slow' }, () => {
   const program = (port: number, isBusy: boolean) => `
     const { parentPort } = require('node:worker_threads')
     import(${JSON.stringify(new URL('../../dist/src/index.js', import.meta.url).href)}).then(async ({ join }) => {
@@ -264,7 +264,7 @@ describe.runIf(libc)('no descriptor outlives a member in a worker thread', () =>
       await a.send('hello')
     })`
 
-  test.runIf(SLOW).each(['leaves', 'is terminated'])('that %s', async end => {
+  test.each(['leaves', 'is terminated'])('that %s', async end => {
     const before = sockets()
     const worker = new Worker(program(freePort(), end !== 'leaves'), { eval: true, execArgv: [] })
     expect(await once(worker, 'message')).toEqual(['datagrams'])

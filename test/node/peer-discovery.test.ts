@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { type Group, type JoinOptions, join, openObserver } from 'tutti'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { freeRange } from '../ports.js'
-import { casesByTier, SLOW } from '../tier.js'
+import { casesByTier } from '../tier.js'
 import { fakeDns } from './fake-dns.js'
 
 const groups: Group[] = []
@@ -18,33 +18,32 @@ async function start(port: number, peers: JoinOptions['peers'], options: JoinOpt
 
 const at = (...ports: number[]): string[] => ports.map(port => `127.0.0.1:${port}`)
 
-test.runIf(SLOW)(
-  '`join` waits for an unknown name and says so, until the name appears or the signal aborts',
-  async () => {
-    const { records } = fakeDns({})
-    const warnings = vi.fn()
-    process.on('warning', warnings)
-    onTestFinished(() => void process.off('warning', warnings))
-    const stop = new AbortController()
-    const waiting = vi.fn()
-    const late = start(freeRange(), 'orders', { waiting })
-    const mistyped = start(freeRange(), 'odrers', { signal: stop.signal })
-    const throwing = start(freeRange(), 'orders', { waiting: () => JSON.parse('') })
-    await expect(throwing).rejects.toMatchObject({ code: 'ERR_TUTTI_LISTENER' })
-    await expect
-      .poll(() => warnings.mock.calls)
-      .toMatchObject([[{ code: 'TUTTI_WAITING', message: expect.stringContaining('"odrers" cannot be found') }]])
-    await expect
-      .poll(() => waiting.mock.calls)
-      .toEqual([[{ call: 'join', reason: 'peers', members: [], remedy: expect.stringContaining('"orders"') }]])
-    stop.abort()
-    await expect(mistyped).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
-    records.orders = ['127.0.0.1']
-    expect((await late).view.members).toHaveLength(1)
-  },
-)
+test('`join` waits for an unknown name and says so, until the name appears or the signal aborts', {
+  tags: 'slow',
+}, async () => {
+  const { records } = fakeDns({})
+  const warnings = vi.fn()
+  process.on('warning', warnings)
+  onTestFinished(() => void process.off('warning', warnings))
+  const stop = new AbortController()
+  const waiting = vi.fn()
+  const late = start(freeRange(), 'orders', { waiting })
+  const mistyped = start(freeRange(), 'odrers', { signal: stop.signal })
+  const throwing = start(freeRange(), 'orders', { waiting: () => JSON.parse('') })
+  await expect(throwing).rejects.toMatchObject({ code: 'ERR_TUTTI_LISTENER' })
+  await expect
+    .poll(() => warnings.mock.calls)
+    .toMatchObject([[{ code: 'TUTTI_WAITING', message: expect.stringContaining('"odrers" cannot be found') }]])
+  await expect
+    .poll(() => waiting.mock.calls)
+    .toEqual([[{ call: 'join', reason: 'peers', members: [], remedy: expect.stringContaining('"orders"') }]])
+  stop.abort()
+  await expect(mistyped).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
+  records.orders = ['127.0.0.1']
+  expect((await late).view.members).toHaveLength(1)
+})
 
-test.runIf(SLOW)('two pairs merge when their lists grow, and an observer follows its list', async () => {
+test('two pairs merge when their lists grow, and an observer follows its list', { tags: 'slow' }, async () => {
   const ports = [freeRange(), freeRange()]
   const lists = ports.map(port => at(port))
   const pair = async (i: number) => [await start(ports[i], () => lists[i]), await start(ports[i], async () => lists[i])]

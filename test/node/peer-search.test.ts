@@ -6,9 +6,8 @@ import { PeerSearch, type SearchGoal } from '../../src/node/peer-search.js'
 import { HEADER_BYTES } from '../../src/wire/header.js'
 import { runTutti } from '../cli/pipe-process.js'
 import { freeRange } from '../ports.js'
-import { FULL, SLOW } from '../tier.js'
 
-describe('members on one host with one list of peers', () => {
+describe('members on one host with one list of peers', { tags: 'slow' }, () => {
   const groups: Group[] = []
   afterEach(() => Promise.allSettled(groups.splice(0).map(group => group.leave())))
 
@@ -18,39 +17,36 @@ describe('members on one host with one list of peers', () => {
     return group
   }
 
-  test.runIf(FULL)(
-    'are found by joiners, observers and `tutti state` after the one on the listed port has left',
-    async () => {
-      const port = freeRange()
-      const [a, b, c] = [await start(port), await start(port), await start(port)]
-      expect(c.view.members.map(({ endpoint }) => endpoint.port - port)).toEqual([0, 1, 2])
-      await (await ReplicatedMap.open(b, 'prices')).set('tea', 3)
-      const state = async (own: number) => {
-        const flags = ['--interface', '127.0.0.1', '--port', `${own}`, '--peers', `127.0.0.1:${port}`]
-        return (await runTutti(['state', 'shop', 'prices', ...flags])).stdout
-      }
-      expect(await state(port)).toBe("'tea' => 3\n")
-      await a.leave()
-      expect(await state(freeRange())).toBe("'tea' => 3\n")
+  test('are found by joiners, observers and `tutti state` after the one on the listed port has left', async () => {
+    const port = freeRange()
+    const [a, b, c] = [await start(port), await start(port), await start(port)]
+    expect(c.view.members.map(({ endpoint }) => endpoint.port - port)).toEqual([0, 1, 2])
+    await (await ReplicatedMap.open(b, 'prices')).set('tea', 3)
+    const state = async (own: number) => {
+      const flags = ['--interface', '127.0.0.1', '--port', `${own}`, '--peers', `127.0.0.1:${port}`]
+      return (await runTutti(['state', 'shop', 'prices', ...flags])).stdout
+    }
+    expect(await state(port)).toBe("'tea' => 3\n")
+    await a.leave()
+    expect(await state(freeRange())).toBe("'tea' => 3\n")
 
-      const observer = await openObserver('shop', { interface: '127.0.0.1', port, peers: '127.0.0.1' })
-      onTestFinished(() => observer.close())
-      const names = new Set<string>()
-      observer.on('report', ({ name }) => names.add(name)).survey()
-      await expect.poll(() => names).toEqual(new Set([b.self.name, c.self.name]))
+    const observer = await openObserver('shop', { interface: '127.0.0.1', port, peers: '127.0.0.1' })
+    onTestFinished(() => observer.close())
+    const names = new Set<string>()
+    observer.on('report', ({ name }) => names.add(name)).survey()
+    await expect.poll(() => names).toEqual(new Set([b.self.name, c.self.name]))
 
-      expect((await start(port)).view.lineage).toBe(b.view.lineage)
-    },
-  )
+    expect((await start(port)).view.lineage).toBe(b.view.lineage)
+  })
 
-  test.runIf(FULL)('stay apart from a group of the same name on the next port', async () => {
+  test('stay apart from a group of the same name on the next port', async () => {
     const port = freeRange()
     const [staging, production] = [await start(port + 1), await start(port)]
     expect(production.view.lineage).not.toBe(staging.view.lineage)
     expect(staging.stats().droppedPackets).toBe(0)
   })
 
-  test.runIf(SLOW)('form a Byzantine group', async () => {
+  test('form a Byzantine group', async () => {
     const port = freeRange()
     const keys = ['a', 'b', 'c', 'd'].map(name => ({ name, ...generateKeyPairSync('ec', { namedCurve: 'P-256' }) }))
     const members = Object.fromEntries(keys.map(({ name, publicKey }) => [name, publicKey]))

@@ -13,7 +13,6 @@ import { isTaken } from '../../src/node/port-range.js'
 import { explain } from '../../src/node/socket-errors.js'
 import { multicastInterface, openSocket } from '../../src/node/udp-socket.js'
 import { freePort } from '../ports.js'
-import { SLOW } from '../tier.js'
 
 /** These tests imitate other systems, after the sources of libuv and of the macOS kernel. */
 
@@ -101,7 +100,7 @@ async function openPort(options = {}) {
   return { port, handler, socket: listen.mock.contexts[0] as Socket }
 }
 
-test.runIf(SLOW)('a socket that macOS has made defunct is replaced at the same endpoint', async () => {
+test('a socket that macOS has made defunct is replaced at the same endpoint', { tags: 'slow' }, async () => {
   const { port, handler, socket } = await openPort()
   const { endpoint } = port
   socket.emit('error', failure('EPIPE'))

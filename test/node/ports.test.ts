@@ -5,7 +5,6 @@ import { NodeClock } from '../../src/node/node-clock.js'
 import { NodeRandom } from '../../src/node/node-random.js'
 import { probe } from '../../src/node/probe.js'
 import { freePort } from '../ports.js'
-import { FULL } from '../tier.js'
 import { LOOPBACK } from './loopback.js'
 
 describe('the clock of Node.js', () => {
@@ -100,7 +99,7 @@ it('failed sends are reported at most once a second, and sends to closed ports n
 })
 
 describe('the probe of the network', () => {
-  it.runIf(FULL)('reports that multicast works on loopback', async () => {
+  it('reports that multicast works on loopback', { tags: 'slow' }, async () => {
     const { interfaces } = await probe({ interfaces: ['127.0.0.1'], port: freePort(), listenMs: 200 })
     expect(interfaces).toEqual([
       expect.objectContaining({
@@ -113,7 +112,7 @@ describe('the probe of the network', () => {
     ])
   })
 
-  it.runIf(FULL)('lists other probes that run at the same time', async () => {
+  it('lists other probes that run at the same time', { tags: 'slow' }, async () => {
     const options = { interfaces: ['127.0.0.1'], port: freePort(), listenMs: 500 }
     const reports = await Promise.all([probe(options), probe(options)])
     for (const { interfaces } of reports) expect(interfaces[0].heard).toHaveLength(1)

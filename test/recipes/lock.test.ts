@@ -3,7 +3,7 @@ import { type Lease, type LockOptions, lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
-import { byTier, FULL, SLOW } from '../tier.js'
+import { SOAK } from '../tier.js'
 
 /** Notes the holders of one lock. A holder ends when its signal aborts or its work is done. */
 class Holders {
@@ -52,27 +52,26 @@ async function open(...names: string[]) {
 }
 
 describe('a lock', () => {
-  test.runIf(SLOW)(
-    'has one holder at a time, in the order of the calls, and returns the result of the function',
-    async () => {
-      const { sim, groups, holders } = await open('a', 'b', 'c')
-      // The first call of each member waits for the state of the others.
-      await sim.until(Promise.all(groups.map(group => lock(group, 'another', () => {}))))
-      const calls: Promise<string>[] = []
-      for (let i = 0; i < 60; i++) {
-        calls.push(holders.hold(groups[i % 3], i % 4))
-        await sim.run(1)
-      }
-      const names = await sim.until(Promise.all(calls))
-      expect(holders.names).toEqual(names)
-      expect(names.slice(0, 4)).toEqual(['a', 'b', 'c', 'a'])
-      expect(holders.overlaps).toEqual([])
-      expect(holders.areTokensRising).toBe(true)
-      const failing = lock(groups[0], 'printer', () => Promise.reject(new Error('no paper')))
-      await expect(sim.until(failing)).rejects.toThrow('no paper')
-      expect(await sim.until(lock(groups[1], 'printer', () => 'printed'))).toBe('printed')
-    },
-  )
+  test('has one holder at a time, in the order of the calls, and returns the result of the function', {
+    tags: 'slow',
+  }, async () => {
+    const { sim, groups, holders } = await open('a', 'b', 'c')
+    // The first call of each member waits for the state of the others.
+    await sim.until(Promise.all(groups.map(group => lock(group, 'another', () => {}))))
+    const calls: Promise<string>[] = []
+    for (let i = 0; i < 60; i++) {
+      calls.push(holders.hold(groups[i % 3], i % 4))
+      await sim.run(1)
+    }
+    const names = await sim.until(Promise.all(calls))
+    expect(holders.names).toEqual(names)
+    expect(names.slice(0, 4)).toEqual(['a', 'b', 'c', 'a'])
+    expect(holders.overlaps).toEqual([])
+    expect(holders.areTokensRising).toBe(true)
+    const failing = lock(groups[0], 'printer', () => Promise.reject(new Error('no paper')))
+    await expect(sim.until(failing)).rejects.toThrow('no paper')
+    expect(await sim.until(lock(groups[1], 'printer', () => 'printed'))).toBe('printed')
+  })
 
   test('passes on after the lease if the process of its holder dies, and at once if its member leaves', async () => {
     const { sim, groups, holders } = await open('a', 'b', 'c', 'd')
@@ -112,7 +111,9 @@ describe('a lock', () => {
     expect(holders.areTokensRising).toBe(true)
   })
 
-  test.runIf(FULL)('is granted by the majority alone after a cut, once the former holder has stopped', async () => {
+  test('is granted by the majority alone after a cut, once the former holder has stopped', {
+    tags: 'slow',
+  }, async () => {
     const { sim, groups, holders } = await open('a', 'b', 'c', 'd', 'e')
     const first = holders.hold(groups[0], FOREVER)
     await sim.runUntil(() => holders.names.length === 1)
@@ -259,8 +260,9 @@ async function ordeal(seed: number): Promise<Holders> {
   return holders
 }
 
-test.runIf(FULL).each(byTier([2], [1, 2, 3, 4], [1, 2, 3, 4, 5, 6, 7, 8]))(
+test.each(SOAK ? [1, 2, 3, 4, 5, 6, 7, 8] : [1, 2, 3, 4])(
   'under faults, no two members hold a lock, and its tokens rise (seed %i)',
+  { tags: 'slow' },
   async seed => {
     const holders = await ordeal(seed)
     expect(holders.overlaps).toEqual([])

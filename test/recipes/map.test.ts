@@ -5,7 +5,6 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { nested, values } from '../services/values.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { casesByTier, FULL } from '../tier.js'
 
 async function open<V>() {
   const sim = newWorld()
@@ -17,8 +16,9 @@ async function open<V>() {
 const increment = (count = 0) => count + 1
 
 describe('a value', () => {
-  test.runIf(FULL).each(casesByTier([1, 2, 3], [0]))(
+  test.each([1, 2, 3])(
     'is refused, or equal after set, transfer, restart and checkpoint (seed %i)',
+    { tags: 'slow' },
     async seed => {
       const sim = new Simulation({ seed })
       const start = async (name: string) => {
@@ -77,7 +77,7 @@ describe('a value', () => {
 })
 
 describe('update', () => {
-  test.runIf(FULL)('takes linear work for one key at several members, and may modify its argument', async () => {
+  test('takes linear work for one key at several members, and may modify its argument', { tags: 'slow' }, async () => {
     const { sim, maps } = await open<{ count: number }>()
     let attempts = 0
     const change = async (value = { count: 0 }) => {
@@ -176,7 +176,9 @@ test('a merge hands the losing entries to the listeners', async () => {
   expect(discarded).toEqual([new Map([[maps[0].has('a') ? 'b' : 'a', 1]])])
 })
 
-test.runIf(FULL)('each update whose callback does not settle is reported once, also among other writes', async () => {
+test('each update whose callback does not settle is reported once, also among other writes', {
+  tags: 'slow',
+}, async () => {
   const {
     sim,
     groups,

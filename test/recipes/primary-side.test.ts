@@ -4,7 +4,6 @@ import { lock } from 'tutti/lock'
 import { runCoordinator, runOnce } from 'tutti/run-once'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
-import { SLOW } from '../tier.js'
 
 const PRIMARY = { primaryOnly: true }
 const nothing = () => {}
@@ -42,7 +41,7 @@ test.for([
   expect(warned('TUTTI_BOTH_SIDES').map(text => /(\w+) succeeds/.exec(text)![1])).toEqual(calls)
 })
 
-test.runIf(SLOW)('runOnce waits for the primary side, even if the partition begins during the call', async () => {
+test('runOnce waits for the primary side, even if the partition begins during the call', { tags: 'slow' }, async () => {
   const { sim, groups, split, warned } = await open()
   const [a, , c] = groups
   await sim.until(Promise.all(groups.map(group => runOnce(group, 'first', PRIMARY))))

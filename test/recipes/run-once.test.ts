@@ -2,7 +2,6 @@ import type { RunCoordinator } from 'node-cron'
 import { runCoordinator, runOnce } from 'tutti/run-once'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 test('each key is for one member', async () => {
   const sim = newWorld()
@@ -55,7 +54,7 @@ test('a call without a quorum ends with its signal', async () => {
   await expect(runOnce(a, 'third', controller)).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
 })
 
-test.runIf(FULL)('the members remember the last 10,000 keys', async () => {
+test('the members remember the last 10,000 keys', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const [a, b] = await membersOf(sim, ['a', 'b'])
   const claims = Array.from({ length: 10_001 }, (_, key) => runOnce(a, `report ${key}`))

@@ -5,7 +5,6 @@ import { SeededRandom } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SHARDS_MACHINE, type ShardChange } from '../../src/services/machines/shards.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { FULL, SLOW } from '../tier.js'
 
 /** Members whose work takes `cleanupMs` to stop, and fails if its shard is in use. */
 async function world(options: JoinOptions = {}, cleanupMs = 200) {
@@ -76,25 +75,24 @@ test('any sequence of workers keeps the table complete and balanced, with the fe
   }
 })
 
-test.runIf(FULL)(
-  'a member that is cut off stops before the others take over, and gets a share when it returns',
-  async () => {
-    const { sim, groups, owners, work, spread } = await world({}, 0)
-    const names = ['ann', 'bob', 'eve']
-    const calls = groups.map((group, i) => shards(group, 'jobs', i === 0 ? names.toReversed() : names, work(group)))
-    await sim.run(1_000)
-    expect([spread(), [...owners.keys()].sort()]).toEqual(['abc', names])
-    sim.partition(['a'])
-    await sim.run(3_000)
-    expect(spread()).toMatch(/^b[bc]c$/)
-    sim.heal()
-    await sim.run(3_000)
-    expect(spread()).toBe('abc')
-    await sim.until(Promise.all([...groups.map(group => group.leave()), ...calls]))
-  },
-)
+test('a member that is cut off stops before the others take over, and gets a share when it returns', {
+  tags: 'slow',
+}, async () => {
+  const { sim, groups, owners, work, spread } = await world({}, 0)
+  const names = ['ann', 'bob', 'eve']
+  const calls = groups.map((group, i) => shards(group, 'jobs', i === 0 ? names.toReversed() : names, work(group)))
+  await sim.run(1_000)
+  expect([spread(), [...owners.keys()].sort()]).toEqual(['abc', names])
+  sim.partition(['a'])
+  await sim.run(3_000)
+  expect(spread()).toMatch(/^b[bc]c$/)
+  sim.heal()
+  await sim.run(3_000)
+  expect(spread()).toBe('abc')
+  await sim.until(Promise.all([...groups.map(group => group.leave()), ...calls]))
+})
 
-test.runIf(SLOW)('small sets are spread by the total load, also when a worker goes', async () => {
+test('small sets are spread by the total load, also when a worker goes', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const groups = await membersOf(sim, [...'abcd'], { quorumMin: 1 })
   const counts = groups.map(() => 0)
@@ -178,7 +176,7 @@ test('another list is refused while a member works on the first one, but not aft
   await sim.runUntil(() => spread() === 'bbb')
 })
 
-test.runIf(FULL)('with primaryOnly, a side without a quorum owns nothing', async () => {
+test('with primaryOnly, a side without a quorum owns nothing', { tags: 'slow' }, async () => {
   const { sim, groups, work, spread } = await world({ partition: 'continue' }, 0)
   const calls = groups.map(group => shards(group, 'jobs', 6, work(group), { primaryOnly: true }))
   await sim.run(1_000)

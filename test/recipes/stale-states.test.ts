@@ -5,7 +5,6 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { FULL, SLOW } from '../tier.js'
 
 /** A member that returns from a network partition has outdated maps for a while. */
 
@@ -27,7 +26,7 @@ const RIGHTS: Record<string, (group: Group, work: () => void) => Promise<unknown
   'the winner of a run': (group, work) => runOnce(group, 'invoices').then(hasWon => hasWon && work()),
 }
 
-test.runIf(SLOW).each(Object.keys(RIGHTS))('%s reads what was written while it was away', async who => {
+test.each(Object.keys(RIGHTS))('%s reads what was written while it was away', { tags: 'slow' }, async who => {
   const { sim, a, c } = await start()
   const heal = sim.partition(['c'])
   const read: unknown[] = []
@@ -39,29 +38,28 @@ test.runIf(SLOW).each(Object.keys(RIGHTS))('%s reads what was written while it w
   expect(read).toEqual([5])
 })
 
-test.runIf(FULL)(
-  'a member whose map stays outdated holds up no other claim, and gets the lock once it closes the map',
-  async () => {
-    const { sim, a, b, c } = await start()
-    const heal = sim.partition(['c'])
-    const late = lock(c.group, 'invoices', () => 'c')
-    await sim.run(3_000)
-    await sim.until(b.map.set('last invoice', 5))
-    // The only current copy is now at a host that is silent.
-    a.map.close()
-    const d = await sim.join('shop', { name: 'd', waiting() {} })
-    await sim.run(500)
-    sim.crash('b', { isSilent: true })
-    heal()
-    await sim.runUntil(() => c.group.view.members.some(({ name }) => name === 'd'))
-    await sim.run(3_000)
+test('a member whose map stays outdated holds up no other claim, and gets the lock once it closes the map', {
+  tags: 'slow',
+}, async () => {
+  const { sim, a, b, c } = await start()
+  const heal = sim.partition(['c'])
+  const late = lock(c.group, 'invoices', () => 'c')
+  await sim.run(3_000)
+  await sim.until(b.map.set('last invoice', 5))
+  // The only current copy is now at a host that is silent.
+  a.map.close()
+  const d = await sim.join('shop', { name: 'd', waiting() {} })
+  await sim.run(500)
+  sim.crash('b', { isSilent: true })
+  heal()
+  await sim.runUntil(() => c.group.view.members.some(({ name }) => name === 'd'))
+  await sim.run(3_000)
 
-    const first = lock(d, 'invoices', () => 'd')
-    expect(await sim.until(Promise.race([late, first]), 1_000)).toBe('d')
-    c.map.close()
-    expect(await sim.until(late, 1_000)).toBe('c')
-  },
-)
+  const first = lock(d, 'invoices', () => 'd')
+  expect(await sim.until(Promise.race([late, first]), 1_000)).toBe('d')
+  c.map.close()
+  expect(await sim.until(late, 1_000)).toBe('c')
+})
 
 test('a claim whose turn comes while a merge replaces a map waits for it, and lets others go first', async () => {
   const sim = new Simulation({ seed: 1 })

@@ -3,7 +3,6 @@ import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf } from '../setup/world.js'
-import { FULL, SLOW } from '../tier.js'
 
 /** The holder of a lock stalls, in a group whose `failureTimeoutMs` is raised. */
 
@@ -48,7 +47,7 @@ describe.each<[string, string, JoinOptions]>([
 ])('%s', (_, names, more) => {
   const options = { ...PATIENT, ...more }
 
-  test.runIf(FULL)('keeps its lock through stalls below the timeout', async () => {
+  test('keeps its lock through stalls below the timeout', { tags: 'slow' }, async () => {
     const { sim, name, held, next } = await start(1, names, options)
     for (const ms of [700, 1_500, 0.9 * TIMEOUT_MS - 500, 1_100, 3_000]) {
       sim.pause(name, ms)
@@ -81,7 +80,7 @@ test('a holder keeps its lock through a stall that delays a view change', async 
   expect(held.untilMs).toBeUndefined()
 })
 
-test.runIf(SLOW)('a holder keeps its lock if it runs for only a tenth of the time', async () => {
+test('a holder keeps its lock if it runs for only a tenth of the time', { tags: 'slow' }, async () => {
   const { sim, name, held } = await start(5)
   for (let i = 0; i < 20; i++) {
     sim.pause(name, 900)

@@ -3,7 +3,6 @@ import type { Group, SendOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { byTier, FULL } from '../tier.js'
 
 /** Loops that read a group and wait for their own sends. */
 
@@ -57,12 +56,12 @@ async function request(group: Group, count: number): Promise<string[]> {
 const bySender = (lines: readonly string[], names: readonly string[]) =>
   names.map(name => lines.filter(line => line.startsWith(`${name} `)))
 
-describe('members that await a send for each request that they read', () => {
+describe('members that await a send for each request that they read', { tags: 'slow' }, () => {
   const names = ['a', 'b', 'c']
   const ways: SendOptions[] = [{}, { order: 'causal' }, { order: 'total' }, { order: 'total', safe: true }]
-  const runs = ways.flatMap(how => byTier([2], [1, 2]).map(seed => ({ how, seed })))
+  const runs = ways.flatMap(how => [1, 2].map(seed => ({ how, seed })))
 
-  test.runIf(FULL).each(runs)('lose and repeat no message: $how, seed $seed', async ({ how, seed }) => {
+  test.each(runs)('lose and repeat no message: $how, seed $seed', async ({ how, seed }) => {
     sim = new Simulation({ seed, packetBytes: 512, receiveBufferBytes: 65_536, loss: seed === 2 ? 0.02 : 0 })
     const members = await membersOf(sim, names, WINDOWS)
     const readers = members.map(member => answer(member, (group, text) => group.send(text, how)))
@@ -104,7 +103,7 @@ test('a loop can await drain after a refused offer', async () => {
   await sim.runUntil(() => readers.every(({ read }) => read.length === 600))
 })
 
-test.runIf(FULL)('two loops can await the direct messages that they send to each other', async () => {
+test('two loops can await the direct messages that they send to each other', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { windowBytesMax: 1_048_576 } })
   const count = 1_500
   const loop = async (group: Group, to: string) => {
@@ -166,7 +165,7 @@ describe('a loop that sends more than it reads', () => {
   })
 })
 
-test.runIf(FULL)('a slow reader still limits the other senders while its own member sends', async () => {
+test('a slow reader still limits the other senders while its own member sends', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { windowBytesMax: 16_384 } })
   listen(a)
   let read = 0

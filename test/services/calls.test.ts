@@ -144,7 +144,7 @@ describe('the electorate', () => {
     expect(await sim.until(call)).toBe('bye')
   })
 
-  test.runIf(process.env.FULL === '1' && hasRelease())('is complete beside a member of 0.1 (FULL=1)', async () => {
+  test.runIf(hasRelease())('is complete beside a member of 0.1', { tags: 'slow' }, async () => {
     const { openGroup } = await loadRelease(buildRelease())
     const old = await sim.until(sim.start('orders', { name: 'old' }, openGroup))
     const disturbed = vi.fn()
@@ -218,19 +218,16 @@ describe('a handler', () => {
     expect(await sim.until(read())).toBe('ERR_TUTTI_UNREAD')
   })
 
-  test.runIf(process.env.FULL === '1')(
-    'that hangs neither stops the others nor fills the memory (FULL=1)',
-    async () => {
-      const logger = { warn: vi.fn(), info() {}, debug() {}, error() {} }
-      const [a] = await replicas([echo, echo, hangs], { logger } as JoinOptions)
-      const oldest = await sim.until(a.call('?'))
-      for (let i = 0; i < 11; i++) await sim.until(Promise.all(Array.from({ length: 1_000 }, () => a.call('?'))))
-      expect((await sim.until(a.call('?', { answer: 'all' })))[2].error?.code).toBe('ERR_TUTTI_OVERFLOW')
-      expect(logger.warn.mock.calls.filter(([{ code }]) => code === 'TUTTI_CALLS_REFUSED')).toHaveLength(1)
-      sim.crash('c')
-      expect(names((await sim.until(oldest.final)).missing)).toBe('c')
-    },
-  )
+  test('that hangs neither stops the others nor fills the memory', { tags: 'slow' }, async () => {
+    const logger = { warn: vi.fn(), info() {}, debug() {}, error() {} }
+    const [a] = await replicas([echo, echo, hangs], { logger } as JoinOptions)
+    const oldest = await sim.until(a.call('?'))
+    for (let i = 0; i < 11; i++) await sim.until(Promise.all(Array.from({ length: 1_000 }, () => a.call('?'))))
+    expect((await sim.until(a.call('?', { answer: 'all' })))[2].error?.code).toBe('ERR_TUTTI_OVERFLOW')
+    expect(logger.warn.mock.calls.filter(([{ code }]) => code === 'TUTTI_CALLS_REFUSED')).toHaveLength(1)
+    sim.crash('c')
+    expect(names((await sim.until(oldest.final)).missing)).toBe('c')
+  })
 })
 
 describe('a call', () => {

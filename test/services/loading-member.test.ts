@@ -4,7 +4,6 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { openGroup } from '../../src/group/open-group.js'
 import { membersOf } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 /** A member stalls or dies during a transfer that takes about six seconds. */
 
@@ -56,10 +55,10 @@ describe('a member that is loading', () => {
     expect(left).toEqual(['joiner'])
   })
 
-  test.runIf(FULL).each([
+  test.each([
     ['process', false, 300],
     ['host', true, 1_100],
-  ])('is excluded if its %s dies', async (_, isSilent, withinMs) => {
+  ])('is excluded if its %s dies', { tags: 'slow' }, async (_, isSilent, withinMs) => {
     const { sim, left } = await transfer('ab', {})
     sim.crash('joiner', { isSilent })
     await sim.run(withinMs)

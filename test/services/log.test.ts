@@ -3,7 +3,7 @@ import type { Group, JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { SMALL_WINDOW } from '../setup/world.js'
-import { byTier, FULL, SLOW } from '../tier.js'
+import { SOAK } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -50,8 +50,9 @@ test('a listener for `recovered` alone receives it', async () => {
 })
 
 // A member with less than 1,000 records receives new messages already.
-test.runIf(FULL).each(byTier([500], [500], [500, 1_500]))(
+test.each(SOAK ? [500, 1_500] : [500])(
   'a member that is excluded while it reads its log of %s messages misses none',
+  { tags: 'slow' },
   async count => {
     // The messages that it has missed arrive slowly.
     sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536, bytesPerMs: 400 })
@@ -134,8 +135,9 @@ test('messages that the application sends while it reads others are all in the l
 })
 
 describe('after a crash of all members', () => {
-  test.runIf(FULL).each([false, true])(
+  test.each([false, true])(
     'the group continues with all confirmed messages (power cut: %s)',
+    { tags: 'slow' },
     async losesPower => {
       const members = [await open('a'), await open('b'), await open('c')]
       for (let i = 1; i <= 20; i++) await sim.until(members[i % 3].group.send(`m${i}`))
@@ -174,7 +176,7 @@ describe('after a crash of all members', () => {
     expect(reports).toEqual(['no-quorum a,c'])
   })
 
-  test.runIf(FULL)('a member that is alive continues with those that have restarted', async () => {
+  test('a member that is alive continues with those that have restarted', { tags: 'slow' }, async () => {
     const [a, b, c] = [await open('a'), await open('b'), await open('c')]
     await sim.until(a.group.send('one'))
     await sim.runUntil(() => [a, b, c].every(each => messages(each).length === 1))
@@ -187,8 +189,9 @@ describe('after a crash of all members', () => {
   })
 })
 
-test.runIf(FULL).each([1, 2, 3, 4])(
+test.each([1, 2, 3, 4])(
   'messages that have waited for the restart are received once (seed %i)',
+  { tags: 'slow' },
   async seed => {
     sim = new Simulation({ seed, packetBytes: 512, receiveBufferBytes: 65_536 })
     const a = await open('a')
@@ -237,7 +240,7 @@ test('a member that founds the group anew restarts alone, although it has voted 
 })
 
 describe('a durable send', () => {
-  test.runIf(FULL)('survives a power cut of all members right after it has resolved (C10)', async () => {
+  test('survives a power cut of all members right after it has resolved (C10)', { tags: 'slow' }, async () => {
     for (const dir of ['x', 'y', 'z']) {
       const log = { dir, sync: 'never' } as const
       const names = [`a${dir}`, `b${dir}`, `c${dir}`]
@@ -281,7 +284,7 @@ describe('a checkpoint', () => {
     return { group, state }
   }
 
-  test.runIf(SLOW)('replaces the messages before it', async () => {
+  test('replaces the messages before it', { tags: 'slow' }, async () => {
     const a = await counting('a')
     const b = await counting('b')
     for (let i = 0; i < 300; i++) await sim.until(a.group.send(`m${i}`))
@@ -357,7 +360,7 @@ describe('an application with a state', () => {
     expect(joiner.texts).toEqual([...sent, 'last'])
   })
 
-  test.runIf(SLOW)('joins while the member that sends its log writes a checkpoint', async () => {
+  test('joins while the member that sends its log writes a checkpoint', { tags: 'slow' }, async () => {
     // The log takes much longer on its way than the checkpoint.
     sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536, bytesPerMs: 400 })
     const { group, texts } = await open('a')
@@ -373,7 +376,7 @@ describe('an application with a state', () => {
     expect(joiner.texts).toEqual(texts)
   })
 
-  test.runIf(FULL)('does not get a checkpoint with messages that the group has lost', async () => {
+  test('does not get a checkpoint with messages that the group has lost', { tags: 'slow' }, async () => {
     const members = [await open('a', 'never'), await open('b', 'never'), await open('c', 'never')]
     const [a] = members
     await sim.until(a.group.send('one', { durable: true }))
@@ -414,7 +417,7 @@ test('a replicated state survives a crash of all members', async () => {
 })
 
 describe('a member with a failing disk', () => {
-  test.runIf(FULL)('holds the senders back while the disk is full, until `log.timeoutMs`', async () => {
+  test('holds the senders back while the disk is full, until `log.timeoutMs`', { tags: 'slow' }, async () => {
     const log = { dir: 'log', timeoutMs: 60_000 }
     const [a, b] = [await open('a', { limits: SMALL_WINDOW }), await open('b', { log }), await open('c')]
     b.group.on('disk', () => {})
@@ -474,7 +477,7 @@ describe('a newcomer that founds a group while the members with its history are 
     for (const name of ['a', 'b', 'c']) sim.crash(name)
   }
 
-  test.runIf(FULL)('gives way to them', async () => {
+  test('gives way to them', { tags: 'slow' }, async () => {
     await crashed()
     const young = await open('d')
     await sim.runUntil(() => young.log.includes('view d'))
@@ -500,7 +503,7 @@ describe('a newcomer that founds a group while the members with its history are 
     expect(messages(young)).toEqual(['1 young', '2 younger'])
   })
 
-  test.runIf(FULL)('is not joined by one of them that returns alone', async () => {
+  test('is not joined by one of them that returns alone', { tags: 'slow' }, async () => {
     await crashed()
     await open('d')
     const waiting: string[] = []

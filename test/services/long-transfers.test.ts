@@ -3,7 +3,7 @@ import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldRecords } from '../../src/runtime/held-records.js'
 import { SMALL_WINDOW } from '../setup/world.js'
-import { casesByTier, SLOW } from '../tier.js'
+import { casesByTier } from '../tier.js'
 
 const HELD_BYTES_MAX = 2_000
 
@@ -69,23 +69,22 @@ describe('a joiner that receives a long log while the others send', () => {
   )
 })
 
-test.runIf(SLOW)(
-  'an application that reads the log catches up with a faster sender, and holds no window closed before it reads',
-  async () => {
-    sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536 })
-    const a = await open('a')
-    const b = await sim.join('orders', { packetBytes: 512, name: 'b', log: { dir: 'log' } })
-    void (async () => {
-      for (;;) await a.group.send('x'.repeat(400))
-    })()
-    await sim.runUntil(() => a.lines.length === 1_100)
-    void (async () => {
-      for await (const event of b) {
-        if (event.type === 'view') return void b.leave()
-        await sim.sleep(2)
-      }
-    })()
-    await sim.runUntil(() => a.group.view.members.length === 1 || a.lines.length === 4_000)
-    expect(a.lines.length).toBeLessThan(4_000)
-  },
-)
+test('an application that reads the log catches up with a faster sender, and holds no window closed before it reads', {
+  tags: 'slow',
+}, async () => {
+  sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536 })
+  const a = await open('a')
+  const b = await sim.join('orders', { packetBytes: 512, name: 'b', log: { dir: 'log' } })
+  void (async () => {
+    for (;;) await a.group.send('x'.repeat(400))
+  })()
+  await sim.runUntil(() => a.lines.length === 1_100)
+  void (async () => {
+    for await (const event of b) {
+      if (event.type === 'view') return void b.leave()
+      await sim.sleep(2)
+    }
+  })()
+  await sim.runUntil(() => a.group.view.members.length === 1 || a.lines.length === 4_000)
+  expect(a.lines.length).toBeLessThan(4_000)
+})

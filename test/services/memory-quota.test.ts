@@ -11,7 +11,6 @@ import { loadRelease } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { mapWorld } from '../setup/maps.js'
 import { ScriptedMemory } from '../setup/memory.js'
-import { SLOW } from '../tier.js'
 
 const REFUSED = 'ERR_TUTTI_MEMORY'
 const LOGGED = { log: { dir: 'log' } }
@@ -40,21 +39,25 @@ async function quotaWorld(own: JoinOptions = {}, common: JoinOptions = {}) {
   return { ...world, d: { group, map }, memory, reach, outcome, grow, warnings }
 }
 
-test.runIf(SLOW).each([{}, LOGGED])('a voter warns, then all refuse, and that ends by itself (%j)', async common => {
-  const { sim, start, a, d, memory, reach, grow, warnings } = await quotaWorld({}, common)
-  for (const share of [0.5, 0.61, 0.59, 0.74]) await reach(share)
-  expect([await grow(), warnings()]).toEqual(['done', [expect.stringMatching(/^d .* 61% .* from 75%/)]])
-  await reach(0.78)
-  const client = await start('client', { voter: false, log: undefined })
-  expect([await grow(a), await grow(d), await grow(client)]).toEqual([REFUSED, REFUSED, REFUSED])
-  await expect(a.map.set('new', 1)).rejects.toThrow('the memory of d is nearly full')
-  await reach(0.74)
-  expect([await grow(), warnings().length, d.map.size]).toEqual([REFUSED, 2, 1])
-  // V8 has no reason to collect after deletes.
-  Object.assign(memory, { live: 0.4, garbage: 0.34 })
-  await sim.run(1_100)
-  expect(await grow(client)).toBe('done')
-})
+test.each([{}, LOGGED])(
+  'a voter warns, then all refuse, and that ends by itself (%j)',
+  { tags: 'slow' },
+  async common => {
+    const { sim, start, a, d, memory, reach, grow, warnings } = await quotaWorld({}, common)
+    for (const share of [0.5, 0.61, 0.59, 0.74]) await reach(share)
+    expect([await grow(), warnings()]).toEqual(['done', [expect.stringMatching(/^d .* 61% .* from 75%/)]])
+    await reach(0.78)
+    const client = await start('client', { voter: false, log: undefined })
+    expect([await grow(a), await grow(d), await grow(client)]).toEqual([REFUSED, REFUSED, REFUSED])
+    await expect(a.map.set('new', 1)).rejects.toThrow('the memory of d is nearly full')
+    await reach(0.74)
+    expect([await grow(), warnings().length, d.map.size]).toEqual([REFUSED, 2, 1])
+    // V8 has no reason to collect after deletes.
+    Object.assign(memory, { live: 0.4, garbage: 0.34 })
+    await sim.run(1_100)
+    expect(await grow(client)).toBe('done')
+  },
+)
 
 test('only what enlarges a map or the retained values is refused', async () => {
   const { sim, a, reach, outcome } = await quotaWorld()
@@ -97,7 +100,7 @@ test('only what enlarges a map or the retained values is refused', async () => {
     expect(await outcome(call()), String(call)).toBe('done')
 })
 
-test.runIf(SLOW)('an excluded member restores its ephemeral entries, and learns what it has missed', async () => {
+test('an excluded member restores its ephemeral entries, and learns what it has missed', { tags: 'slow' }, async () => {
   const { sim, a, c, reach, grow } = await quotaWorld()
   await sim.until(c.map.set('own', 1, { ephemeral: true }))
   for (const [share, expected] of [
@@ -198,6 +201,7 @@ test.each([0, 75, Number.NaN, '0.5', false])('memoryShareMax cannot be %j', valu
 
 test.runIf(hasRelease(V0_4)).each([{}, LOGGED])(
   'a member of 0.4 ignores the quota, and copies stay equal (%j)',
+  { tags: 'slow' },
   async common => {
     const release = await loadRelease(buildRelease(V0_4))
     const { sim, d, reach, grow } = await quotaWorld({}, common)

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { copyValue, pack, packChange, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
-import { byTier, FULL } from '../tier.js'
+import { byTier } from '../tier.js'
 import { nested, oldPack, oldUnpack, values } from './values.js'
 
 const forAll = <T>(inputs: fc.Arbitrary<T>, check: (input: T) => void) =>
@@ -118,7 +118,7 @@ describe('release 0.1', () => {
     })
   })
 
-  test.runIf(FULL)('encodes ordinary values alike', () => {
+  test('encodes ordinary values alike', { tags: 'slow' }, () => {
     for (const size of [0, 1, 15, 16, 31, 32, 255, 256, 65_535, 65_536]) {
       const list = Array.from({ length: size }, (_, i) => -i)
       const items = [undefined, ...list.slice(1)]

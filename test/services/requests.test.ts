@@ -2,7 +2,7 @@ import type { Group, Request } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { casesByTier, FULL } from '../tier.js'
+import { casesByTier } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -28,7 +28,7 @@ describe('a request', () => {
     expect((await sim.until(a.channel('chat').ask(b.self, 'hello'))).text()).toBe('a asks hello')
   })
 
-  test.runIf(FULL)('can go to the member itself, and have bytes of any size', async () => {
+  test('can go to the member itself, and have bytes of any size', { tags: 'slow' }, async () => {
     const [a] = await membersOf(sim, ['a', 'b'])
     a.on('request', request => request.reply(request.data))
     const bytes = new Uint8Array(100_000).map((_, i) => i)

@@ -3,7 +3,6 @@ import type { Group, GroupState, JoinOptions, StateOrigin } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { SMALL_WINDOW } from '../setup/world.js'
-import { FULL, SLOW } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -79,7 +78,7 @@ describe('a joiner receives the state of the application', () => {
     expect([...c.lines].sort()).toEqual([...a.lines].sort())
   })
 
-  test.runIf(FULL)('from another member, if the first one fails meanwhile (C17)', async () => {
+  test('from another member, if the first one fails meanwhile (C17)', { tags: 'slow' }, async () => {
     const members = [await open('a'), await open('b'), await open('c')]
     const text = 'x'.repeat(5_000)
     for (let i = 0; i < 100; i++) await sim.until(members[0].group.send(text))
@@ -195,7 +194,7 @@ test('a member whose snapshot fails emits an error, and the joiner fails with it
   expect(errors).toEqual(['state.snapshot failed: out of paper'])
 })
 
-test.runIf(SLOW)('messages that wait for the state hold no window closed up to the limit (C17)', async () => {
+test('messages that wait for the state hold no window closed up to the limit (C17)', { tags: 'slow' }, async () => {
   const a = await open('a', { limits: SMALL_WINDOW })
   const late = new Journal()
   let release = () => {}

@@ -10,7 +10,6 @@ import { IN_ORDER } from '../../src/runtime/traffic.js'
 import { ReleaseSurvey } from '../../src/services/compat/release-survey.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
-import { FULL } from '../tier.js'
 
 const WINDOW = SMALL_WINDOW.windowBytesMax
 const CONTENT = Buffer.from(Array.from({ length: 100_000 }, (_, i) => i % 251))
@@ -370,7 +369,7 @@ describe('malformed messages are counted', () => {
   })
 })
 
-test.runIf(FULL && hasRelease(V0_2))('a member of 0.2 is named, and ignores a running stream', async () => {
+test.runIf(hasRelease(V0_2))('a member of 0.2 is named, and ignores a running stream', { tags: 'slow' }, async () => {
   const [sim, a, b] = await setUp('ab')
   const atB = collect(b)
   const running = a.createWriteStream().end(CONTENT)

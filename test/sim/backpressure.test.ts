@@ -9,7 +9,6 @@ import {
   type Reception,
 } from '../../src/sim/workloads/backpressure/history.js'
 import { awaitableBy } from '../../src/sim/workloads/backpressure/plan.js'
-import { byTier, FULL } from '../tier.js'
 
 const call: ApiCall = {
   member: 'b',
@@ -102,12 +101,11 @@ test('a failure has the codes of its causes', () => {
 /** The next 29 seeds have no marathon, which takes seconds. */
 const FIRST_SEED = 30
 
-test.runIf(FULL)('protocols get on during backlogs', async () => {
-  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), FIRST_SEED, byTier(1, 18))
+test('protocols get on during backlogs', { tags: 'slow' }, async () => {
+  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), FIRST_SEED, 18)
   expect(failed).toEqual([])
   const rare = ['calls with a time limit', 'refused by a full queue', 'joins', 'congestions']
-  for (const figure of ['steps during a backlog', ...byTier([], rare)])
-    expect(figures[figure], figure).toBeGreaterThan(0)
+  for (const figure of ['steps during a backlog', ...rare]) expect(figures[figure], figure).toBeGreaterThan(0)
   expect((await backpressureWorkload().run(FIRST_SEED)).hash).toBe(hashes[0])
 })
 

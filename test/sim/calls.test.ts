@@ -1,7 +1,6 @@
 import { callsWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { type CallRecord, checkCalls } from '../../src/sim/workloads/calls/checkers.js'
-import { byTier, FULL } from '../tier.js'
 
 const good: CallRecord = {
   request: 'q',
@@ -39,13 +38,13 @@ test.each<[string, string, Partial<CallRecord>]>([
   expect(violations).toContainEqual({ checker, process: 'z', what: expect.stringContaining(what) })
 })
 
-test.runIf(FULL)('2k + 1 replicas mask k wrong ones', async () => {
-  const { failed, figures } = await runWorkload(callsWorkload(), 1, byTier(2, 12))
+test('2k + 1 replicas mask k wrong ones', { tags: 'slow' }, async () => {
+  const { failed, figures } = await runWorkload(callsWorkload(), 1, 12)
   expect(failed).toEqual([])
   expect(figures['outvoted answers']).toBeGreaterThan(0)
 })
 
-test.runIf(FULL)('k + 1 wrong replicas win', async () => {
+test('k + 1 wrong replicas win', { tags: 'slow' }, async () => {
   const { violations } = await callsWorkload({ tooManyWrong: true }).run(1)
   expect(violations.map(({ what }) => what)).toContainEqual(expect.stringContaining('accepted the wrong answer'))
 })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { runTutti } from '../cli/pipe-process.js'
 import { runHere } from '../cli/run-here.js'
-import { byTier, FULL, SOAK } from '../tier.js'
+import { SOAK } from '../tier.js'
 
 const MINUTE_MS = 60_000
 
@@ -16,23 +16,19 @@ afterAll(() => rm(folder, { recursive: true }))
 
 const sim = (...args: string[]) => runHere('sim', ...args)
 
-it.runIf(FULL)(
-  'equal seeds give equal runs in separate processes',
-  async () => {
-    const seeds = byTier(0, 3, 20)
-    const size = SOAK ? ['--members', '5'] : ['--members', '3', '--seconds', '20', '--messages', '200']
-    const args = ['--seed', '1000', '--seeds', String(seeds), ...size, '--json']
-    const [one, other] = await Promise.all([runTutti(['sim', ...args]), sim(...args)])
-    expect(one.code).toBe(0)
-    const { hashes } = JSON.parse(one.stdout)
-    expect(hashes).toHaveLength(seeds)
-    expect(new Set(hashes).size).toBe(seeds)
-    expect(JSON.parse(other.stdout).hashes).toEqual(hashes)
-  },
-  4 * MINUTE_MS,
-)
+it('equal seeds give equal runs in separate processes', { tags: 'slow', timeout: 4 * MINUTE_MS }, async () => {
+  const seeds = SOAK ? 20 : 3
+  const size = SOAK ? ['--members', '5'] : ['--members', '3', '--seconds', '20', '--messages', '200']
+  const args = ['--seed', '1000', '--seeds', String(seeds), ...size, '--json']
+  const [one, other] = await Promise.all([runTutti(['sim', ...args]), sim(...args)])
+  expect(one.code).toBe(0)
+  const { hashes } = JSON.parse(one.stdout)
+  expect(hashes).toHaveLength(seeds)
+  expect(new Set(hashes).size).toBe(seeds)
+  expect(JSON.parse(other.stdout).hashes).toEqual(hashes)
+})
 
-it.runIf(FULL)('finds no fault in the trace that it wrote, and one if a line is missing', async () => {
+it('finds no fault in the trace that it wrote, and one if a line is missing', { tags: 'slow' }, async () => {
   const file = join(folder, 'trace.jsonl')
   const run = await sim(
     '--seed',
@@ -67,10 +63,10 @@ it('refuses a file that is not a trace, with a message and exit code 2', async (
   expect(code).toBe(2)
 })
 
-it.runIf(FULL).each([
+it.each([
   ['state', 'no-lost-write', /a#1 +call .*op: join/],
   ['recovery', 'durability', /"event":"recovered"/],
-])('runs the workload %s, and writes its trace', async (workload, guarantee, line) => {
+])('runs the workload %s, and writes its trace', { tags: 'slow' }, async (workload, guarantee, line) => {
   const file = join(folder, workload)
   const run = await sim('--workload', workload, '--seed', '5', '--trace', file)
   expect(run).toMatchObject({ code: 0, stdout: expect.stringContaining(`held in all: ${guarantee}`) })

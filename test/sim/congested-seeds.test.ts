@@ -9,31 +9,26 @@ import {
   transactionsWorkload,
 } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, casesByTier, SLOW } from '../tier.js'
+import { byTier } from '../tier.js'
 
 const congested = true
 const SEEDS = byTier(1, 2)
 const timeout = SEEDS * 600_000
 
-test.runIf(SLOW)('messages keep every guarantee while queues overflow', { timeout }, async () => {
-  const workload = messageWorkload({ congested, ...byTier({ members: 3, seconds: 10, messages: 20 }, {}) })
+test('messages keep every guarantee while queues overflow', { tags: 'slow', timeout }, async () => {
+  const workload = messageWorkload({ congested, ...{} })
   const { failed, figures } = await runWorkload(workload, 1, SEEDS)
   expect(failed).toEqual([])
   expect(figures.portDrops).toBeGreaterThan(0)
 })
 
-test.runIf(SLOW).each(
-  casesByTier(
-    [
-      ['state', stateWorkload],
-      ['recovery', recoveryWorkload],
-      ['calls', callsWorkload],
-      ['transactions', transactionsWorkload],
-      ['byzantine', byzantineWorkload],
-    ],
-    [1],
-  ),
-)('the workload %s keeps every guarantee on congested links', { timeout }, async (_, workload) => {
+test.each([
+  ['state', stateWorkload],
+  ['recovery', recoveryWorkload],
+  ['calls', callsWorkload],
+  ['transactions', transactionsWorkload],
+  ['byzantine', byzantineWorkload],
+])('the workload %s keeps every guarantee on congested links', { tags: 'slow', timeout }, async (_, workload) => {
   const { failed, figures } = await runWorkload(workload({ congested }), 1, SEEDS)
   expect(failed).toEqual([])
   expect(figures.congestions).toBeGreaterThanOrEqual(SEEDS)

@@ -17,7 +17,7 @@ import {
 } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease, V0_1, V0_2 } from '../compat/release.js'
-import { casesByTier, FULL, SLOW } from '../tier.js'
+import { FULL } from '../tier.js'
 
 const timeout = 600_000
 
@@ -32,18 +32,18 @@ const WORKLOADS = Object.entries({
   }),
 })
 
-test.runIf(SLOW).each(casesByTier(WORKLOADS, [0]))(
+test.each(WORKLOADS)(
   '%s: servers with logs, a secret and followers',
-  { timeout },
+  { tags: 'slow', timeout },
   async (_, workloadOf) => {
     const workload = workloadOf({ logs: true, sealed: true, servers: 3, votersMax: 3 })
     expect((await runWorkload(workload, 1, 1)).failed).toEqual([])
   },
 )
 
-test.runIf(FULL).each([...WORKLOADS, ['entries', entriesWorkload]])(
+test.each([...WORKLOADS, ['entries', entriesWorkload]])(
   "%s: confirm: 'majority'",
-  { timeout },
+  { tags: 'slow', timeout },
   async (_, workloadOf) => {
     const workload = workloadOf({ logs: true, servers: 3, confirm: 'majority' })
     expect((await runWorkload(workload, 1, 1)).failed).toEqual([])
@@ -75,7 +75,7 @@ test('the command that repeats a run has the flags', () => {
   expect(replayOf(7, { logs: false })).toBe('tutti sim --seed 7 --no-logs')
 })
 
-describe.runIf(FULL && hasRelease(V0_1) && hasRelease(V0_2))('with members of an older release', () => {
+describe.runIf(hasRelease(V0_1) && hasRelease(V0_2))('with members of an older release', { tags: 'slow' }, () => {
   test.each(WORKLOADS)('%s', { timeout }, async (_, workloadOf) => {
     const { failed } = await runWorkload(workloadOf({ release: await loadRelease(buildRelease(V0_2)) }), 1, 1)
     expect(failed).toEqual([])

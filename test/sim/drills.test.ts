@@ -9,7 +9,6 @@ import { type Move, Moves } from '../../src/sim/cluster/moves.js'
 import type { ClusterOptions } from '../../src/sim/cluster/options.js'
 import { LAGGARD_CHECKERS } from '../../src/sim/cluster/progress.js'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
-import { casesByTier, FULL, SLOW } from '../tier.js'
 
 async function serversOf(seed: number, options: ClusterOptions) {
   const cluster = new SimCluster(
@@ -48,30 +47,31 @@ describe('a laggard', () => {
     expect(judge(LAGGARD_CHECKERS, writes).violations).toHaveLength(violations)
   })
 
-  test.runIf(SLOW).each(casesByTier(TROUBLES, [2]))(
-    "with %s holds up no write with confirm: 'majority'",
-    async trouble => {
-      const { cluster, random, violationsOf } = await serversOf(1, { confirm: 'majority' })
-      const { name } = cluster.processes[0].group!.view.members[2]
-      expect(await violationsOf(timeWritesBeside(cluster, name, trouble, random))).toEqual([])
-      expect(cluster.timedWrites.length).toBeGreaterThan(50)
-    },
-  )
+  test.each(TROUBLES)("with %s holds up no write with confirm: 'majority'", { tags: 'slow' }, async trouble => {
+    const { cluster, random, violationsOf } = await serversOf(1, { confirm: 'majority' })
+    const { name } = cluster.processes[0].group!.view.members[2]
+    expect(await violationsOf(timeWritesBeside(cluster, name, trouble, random))).toEqual([])
+    expect(cluster.timedWrites.length).toBeGreaterThan(50)
+  })
 
-  test.runIf(FULL).each([
+  test.each([
     ['pauses', 'all', 2],
     ['a long delay', 'all', 2],
     ['a dead host', 'all', 2],
     ['pauses', 'majority', 0],
-  ] as const)("with %s is caught with confirm: '%s' and the rank %i", async (trouble, confirm, rank) => {
-    const { cluster, random, violationsOf } = await serversOf(1, { confirm })
-    const { name } = cluster.processes[0].group!.view.members[rank]
-    const violations = await violationsOf(timeWritesBeside(cluster, name, trouble, random))
-    expect(violations).toContainEqual(expect.stringMatching(/^no-wait-for-laggard/))
-  })
+  ] as const)(
+    "with %s is caught with confirm: '%s' and the rank %i",
+    { tags: 'slow' },
+    async (trouble, confirm, rank) => {
+      const { cluster, random, violationsOf } = await serversOf(1, { confirm })
+      const { name } = cluster.processes[0].group!.view.members[rank]
+      const violations = await violationsOf(timeWritesBeside(cluster, name, trouble, random))
+      expect(violations).toContainEqual(expect.stringMatching(/^no-wait-for-laggard/))
+    },
+  )
 })
 
-test.runIf(FULL)('rolling restarts switch confirm off and on', async () => {
+test('rolling restarts switch confirm off and on', { tags: 'slow' }, async () => {
   const { cluster, faults } = await serversOf(1, { confirm: 'majority' })
   for (const expected of ['all', 'majority']) {
     cluster.switchConfirm()
@@ -91,7 +91,7 @@ test.each([
   expect(violations.map(({ what }) => what)).toEqual(expected)
 })
 
-describe.runIf(FULL && hasRelease(V0_3))('a drill finds a fault of 0.3, and none now', () => {
+describe.runIf(hasRelease(V0_3))('a drill finds a fault of 0.3, and none now', { tags: 'slow' }, () => {
   async function play(move: Move, seed: number, options: ClusterOptions): Promise<string[]> {
     const { cluster, random, work, faults, violationsOf } = await serversOf(seed, options)
     const moves = new Moves({

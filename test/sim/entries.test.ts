@@ -14,7 +14,6 @@ import {
   type RegisterOp,
 } from '../../src/sim/workloads/entries/history.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
-import { byTier, FULL, SLOW } from '../tier.js'
 
 type Line = readonly [process: string, observation: EntriesObservation]
 
@@ -158,14 +157,14 @@ test('every checker has a broken history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(ENTRY_CHECKERS)))
 })
 
-test.runIf(SLOW)('the guarantees hold through faults', async () => {
-  const { failed, figures } = await runWorkload(entriesWorkload(), 1, byTier(1, 6))
+test('the guarantees hold through faults', { tags: 'slow' }, async () => {
+  const { failed, figures } = await runWorkload(entriesWorkload(), 1, 6)
   expect(failed).toEqual([])
   expect(figures['event: expired']).toBeGreaterThan(0)
   expect(figures['sums of balances read']).toBeGreaterThan(0)
 })
 
-test.runIf(FULL && hasRelease(V0_2))('they hold beside members of 0.2 (FULL=1)', async () => {
+test.runIf(hasRelease(V0_2))('they hold beside members of 0.2', { tags: 'slow' }, async () => {
   const release = await loadRelease(buildRelease(V0_2))
   const { failed, figures } = await runWorkload(entriesWorkload({ release }), 1, 4)
   expect(failed).toEqual([])

@@ -7,21 +7,16 @@ import {
   stateWorkload,
 } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, casesByTier, SLOW, SOAK } from '../tier.js'
+import { byTier, SOAK } from '../tier.js'
 
 const votersMax = 3
 const MESSAGES = byTier({ members: 6, seconds: 10, messages: 20 }, { seconds: 20 })
 
-test.runIf(SLOW).each(
-  casesByTier(
-    [
-      ['messages', messageWorkload({ votersMax, ...MESSAGES }), byTier(1, 3, 6)],
-      ['state', stateWorkload({ votersMax }), byTier(1, 6, 15)],
-      ['recovery', recoveryWorkload({ votersMax }), byTier(1, 6, 15)],
-    ],
-    [0, 2],
-  ),
-)('groups with followers keep every guarantee: %s', async (_, workload, seeds) => {
+test.each([
+  ['messages', messageWorkload({ votersMax, ...MESSAGES }), SOAK ? 6 : 3],
+  ['state', stateWorkload({ votersMax }), SOAK ? 15 : 6],
+  ['recovery', recoveryWorkload({ votersMax }), SOAK ? 15 : 6],
+])('groups with followers keep every guarantee: %s', { tags: 'slow' }, async (_, workload, seeds) => {
   expect((await runWorkload(workload, 1, seeds)).failed).toEqual([])
 })
 
@@ -36,7 +31,7 @@ test('only schedules with votersMax draw the faults of large groups', () => {
   expect(drawn({})).toEqual([])
 })
 
-test.runIf(SOAK)('a hundred members keep every guarantee', async () => {
+test('a hundred members keep every guarantee', { tags: 'soak' }, async () => {
   const workload = messageWorkload({ members: 100, votersMax: 7, seconds: 20 })
   expect((await runWorkload(workload, 1, 20)).failed).toEqual([])
 })

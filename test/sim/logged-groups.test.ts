@@ -1,7 +1,6 @@
 import { checkTrace } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { LoggedWorld } from '../setup/logged-world.js'
-import { FULL, SLOW } from '../tier.js'
 
 /** b and c lose a message with their power, and give its index to another one. Then a rejoins. */
 async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
@@ -21,11 +20,13 @@ async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
   return world
 }
 
-test.runIf(FULL).each([false, true])('replays and orphans are not violations (with a map: %s)', async hasMap => {
+test.each([false, true])('replays and orphans are not violations (with a map: %s)', { tags: 'slow' }, async hasMap => {
   expect((await restartWithOrphan(hasMap)).check()).toEqual([])
 })
 
-test.runIf(SLOW)('messages of its first view that a member restores from a checkpoint are not missing', async () => {
+test('messages of its first view that a member restores from a checkpoint are not missing', {
+  tags: 'slow',
+}, async () => {
   const world = new LoggedWorld()
   const [a, b, c] = await world.startThree()
   const checkpoint = () => world.until(Promise.all([a, b].map(({ group }) => group.checkpoint())))
@@ -61,7 +62,7 @@ test('a wrong index after a restart is a violation', async () => {
   expect(checkTrace(broken).map(({ checker }) => checker)).toContain('total-order')
 })
 
-test.runIf(SLOW)('the trace says how far the checkpoint of a witness reaches', async () => {
+test('the trace says how far the checkpoint of a witness reaches', { tags: 'slow' }, async () => {
   const world = new LoggedWorld()
   const members = await world.startThree()
   for (let i = 0; i < 2; i++) {

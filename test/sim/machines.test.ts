@@ -5,7 +5,6 @@ import { DISK_FAILURE } from '../../src/sim/cluster/faults.js'
 import { WorkloadHistory } from '../../src/sim/cluster/history.js'
 import { MACHINE_CHECKERS } from '../../src/sim/workloads/machines/checkers.js'
 import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
-import { byTier, FULL, SLOW } from '../tier.js'
 
 const call = { kind: 'id', id: 'x', era: 0 }
 const returned = (result, more = {}) => ({ type: 'return', ...call, result, ...more })
@@ -47,13 +46,13 @@ test.each([
   ).toBe(checker)
 })
 
-test.runIf(SLOW)('changes with an id are applied once under faults', async () => {
-  const { failed, figures } = await runWorkload(machinesWorkload(), 1, byTier(1, 4))
+test('changes with an id are applied once under faults', { tags: 'slow' }, async () => {
+  const { failed, figures } = await runWorkload(machinesWorkload(), 1, 4)
   expect(failed).toEqual([])
   expect(figures['confirmed calls with an id']).toBeGreaterThan(0)
 })
 
-test.runIf(FULL && hasRelease(V0_3))('also through a rolling upgrade', async () => {
+test.runIf(hasRelease(V0_3))('also through a rolling upgrade', { tags: 'slow' }, async () => {
   const release = await loadRelease(buildRelease(V0_3))
   const { failed, figures } = await runWorkload(machinesWorkload({ release }), 1, 2)
   expect(failed).toEqual([])

@@ -1,17 +1,19 @@
+// @module-tag slow
+
 import { loadRelease, outagesWorkload, runWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
-import { byTier, casesByTier, FULL, SLOW } from '../tier.js'
+import { SOAK } from '../tier.js'
 
-const SEEDS = byTier(1, 1, 20)
+const SEEDS = SOAK ? 20 : 1
 
-test.runIf(SLOW).each(casesByTier([true, false], [1]))('groups recover; logs: %s', async logs => {
+test.each([true, false])('groups recover; logs: %s', async logs => {
   const { failed, figures } = await runWorkload(outagesWorkload({ logs, servers: 3, congested: false }), 2, SEEDS)
   expect(failed).toEqual([])
   expect(figures['the group must continue']).toBeGreaterThanOrEqual(2 * SEEDS)
 })
 
-test.runIf(FULL)('served groups recover', async () => {
+test('served groups recover', async () => {
   const workload = outagesWorkload({ logs: true, servers: 3, confirm: 'majority', congested: false })
   let served = 0
   for (let seed = 1; seed <= 40 * SEEDS && served < SEEDS; seed++) {
@@ -22,7 +24,7 @@ test.runIf(FULL)('served groups recover', async () => {
   expect(served).toBe(SEEDS)
 })
 
-describe.runIf(FULL && hasRelease(V0_2))('with members of 0.2', () => {
+describe.runIf(hasRelease(V0_2))('with members of 0.2', () => {
   test('groups recover during an upgrade, and when an older joiner switches seats off', async () => {
     const release = await loadRelease(buildRelease(V0_2))
     const workload = outagesWorkload({ release, logs: true })

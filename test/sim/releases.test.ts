@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import {
   backpressureWorkload,
   byzantineWorkload,
@@ -15,7 +17,6 @@ import {
 import { describe, expect, test } from 'vitest'
 import { type Ability, lacks } from '../../src/sim/abilities.js'
 import { buildRelease, hasRelease, RELEASES, V0_1, V0_2, V0_3, V0_4, V0_5 } from '../compat/release.js'
-import { FULL } from '../tier.js'
 
 const timeout = 120_000
 
@@ -41,7 +42,7 @@ async function figuresOf(workloadOf: WorkloadOf, options: ClusterOptions = {}): 
   return figures
 }
 
-describe.runIf(FULL && RELEASES.every(commit => hasRelease(commit)))('workloads with an older build', () => {
+describe.runIf(RELEASES.every(commit => hasRelease(commit)))('workloads with an older build', () => {
   test.each([
     [V0_1, ABILITIES],
     [V0_2, ABILITIES],

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { replayOf, runCampaign } from '../../src/sim/workloads/messages/campaign.js'
 import type { Run } from '../../src/sim/workloads/messages/run.js'
 import type { ScheduleOptions } from '../../src/sim/workloads/messages/schedule.js'
-import { byTier, FULL, SLOW } from '../tier.js'
+import { byTier, FULL } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */
 const SEEDS = byTier(1, 8, 12)
@@ -59,7 +59,7 @@ it(`at least ${SEEDS} seeds keep every promise`, async () => {
 })
 
 /** Small groups lose their quorum through faults that a larger group survives. */
-it.runIf(SLOW).each(byTier([2], [2, 3, 4]))('groups of %j keep every promise, too', async members => {
+it.each([2, 3, 4])('groups of %j keep every promise, too', { tags: 'slow' }, async members => {
   const shape = { members, faults: 6 }
   const { failed } = await runCampaign(members * 1_000, SMALL_SEEDS, shape)
   expect(failed.map(run => report(run, shape))).toEqual([])

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { checkShards, SHARD_CHECKERS } from '../../src/sim/workloads/shards/checkers.js'
 import { LOCK, ShardsHistory, type ShardsObservation } from '../../src/sim/workloads/shards/history.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
-import { byTier, FULL } from '../tier.js'
 
 type Line = readonly [process: string, observation: ShardsObservation]
 type Seen = Extract<ShardsObservation, { type: 'view' }>
@@ -130,13 +129,13 @@ test('every checker has a broken history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(SHARD_CHECKERS)))
 })
 
-test.runIf(FULL)('the guarantees hold through faults', async () => {
-  const { failed, figures } = await runWorkload(shardsWorkload(), 1, byTier(1, 6))
+test('the guarantees hold through faults', { tags: 'slow' }, async () => {
+  const { failed, figures } = await runWorkload(shardsWorkload(), 1, 6)
   expect(failed).toEqual([])
   expect(figures['leases of shards']).toBeGreaterThan(0)
 })
 
-test.runIf(FULL && hasRelease(V0_2))('and beside members of 0.2', async () => {
+test.runIf(hasRelease(V0_2))('and beside members of 0.2', { tags: 'slow' }, async () => {
   const release = await loadRelease(buildRelease(V0_2))
-  expect((await runWorkload(shardsWorkload({ release }), 1, byTier(1, 5))).failed).toEqual([])
+  expect((await runWorkload(shardsWorkload({ release }), 1, 5)).failed).toEqual([])
 })

@@ -1,7 +1,7 @@
 import { loadRelease, runWorkload, stateWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease } from '../compat/release.js'
-import { byTier, FULL, SLOW, SOAK } from '../tier.js'
+import { byTier, FULL, SOAK } from '../tier.js'
 
 const SEEDS = byTier(1, 64)
 
@@ -15,13 +15,13 @@ test(`shared state keeps its guarantees in ${SEEDS} seeds`, async () => {
   expect(excused.reduce((sum, name) => sum + figures[name], 0)).toBeLessThan(figures['confirmed writes'] / 3)
 })
 
-test.runIf(SLOW)('equal seeds give equal histories', async () => {
+test('equal seeds give equal histories', { tags: 'slow' }, async () => {
   const [first, second] = [await stateWorkload().run(3), await stateWorkload().run(3)]
   expect(second.hash).toBe(first.hash)
   expect(second.lines()).toEqual(first.lines())
 })
 
-describe.runIf(FULL && hasRelease())('with the previous release', () => {
+describe.runIf(hasRelease())('with the previous release', { tags: 'slow' }, () => {
   test('a rolling upgrade keeps the guarantees', async () => {
     const seeds = SOAK ? 200 : 5
     const release = await loadRelease(buildRelease())

@@ -2,7 +2,6 @@ import { runWorkload, streamsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { checkStreams } from '../../src/sim/workloads/streams/checkers.js'
 import type { StreamReading, StreamReceipt, StreamRecord } from '../../src/sim/workloads/streams/history.js'
-import { byTier, FULL } from '../tier.js'
 
 const reading: StreamReading = {
   member: 'b',
@@ -71,8 +70,8 @@ test.each<[string, string, Partial<StreamRecord>]>([
   expect(violations).toContainEqual({ checker, process: 'a', what: expect.stringContaining(what) })
 })
 
-test.runIf(FULL)('streams keep their guarantees through faults', async () => {
-  const { failed, figures } = await runWorkload(streamsWorkload(), 1, byTier(1, 15))
+test('streams keep their guarantees through faults', { tags: 'slow' }, async () => {
+  const { failed, figures } = await runWorkload(streamsWorkload(), 1, 15)
   expect(failed).toEqual([])
   expect(figures['readers: ended']).toBeGreaterThan(0)
   expect(figures['readers: ERR_TUTTI_STREAM']).toBeGreaterThan(0)

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest'
 import { type Link, Simulation } from '../../src/sim/index.js'
 import type { SimNetworkOptions } from '../../src/sim/sim-network.js'
-import { FULL } from '../tier.js'
 import { Bench, type Host, train } from './host.js'
 
 /** With its headers, a packet has 1,000 bytes, and takes a millisecond on a `SLOW` link. */
@@ -100,7 +99,7 @@ it('a cut takes the packets that still wait in their host', async () => {
   expect(hosts.map(({ arrivals }) => arrivals.length)).toEqual([0, 10, 100, 100, 100])
 })
 
-it.runIf(FULL).each([1, 10])('loses the given share in bursts of %i', async burstPackets => {
+it.each([1, 10])('loses the given share in bursts of %i', { tags: 'slow' }, async burstPackets => {
   const { bench, hosts } = lan({ links: { ...SLOW, loss: 0.1, burstPackets } })
   const [a, b] = hosts
   send(a, 20_000, b)
@@ -184,7 +183,9 @@ it('a TCP flow fills a port and its queue, yields to other traffic, and ends', a
   expect(await shareOf(1_000)).toBe(0)
 })
 
-it.runIf(FULL)('a group delivers everything behind a congested port, in the same way for the same seed', async () => {
+it('a group delivers everything behind a congested port, in the same way for the same seed', {
+  tags: 'slow',
+}, async () => {
   const run = async (): Promise<string> => {
     const sim = new Simulation({ links: { bytesPerMs: 12_500 } })
     const groups = await Promise.all([...'abc'].map(name => sim.join('orders', { name, expect: 3 })))

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { checkTopics } from '../../src/sim/workloads/topics/checkers.js'
 import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../src/sim/workloads/topics/history.js'
 import { outcomeOf } from '../../src/sim/workloads/topics/history.js'
-import { byTier, FULL } from '../tier.js'
 
 /** a retains 0 and 1 on x and 2 on y, clears y, and publishes 4. Then b subscribes, and a publishes 5 and 6. */
 function history() {
@@ -155,8 +154,8 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
   expect(checkTopics(broken)).toContainEqual(expect.objectContaining({ checker, what: expect.stringContaining(text) }))
 })
 
-test.runIf(FULL)('topics keep their guarantees through faults', async () => {
-  const { failed, figures } = await runWorkload(topicsWorkload(), 1, byTier(1, 15))
+test('topics keep their guarantees through faults', { tags: 'slow' }, async () => {
+  const { failed, figures } = await runWorkload(topicsWorkload(), 1, 15)
   expect(failed).toEqual([])
   expect(figures['retained values read']).toBeGreaterThan(0)
 })

@@ -1,9 +1,10 @@
+// @module-tag soak
+
 import { expect, test } from 'vitest'
 import { FORMS } from '../../bench/embedding/forms.mjs'
 import { measure, SETTINGS } from '../../bench/embedding/measure.mjs'
-import { FULL } from '../tier.js'
 
-test.runIf(FULL)('the benchmark of embedding measures both forms of tutti in every situation', async () => {
+test('the benchmark of embedding measures both forms of tutti in every situation', async () => {
   const rounds = measure([FORMS.embedded, FORMS.apart], { ...SETTINGS, seconds: 0.1, warmUpSeconds: 0.1, stallMs: 100 })
   const { value: rows } = await rounds.next()
   await rounds.return()

@@ -7,7 +7,6 @@ import type { FeedResult } from '../../bench/feed/run.js'
 import { findProgram } from '../../bench/harness/programs.js'
 import { runTutti } from '../cli/pipe-process.js'
 import { runHere } from '../cli/run-here.js'
-import { FULL } from '../tier.js'
 
 /** Makes an empty folder the whole PATH. */
 function emptyPath(): string {
@@ -46,7 +45,7 @@ describe('tutti bench feed', () => {
     await expect(BrokerProcess.start('Redis')).rejects.toThrow('redis-server has not started: out of memory')
   })
 
-  it.runIf(FULL)('measures tutti, bare UDP and the brokers that are installed (FULL=1)', async () => {
+  it('measures tutti, bare UDP and the brokers that are installed', { tags: 'slow' }, async () => {
     const args = '--rates 200 --warm-up 0.3 --seconds 1 --repetitions 1 --json'
     const { code, stdout, stderr } = await runTutti(['bench', 'feed', ...args.split(' ')])
     expect(code, stderr).toBe(0)

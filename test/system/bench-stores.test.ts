@@ -1,8 +1,9 @@
+// @module-tag soak
+
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { has } from '../../bench/peers/packages.mjs'
-import { FULL } from '../tier.js'
 
 const SHORT = ['--samples', '1', '--seconds', '0.1', '--warm-up-seconds', '0.1']
 
@@ -16,12 +17,12 @@ for (const [store, program] of [
   ['nats', 'nats-server'],
   ['redis', 'redis-server'],
 ]) {
-  test.runIf(FULL && (program === undefined || has(program)))(`the benchmark of stores measures ${store}`, async () => {
+  test.runIf(program === undefined || has(program))(`the benchmark of stores measures ${store}`, async () => {
     expect((await run([store])).stdout).toMatch(/p50 [\d.]+ ms.* 300 in flight: [1-9][\d,]* writes\/s\n$/)
   })
 }
 
-test.runIf(FULL)('the benchmark of stores tells how to install the servers that are missing', async () => {
+test('the benchmark of stores tells how to install the servers that are missing', async () => {
   await expect(run([], { PATH: '' })).rejects.toMatchObject({
     code: 1,
     stderr: expect.stringMatching(

@@ -1,7 +1,8 @@
+// @module-tag slow
+
 import type { BenchOutput } from 'tutti/bench'
 import { expect, test } from 'vitest'
 import { runTutti } from '../cli/pipe-process.js'
-import { FULL } from '../tier.js'
 
 async function bench(workload: string): Promise<BenchOutput> {
   const short = ['--members', '2', '--seconds', '0.3', '--repetitions', '1', '--json']
@@ -10,13 +11,13 @@ async function bench(workload: string): Promise<BenchOutput> {
   return JSON.parse(stdout)
 }
 
-test.runIf(FULL)('tutti bench transactions compares each protocol with map.set', async () => {
+test('tutti bench transactions compares each protocol with map.set', async () => {
   const results = (await bench('transactions')).transactions!
   expect(results.map(({ subject }) => subject)).toEqual(['map.set', 'group', 'two-phase', 'three-phase'])
   for (const { perSecond, ofMapSet } of results) expect(ofMapSet).toBeCloseTo(perSecond / results[0].perSecond)
 })
 
-test.runIf(FULL)('tutti bench byzantine runs every case, including a member whose key two processes use', async () => {
+test('tutti bench byzantine runs every case, including a member whose key two processes use', async () => {
   const results = (await bench('byzantine')).byzantine!
   expect(results.map(({ name }) => name)).toEqual(['total order', 'Byzantine', 'one faulty member', 'primary killed'])
 })

@@ -4,9 +4,8 @@ import { tmpdir } from 'node:os'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../ports.js'
-import { SLOW } from '../tier.js'
 
-test.runIf(SLOW)("receiving leaves the application's V8 flags and its collector alone", async () => {
+test("receiving leaves the application's V8 flags and its collector alone", { tags: 'slow' }, async () => {
   const program = `
     import { setFlagsFromString } from 'node:v8'
     import { runInNewContext } from 'node:vm'
@@ -40,7 +39,7 @@ async function run(program: string, ...flags: string[]): Promise<string> {
   return (await promisify(execFile)(process.execPath, args, { env, ...limits })).stdout.trim()
 }
 
-test.runIf(SLOW)('a listener may close an HTTP/2 stream in an asynchronous context', async () => {
+test('a listener may close an HTTP/2 stream in an asynchronous context', { tags: 'slow' }, async () => {
   const program = `
     import { AsyncLocalStorage } from 'node:async_hooks'
     import { once } from 'node:events'
@@ -77,7 +76,7 @@ test.runIf(isLinux)('a member in a worker thread loads no koffi, and may keep a 
   expect(await run(program)).toBe('done false')
 })
 
-test.runIf(SLOW)('members and the simulator run under fake timers', async () => {
+test('members and the simulator run under fake timers', { tags: 'slow' }, async () => {
   const program = `
     import timers from 'node:timers'
     import { ReplicatedMap } from 'tutti/map'
@@ -117,7 +116,7 @@ test.runIf(isLinux)('a log writes, changes segments and takes checkpoints while 
   expect(await run(program)).toBe('3')
 })
 
-test.runIf(SLOW)("a log works under Node's permission model, which refuses threads", async () => {
+test("a log works under Node's permission model, which refuses threads", { tags: 'slow' }, async () => {
   const known = (...flags: string[]) => flags.filter(flag => process.allowedNodeEnvironmentFlags.has(flag))
   const [model] = known('--permission', '--experimental-permission')
   const program = `
@@ -128,7 +127,7 @@ test.runIf(SLOW)("a log works under Node's permission model, which refuses threa
   expect(await run(program, model, '--allow-fs-read=*', '--allow-fs-write=*', ...known('--allow-net'))).toBe('false')
 })
 
-test.runIf(SLOW)('only a log asks for a thread, and works if that fails to start', async () => {
+test('only a log asks for a thread, and works if that fails to start', { tags: 'slow' }, async () => {
   const program = `
     import { syncBuiltinESMExports } from 'node:module'
     import threads from 'node:worker_threads'

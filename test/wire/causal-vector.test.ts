@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest'
 import { CausalStamp } from '../../src/protocol/view/causal-stamp.js'
 import { addVector, behindVector, entriesFor, entriesIn, vectorBytes } from '../../src/wire/causal-vector.js'
 import { DATA, finishPacket, HEADER_BYTES, writeHeader, writeU16 } from '../../src/wire/header.js'
-import { SLOW } from '../tier.js'
 
 /** A causal packet whose body is `body`. */
 function packetOf(body: Uint8Array): Uint8Array {
@@ -33,38 +32,37 @@ function written(stamp: CausalStamp, entries: number): Uint8Array {
 }
 
 describe('the causal stamp', () => {
-  test.runIf(SLOW)(
-    'contains all packets delivered from other members since the last stamp, in as many packets as necessary',
-    () => {
-      const rise = fc.record({
-        rank: fc.nat(599),
-        count: fc.oneof(fc.integer({ min: 1, max: 9 }), fc.constant(70_000)),
-      })
-      const turn = fc.record({
-        rises: fc.array(rise, { maxLength: 40, size: 'max' }),
-        room: fc.integer({ min: 1, max: 30 }),
-      })
-      fc.assert(
-        fc.property(fc.array(turn, { maxLength: 8, size: 'max' }), fc.nat(599), (turns, self) => {
-          const { stamp, delivered, deliver } = stampOf(600, self)
-          const sums = new Float64Array(600)
-          for (const { rises, room } of turns) {
-            for (const { rank, count } of rises) deliver(rank, count)
-            expect(stamp.isStale).toBe(stamp.entries > 0)
-            while (stamp.entries > 0) {
-              const packet = written(stamp, Math.min(room, stamp.entries))
-              expect(behindVector(packet, 0)).toBe(packet.length)
-              expect(addVector(packet, 0, sums)).toBe(true)
-            }
-            expect(stamp.isStale).toBe(false)
-            // The vector does not contain the member's own packets.
-            expect([...sums]).toEqual([...delivered].map((count, rank) => (rank === self ? 0 : count)))
+  test('contains all packets delivered from other members since the last stamp, in as many packets as necessary', {
+    tags: 'slow',
+  }, () => {
+    const rise = fc.record({
+      rank: fc.nat(599),
+      count: fc.oneof(fc.integer({ min: 1, max: 9 }), fc.constant(70_000)),
+    })
+    const turn = fc.record({
+      rises: fc.array(rise, { maxLength: 40, size: 'max' }),
+      room: fc.integer({ min: 1, max: 30 }),
+    })
+    fc.assert(
+      fc.property(fc.array(turn, { maxLength: 8, size: 'max' }), fc.nat(599), (turns, self) => {
+        const { stamp, delivered, deliver } = stampOf(600, self)
+        const sums = new Float64Array(600)
+        for (const { rises, room } of turns) {
+          for (const { rank, count } of rises) deliver(rank, count)
+          expect(stamp.isStale).toBe(stamp.entries > 0)
+          while (stamp.entries > 0) {
+            const packet = written(stamp, Math.min(room, stamp.entries))
+            expect(behindVector(packet, 0)).toBe(packet.length)
+            expect(addVector(packet, 0, sums)).toBe(true)
           }
-        }),
-        { numRuns: 30 },
-      )
-    },
-  )
+          expect(stamp.isStale).toBe(false)
+          // The vector does not contain the member's own packets.
+          expect([...sums]).toEqual([...delivered].map((count, rank) => (rank === self ? 0 : count)))
+        }
+      }),
+      { numRuns: 30 },
+    )
+  })
 
   test('does not become stale when the member delivers its own packets', () => {
     const { stamp, deliver } = stampOf(3, 1)

@@ -9,7 +9,7 @@ import { tutti } from '../../src/wire/generated/control.js'
 import { HEADER_BYTES, readU32, writeU16, writeU32 } from '../../src/wire/header.js'
 import { encodeView } from '../../src/wire/view-codec.js'
 import { Harness, type Member } from '../protocol/engine/harness.js'
-import { byTier, SLOW } from '../tier.js'
+import { byTier } from '../tier.js'
 import { fromHex, GROUP, readGolden } from './golden.js'
 import { bodyNames, encodeBody, groupTag, type Header, packet, refinished, runsOf, vectorOf } from './reference.js'
 
@@ -404,8 +404,8 @@ function liveGroup(net: Harness): { members: Member[]; view: number } {
 
 const counted = ({ engine }: Member) => Object.values(engine.counters.dropped).reduce((sum, count) => sum + count, 0)
 
-describe(`${HARMLESS} datagrams from outside the group`, () => {
-  test.runIf(SLOW)('are counted and dropped, and the group delivers every message', () => {
+describe(`${HARMLESS} datagrams from outside the group`, { tags: 'slow' }, () => {
+  test('are counted and dropped, and the group delivers every message', () => {
     const net = new Harness({ config: { group: GROUP } })
     const { members, view } = liveGroup(net)
     const fuzzer = new Fuzzer(1, members, view)
@@ -442,9 +442,9 @@ describe(`${HARMLESS} datagrams from outside the group`, () => {
   })
 })
 
-describe(`${LIES} forged datagrams in the name of a member`, () => {
+describe(`${LIES} forged datagrams in the name of a member`, { tags: 'slow' }, () => {
   // Without authentication, a process that forges packets can end a group. The only guarantee is that nothing throws.
-  test.runIf(SLOW)('can end a group, but cause no exception', () => {
+  test('can end a group, but cause no exception', () => {
     const generation = 500
     for (let seed = 0; seed < LIES / generation; seed++) {
       const net = new Harness({ seed, config: { group: GROUP } })
@@ -531,7 +531,7 @@ test('a member ignores a NACK with more ranges than a member ever requests', () 
   expect(b.engine.counters.dropped.malformed).toBe(1)
 })
 
-test.runIf(SLOW)('forged packets with numbers beyond those of a member do not close its window for good', () => {
+test('forged packets with numbers beyond those of a member do not close its window for good', { tags: 'slow' }, () => {
   const net = new Harness({ config: { group: GROUP, windowBytesMax: 16_384 } })
   const { members, view } = liveGroup(net)
   const [a, b] = members
@@ -760,12 +760,12 @@ describe('an almost valid data packet with an order', () => {
     for (const { log } of members) expect(log.filter(line => line.startsWith('b'))).toEqual(expected)
   })
 
-  test.runIf(SLOW)('order runs for packets that never arrive take no memory', () => {
+  test('order runs for packets that never arrive take no memory', { tags: 'slow' }, () => {
     const net = new Harness({ config: { group: GROUP } })
     const { members, view } = liveGroup(net)
     const [a, b] = members
     const header = { kind: 'data', group: GROUP, tag: view, rank: 0, ...orderRuns, flags: 0 } as const
-    const packets = byTier(4_000, 20_000)
+    const packets = 20_000
     // The first packets also take memory for compiled code and buffers, which is needed only once.
     const warmUp = 6_000
     let begin = 0

@@ -19,7 +19,6 @@ import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../../src/wire/limits.js'
 import { Packer, PREFIX_BYTES, trainSlabs } from '../../src/wire/packer.js'
 import { SEAL_BYTES } from '../../src/wire/sealed.js'
 import { plus } from '../../src/wire/seqno.js'
-import { SLOW } from '../tier.js'
 import { pack } from './reference.js'
 
 const GROUP_TAG = 7
@@ -102,7 +101,7 @@ const size = fc.oneof(
 const turns = fc.array(fc.array(size, { maxLength: 30 }), { maxLength: 6 })
 
 describe('packing and reading', () => {
-  test.runIf(SLOW)('any messages, packed in any turns, are read as they were written', () => {
+  test('any messages, packed in any turns, are read as they were written', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(turns, packetBytes, (sizes, packetBytes) => {
         const sent = sizes.map((turn, t) => turn.map((length, i) => message(length, 7 * t + i)))
@@ -127,28 +126,27 @@ describe('packing and reading', () => {
     )
   })
 
-  test.runIf(SLOW)(
-    'the kernel can cut every train: packets of one size, only the last one shorter, within the limits',
-    () => {
-      fc.assert(
-        fc.property(turns, packetBytes, (sizes, packetBytes) => {
-          const sent = sizes.map(turn => turn.map(message))
-          const { packets, trains } = packed(sent, packetBytes)
-          let next = 0
-          for (const train of trains) {
-            expect(train).toBeLessThanOrEqual(TRAIN_BYTES_MAX)
-            expect(Math.ceil(train / packetBytes)).toBeLessThanOrEqual(TRAIN_PACKETS_MAX)
-            const sizes: number[] = []
-            for (let left = train; left > 0; left -= packetBytes) sizes.push(Math.min(left, packetBytes))
-            expect(packets.slice(next, next + sizes.length).map(({ length }) => length)).toEqual(sizes)
-            next += sizes.length
-          }
-          expect(next).toBe(packets.length)
-          expect(packets.every(packet => judge(packet, 0, packet.length, GROUP_TAG) === OK)).toBe(true)
-        }),
-      )
-    },
-  )
+  test('the kernel can cut every train: packets of one size, only the last one shorter, within the limits', {
+    tags: 'slow',
+  }, () => {
+    fc.assert(
+      fc.property(turns, packetBytes, (sizes, packetBytes) => {
+        const sent = sizes.map(turn => turn.map(message))
+        const { packets, trains } = packed(sent, packetBytes)
+        let next = 0
+        for (const train of trains) {
+          expect(train).toBeLessThanOrEqual(TRAIN_BYTES_MAX)
+          expect(Math.ceil(train / packetBytes)).toBeLessThanOrEqual(TRAIN_PACKETS_MAX)
+          const sizes: number[] = []
+          for (let left = train; left > 0; left -= packetBytes) sizes.push(Math.min(left, packetBytes))
+          expect(packets.slice(next, next + sizes.length).map(({ length }) => length)).toEqual(sizes)
+          next += sizes.length
+        }
+        expect(next).toBe(packets.length)
+        expect(packets.every(packet => judge(packet, 0, packet.length, GROUP_TAG) === OK)).toBe(true)
+      }),
+    )
+  })
 
   test('a message within one packet is delivered in place, and a message over several packets from other memory', () => {
     const { packets } = packed([[message(100, 1), message(600, 2)]], 512)

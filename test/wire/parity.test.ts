@@ -6,7 +6,6 @@ import { DATA, finishPacket, HEADER_BYTES, judge, OK, writeHeader, writeU32 } fr
 import { PARITY_SPAN, parityOf, restoreFrom } from '../../src/wire/parity.js'
 import { FIRST_SEQ, plus } from '../../src/wire/seqno.js'
 import { Story } from '../protocol/scenarios/story.js'
-import { SLOW } from '../tier.js'
 
 const ringOf = (packets: [seq: number, Uint8Array][]) => {
   const ring = new ReceiveWindow(FIRST_SEQ, 64)
@@ -23,7 +22,7 @@ const fields = fc.record({
   flags: fc.nat(255).map(flags => flags & ~5),
 })
 
-test.runIf(SLOW)('parity restores any one of packets of any sizes, also where numbers wrap', () => {
+test('parity restores any one of packets of any sizes, also where numbers wrap', { tags: 'slow' }, () => {
   const blocks = fc.uniqueArray(fields, { minLength: 2, selector: ({ offset }) => offset })
   const property = fc.property(blocks, fc.nat(1), fc.nat(), (block, checked, pick) => {
     const packets = block

@@ -1,8 +1,10 @@
+// @module-tag slow
+
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { DemoSite } from '../../../src/cli/demo/web/site.js'
 import { CHAPTERS } from '../../../src/sim/diagram/chapters/index.js'
-import { BROWSER, launchBrowser } from '../../browser.js'
+import { hasBrowser, launchBrowser } from '../../browser.js'
 import { append, countersOf, type Facts, noFacts, observe, observePlayground } from '../../sim/diagram/facts.js'
 import { SOAK } from '../../tier.js'
 
@@ -35,7 +37,7 @@ async function clockMs(page: Page): Promise<number> {
   return Number.parseFloat(clock) * (clock.endsWith('ms') ? 1 : 1_000)
 }
 
-describe.runIf(BROWSER)('in a browser (FULL=1, Chromium)', () => {
+describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
   let problems: string[] = []
   const site = new DemoSite(error => problems.push(error.message))
   let browser: Browser

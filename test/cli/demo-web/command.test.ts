@@ -10,12 +10,11 @@ import { RUNS_MAX } from '../../../src/cli/demo/web/runs.js'
 import { DemoSite } from '../../../src/cli/demo/web/site.js'
 import { overture } from '../../../src/sim/diagram/overture.js'
 import { observe } from '../../sim/diagram/facts.js'
-import { FULL } from '../../tier.js'
 import { runHere } from '../run-here.js'
 
 const MAIN = join(import.meta.dirname, '../../../dist/src/cli/main.js')
 
-test.runIf(FULL)('--web serves the page on loopback until it is interrupted', async () => {
+test('--web serves the page on loopback until it is interrupted', { tags: 'slow' }, async () => {
   const child = spawn(process.execPath, [MAIN, 'demo', '--web', '0', '--seed', '7'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
@@ -28,7 +27,7 @@ test.runIf(FULL)('--web serves the page on loopback until it is interrupted', as
   expect(await once(child, 'close')).toEqual([0, null])
 })
 
-test.runIf(FULL)('--svg draws the loss, the repair, the deliveries and the views of a real run', async () => {
+test('--svg draws the loss, the repair, the deliveries and the views of a real run', { tags: 'slow' }, async () => {
   const dir = mkdtempSync(join(tmpdir(), 'tutti-svg-'))
   onTestFinished(() => rmSync(dir, { recursive: true }))
   expect(await runHere('demo', '--svg', join(dir, 'a.svg'), '--seed', '5')).toMatchObject({ code: 0, stderr: '' })

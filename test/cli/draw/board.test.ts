@@ -4,7 +4,6 @@ import { beforeEach, expect, test } from 'vitest'
 import { Board, type News } from '../../../src/cli/draw/board.js'
 import type { DrawingChange } from '../../../src/cli/draw/drawing.js'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { byTier, FULL } from '../../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -103,7 +102,7 @@ test('two whiteboards that were begun apart become one with all strokes', async 
   expect(desks[2].drawn).toEqual(desks[0].drawn)
 })
 
-test.runIf(FULL)('both sides of a cut network draw on, and what each has removed stays removed', async () => {
+test('both sides of a cut network draw on, and what each has removed stays removed', { tags: 'slow' }, async () => {
   const desks = [await Desk.open('ann'), await Desk.open('ben'), await Desk.open('cem')]
   const [ann, ben, cem] = desks
   await ann.draw(1, 2)
@@ -140,8 +139,9 @@ test('strokes under way reach the other pages, and malformed messages change not
   expect(errors).toEqual([])
 })
 
-test.runIf(FULL).each(byTier([2], [1, 2, 3, 4]))(
+test.each([1, 2, 3, 4])(
   'no stroke is lost and none returns, whatever the network does (seed %d)',
+  { tags: 'slow' },
   async seed => {
     sim = new Simulation({ seed, loss: 0.02 })
     const random = new SeededRandom(seed)

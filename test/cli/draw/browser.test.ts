@@ -1,6 +1,8 @@
+// @module-tag slow
+
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { BROWSER, launchBrowser } from '../../browser.js'
+import { hasBrowser, launchBrowser } from '../../browser.js'
 import { ownGroup } from '../pipe-process.js'
 import { killAll, Whiteboard } from './whiteboard.js'
 
@@ -47,7 +49,7 @@ class Sheet {
   }
 }
 
-describe.runIf(BROWSER)('in browsers (FULL=1, Chromium)', () => {
+describe.runIf(hasBrowser)('in browsers (Chromium)', () => {
   let browser: Browser
   beforeAll(async () => {
     browser = await launchBrowser()

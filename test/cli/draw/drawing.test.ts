@@ -9,7 +9,6 @@ import {
   lacks,
   merge,
 } from '../../../src/cli/draw/drawing.js'
-import { SLOW } from '../../tier.js'
 
 const [ANN, BEN] = ['a'.repeat(16), 'b'.repeat(16)]
 const line = (x: number): DrawingChange => ({ colour: 1, width: 20, points: [x, 5] })
@@ -46,7 +45,7 @@ describe('a drawing', () => {
     expect(drawn(drawing)).toEqual([2])
   })
 
-  test.runIf(SLOW)('drops the oldest strokes when it is full', () => {
+  test('drops the oldest strokes when it is full', { tags: 'slow' }, () => {
     const drawing = emptyDrawing()
     const long = { colour: 1, width: 20, points: Array(2 * LIMITS.pointsOfStroke).fill(7) }
     change(drawing, ANN, 1, line(1), line(2))

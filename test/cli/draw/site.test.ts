@@ -5,7 +5,6 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { PEOPLE_MAX } from '../../../src/cli/draw/board.js'
 import { isAddress } from '../../../src/cli/host-header.js'
-import { FULL } from '../../tier.js'
 import { ownGroup } from '../pipe-process.js'
 import { killAll, Whiteboard } from './whiteboard.js'
 
@@ -73,7 +72,7 @@ describe('a request is refused', () => {
   })
 })
 
-test.runIf(FULL)('malformed HTTP, and more pages than allowed, leave the process as it is', async () => {
+test('malformed HTTP, and more pages than allowed, leave the process as it is', { tags: 'slow' }, async () => {
   for (const bytes of ['\0'.repeat(100), 'POST /live HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 9\r\n\r\n{']) {
     const socket = connect(port, '127.0.0.1').on('error', () => {})
     await once(socket, 'connect')

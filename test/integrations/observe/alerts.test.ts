@@ -3,7 +3,6 @@ import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { metricsText } from '../../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
-import { SLOW } from '../../tier.js'
 
 const SEATED = { servers: 3, log: { dir: 'log' }, failureTimeoutMs: 3_000 }
 
@@ -29,7 +28,9 @@ async function start(options: JoinOptions) {
 const textsOf = (reports: ReportCollector) => reports.end().alerts.map(({ text }) => text)
 const raised = (group: Group) => metricsText(group).match(/^tutti_(absent_seat|missing_servers)\S* [1-9]/gm) ?? []
 
-test.runIf(SLOW)('a server that is cut off is silent at once, and then an absent seat until it returns', async () => {
+test('a server that is cut off is silent at once, and then an absent seat until it returns', {
+  tags: 'slow',
+}, async () => {
   const { sim, a, look } = await start(SEATED)
   sim.partition(['a', 'b'], ['c'])
   expect(await look()).toEqual(['No answer from c.'])
@@ -42,7 +43,7 @@ test.runIf(SLOW)('a server that is cut off is silent at once, and then an absent
   expect([await look(5_000), raised(a)]).toEqual([[], []])
 })
 
-test.runIf(SLOW)('a lone server has no quorum', async () => {
+test('a lone server has no quorum', { tags: 'slow' }, async () => {
   const { sim, look } = await start(SEATED)
   sim.partition(['a'], ['b', 'c'])
   expect(await look(5_000)).toEqual([
@@ -61,7 +62,9 @@ test('without seats, the servers are counted', async () => {
   expect(raised(a)).toEqual(['tutti_missing_servers{group="orders"} 1'])
 })
 
-test.runIf(SLOW)('without `servers`, an excluded member is missed for a minute, or until it returns', async () => {
+test('without `servers`, an excluded member is missed for a minute, or until it returns', {
+  tags: 'slow',
+}, async () => {
   const { sim, join, look } = await start({})
   sim.crash('c')
   expect(await look(2_000)).toEqual(['Excluded in the last minute, and not back: c.'])
@@ -90,7 +93,7 @@ test('a member whose answers are always late is not silent', async () => {
   expect(textsOf(reports)).toEqual([])
 })
 
-test.runIf(SLOW)('a member without a view shows that in its metrics and to an observer', async () => {
+test('a member without a view shows that in its metrics and to an observer', { tags: 'slow' }, async () => {
   const { sim, c } = await start(SEATED)
   sim.partition(['a', 'b'], ['c'])
   await sim.run(5_000)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 // The status page in Chromium, for simulated groups.
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
@@ -8,11 +10,11 @@ import type { Group } from 'tutti'
 import { observePage } from 'tutti/observe'
 import { Simulation } from 'tutti/sim'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { BROWSER, launchBrowser } from '../../browser.js'
+import { hasBrowser, launchBrowser } from '../../browser.js'
 
 const PHONE = { width: 360, height: 640 }
 
-describe.runIf(BROWSER)('in a browser (FULL=1, Chromium)', () => {
+describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
   let browser: Browser
   beforeAll(async () => {
     browser = await launchBrowser()

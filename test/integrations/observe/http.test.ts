@@ -5,7 +5,6 @@ import type { Group, View } from 'tutti'
 import { observe } from 'tutti/observe'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 /** Its types are in a package of their own. */
 const express = createRequire(import.meta.url)('express')
@@ -53,7 +52,9 @@ test('/healthz is 503 without a quorum, and 200 with one', async () => {
   expect(await status()).toBe(200)
 })
 
-test.runIf(SLOW)('/healthz is 503 at a member whose disk hangs, and at the others if they wait for it', async () => {
+test('/healthz is 503 at a member whose disk hangs, and at the others if they wait for it', {
+  tags: 'slow',
+}, async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'], { log: { dir: 'log', timeoutMs: 1_000 }, quorumMin: 2 })
   for (const group of [b, c]) group.on('disk', () => {}).on('waiting', () => {})
   const [getA, getC] = [await serve(observe(a)), await serve(observe(c))]
@@ -118,7 +119,7 @@ describe('requests', () => {
     expect(await (await get('/group/other')).text()).toBe('another handler')
   })
 
-  test.runIf(FULL)('a page receives overviews, also a second one, until the member leaves', async () => {
+  test('a page receives overviews, also a second one, until the member leaves', { tags: 'slow' }, async () => {
     const [a] = await membersOf(sim, ['a', 'b'])
     const get = await serve(observe(a))
     const open = async () => {

@@ -11,7 +11,6 @@ import { beforeEach, expect, test } from 'vitest'
 import { METRICS, metricsText } from '../../../src/integrations/observe/metrics.js'
 import { Feed, lanOf, SlowReader } from '../../setup/traffic.js'
 import { membersOf, newWorld } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
 
 let sim: ReturnType<typeof newWorld>
 let group: Group
@@ -61,7 +60,7 @@ test('a registry of prom-client has the same counters as the group', async () =>
   expect(counters.map(({ values }) => values[0].value).sort()).toEqual(counted())
 })
 
-test.runIf(FULL)('gauges tell the rate, the round trip and the limit of a sender', async () => {
+test('gauges tell the rate, the round trip and the limit of a sender', { tags: 'slow' }, async () => {
   const lan = await lanOf('ab', { latencyMs: [1, 1] }, { bytesPerSecondMax: 100_000 })
   const [a] = lan.groups
   new Feed(a)
@@ -133,7 +132,7 @@ test('a group that blocks is reported as blocked', async () => {
   expect(await blocked()).toBe(1)
 })
 
-test.runIf(FULL)('a slow reader is named until it keeps up', async () => {
+test('a slow reader is named until it keeps up', { tags: 'slow' }, async () => {
   const lan = await lanOf('abc', {}, { waiting: () => {} }, { limits: { windowBytesMax: 65_536 } }, 'c')
   const [a, , c] = lan.groups
   const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { get } from 'node:http'
@@ -6,7 +8,6 @@ import type { Overview } from 'tutti/observe'
 import { afterEach, expect, test } from 'vitest'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../../cli/pipe-process.js'
 import { freeRange } from '../../ports.js'
-import { FULL } from '../../tier.js'
 
 /** `tutti top` and groups of real processes. */
 
@@ -29,7 +30,7 @@ const namesIn = ({ views }: Overview) =>
       .join(' '),
   )
 
-test.runIf(FULL)('top shows the members and their counters, and joins no group (FULL=1)', async () => {
+test('top shows the members and their counters, and joins no group', async () => {
   const where = ownGroup()
   const [a, b] = await start(['a', 'b'], where)
   a.send('hello', '1')
@@ -50,7 +51,7 @@ test.runIf(FULL)('top shows the members and their counters, and joins no group (
   expect(namesIn(await look(where))).toEqual(['a'])
 })
 
-test.runIf(FULL)('top names the member that does not read, with the remedy (FULL=1)', async () => {
+test('top names the member that does not read, with the remedy', async () => {
   const where = ownGroup()
   const [a, b] = await start(['a', 'b'], where)
   b.pause()
@@ -62,7 +63,7 @@ test.runIf(FULL)('top names the member that does not read, with the remedy (FULL
   expect(stdout).toMatch(/^! b /m)
 })
 
-test.runIf(FULL)('without multicast, top sends to the peers (FULL=1)', async () => {
+test('without multicast, top sends to the peers', async () => {
   const [group] = ownGroup()
   const ports = [freeRange(), freeRange()]
   const peers = ['--interface', '127.0.0.1', '--peers', ports.map(port => `127.0.0.1:${port}`).join()]
@@ -78,13 +79,13 @@ test.runIf(FULL)('without multicast, top sends to the peers (FULL=1)', async () 
   ])
 })
 
-test.runIf(FULL)('top fails if no member answers (FULL=1)', async () => {
+test('top fails if no member answers', async () => {
   const { code, stdout } = await runTutti(['top', ...ownGroup()])
   expect(stdout.replaceAll('\n', ' ')).toMatch(/^No member of test-.* answers\. Pass --peers .*`tutti probe` tests/)
   expect(code).toBe(1)
 })
 
-test.runIf(FULL)('top --web serves the page', async () => {
+test('top --web serves the page', async () => {
   const where = ownGroup()
   await start(['a'], where)
   const main = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url))

@@ -6,7 +6,6 @@ import { tutti } from '../../../src/wire/generated/control.js'
 import { HEADER_BYTES } from '../../../src/wire/header.js'
 import { encodeReport, Surveyor } from '../../../src/wire/survey.js'
 import { membersOf } from '../../setup/world.js'
-import { SLOW } from '../../tier.js'
 
 let sim: Simulation
 let history: ViewHistory
@@ -32,7 +31,7 @@ function decode(surveyed: tutti.Surveyed.$Properties): MemberReport {
   return surveyor.read(surveyed, { address: '127.0.0.1', port: 1 })!
 }
 
-test.runIf(SLOW)('one survey tells why and when each of the last views began', async () => {
+test('one survey tells why and when each of the last views began', { tags: 'slow' }, async () => {
   const a = await join('a')
   const [b, c] = [await join('b'), await join('c')]
   await join('d')
@@ -86,7 +85,7 @@ test('a re-formed group continues the history in a new lineage', async () => {
   expect(older).toEqual(before)
 })
 
-test.runIf(SLOW)('names without room are counted, and a report never exceeds its packet', async () => {
+test('names without room are counted, and a report never exceeds its packet', { tags: 'slow' }, async () => {
   const a = await join('a')
   await Promise.all(['b', 'c', 'd'].map(letter => join(letter.repeat(120))))
   const report = a.survey()

@@ -6,7 +6,7 @@ import { Simulation } from 'tutti/sim'
 import { type AdapterOptions, createAdapter } from 'tutti/socket.io'
 import { afterEach, expect, test, vi } from 'vitest'
 import { membersOf } from '../../setup/world.js'
-import { byTier, casesByTier, FULL, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { MemoryClient } from './memory-client.js'
 import { settle, settled, until } from './world.js'
 
@@ -42,8 +42,9 @@ async function open({
   return { sim, groups, servers, clients, errors }
 }
 
-test.runIf(FULL).for(Array.from({ length: byTier(1, 10) }, (_, i) => i + 1))(
+test.for(Array.from({ length: 10 }, (_, i) => i + 1))(
   'clients that move, or whose server closes, receive concurrent broadcasts in one order: seed %i',
+  { tags: 'slow' },
   async seed => {
     const { sim, servers, clients } = await open({ seed })
     let sent = 0
@@ -93,11 +94,12 @@ test('a client recovers after ten quiet minutes', async () => {
   expect(clients[0].log).toEqual([['direct'], ['local', 'no offset'], 'closed', ['missed'], 'recovered'])
 })
 
-test.runIf(FULL).for(casesByTier([false, true], [0]))(
+test.for([false, true])(
   'a burst beyond the limits of the group arrives in order; excluded: %s',
+  { tags: 'slow' },
   async isExcluded => {
     const { sim, servers, clients, errors } = await open()
-    const names = Array.from({ length: byTier(1_600, 3_000) }, (_, i) => `event ${i}`)
+    const names = Array.from({ length: 3_000 }, (_, i) => `event ${i}`)
     if (isExcluded) sim.partition(['a', 'b'], ['c'])
     servers[2].to('nobody').volatile.emit('not repeated')
     for (const [i, name] of names.entries()) {
@@ -129,7 +131,7 @@ test("whenBlocked: 'local' does not take the wait for the first lease for an out
   expect([groups[0].hasQuorum, ...clients.map(eventsOf)]).toEqual([false, ['early'], ['early'], ['early']])
 })
 
-test.runIf(SLOW)('data that cannot travel is reported, and harms nothing else', async () => {
+test('data that cannot travel is reported, and harms nothing else', { tags: 'slow' }, async () => {
   const { sim, servers, clients, errors } = await open()
   const socket = clients[0].socket!
   const data = { name: 'ann', tree: nested(200), odd: JSON.parse('{"__proto__":1}') }
@@ -153,7 +155,7 @@ test.runIf(SLOW)('data that cannot travel is reported, and harms nothing else', 
   expect(clients[0].socket!.data).toEqual(data)
 })
 
-test.runIf(FULL)('around the limit of depth, an event reaches all clients or is reported', async () => {
+test('around the limit of depth, an event reaches all clients or is reported', { tags: 'slow' }, async () => {
   const { sim, servers, clients, errors } = await open()
   for (let depth = 995; depth <= 1_001; depth++)
     servers[1].emit(String(depth), JSON.parse(`${'['.repeat(depth)}1${']'.repeat(depth)}`))
@@ -174,8 +176,9 @@ test('a server that has closed does not wait for answers', async () => {
   expect(await servers[0].fetchSockets()).toEqual([])
 })
 
-test.runIf(FULL).for(Array.from({ length: byTier(1, 26, 60) }, (_, i) => i + 1))(
-  'through repeated partitions, each client receives each broadcast once: seed %i (FULL=1)',
+test.for(Array.from({ length: SOAK ? 60 : 26 }, (_, i) => i + 1))(
+  'through repeated partitions, each client receives each broadcast once: seed %i',
+  { tags: 'slow' },
   async seed => {
     const { sim, servers, clients } = await open({ seed, partition: seed % 2 === 0 ? 'continue' : 'majority' })
     const splits = [

@@ -3,7 +3,6 @@ import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
-import { FULL, SLOW } from '../../tier.js'
 import { balance, client, closeAll, serve, settled, until } from './world.js'
 
 let sim: Simulation
@@ -33,28 +32,25 @@ async function expectEqual({ logs }: World, length: number): Promise<void> {
   expect(logs[0]).toHaveLength(length)
 }
 
-describe('a server that was separated from the others', () => {
-  test.runIf(FULL)(
-    'gives its clients everything that they have missed, and sends its own broadcasts again',
-    async () => {
-      const world = await open()
-      const { servers, clients, groups } = world
-      const { id } = clients[2]
-      const heal = sim.partition(['a', 'b'], ['c'])
-      servers[2].io.emit('x', 'behind the cut')
-      servers[0].io.emit('x', 'before it')
-      servers[0].io.socketsJoin('room')
-      await until(sim, () => clients[1].log.length === 1 && groups[0].view.members.length === 2)
-      heal()
-      await expectEqual(world, 2)
-      servers[0].io.to('room').emit('x', 'to the room')
-      await expectEqual(world, 3)
-      expect(clients[2].id).toBe(id)
-      expect(await settled(sim, servers[0].io.fetchSockets())).toHaveLength(3)
-    },
-  )
+describe('a server that was separated from the others', { tags: 'slow' }, () => {
+  test('gives its clients everything that they have missed, and sends its own broadcasts again', async () => {
+    const world = await open()
+    const { servers, clients, groups } = world
+    const { id } = clients[2]
+    const heal = sim.partition(['a', 'b'], ['c'])
+    servers[2].io.emit('x', 'behind the cut')
+    servers[0].io.emit('x', 'before it')
+    servers[0].io.socketsJoin('room')
+    await until(sim, () => clients[1].log.length === 1 && groups[0].view.members.length === 2)
+    heal()
+    await expectEqual(world, 2)
+    servers[0].io.to('room').emit('x', 'to the room')
+    await expectEqual(world, 3)
+    expect(clients[2].id).toBe(id)
+    expect(await settled(sim, servers[0].io.fetchSockets())).toHaveLength(3)
+  })
 
-  test.runIf(FULL)('sends again what only its own clients have received', async () => {
+  test('sends again what only its own clients have received', async () => {
     const world = await open()
     const { servers, clients, groups } = world
     // The senior member gives messages their order, and so delivers its own ones at once.
@@ -71,29 +67,26 @@ describe('a server that was separated from the others', () => {
     for (const { log } of clients) expect(log.toSorted()).toEqual(['seen by one client', 'seen by the others'])
   })
 
-  test.runIf(FULL)(
-    'closes the connections of its clients if the others no longer have what they have missed',
-    async () => {
-      const { servers, clients, groups } = await open()
-      const now = performance.now.bind(performance)
-      servers[0].io.emit('x', 'early')
-      await until(sim, () => clients[2].log.length === 1)
-      const { id } = clients[2]
-      const heal = sim.partition(['a', 'b'], ['c'])
-      await until(sim, () => groups[0].view.members.length === 2)
-      for (const minute of [1, 2]) {
-        vi.spyOn(performance, 'now').mockImplementation(() => now() + minute * 60_000)
-        servers[0].io.emit('x', 'missed')
-        await until(sim, () => clients[1].log.length === minute + 1)
-      }
-      vi.spyOn(performance, 'now').mockImplementation(() => now() + 180_000)
-      servers[0].io.emit('x', 'late')
-      await until(sim, () => clients[1].log.length === 4)
-      heal()
-      await until(sim, () => clients[2].connected && clients[2].id !== id)
-      expect(clients[2].log).toEqual(['early'])
-    },
-  )
+  test('closes the connections of its clients if the others no longer have what they have missed', async () => {
+    const { servers, clients, groups } = await open()
+    const now = performance.now.bind(performance)
+    servers[0].io.emit('x', 'early')
+    await until(sim, () => clients[2].log.length === 1)
+    const { id } = clients[2]
+    const heal = sim.partition(['a', 'b'], ['c'])
+    await until(sim, () => groups[0].view.members.length === 2)
+    for (const minute of [1, 2]) {
+      vi.spyOn(performance, 'now').mockImplementation(() => now() + minute * 60_000)
+      servers[0].io.emit('x', 'missed')
+      await until(sim, () => clients[1].log.length === minute + 1)
+    }
+    vi.spyOn(performance, 'now').mockImplementation(() => now() + 180_000)
+    servers[0].io.emit('x', 'late')
+    await until(sim, () => clients[1].log.length === 4)
+    heal()
+    await until(sim, () => clients[2].connected && clients[2].id !== id)
+    expect(clients[2].log).toEqual(['early'])
+  })
 })
 
 test('two groups that were founded apart merge, and all clients have the events of both', async () => {
@@ -110,28 +103,27 @@ test('two groups that were founded apart merge, and all clients have the events 
   expect(await settled(sim, servers[2].io.fetchSockets())).toHaveLength(3)
 })
 
-test.runIf(FULL)(
-  "with partition: 'continue', both sides of a cut go on, and all clients have everything afterwards",
-  async () => {
-    const groups = await membersOf(sim, ['a', 'b'], { partition: 'continue' })
-    const { servers, clients } = await open({ connectionStateRecovery: {} }, groups)
-    const ids = clients.map(({ id }) => id)
-    const heal = sim.partition(['a'], ['b'])
-    await until(sim, () => groups.every(({ view }) => view.members.length === 1))
-    for (const [i, { io }] of servers.entries()) io.emit('x', i)
-    await until(sim, () => clients.every(({ log }) => log.length === 1))
-    heal()
-    await until(sim, () => clients.every(({ log }) => log.length === 2))
-    expect(clients.map(({ log }) => log)).toEqual([
-      [0, 1],
-      [1, 0],
-    ])
-    expect(clients.map(({ id }) => id)).toEqual(ids)
-  },
-)
+test("with partition: 'continue', both sides of a cut go on, and all clients have everything afterwards", {
+  tags: 'slow',
+}, async () => {
+  const groups = await membersOf(sim, ['a', 'b'], { partition: 'continue' })
+  const { servers, clients } = await open({ connectionStateRecovery: {} }, groups)
+  const ids = clients.map(({ id }) => id)
+  const heal = sim.partition(['a'], ['b'])
+  await until(sim, () => groups.every(({ view }) => view.members.length === 1))
+  for (const [i, { io }] of servers.entries()) io.emit('x', i)
+  await until(sim, () => clients.every(({ log }) => log.length === 1))
+  heal()
+  await until(sim, () => clients.every(({ log }) => log.length === 2))
+  expect(clients.map(({ log }) => log)).toEqual([
+    [0, 1],
+    [1, 0],
+  ])
+  expect(clients.map(({ id }) => id)).toEqual(ids)
+})
 
-describe('without a majority', () => {
-  test.runIf(FULL)('broadcasts wait', async () => {
+describe('without a majority', { tags: 'slow' }, () => {
+  test('broadcasts wait', async () => {
     const world = await open()
     const { servers, clients, groups } = world
     const heal = sim.partition(['a'], ['b'], ['c'])
@@ -143,7 +135,7 @@ describe('without a majority', () => {
     await expectEqual(world, 1)
   })
 
-  test.runIf(SLOW)("with whenBlocked: 'local', the clients of a server receive its broadcasts", async () => {
+  test("with whenBlocked: 'local', the clients of a server receive its broadcasts", async () => {
     const { servers, clients, groups } = await open({ whenBlocked: 'local' })
     sim.partition(['a'], ['b'], ['c'])
     await until(sim, () => !groups[0].hasQuorum)
@@ -175,7 +167,7 @@ describe('a client that returns', () => {
     return { ...world, balancer, moving, id: moving.id }
   }
 
-  test.runIf(FULL)('to another server gets the missed events, also if the first server has crashed', async () => {
+  test('to another server gets the missed events, also if the first server has crashed', { tags: 'slow' }, async () => {
     const { servers, balancer, moving, id } = await openRecoverable()
     sim.crash('a')
     servers[1].io.emit('x', 'to all')
@@ -191,7 +183,7 @@ describe('a client that returns', () => {
     expect(servers[2].io.sockets.sockets.get(id!)?.data).toEqual({ name: 'ann' })
   })
 
-  test.runIf(FULL)('to a server that has started meanwhile gets them too', async () => {
+  test('to a server that has started meanwhile gets them too', { tags: 'slow' }, async () => {
     const { servers, balancer, moving } = await openRecoverable()
     balancer.move(0)
     servers[1].io.emit('x', 'missed')
@@ -212,7 +204,7 @@ describe('a client that returns', () => {
   })
 })
 
-test.runIf(SLOW)('malformed messages are dropped and counted', async () => {
+test('malformed messages are dropped and counted', { tags: 'slow' }, async () => {
   const world = await open()
   const { groups, servers } = world
   const intruder = await sim.join('orders', { name: 'd', packetBytes: 512 })

@@ -4,7 +4,6 @@ import { Simulation } from 'tutti/sim'
 import { type AdapterOptions, createAdapter } from 'tutti/socket.io'
 import { expect, test } from 'vitest'
 import { membersOf } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
 import { MemoryClient } from './memory-client.js'
 import { settle, settled } from './world.js'
 
@@ -49,7 +48,9 @@ test.for([
   expect(clients.map(eventsOf)).toEqual([['x'], ['x'], ['x']])
 })
 
-test.runIf(FULL)('a burst beyond the limits of the group arrives in order, although its server closes', async () => {
+test('a burst beyond the limits of the group arrives in order, although its server closes', {
+  tags: 'slow',
+}, async () => {
   const { sim, servers, clients, errors } = await open(undefined, { limits: { waitingSendsMax: 1_500 } })
   for (const name of numbered(2_000)) servers[2].emit(name)
   await settled(sim, servers[2].close())
@@ -74,8 +75,9 @@ test('calls made before the server has joined arrive once and in order', async (
   for (const client of clients) expect(eventsOf(client)).toEqual(['poll', ...numbered(30)])
 })
 
-test.runIf(FULL).for(['majority', 'continue'] as const)(
+test.for(['majority', 'continue'] as const)(
   'a server that was separated reports it and disconnects its clients; partition: %s',
+  { tags: 'slow' },
   async partition => {
     const { sim, servers, clients, errors } = await open(undefined, { partition })
     sim.partition(['a', 'b'], ['c'])

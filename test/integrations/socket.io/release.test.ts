@@ -1,19 +1,20 @@
+// @module-tag slow
+
 import { Server } from 'socket.io'
 import { join } from 'tutti'
 import { createAdapter } from 'tutti/socket.io'
 import { expect, onTestFinished, test } from 'vitest'
 import { loopback, until } from '../../compat/loopback.js'
 import { hasRelease, importRelease } from '../../compat/release.js'
-import { FULL } from '../../tier.js'
 import { MemoryClient } from './memory-client.js'
 
-test.runIf(FULL && hasRelease()).for([
+test.runIf(hasRelease()).for([
   ['old', 'total'],
   ['new', 'total'],
   ['old', 'fifo'],
   ['new', 'fifo'],
 ] as const)(
-  'a server of the previous release shares a cluster with a current one; the %s one starts first; order: %s (FULL=1)',
+  'a server of the previous release shares a cluster with a current one; the %s one starts first; order: %s',
   async ([first, order]) => {
     const old = {
       ...(await importRelease<typeof import('tutti')>('tutti')),

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { SOAK } from '../../tier.js'
 import { faultsOf, killing, play, type Scenario, sample } from './explore.js'
 import { everybodySends } from './stories.js'
 
@@ -70,7 +71,7 @@ test.each(cases)('$name: $victim dies at any one packet', ({ story, victim }) =>
   expect(faults).toEqual([])
   const found = sample(packets, 7).flatMap((at, i) =>
     Object.entries(fates)
-      .filter((_, n) => process.env.SOAK || n === i % 4)
+      .filter((_, n) => SOAK || n === i % 4)
       .flatMap(([fate, copies]) =>
         faultsOf(`${packets[at]} ${fate}`, play(story, killing(victim, at, copies)), ms + LIMIT_MS),
       ),

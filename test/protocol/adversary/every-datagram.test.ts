@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import { faultsOf, harming, harms, play, RETRIES_MS, sample } from './explore.js'
 import { stories } from './stories.js'
 
@@ -15,7 +15,7 @@ describe.each(Object.entries(stories))('%s', (_, story) => {
     expect(faults).toEqual([])
   })
 
-  test.runIf(FULL).each(Object.entries(harms))('with any one packet %s', (_, copies) => {
+  test.each(Object.entries(harms))('with any one packet %s', { tags: 'slow' }, (_, copies) => {
     const limitMs = ms + (story.retriesMs ?? RETRIES_MS)
     const found = sample(packets, 6).flatMap(at => faultsOf(packets[at], play(story, harming([at], copies)), limitMs))
     expect(found).toEqual([])
@@ -25,7 +25,7 @@ describe.each(Object.entries(stories))('%s', (_, story) => {
 test('the coordinator leaves, with any two packets lost', () => {
   const story = stories['the coordinator leaves']
   const { ms, packets } = play(story)
-  const controls = [...packets.keys()].filter(i => !packets[i].includes('data')).slice(0, process.env.FULL ? 14 : 7)
+  const controls = [...packets.keys()].filter(i => !packets[i].includes('data')).slice(0, byTier(7, 14))
   const pairs = controls.flatMap(one => controls.filter(other => other > one).map(other => [one, other]))
   const found = pairs.flatMap(pair =>
     faultsOf(pair.map(at => packets[at]).join('; '), play(story, harming(pair, [])), ms + 2 * RETRIES_MS),

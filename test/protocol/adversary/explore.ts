@@ -1,3 +1,4 @@
+import { FULL } from '../../tier.js'
 import type { Member, Packet } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 
@@ -91,7 +92,7 @@ export function killing(name: string, at: number, copies: readonly number[]): Ad
 
 /** A sample of the packets to harm, from the first to the last; all of them with FULL=1. */
 export function sample(packets: readonly string[], max: number): readonly number[] {
-  if (process.env.FULL || packets.length <= max) return [...packets.keys()]
+  if (FULL || packets.length <= max) return [...packets.keys()]
   return Array.from({ length: max }, (_, i) => Math.floor((i * packets.length) / max))
 }
 

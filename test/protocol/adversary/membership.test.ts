@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { FULL, SLOW } from '../../tier.js'
 import type { Member, Packet } from '../engine/harness.js'
 import { Story, viewsOf } from '../scenarios/story.js'
 
@@ -135,8 +134,9 @@ test('a joiner founds no group while the coordinator of one stands still in the 
 
 const TEN = [...'abcdefghij']
 
-test.runIf(FULL).each([1, 2, 3, 4])(
+test.each([1, 2, 3, 4])(
   'ten members start, and the founder stands still before it founds (seed %i)',
+  { tags: 'slow' },
   seed => {
     const story = new Story({ seed })
     const members = story.start(...TEN)
@@ -157,7 +157,7 @@ test.each([1, 2, 3, 4])('ten members that start at once are together after at mo
   expect(story.faults).toEqual([])
 })
 
-test.runIf(SLOW)('a leaver that stands still for ten seconds in the middle still leaves in order', () => {
+test('a leaver that stands still for ten seconds in the middle still leaves in order', { tags: 'slow' }, () => {
   for (const afterMs of [1, 2, 4, 6, 8]) {
     const story = new Story()
     const [a, b, c] = story.group('a', 'b', 'c')
@@ -206,27 +206,26 @@ test('a packet of a dead member that reaches one member alone, after its promise
   expect(story.check(true)).toEqual([])
 })
 
-test.runIf(FULL)(
-  'a packet of a dead member that only one member holds is filled, though that member dies meanwhile',
-  () => {
-    for (const step of ['promise', 'fill', 'filled', 'accept', 'accepted', 'decide']) {
-      const story = new Story()
-      const [, , c, , e] = story.group('a', 'b', 'c', 'd', 'e')
-      let isFilling = false
-      story.losing(({ is, to }) => {
-        isFilling ||= is === 'fill'
-        if (is === step) story.crash('c')
-        return is === 'data' && to !== 'c' && !isFilling
-      })
-      e.send('last')
-      story.in(3, () => story.crash('e'))
-      story.untilOne('a', 'b', 'd')
-      story.run(500)
-      expect(c.isClosed).toBe(true)
-      expect(story.check(true)).toEqual([])
-    }
-  },
-)
+test('a packet of a dead member that only one member holds is filled, though that member dies meanwhile', {
+  tags: 'slow',
+}, () => {
+  for (const step of ['promise', 'fill', 'filled', 'accept', 'accepted', 'decide']) {
+    const story = new Story()
+    const [, , c, , e] = story.group('a', 'b', 'c', 'd', 'e')
+    let isFilling = false
+    story.losing(({ is, to }) => {
+      isFilling ||= is === 'fill'
+      if (is === step) story.crash('c')
+      return is === 'data' && to !== 'c' && !isFilling
+    })
+    e.send('last')
+    story.in(3, () => story.crash('e'))
+    story.untilOne('a', 'b', 'd')
+    story.run(500)
+    expect(c.isClosed).toBe(true)
+    expect(story.check(true)).toEqual([])
+  }
+})
 
 test('a member that nobody receives learns which of its messages are lost, and comes back without them', () => {
   const story = new Story()

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 
@@ -8,7 +7,7 @@ import { Story } from '../scenarios/story.js'
 const messages = ({ log }: Member): string[] => log.filter(line => /^\w: /.test(line))
 const told = ({ log }: Member): string[] => log.filter(line => line.includes(' to me: '))
 
-test.runIf(FULL).each([4, 12])('other members repair what a sender cannot get across to one of %i', count => {
+test.each([4, 12])('other members repair what a sender cannot get across to one of %i', { tags: 'slow' }, count => {
   const story = new Story()
   const members = story.group(...[...'abcdefghijkl'].slice(0, count))
   const [a] = members
@@ -42,7 +41,7 @@ test.each(['to', 'from'] as const)(
   },
 )
 
-test.runIf(FULL)('a member that stood still for ten seconds does not slow down the repairs of the others', () => {
+test('a member that stood still for ten seconds does not slow down the repairs of the others', { tags: 'slow' }, () => {
   const story = new Story()
   const members = story.group(...'abcdefghijkl')
   story.run(1_000)

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 
@@ -48,7 +47,7 @@ test('a whole window that is lost is requested, though no packet says how much o
   story.until(() => messages(b).length === 2)
 })
 
-test.runIf(FULL)('a slow reader holds a window of each sender, and loses nothing', () => {
+test('a slow reader holds a window of each sender, and loses nothing', { tags: 'slow' }, () => {
   const story = new Story()
   const members = story.group('a', 'b', 'c', 'd')
   const [a, b, c, d] = members

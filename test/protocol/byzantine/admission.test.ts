@@ -3,7 +3,6 @@ import { STATUS } from '../../../src/protocol/byzantine/messages.js'
 import { skippedPrimaries } from '../../../src/protocol/byzantine/pacemaker.js'
 import { Liar } from '../../../src/sim/workloads/byzantine/liar.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
-import { SLOW } from '../../tier.js'
 import { batchOf, Council } from './council.js'
 
 const LOGGED = { log: { dir: 'log' }, hasState: true, checkpointBytes: 65_536 }
@@ -33,7 +32,7 @@ describe('B18: a second process with a key', () => {
     expect([next.texts, b.faults, world.check()]).toEqual([b.texts, [], []])
   })
 
-  test.runIf(SLOW)('is refused if the first one stays', async () => {
+  test('is refused if the first one stays', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a] = await world.startAll()
     await expect(world.startAll('a', { a: { host: 'next' } })).rejects.toMatchObject({
@@ -68,10 +67,10 @@ describe('primaries', () => {
 })
 
 describe('B19: empty logs', () => {
-  test.runIf(SLOW).each([
+  test.each([
     ['whole', 1],
     ['trimmed', 14],
-  ])('begin no history beside a %s one, which continues with the right logs', async (_, messages) => {
+  ])('begin no history beside a %s one, which continues with the right logs', { tags: 'slow' }, async (_, messages) => {
     const world = new ByzantineWorld(LOGGED)
     const [a] = await world.startAll()
     await world.talk(a, messages)
@@ -122,7 +121,7 @@ describe('B20: firstStart', () => {
     expect([d.texts, d.warnings, world.check()]).toEqual([a.texts, [], []])
   })
 
-  test.runIf(SLOW)('is void for a member that has run before, which is told to remove it', async () => {
+  test('is void for a member that has run before, which is told to remove it', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld(LOGGED)
     await world.startAll()
     for (const name of 'cd') world.crash(name)

@@ -6,17 +6,16 @@ import {
   checkSnapshots,
   type HonestLife,
 } from '../../../src/sim/workloads/byzantine/checkers.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
 import { batchOf, Council } from './council.js'
 
-test.runIf(FULL)('the guarantees hold, and equal seeds give equal runs', async () => {
-  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, byTier(1, 12))
+test('the guarantees hold, and equal seeds give equal runs', { tags: 'slow' }, async () => {
+  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, 12)
   expect(failed).toEqual([])
   expect(figures.roundChanges).toBeGreaterThan(0)
   expect((await byzantineWorkload().run(1)).hash).toBe(hashes[0])
 })
 
-test.runIf(SLOW)('negative control: two twins of four members are not masked', async () => {
+test('negative control: two twins of four members are not masked', { tags: 'slow' }, async () => {
   const broken = new Set<string>()
   for (let seed = 6; seed < 50 && !broken.has('total-order'); seed++)
     for (const { checker } of (await byzantineWorkload({ twins: 2 }).run(seed)).violations) broken.add(checker)

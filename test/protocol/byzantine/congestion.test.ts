@@ -7,7 +7,6 @@ import { type ByzantineReport, STATUS } from '../../../src/protocol/byzantine/me
 import { QuorumReports } from '../../../src/protocol/byzantine/quorum-reports.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
-import { byTier, casesByTier, FULL, SLOW } from '../../tier.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
 afterEach(() => vi.restoreAllMocks())
@@ -52,7 +51,7 @@ describe('reports', () => {
   })
 })
 
-describe('links', () => {
+describe('links', { tags: 'slow' }, () => {
   const base = LINK_SCENARIOS.find(({ name }) => name === 'byzantine/8M')!
   const FOUR = { members: 7, senders: 4 }
   const cases: [string, Partial<LinkScenario>, goodputMin: number, wireMax: number][] = [
@@ -66,18 +65,15 @@ describe('links', () => {
     ['large messages', { senders: 3, messageBytes: 1_000_000, bufferKiB: 208, measureMs: 4_000 }, 0.75, 1.3],
   ]
 
-  test.runIf(FULL).each(casesByTier(cases, [0]))(
-    'the link is filled without a round change: %s',
-    async (_, changes, goodputMin, wireMax) => {
-      const timeOut = vi.spyOn(Consensus.prototype, 'timeOut')
-      const figures = await simulateLinks({ ...base, measureMs: 2_000, ...changes })
-      expect(figures.goodput).toBeGreaterThan(goodputMin)
-      expect(figures.wireBytesPerByte).toBeLessThan(wireMax)
-      expect(timeOut).not.toHaveBeenCalled()
-    },
-  )
+  test.each(cases)('the link is filled without a round change: %s', async (_, changes, goodputMin, wireMax) => {
+    const timeOut = vi.spyOn(Consensus.prototype, 'timeOut')
+    const figures = await simulateLinks({ ...base, measureMs: 2_000, ...changes })
+    expect(figures.goodput).toBeGreaterThan(goodputMin)
+    expect(figures.wireBytesPerByte).toBeLessThan(wireMax)
+    expect(timeOut).not.toHaveBeenCalled()
+  })
 
-  test.runIf(SLOW)("another member's message is decided while the primary sends a large one", async () => {
+  test("another member's message is decided while the primary sends a large one", async () => {
     const world = new ByzantineWorld({}, LINKS)
     const [a, b] = await world.startAll()
     const blocked = vi.fn()
@@ -89,7 +85,7 @@ describe('links', () => {
     expect(blocked).not.toHaveBeenCalled()
   })
 
-  test.runIf(FULL)('bytesPerSecondMax caps a member, and its stats name the limit', async () => {
+  test('bytesPerSecondMax caps a member, and its stats name the limit', async () => {
     const world = new ByzantineWorld({}, LINKS)
     const [a, b] = await world.startAll('abcd', { a: { bytesPerSecondMax: 500_000 } })
     flood(a)
@@ -101,14 +97,14 @@ describe('links', () => {
   })
 })
 
-describe('a faulty member', () => {
+describe('a faulty member', { tags: 'slow' }, () => {
   const lies: Record<string, (report: ByzantineReport) => ByzantineReport | null> = {
     'sends no reports': () => null,
     'reports that it has missed everything': report => ({ ...report, missed: report.seen }),
     'reports packets before they arrive': report => ({ ...report, seen: report.seen + 3 }),
   }
 
-  test.runIf(FULL).each(casesByTier(Object.keys(lies), [1]))('that %s changes nothing', async lie => {
+  test.each(Object.keys(lies))('that %s changes nothing', async lie => {
     const world = new ByzantineWorld({}, LINKS)
     const [a, b, , d] = await world.startAll()
     const send = d.liar.send.bind(d.liar)
@@ -123,63 +119,57 @@ describe('a faulty member', () => {
     expect(a.group.stats().limitedBy).toBe('network')
   })
 
-  test.runIf(SLOW)(
-    'that poses as an older one and requests without end leaves the sender most of its link',
-    async () => {
-      const world = new ByzantineWorld({}, LINKS)
-      const [a, b, , d] = await world.startAll()
-      const send = d.liar.send.bind(d.liar)
-      const { encode } = STATUS
-      vi.spyOn(STATUS, 'encode').mockImplementation(status =>
-        encode({ ...status, reportsArrivals: !isSame(status, d.group.self.endpoint) }),
-      )
-      await world.run(300)
-      let digest: string | undefined
-      vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {
-        if (frame.claim) digest ??= frame.claim.digest
-        Object.getPrototypeOf(a.liar).send.call(a.liar, to, frame)
-      })
-      flood(a)
-      const request = (): void => {
-        if (digest !== undefined)
-          send(a.group.self.endpoint, { fetch: { digest, ranges: Array(8).fill([0, 999]).flat() } })
-        world.at(world.nowMs + 10, request)
-      }
-      request()
-      expect(await goodputAt(world, b)).toBeGreaterThan(0.55)
-      expect(a.group.stats().repairsSent).toBeGreaterThan(8)
-      expect(a.group.stats().roundTripMs).toBeLessThan(20)
-    },
-  )
+  test('that poses as an older one and requests without end leaves the sender most of its link', async () => {
+    const world = new ByzantineWorld({}, LINKS)
+    const [a, b, , d] = await world.startAll()
+    const send = d.liar.send.bind(d.liar)
+    const { encode } = STATUS
+    vi.spyOn(STATUS, 'encode').mockImplementation(status =>
+      encode({ ...status, reportsArrivals: !isSame(status, d.group.self.endpoint) }),
+    )
+    await world.run(300)
+    let digest: string | undefined
+    vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {
+      if (frame.claim) digest ??= frame.claim.digest
+      Object.getPrototypeOf(a.liar).send.call(a.liar, to, frame)
+    })
+    flood(a)
+    const request = (): void => {
+      if (digest !== undefined)
+        send(a.group.self.endpoint, { fetch: { digest, ranges: Array(8).fill([0, 999]).flat() } })
+      world.at(world.nowMs + 10, request)
+    }
+    request()
+    expect(await goodputAt(world, b)).toBeGreaterThan(0.55)
+    expect(a.group.stats().repairsSent).toBeGreaterThan(8)
+    expect(a.group.stats().roundTripMs).toBeLessThan(20)
+  })
 
-  test.runIf(FULL)(
-    'that requests without end leaves small messages a third of their rate, and gets a third of the link',
-    async () => {
-      const world = new ByzantineWorld({}, { bytesPerMs: 12_500 })
-      const [a, , , d] = await world.startAll()
-      await world.until(a.group.send(new Uint8Array(200_000)))
-      let sends = 0
-      const sendAll = async () => {
-        for (; ; sends++) await a.group.send('payment')
-      }
-      const rate = async (ms: number): Promise<number> => {
-        sends = 0
-        await world.run(ms)
-        return sends / ms
-      }
-      void sendAll()
-      const healthy = await rate(40)
-      d.liar.lies = ['greedy']
-      await world.run(byTier(150, 500))
-      const { wireBytes } = world.traffic
-      const ms = byTier(300, 1_000)
-      expect(await rate(ms)).toBeGreaterThan(healthy / 3)
-      expect((world.traffic.wireBytes - wireBytes) / ms).toBeGreaterThan(12_500)
-    },
-  )
+  test('that requests without end leaves small messages a third of their rate, and gets a third of the link', async () => {
+    const world = new ByzantineWorld({}, { bytesPerMs: 12_500 })
+    const [a, , , d] = await world.startAll()
+    await world.until(a.group.send(new Uint8Array(200_000)))
+    let sends = 0
+    const sendAll = async () => {
+      for (; ; sends++) await a.group.send('payment')
+    }
+    const rate = async (ms: number): Promise<number> => {
+      sends = 0
+      await world.run(ms)
+      return sends / ms
+    }
+    void sendAll()
+    const healthy = await rate(40)
+    d.liar.lies = ['greedy']
+    await world.run(500)
+    const { wireBytes } = world.traffic
+    const ms = 1_000
+    expect(await rate(ms)).toBeGreaterThan(healthy / 3)
+    expect((world.traffic.wireBytes - wireBytes) / ms).toBeGreaterThan(12_500)
+  })
 })
 
-describe('a joiner', () => {
+describe('a joiner', { tags: 'slow' }, () => {
   /** Three members, which have a checkpoint of that size and have dropped the batches before it. */
   async function foundWith(
     stateBytes: number,
@@ -196,20 +186,17 @@ describe('a joiner', () => {
     return { world, apps }
   }
 
-  test.runIf(SLOW).each(casesByTier([1, 10], [1]))(
-    'gets a large checkpoint at the rate of a port %i times slower',
-    async slowdown => {
-      const stateBytes = byTier(3_000_000, 20_000_000) / slowdown
-      const { world } = await foundWith(stateBytes, 65_536)
-      world.shape({ bytesPerMs: BYTES_PER_MS / slowdown }, 'd')
-      const [startMs, { wireBytes }] = [world.nowMs, world.traffic]
-      await world.startAll('d')
-      expect((stateBytes * slowdown) / (world.nowMs - startMs) / BYTES_PER_MS).toBeGreaterThan(byTier(0.5, 0.75))
-      expect((world.traffic.wireBytes - wireBytes) / stateBytes).toBeLessThan(byTier(1.5, 1.25))
-    },
-  )
+  test.each([1, 10])('gets a large checkpoint at the rate of a port %i times slower', async slowdown => {
+    const stateBytes = 20_000_000 / slowdown
+    const { world } = await foundWith(stateBytes, 65_536)
+    world.shape({ bytesPerMs: BYTES_PER_MS / slowdown }, 'd')
+    const [startMs, { wireBytes }] = [world.nowMs, world.traffic]
+    await world.startAll('d')
+    expect((stateBytes * slowdown) / (world.nowMs - startMs) / BYTES_PER_MS).toBeGreaterThan(0.75)
+    expect((world.traffic.wireBytes - wireBytes) / stateBytes).toBeLessThan(1.25)
+  })
 
-  test.runIf(FULL)('behind a slow port gets a checkpoint that the others replace meanwhile', async () => {
+  test('behind a slow port gets a checkpoint that the others replace meanwhile', async () => {
     const { world, apps } = await foundWith(300_000, 65_536)
     world.shape({ bytesPerMs: BYTES_PER_MS / 10, queueBytes: 32_768 }, 'd')
     flood(apps[0])

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import type { ByzantineStatus } from '../../../src/protocol/byzantine/messages.js'
 import { signStatus } from '../../../src/protocol/byzantine/peers.js'
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -43,8 +43,8 @@ const codesOf = ({ errors }: App) => errors.map(({ code }) => code)
 describe.each([
   ['without logs', SETUP],
   ['with logs', LOGGED],
-])('%s', (_, setup) => {
-  test.runIf(SLOW)('a key is replaced, and the history, the states and the writes in flight carry over', async () => {
+])('%s', { tags: 'slow' }, (_, setup) => {
+  test('a key is replaced, and the history, the states and the writes in flight carry over', async () => {
     const world = new ByzantineWorld(setup)
     const [a, b, c, d] = await world.startAll()
     const views: ViewEvent[] = []
@@ -83,30 +83,27 @@ describe.each([
     expect(copy.get('by')).toBe('the old d')
   })
 
-  test.runIf(SLOW).each([false, true])(
-    'four grow to seven with one of them down, and shrink (early: %s)',
-    async isEarly => {
-      const world = new ByzantineWorld(setup)
-      const [a, b, c] = await world.startAll()
-      await world.talk(a, 3)
-      world.crash('d')
-      const early = enter(world, isEarly ? 'efg' : 'ef', SEVEN, true)
-      await world.run(isEarly ? 6_000 : 0)
-      expect(world.reports.some(({ remedy }) => remedy.includes('call reconfigure'))).toBe(isEarly)
-      await change(world, [a, b, c], SEVEN)
-      const late = enter(world, isEarly ? '' : 'g', SEVEN)
-      const [e, f, g] = (await world.until(Promise.all([early, late]))).flat()
-      expect(e.group.stats().health).toMatchObject({ faultsMax: 2 })
-      world.crash('c')
-      await expectInStep(world, [a, b, e, f, g])
-      await change(world, [a, b, e, f, g], { b: 'b', e: 'e', f: 'f', g: 'g' })
-      await expectInStep(world, [b, e, f, g])
-      expect(g.group.stats().health).toMatchObject({ faultsMax: 1, faultsLeft: 1 })
-      expect(g.group.view).toMatchObject({ id: 3, lineage: a.group.view.lineage })
-    },
-  )
+  test.each([false, true])('four grow to seven with one of them down, and shrink (early: %s)', async isEarly => {
+    const world = new ByzantineWorld(setup)
+    const [a, b, c] = await world.startAll()
+    await world.talk(a, 3)
+    world.crash('d')
+    const early = enter(world, isEarly ? 'efg' : 'ef', SEVEN, true)
+    await world.run(isEarly ? 6_000 : 0)
+    expect(world.reports.some(({ remedy }) => remedy.includes('call reconfigure'))).toBe(isEarly)
+    await change(world, [a, b, c], SEVEN)
+    const late = enter(world, isEarly ? '' : 'g', SEVEN)
+    const [e, f, g] = (await world.until(Promise.all([early, late]))).flat()
+    expect(e.group.stats().health).toMatchObject({ faultsMax: 2 })
+    world.crash('c')
+    await expectInStep(world, [a, b, e, f, g])
+    await change(world, [a, b, e, f, g], { b: 'b', e: 'e', f: 'f', g: 'g' })
+    await expectInStep(world, [b, e, f, g])
+    expect(g.group.stats().health).toMatchObject({ faultsMax: 1, faultsLeft: 1 })
+    expect(g.group.view).toMatchObject({ id: 3, lineage: a.group.view.lineage })
+  })
 
-  test.runIf(FULL)('a member that sleeps while all others are replaced follows the approvals', async () => {
+  test('a member that sleeps while all others are replaced follows the approvals', async () => {
     const world = new ByzantineWorld(setup)
     const [d, ...apps] = (await world.startAll()).reverse()
     let list = members
@@ -123,7 +120,7 @@ describe.each([
     await expectInStep(world, [d, apps[0], apps[1]])
   })
 
-  test.runIf(FULL)('a member restarts with the old list, and a removed one is told so', async () => {
+  test('a member restarts with the old list, and a removed one is told so', async () => {
     const world = new ByzantineWorld(setup)
     const apps = await world.startAll()
     world.crash('d')
@@ -137,7 +134,9 @@ describe.each([
 })
 
 describe('a restart with logs', () => {
-  test.runIf(FULL)('a list that is not decided yet has no effect, and one that was decided meanwhile has', async () => {
+  test('a list that is not decided yet has no effect, and one that was decided meanwhile has', {
+    tags: 'slow',
+  }, async () => {
     const world = new ByzantineWorld(LOGGED)
     const [a, b, c, d] = await world.startAll()
     await world.talk(a, 20)
@@ -153,8 +152,9 @@ describe('a restart with logs', () => {
     await expectInStep(world, [early, b, late, fresh])
   })
 
-  test.runIf(FULL).each(byTier([1, 6], [0, 1, 2, 3, 4, 6, 9, 14], [...Array(40).keys()]))(
+  test.each(SOAK ? [...Array(40).keys()] : [0, 1, 2, 3, 4, 6, 9, 14])(
     'all lose power %i ms into a change to seven',
+    { tags: 'slow' },
     async ms => {
       const world = new ByzantineWorld(LOGGED)
       const before = await world.startAll()
@@ -354,37 +354,36 @@ test('B28: a removed member stays until a quorum of the new ones has the state',
   await world.runUntil(() => d.errors.length > 0)
 })
 
-test.runIf(SLOW)(
-  'B26, B28: a lagging member catches up although only one honest member has decided the last batch',
-  async () => {
-    const world = new ByzantineWorld(SETUP)
-    const [a, b, c, d] = await world.startAll()
-    const entering = enter(world, 'd', NEW_D, true)
-    world.auditor.faulty.add('b')
-    b.texts.push('a wrong state')
-    const connectC = world.partition(['c'])
-    for (let i = 0; i < 6; i++) await world.until(a.group.send(`${i}`.repeat(70_000)))
-    await world.run(300)
-    // d misses b's commit, and the next epoch does not answer its key.
-    const { frames } = world.auditor.lives.get('d#1')!
-    const signed = frames.length
-    world.impair({ delayMs: [20, 20] }, { to: 'd' })
-    for (const { group } of [a, b, d]) void group.reconfigure({ members: NEW_D })
-    await world.runUntil(() => frames.slice(signed).some(({ vote }) => vote))
-    const mendB = world.cut('b', 'd')
-    await world.runUntil(() => a.group.view.id === 2 && b.group.view.id === 2)
-    mendB()
-    // c hears of the new epoch long before d vouches for a's checkpoint.
-    const mendD = world.cut('d', 'c')
-    connectC()
-    await world.run(3_000)
-    expect(d.errors).toEqual([])
-    mendD()
-    await expectInStep(world, [a, c, ...(await world.until(entering))])
-    await world.runUntil(() => d.errors.length > 0)
-    expect(d.errors).toMatchObject([{ code: 'ERR_TUTTI_REMOVED' }])
-  },
-)
+test('B26, B28: a lagging member catches up although only one honest member has decided the last batch', {
+  tags: 'slow',
+}, async () => {
+  const world = new ByzantineWorld(SETUP)
+  const [a, b, c, d] = await world.startAll()
+  const entering = enter(world, 'd', NEW_D, true)
+  world.auditor.faulty.add('b')
+  b.texts.push('a wrong state')
+  const connectC = world.partition(['c'])
+  for (let i = 0; i < 6; i++) await world.until(a.group.send(`${i}`.repeat(70_000)))
+  await world.run(300)
+  // d misses b's commit, and the next epoch does not answer its key.
+  const { frames } = world.auditor.lives.get('d#1')!
+  const signed = frames.length
+  world.impair({ delayMs: [20, 20] }, { to: 'd' })
+  for (const { group } of [a, b, d]) void group.reconfigure({ members: NEW_D })
+  await world.runUntil(() => frames.slice(signed).some(({ vote }) => vote))
+  const mendB = world.cut('b', 'd')
+  await world.runUntil(() => a.group.view.id === 2 && b.group.view.id === 2)
+  mendB()
+  // c hears of the new epoch long before d vouches for a's checkpoint.
+  const mendD = world.cut('d', 'c')
+  connectC()
+  await world.run(3_000)
+  expect(d.errors).toEqual([])
+  mendD()
+  await expectInStep(world, [a, c, ...(await world.until(entering))])
+  await world.runUntil(() => d.errors.length > 0)
+  expect(d.errors).toMatchObject([{ code: 'ERR_TUTTI_REMOVED' }])
+})
 
 test('a send that is still in flight at the end of an epoch is confirmed when it is delivered, once', async () => {
   const world = new ByzantineWorld()
@@ -403,7 +402,9 @@ test('a send that is still in flight at the end of an epoch is confirmed when it
   expect(a.texts.filter(text => text === 'late')).toHaveLength(1)
 })
 
-test.runIf(FULL)('a block that was decided unseen by its sender is not ordered again in the next epoch', async () => {
+test('a block that was decided unseen by its sender is not ordered again in the next epoch', {
+  tags: 'slow',
+}, async () => {
   const world = new ByzantineWorld(SETUP)
   const [a, b, c, d] = await world.startAll()
   await world.talk(a, 2)
@@ -423,7 +424,7 @@ test.runIf(FULL)('a block that was decided unseen by its sender is not ordered a
   expect(a.texts.filter(text => text === 'once')).toHaveLength(1)
 })
 
-test.runIf(FULL)('a large state survives the replacement of all keys, one right after the other', async () => {
+test('a large state survives the replacement of all keys, one right after the other', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld()
   const apps = await world.startAll()
   const open = ({ group }: App) => world.until(ReplicatedMap.open<string>(group, 'large'))
@@ -440,7 +441,7 @@ test.runIf(FULL)('a large state survives the replacement of all keys, one right 
   expect((await open(apps[3])).size).toBe(12)
 })
 
-test.runIf(FULL)('changes by a removed member keep their sender, and are compacted under the new k', async () => {
+test('changes by a removed member keep their sender, and are compacted under the new k', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld()
   const apps = await world.startAll()
   const machine = {

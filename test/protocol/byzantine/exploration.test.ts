@@ -3,7 +3,7 @@ import { SeededRandom } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import type { ByzantineFrame } from '../../../src/protocol/byzantine/messages.js'
 import { batchDigest } from '../../../src/protocol/byzantine/statements.js'
-import { byTier, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import { batchOf, Council, Seat } from './council.js'
 
 const SCHEDULES = byTier(60, 1_000, 20_000)
@@ -89,11 +89,12 @@ class Schedule {
   }
 }
 
-test.runIf(SLOW).each([
+test.each([
   [1, 4, SCHEDULES],
   [2, 7, SCHEDULES / 10],
 ])(
   'with %i of %i members faulty, the others decide one batch and blame no honest member',
+  { tags: 'slow' },
   (faults, size, schedules) => {
     const council = new Council(size)
     for (let seed = 1; seed <= schedules; seed++) {

@@ -11,7 +11,6 @@ import { digestOf, MEMBERS_MAX } from '../../../src/protocol/byzantine/roster.js
 import { Outbox } from '../../../src/protocol/contract/outbox.js'
 import { lengthOf } from '../../../src/wire/header.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
-import { byTier, SLOW } from '../../tier.js'
 import { batchOf, Council } from './council.js'
 
 const council = new Council()
@@ -104,7 +103,7 @@ describe('wire format', () => {
     expect(lengthOf(outbox.bytes[0], 0)).toBe(1_184)
   })
 
-  test.runIf(SLOW)('a member that garbles its frames stops nobody', async () => {
+  test('a member that garbles its frames stops nobody', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll()
     const random = new SeededRandom(1)
@@ -115,7 +114,7 @@ describe('wire format', () => {
       bytes[random.below(Math.min(bytes.length, 24))] = random.below(256)
       send(to, FRAME.decode(bytes) ?? { fetch: { digest: digestOf(''), ranges: [2 ** 31, 1, 7] } })
     }
-    for (let i = 0; i < byTier(5, 150); i++) {
+    for (let i = 0; i < 150; i++) {
       a.group.offer('noise')
       await world.talk(b, 1)
       await world.run(1_000)

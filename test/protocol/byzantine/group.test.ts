@@ -3,7 +3,7 @@ import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 const code = (name: string) => ({ code: `ERR_TUTTI_${name}` })
 const LOGGED = { log: { dir: 'log' }, hasState: true, checkpointBytes: 65_536 }
@@ -76,7 +76,7 @@ describe('order', () => {
     expect(d.faults.map(({ proof }) => proof.member)).toEqual(['a'])
   })
 
-  test.runIf(FULL)('an outsider that replays packets changes nothing', async () => {
+  test('an outsider that replays packets changes nothing', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     world.intrude()
     const [a, b] = await world.startAll()
@@ -115,7 +115,7 @@ describe('waits', () => {
     await world.until(sent)
   })
 
-  test.runIf(FULL)('k members that do not read are left behind; k + 1 stop the senders', async () => {
+  test('k members that do not read are left behind; k + 1 stop the senders', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld({ limits: { windowBytesMax: 16_384 } })
     const [a, , c, d] = await world.startAll('abcd', { c: { reads: false }, d: { reads: false } })
     const sent = Promise.all(Array.from({ length: 20 }, (_, i) => a.group.send(String(i).padEnd(8_000))))
@@ -147,7 +147,7 @@ describe('restarts', () => {
     expect(world.check()).toEqual([])
   })
 
-  test.runIf(FULL)('an idle group without logs survives a rolling restart', async () => {
+  test('an idle group without logs survives a rolling restart', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld({ hasState: true, checkpointBytes: 65_536 })
     const [a] = await world.startAll()
     await world.talk(a, 10)
@@ -159,29 +159,28 @@ describe('restarts', () => {
     }
   })
 
-  test.runIf(SLOW)(
-    'B10: a power cut of all members at any step of a height loses nothing that was delivered',
-    async () => {
-      const outcomes = new Set<number>()
-      for (let cutMs = 0; !outcomes.has(4); cutMs += byTier(5, 0.5, 0.05)) {
-        const world = new ByzantineWorld(LOGGED)
-        const before = await world.startAll()
-        await world.talk(before[1], 1)
-        before[0].group.offer('in doubt')
-        await world.run(cutMs)
-        outcomes.add(before.filter(({ texts }) => texts.length === 2).length)
-        for (const name of 'abcd') world.crash(name, { losesPower: true })
-        const [, b] = await world.startAll('abd')
-        await world.until(b.group.send('after', { durable: true }))
-        await world.run(300)
-        for (const { texts } of before) expect(b.texts.slice(0, texts.length)).toEqual(texts)
-        expect(world.check()).toEqual([])
-      }
-      expect(outcomes).toContain(0)
-    },
-  )
+  test('B10: a power cut of all members at any step of a height loses nothing that was delivered', {
+    tags: 'slow',
+  }, async () => {
+    const outcomes = new Set<number>()
+    for (let cutMs = 0; !outcomes.has(4); cutMs += SOAK ? 0.05 : 0.5) {
+      const world = new ByzantineWorld(LOGGED)
+      const before = await world.startAll()
+      await world.talk(before[1], 1)
+      before[0].group.offer('in doubt')
+      await world.run(cutMs)
+      outcomes.add(before.filter(({ texts }) => texts.length === 2).length)
+      for (const name of 'abcd') world.crash(name, { losesPower: true })
+      const [, b] = await world.startAll('abd')
+      await world.until(b.group.send('after', { durable: true }))
+      await world.run(300)
+      for (const { texts } of before) expect(b.texts.slice(0, texts.length)).toEqual(texts)
+      expect(world.check()).toEqual([])
+    }
+    expect(outcomes).toContain(0)
+  })
 
-  test.runIf(FULL)('a log keeps two checkpoints, and refuses other options', async () => {
+  test('a log keeps two checkpoints, and refuses other options', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld(LOGGED)
     const [a] = await world.startAll()
     await world.talk(a, 20)
@@ -255,8 +254,9 @@ describe('errors', () => {
     }
   })
 
-  test.runIf(FULL).each([undefined, 'the secret of a test'])(
+  test.each([undefined, 'the secret of a test'])(
     'both sides warn if one omits the option; secret: %s',
+    { tags: 'slow' },
     async secret => {
       const world = new ByzantineWorld({ secret })
       const [b] = await world.startAll('bcd')

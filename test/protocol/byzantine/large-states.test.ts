@@ -9,7 +9,6 @@ import { digestOf } from '../../../src/protocol/byzantine/roster.js'
 import { SnapshotStore } from '../../../src/protocol/byzantine/snapshot-store.js'
 import { StateTable } from '../../../src/services/byzantine/state-table.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 const LOGGED = { log: { dir: 'log' }, checkpointBytes: 131_072 }
 const LARGE = 'x'.repeat(70_000)
@@ -50,8 +49,9 @@ function watchCheckpoints(): () => (number | null)[] {
 const stopDownloads = () => vi.spyOn(SnapshotStore.prototype, 'download').mockReturnValue(false)
 
 describe('a large snapshot', () => {
-  test.runIf(FULL).each(['silent', 'withhold', 'poison'] as const)(
+  test.each(['silent', 'withhold', 'poison'] as const)(
     'reaches all members beside a holder that is %s',
+    { tags: 'slow' },
     async lie => {
       const world = new ByzantineWorld()
       const [a, b, c, d] = await world.startAll()
@@ -97,7 +97,7 @@ describe('a large snapshot', () => {
     expect(table.get('s')).toMatchObject({ baseVersion: 1, changes: [], changeBytes: 0 })
   })
 
-  test.runIf(SLOW)('B32: it outlives a power cut, although no member opens the state again', async () => {
+  test('B32: it outlives a power cut, although no member opens the state again', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld({ log: { dir: 'log' }, checkpointBytes: 524_288 })
     const [a, b] = await world.startAll()
     const [replica] = await begin(world, [a, b])
@@ -111,7 +111,7 @@ describe('a large snapshot', () => {
     for (const app of await restart(world)) expect(await inspect(world, app)).toEqual([`aa${LARGE}`, 0])
   })
 
-  test.runIf(SLOW)('B33: a promise outlives the checkpoints that lack it', async () => {
+  test('B33: a promise outlives the checkpoints that lack it', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld(LOGGED)
     const [a] = await world.startAll()
     const [replica] = await begin(world, [a])
@@ -122,28 +122,27 @@ describe('a large snapshot', () => {
     expect(add.mock.calls.at(-1)?.[0]).toMatchObject({ name: 'text', version: 2 })
   })
 
-  test.runIf(SLOW)(
-    'B34: a member that cannot fetch it warns, opens the state from the changes, and then makes checkpoints',
-    async () => {
-      const world = new ByzantineWorld({ checkpointBytes: 65_536 })
-      const [a, b, c, d] = await world.startAll()
-      const [replica] = await begin(world, [a, b, c])
-      stopDownloads()
-      for (let i = 0; i < 2; i++) {
-        await world.until(replica.send(LARGE))
-        await world.talk(a, 22)
-      }
-      expect([a.warnings, d.warnings]).toEqual([[], ['TUTTI_CHECKPOINT_SKIPPED']])
-      expect(await inspect(world, d)).toEqual([replica.state, 3])
-      await world.talk(a, 1)
-      const sizes = watchCheckpoints()
-      await world.talk(a, 8)
-      expect(sizes()).not.toContain(null)
-      expect(await inspect(world, d)).toEqual([replica.state, 0])
-    },
-  )
+  test('B34: a member that cannot fetch it warns, opens the state from the changes, and then makes checkpoints', {
+    tags: 'slow',
+  }, async () => {
+    const world = new ByzantineWorld({ checkpointBytes: 65_536 })
+    const [a, b, c, d] = await world.startAll()
+    const [replica] = await begin(world, [a, b, c])
+    stopDownloads()
+    for (let i = 0; i < 2; i++) {
+      await world.until(replica.send(LARGE))
+      await world.talk(a, 22)
+    }
+    expect([a.warnings, d.warnings]).toEqual([[], ['TUTTI_CHECKPOINT_SKIPPED']])
+    expect(await inspect(world, d)).toEqual([replica.state, 3])
+    await world.talk(a, 1)
+    const sizes = watchCheckpoints()
+    await world.talk(a, 8)
+    expect(sizes()).not.toContain(null)
+    expect(await inspect(world, d)).toEqual([replica.state, 0])
+  })
 
-  test.runIf(FULL)('one that is due when a key is replaced is completed by the new members', async () => {
+  test('one that is due when a key is replaced is completed by the new members', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld(LOGGED)
     const [a, b, c, d] = await world.startAll()
     const [replica] = await begin(world, [a, b])
@@ -182,7 +181,7 @@ describe('a large snapshot', () => {
   })
 })
 
-describe('a large map', () => {
+describe('a large map', { tags: 'slow' }, () => {
   const openMap = ({ group }: App) => ReplicatedMap.open<string | number>(group, 'm')
   const VALUE_BYTES = 10_000
 
@@ -191,7 +190,7 @@ describe('a large map', () => {
       await world.until(Promise.all([i, i + 1].map(n => map.set(`${n}`, `${n}`.padEnd(VALUE_BYTES)))))
   }
 
-  test.runIf(FULL)('its checkpoints stay under 1.5 times its data, at all members', async () => {
+  test('its checkpoints stay under 1.5 times its data, at all members', async () => {
     const world = new ByzantineWorld({ checkpointBytes: 524_288 })
     const [a, b] = await world.startAll()
     const [map] = await Promise.all([a, b].map(openMap))
@@ -206,31 +205,28 @@ describe('a large map', () => {
     expect(Math.max(...(sizes() as number[]))).toBeLessThan(1.5 * 60 * VALUE_BYTES)
   })
 
-  test.runIf(FULL)(
-    'a member that skips to a checkpoint keeps its entries until it has loaded the new ones',
-    async () => {
-      const world = new ByzantineWorld({ checkpointBytes: 262_144 })
-      const [a, b, , d] = await world.startAll()
-      const [map, , copy] = await Promise.all([a, b, d].map(openMap))
-      await world.until(copy.set('n', 1))
-      await world.run(300)
-      await world.until(copy.set('n', 2))
-      world.impair({ loss: 1 }, { to: 'd' })
-      await fill(world, map, 240)
-      const sizes: number[] = []
-      let updated!: Promise<unknown>
-      copy.on('replaced', () => sizes.push(copy.size))
-      d.group.once('view', () => {
-        sizes.push(copy.size)
-        updated = copy.update('n', n => Number(n) + 1)
-      })
-      world.heal()
-      await world.runUntil(() => updated !== undefined)
-      expect(await world.until(updated)).toBe(3)
-      await world.run(100)
-      expect([sizes[0], sizes[1] > 200, copy.size, map.get('n'), d.errors]).toEqual([1, true, 241, 3, []])
-    },
-  )
+  test('a member that skips to a checkpoint keeps its entries until it has loaded the new ones', async () => {
+    const world = new ByzantineWorld({ checkpointBytes: 262_144 })
+    const [a, b, , d] = await world.startAll()
+    const [map, , copy] = await Promise.all([a, b, d].map(openMap))
+    await world.until(copy.set('n', 1))
+    await world.run(300)
+    await world.until(copy.set('n', 2))
+    world.impair({ loss: 1 }, { to: 'd' })
+    await fill(world, map, 240)
+    const sizes: number[] = []
+    let updated!: Promise<unknown>
+    copy.on('replaced', () => sizes.push(copy.size))
+    d.group.once('view', () => {
+      sizes.push(copy.size)
+      updated = copy.update('n', n => Number(n) + 1)
+    })
+    world.heal()
+    await world.runUntil(() => updated !== undefined)
+    expect(await world.until(updated)).toBe(3)
+    await world.run(100)
+    expect([sizes[0], sizes[1] > 200, copy.size, map.get('n'), d.errors]).toEqual([1, true, 241, 3, []])
+  })
 })
 
 describe('work in steps', () => {
@@ -273,7 +269,7 @@ describe('work in steps', () => {
     expect((await world.until(d.group.replicate('texts', machine))).state).toEqual([LARGE, 'later'])
   })
 
-  test.runIf(FULL)('a state that is opened while the log is replayed has all of its changes', async () => {
+  test('a state that is opened while the log is replayed has all of its changes', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld({ log: { dir: 'log' } })
     const [a] = await world.startAll()
     const [replica] = await begin(world, [a])
@@ -286,7 +282,9 @@ describe('work in steps', () => {
     expect(await world.until(opening.then(({ state }) => state.length))).toBe(replica.state.length)
   })
 
-  test.runIf(FULL)('a load ends with its signal or with a failing decoder, and the name is free again', async () => {
+  test('a load ends with its signal or with a failing decoder, and the name is free again', {
+    tags: 'slow',
+  }, async () => {
     const world = new ByzantineWorld()
     const [a, b, , d] = await world.startAll()
     const [replica] = await begin(world, [a, b])

@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest'
 import { certifiedOpenings } from '../../../src/protocol/byzantine/catch-up.js'
 import type { ByzantineStatus } from '../../../src/protocol/byzantine/messages.js'
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
-import { SLOW } from '../../tier.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -33,8 +32,8 @@ async function answerOrders(app: App): Promise<void> {
 describe.each([
   ['without logs', SETUP],
   ['with logs', LOGGED],
-])('B35: %s, loops that await their sends do not stop', (_, setup) => {
-  test.runIf(SLOW).each<[string, string, string, List]>([
+])('B35: %s, loops that await their sends do not stop', { tags: 'slow' }, (_, setup) => {
+  test.each<[string, string, string, List]>([
     ['a group that grows', 'abcd', 'e', SEVEN],
     ['a group that replaces a key while a member is down', 'abd', 'd', NEW_D],
   ])('%s', async (_, names, newcomer, list) => {
@@ -120,7 +119,7 @@ describe('a snapshot that fails', () => {
     expect(apps[0].errors.map(({ message }) => message)).toEqual(['state.snapshot failed: connection refused'])
   })
 
-  test.runIf(SLOW)('for good holds those messages back for half a minute, and is then given up', async () => {
+  test('for good holds those messages back for half a minute, and is then given up', { tags: 'slow' }, async () => {
     const { world, apps, outage, joining } = await grow()
     let hasJoined = false
     joining.then(() => (hasJoined = true))
@@ -138,7 +137,7 @@ describe('a snapshot that fails', () => {
   })
 })
 
-test.runIf(SLOW)('B37: without `state`, a restart replays the messages from before several changes', async () => {
+test('B37: without `state`, a restart replays the messages from before several changes', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld({ log: { dir: 'log' } })
   const apps = await world.startAll()
   const [a] = apps
@@ -169,7 +168,7 @@ test('B38: members approve a list only while they hear a quorum of it, with the 
   await world.talk(f, 1)
 })
 
-test.runIf(SLOW)('B38: a group shrinks only once enough of the remaining members vote again', async () => {
+test('B38: a group shrinks only once enough of the remaining members vote again', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld({ members: SEVEN })
   const others = (await world.startAll('abcdefg')).slice(2)
   for (const name of 'ab') {

@@ -7,7 +7,6 @@ import { approvalText, listDigest } from '../../../src/protocol/byzantine/succes
 import { checkOptions } from '../../../src/runtime/options.js'
 import { decodeAnswer } from '../../../src/wire/approval.js'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 const NEW_D = { ...members, d: 'new d' }
 const SECRET = 'a secret that is long enough for a group'
@@ -51,7 +50,7 @@ async function command(
   return reconfigure(operator, { approve, timeoutMs: 10_000, waiting: note, postponed: note })
 }
 
-test.runIf(SLOW)('two operators and a call replace a key while a member is down', async () => {
+test('two operators and a call replace a key while a member is down', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld()
   const [a] = await world.startAll()
   world.crash('d')
@@ -78,7 +77,9 @@ test('one operator with 2k + 1 keys changes a group with a secret to a list of s
   expect(a.view.members).toHaveLength(7)
 })
 
-test.runIf(SLOW)('B38: the command waits until a quorum of the new members runs, and names the others', async () => {
+test('B38: the command waits until a quorum of the new members runs, and names the others', {
+  tags: 'slow',
+}, async () => {
   const world = new ByzantineWorld()
   const [a] = await world.startAll()
   world.crash('c')
@@ -90,7 +91,7 @@ test.runIf(SLOW)('B38: the command waits until a quorum of the new members runs,
   await world.until(Promise.all([done, world.spawn('d', { members: NEW_D, host: 'new d', firstStart: true })]))
 })
 
-test.runIf(FULL)('the command names the cause of a refusal, and gives up without enough approvals', async () => {
+test('the command names the cause of a refusal, and gives up without enough approvals', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld()
   const fails = (code: string, text: string, list: Record<string, string>, ...keys: string[]) =>
     expect(world.until(command(world, list, keys))).rejects.toMatchObject({

@@ -13,7 +13,6 @@ import { type Audited, audit } from '../../../src/services/byzantine/backup/audi
 import { checkTrust, restoreArchive } from '../../../src/services/byzantine/backup/restore.js'
 import { archiveLog } from '../../../src/services/byzantine/backup/stopped-log.js'
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -104,51 +103,45 @@ async function siteWith(count: number, checkpointBytes?: number): Promise<{ site
 
 const entriesAt = async ({ group }: App) => [...(await ReplicatedMap.open(group, 'm'))]
 
-describe('a restored group', () => {
+describe('a restored group', { tags: 'slow' }, () => {
   const cases: [string, number, number, List][] = [
     ['the same members, from a checkpoint', 20, 131_072, members],
     ['seven others, from the first batch', 1, 1_048_576, listOf('tuvwxyz')],
     ['the same members, from the first batch', 1, 1_048_576, members],
     ['other keys, from a checkpoint', 30, 131_072, listOf('abcd')],
   ]
-  test.runIf(SLOW).each(cases.slice(0, byTier(2, 4)))(
-    'has the history and the states: %s',
-    async (_, count, checkpointBytes, list) => {
-      const { site, old } = await siteWith(count, checkpointBytes)
-      site.stop('abc')
-      const archive = await site.backUp('d')
-      expect([archive.checkpoint !== undefined, archive.unprovenCheckpoint]).toEqual([count > 1, undefined])
-      const names = Object.keys(list).join('')
-      const lineage = await site.restore(archive, names, list)
-      const apps = await site.restart(names, list)
-      await site.expectHistory(apps, old[3].texts)
-      expect(apps[0].group.view.members.map(({ name }) => name)).toEqual([...names])
-      expect([apps[0].group.view.lineage, lineage === old[0].group.view.lineage]).toEqual([lineage, false])
-      expect(apps.flatMap(({ warnings }) => warnings)).toEqual([])
-      site.stop(names, list)
-      const again = await site.restart(names, list)
-      await site.expectHistory(again, apps[0].texts)
-      expect(await entriesAt(again[3])).toEqual([['key', 'value']])
-    },
-  )
+  test.each(cases.slice(0, 4))('has the history and the states: %s', async (_, count, checkpointBytes, list) => {
+    const { site, old } = await siteWith(count, checkpointBytes)
+    site.stop('abc')
+    const archive = await site.backUp('d')
+    expect([archive.checkpoint !== undefined, archive.unprovenCheckpoint]).toEqual([count > 1, undefined])
+    const names = Object.keys(list).join('')
+    const lineage = await site.restore(archive, names, list)
+    const apps = await site.restart(names, list)
+    await site.expectHistory(apps, old[3].texts)
+    expect(apps[0].group.view.members.map(({ name }) => name)).toEqual([...names])
+    expect([apps[0].group.view.lineage, lineage === old[0].group.view.lineage]).toEqual([lineage, false])
+    expect(apps.flatMap(({ warnings }) => warnings)).toEqual([])
+    site.stop(names, list)
+    const again = await site.restart(names, list)
+    await site.expectHistory(again, apps[0].texts)
+    expect(await entriesAt(again[3])).toEqual([['key', 'value']])
+  })
 
-  test.runIf(SLOW).each([members, listOf('wxyz')])(
-    'B41: gives its state to members with empty logs: %o',
-    async list => {
-      const { site, old } = await siteWith(1, 1_048_576)
-      const names = Object.keys(list).join('')
-      site.stop('abc')
-      await site.restore(await site.backUp('d'), names.slice(0, 2), list)
-      // These hear only one restored member at first.
-      const early = site.spawnAll(names[0] + names[2], list)
-      await site.run(1_000)
-      const apps = await site.until(Promise.all([...early, ...site.spawnAll(names[1] + names[3], list)]))
-      await site.expectHistory(apps, old[3].texts)
-      expect(await entriesAt(apps[3])).toEqual([['key', 'value']])
-    },
-  )
+  test.each([members, listOf('wxyz')])('B41: gives its state to members with empty logs: %o', async list => {
+    const { site, old } = await siteWith(1, 1_048_576)
+    const names = Object.keys(list).join('')
+    site.stop('abc')
+    await site.restore(await site.backUp('d'), names.slice(0, 2), list)
+    // These hear only one restored member at first.
+    const early = site.spawnAll(names[0] + names[2], list)
+    await site.run(1_000)
+    const apps = await site.until(Promise.all([...early, ...site.spawnAll(names[1] + names[3], list)]))
+    await site.expectHistory(apps, old[3].texts)
+    expect(await entriesAt(apps[3])).toEqual([['key', 'value']])
+  })
 
-  test.runIf(FULL)('runs beside the old one, and can be backed up and restored in its turn', async () => {
+  test('runs beside the old one, and can be backed up and restored in its turn', async () => {
     const { site, old } = await siteWith(10)
     const [list, third] = [listOf('abcd'), listOf('wxyz')]
     await site.restore(await site.backUp('d'), 'abcd', list)
@@ -160,7 +153,7 @@ describe('a restored group', () => {
     await site.expectHistory(await site.restart('wxyz', third), apps[0].texts)
   })
 
-  test.runIf(SLOW)('comes from a log in which the members have changed, and can shrink', async () => {
+  test('comes from a log in which the members have changed, and can shrink', async () => {
     const { site, old } = await siteWith(2)
     const seven = { ...members, ...listOf('efg') }
     const first = site.spawn('e', { members: seven, host: seven.e, firstStart: true })
@@ -174,7 +167,7 @@ describe('a restored group', () => {
     await site.expectHistory(await site.restart('wxyz', listOf('wxyz')), e.texts)
   })
 
-  test.runIf(SLOW)('B45: has the large snapshots that k + 1 members have attested, and no others', async () => {
+  test('B45: has the large snapshots that k + 1 members have attested, and no others', async () => {
     const site = new Site(8_388_608)
     const old = await site.startAll()
     const maps = await Promise.all(old.map(({ group }) => ReplicatedMap.open(group, 'm')))
@@ -198,24 +191,21 @@ describe('a restored group', () => {
     await site.expectHistory(apps, [])
   })
 
-  test.runIf(SLOW).each(['the old log', 'another backup', 'another label'])(
-    'B42: refuses a member with %s',
-    async kind => {
-      const { site, old } = await siteWith(2)
-      const first = await site.backUp('c')
-      await site.talk(old[0], 1)
-      site.stop('ab')
-      const second = await site.backUp('d')
-      await site.restore(first, 'abc', members)
-      if (kind === 'another backup') await site.restore(second, 'd', members)
-      if (kind === 'another label') await site.restore(first, 'd', members, { label: 'again' })
-      const refusal = site.spawnAll('d', members, kind === 'the old log' ? 'log' : 'new')[0].catch(({ code }) => code)
-      await site.expectHistory(await site.restart('abc', members), old[2].texts)
-      expect(await site.until(refusal)).toBe('ERR_TUTTI_LINEAGE')
-    },
-  )
+  test.each(['the old log', 'another backup', 'another label'])('B42: refuses a member with %s', async kind => {
+    const { site, old } = await siteWith(2)
+    const first = await site.backUp('c')
+    await site.talk(old[0], 1)
+    site.stop('ab')
+    const second = await site.backUp('d')
+    await site.restore(first, 'abc', members)
+    if (kind === 'another backup') await site.restore(second, 'd', members)
+    if (kind === 'another label') await site.restore(first, 'd', members, { label: 'again' })
+    const refusal = site.spawnAll('d', members, kind === 'the old log' ? 'log' : 'new')[0].catch(({ code }) => code)
+    await site.expectHistory(await site.restart('abc', members), old[2].texts)
+    expect(await site.until(refusal)).toBe('ERR_TUTTI_LINEAGE')
+  })
 
-  test.runIf(SLOW)('B46: does not begin again beside a member that has gone on', async () => {
+  test('B46: does not begin again beside a member that has gone on', async () => {
     const { site } = await siteWith(1, 1_048_576)
     site.stop('abc')
     const archive = await site.backUp('d')
@@ -231,7 +221,7 @@ describe('a restored group', () => {
     expect(site.reports.some(({ remedy }) => /the log of d has.*tutti restore/.test(remedy))).toBe(true)
   })
 
-  test.runIf(SLOW)('B47: refuses a member of an earlier restore of the same backup', async () => {
+  test('B47: refuses a member of an earlier restore of the same backup', async () => {
     const { site, old } = await siteWith(1, 1_048_576)
     site.stop('abc')
     const archive = await site.backUp('d')

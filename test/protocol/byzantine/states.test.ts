@@ -7,7 +7,6 @@ import { Upgrade } from '../../../src/protocol/byzantine/upgrade.js'
 import { StateTable } from '../../../src/services/byzantine/state-table.js'
 import { channelTag, classOfChannel } from '../../../src/wire/channel-tags.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
-import { FULL } from '../../tier.js'
 
 const SMALL = { hasState: true, checkpointBytes: 65_536 }
 const open = ({ group }: App) => ReplicatedMap.open<unknown>(group, 'm')
@@ -62,7 +61,9 @@ describe('checkpoints', () => {
 })
 
 describe('replicated states', () => {
-  test.runIf(FULL)('a map opens late, after its only holder is gone, and after a restart of all members', async () => {
+  test('a map opens late, after its only holder is gone, and after a restart of all members', {
+    tags: 'slow',
+  }, async () => {
     const world = new ByzantineWorld({ log: { dir: 'log' }, checkpointBytes: 131_072 })
     const [a, b, c] = await world.startAll()
     await world.until((await open(a)).set('first', new Date(5)))

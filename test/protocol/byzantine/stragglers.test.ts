@@ -4,12 +4,11 @@ import { Floor } from '../../../src/protocol/byzantine/floor.js'
 import { STATUS } from '../../../src/protocol/byzantine/messages.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
 afterEach(() => vi.restoreAllMocks())
 
-describe('a member behind a slow port', () => {
+describe('a member behind a slow port', { tags: 'slow' }, () => {
   const base = LINK_SCENARIOS.find(({ name }) => name === 'byzantine-slow/8M')!
   const cases: [string, Partial<LinkScenario>, goodputMin: number, wireMax?: number][] = [
     ['one sender', { measureMs: 2_000 }, 0.75],
@@ -23,14 +22,11 @@ describe('a member behind a slow port', () => {
     ['a gigabit', { mbit: 1_000, warmUpMs: 500, measureMs: 1_000 }, 0.85],
   ]
 
-  test.runIf(SLOW).each(cases.slice(0, byTier(1, cases.length)))(
-    'fills it with data: %s',
-    async (_, changes, goodputMin, wireMax = 1.5) => {
-      const figures = await simulateLinks({ ...base, ...changes })
-      expect(figures.goodput).toBeGreaterThan(goodputMin)
-      expect(figures.wireBytesPerByte).toBeLessThan(wireMax)
-    },
-  )
+  test.each(cases.slice(0, cases.length))('fills it with data: %s', async (_, changes, goodputMin, wireMax = 1.5) => {
+    const figures = await simulateLinks({ ...base, ...changes })
+    expect(figures.goodput).toBeGreaterThan(goodputMin)
+    expect(figures.wireBytesPerByte).toBeLessThan(wireMax)
+  })
 
   /** a floods, and the port of d is that many times slower. */
   async function floodWith(slowdown: number): Promise<{ world: ByzantineWorld; apps: App[]; restore: () => void }> {
@@ -42,26 +38,26 @@ describe('a member behind a slow port', () => {
     return { world, apps, restore }
   }
 
-  test.runIf(FULL)('holds the group back only while the port is slow', async () => {
+  test('holds the group back only while the port is slow', async () => {
     const { world, apps, restore } = await floodWith(10)
     expect(await goodputAt(world, apps[1])).toBeLessThan(0.12)
     restore()
     expect(await goodputAt(world, apps[3])).toBeGreaterThan(0.7)
   })
 
-  test.runIf(SLOW)('is given up when it falls silent', async () => {
+  test('is given up when it falls silent', async () => {
     const { world, apps } = await floodWith(10)
     world.crash('d', { isSilent: true })
     await world.run(1_500)
     expect(await goodputAt(world, apps[1])).toBeGreaterThan(0.7)
   })
 
-  test.runIf(FULL)('is left behind if even the floor is too fast for it', async () => {
+  test('is left behind if even the floor is too fast for it', async () => {
     const { world, apps } = await floodWith(50)
     expect(await goodputAt(world, apps[1], 10_000)).toBeGreaterThan(0.4)
   })
 
-  test.runIf(FULL)('catches up after an outage while the sender continues', async () => {
+  test('catches up after an outage while the sender continues', async () => {
     const { world, apps } = await floodWith(5)
     const [, b, , d] = apps
     world.pause('d', 3_000)
@@ -72,7 +68,7 @@ describe('a member behind a slow port', () => {
   })
 })
 
-describe('a faulty member that poses as a straggler', () => {
+describe('a faulty member that poses as a straggler', { tags: 'slow' }, () => {
   /** d delays its reports ever more. */
   async function floodBesideLiar(): Promise<{ world: ByzantineWorld; apps: App[] }> {
     const world = new ByzantineWorld({}, LINKS)
@@ -89,12 +85,12 @@ describe('a faulty member that poses as a straggler', () => {
     return { world, apps }
   }
 
-  test.runIf(SLOW)('leaves the sender a sixteenth of its rate', async () => {
+  test('leaves the sender a sixteenth of its rate', async () => {
     const { world, apps } = await floodBesideLiar()
-    expect(await goodputAt(world, apps[1], byTier(3_000, 25_000))).toBeGreaterThan(0.8 / 16)
+    expect(await goodputAt(world, apps[1], 25_000)).toBeGreaterThan(0.8 / 16)
   })
 
-  test.runIf(FULL)('and pretends to be far behind leaves it half of that', async () => {
+  test('and pretends to be far behind leaves it half of that', async () => {
     const { world, apps } = await floodBesideLiar()
     const { liar, group } = apps[3]
     const { encode } = STATUS
@@ -103,7 +99,7 @@ describe('a faulty member that poses as a straggler', () => {
     )
     const send = liar.send
     liar.send = (to, frame) => void (frame.vote || send(to, frame))
-    expect(await goodputAt(world, apps[1], byTier(8_000, 25_000))).toBeGreaterThan(0.8 / 32)
+    expect(await goodputAt(world, apps[1], 25_000)).toBeGreaterThan(0.8 / 32)
   })
 })
 

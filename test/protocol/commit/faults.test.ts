@@ -5,7 +5,7 @@ import { PROTOCOLS, type Protocol } from '../../../src/protocol/commit/decision.
 import { Bank } from '../../../src/sim/workloads/transactions/bank.js'
 import { checkTransactions } from '../../../src/sim/workloads/transactions/checkers.js'
 import type { Event } from '../../../src/sim/workloads/transactions/history.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier, SOAK } from '../../tier.js'
 
 const LOGS: JoinOptions = { log: { dir: 'log', sync: 'never' } }
 
@@ -58,8 +58,9 @@ test.each(PROTOCOLS)('%s: an outcome that one member has acted on survives a pow
   expect([await recover(), who('committed')]).toEqual([[], 'abc'])
 })
 
-test.runIf(FULL).each(PROTOCOLS)(
-  '%s: an undecided transaction aborts after a power cut of all (FULL=1)',
+test.each(PROTOCOLS)(
+  '%s: an undecided transaction aborts after a power cut of all',
+  { tags: 'slow' },
   async protocol => {
     const { hosts, a, who, until, recover } = await bank(protocol, LOGS)
     a.call({ a: { fault: 'hangs' }, b: {}, c: {} })
@@ -98,11 +99,11 @@ test('the next incarnation releases a part without a vote (T6), and repeats an u
   expect([await recover(), who('aborted'), who('committed')]).toEqual([[], 'c', 'c'])
 })
 
-test.runIf(FULL).each([
+test.each([
   ['group', []],
   ['two-phase', ['nothing-held']],
   ['three-phase', []],
-] as const)('%s: without its coordinator, the violations are %j', async (protocol, expected) => {
+] as const)('%s: without its coordinator, the violations are %j', { tags: 'slow' }, async (protocol, expected) => {
   const { sim, a, until, violated, recover } = await bank(protocol)
   a.call({ b: {}, c: {} })
   await until('yes', 'bc')
@@ -121,7 +122,7 @@ test.each([
   await until('yes', 'abc')
   await sim.run(0.5)
   sim.partition(['a'])
-  await sim.run(partition === 'continue' || FULL ? 3_500 : 1_000)
+  await sim.run(partition === 'continue' ? 3_500 : byTier(1_000, 3_500))
   expect([await recover(), who('committed')]).toEqual([expected, names])
   for (const event of history)
     if (event.type === 'error') expect(event.text).toContain('decided transactions differently')
@@ -134,8 +135,8 @@ test('a merge finishes the transactions of the table that it discards', async ()
   expect([await recover(), who('committed'), who('aborted')]).toEqual([[], 'ab', 'c'])
 })
 
-test.runIf(FULL)('random schedules keep the guarantees, and a seed repeats its run', async () => {
-  const { failed, hashes, figures } = await runWorkload(transactionsWorkload(), 1, byTier(3, 15, 30))
+test('random schedules keep the guarantees, and a seed repeats its run', { tags: 'slow' }, async () => {
+  const { failed, hashes, figures } = await runWorkload(transactionsWorkload(), 1, SOAK ? 30 : 15)
   expect(failed).toEqual([])
   expect(figures['calls: committed']).toBeGreaterThan(0)
   expect((await transactionsWorkload().run(1)).hash).toBe(hashes[0])

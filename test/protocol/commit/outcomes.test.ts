@@ -4,7 +4,6 @@ import { HeuristicError, type Participant, type TransactionsOptions, transaction
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { hasRelease, importRelease, V0_2 } from '../../compat/release.js'
-import { FULL, SLOW } from '../../tier.js'
 
 /** Resources that outlive their members. A part is the time that `prepare` takes, or a reason to refuse. */
 function bank(join: JoinOptions = {}, options: TransactionsOptions = {}) {
@@ -132,25 +131,29 @@ test.each([undefined, { dir: 'log' }])('log %j: a heuristic outcome stays until 
   expect((await settled(a.transfers.dismiss('x'))).code).toBe('ERR_TUTTI_OPTION')
 })
 
-test.runIf(FULL && hasRelease(V0_2))('beside 0.2, ids are refused and a heuristic outcome waits (FULL=1)', async () => {
-  const { sim, startAll, settled } = bank()
-  const [a, b] = [...(await startAll('a')), ...(await startAll('b'))]
-  const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
-  const old = await sim.until(sim.start('bank', { name: 'old' }, openGroup))
-  const release = await importRelease<typeof import('tutti/transactions')>('tutti/transactions', V0_2)
-  const caller = await sim.until(release.transactions(old, 'transfers'))
-  expect(await settled(a.transfers.transaction({ b: 0 }, { id: 'x' }))).toMatchObject({
-    code: 'ERR_TUTTI_UNSUPPORTED',
-    message: `the option id needs tutti 0.3 at all members: upgrade ${old.self.name}`,
-  })
-  b.participant.commit = lose
-  const { id } = await sim.until(caller.transaction({ b: 0 }))
-  await sim.run(200)
-  expect(caller.pending()).toMatchObject([{ id, waitsFor: ['b'] }])
-  expect((await settled(b.transfers.outcome(id))).code).toBe('ERR_TUTTI_HEURISTIC')
-  await sim.until(old.leave())
-  await sim.runUntil(() => a.transfers.pending()[0].status === 'heuristic')
-})
+test.runIf(hasRelease(V0_2))(
+  'beside 0.2, ids are refused and a heuristic outcome waits',
+  { tags: 'slow' },
+  async () => {
+    const { sim, startAll, settled } = bank()
+    const [a, b] = [...(await startAll('a')), ...(await startAll('b'))]
+    const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
+    const old = await sim.until(sim.start('bank', { name: 'old' }, openGroup))
+    const release = await importRelease<typeof import('tutti/transactions')>('tutti/transactions', V0_2)
+    const caller = await sim.until(release.transactions(old, 'transfers'))
+    expect(await settled(a.transfers.transaction({ b: 0 }, { id: 'x' }))).toMatchObject({
+      code: 'ERR_TUTTI_UNSUPPORTED',
+      message: `the option id needs tutti 0.3 at all members: upgrade ${old.self.name}`,
+    })
+    b.participant.commit = lose
+    const { id } = await sim.until(caller.transaction({ b: 0 }))
+    await sim.run(200)
+    expect(caller.pending()).toMatchObject([{ id, waitsFor: ['b'] }])
+    expect((await settled(b.transfers.outcome(id))).code).toBe('ERR_TUTTI_HEURISTIC')
+    await sim.until(old.leave())
+    await sim.runUntil(() => a.transfers.pending()[0].status === 'heuristic')
+  },
+)
 
 /** West is cut off after its yes, and east commits. */
 async function commitWithoutWest({ sim, member, startAll }: ReturnType<typeof bank>) {
@@ -175,10 +178,10 @@ test('every voter keeps the outcomes (T13)', async () => {
   expect([stage.log.at(-1), stage.errors]).toEqual(['west commit x', []])
 })
 
-test.runIf(SLOW).each([
+test.each([
   ['a stale copy', false],
   ['a new table', true],
-])('after %s has replaced the outcome, a participant keeps its part (T13)', async (_, isAfresh) => {
+])('after %s has replaced the outcome, a participant keeps its part (T13)', { tags: 'slow' }, async (_, isAfresh) => {
   const stage = bank({ expect: 2, quorumMin: 2 })
   const { sim, held, errors, start, member, settled } = stage
   const { east, west, third } = await commitWithoutWest(stage)

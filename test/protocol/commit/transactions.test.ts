@@ -5,7 +5,6 @@ import { type Participant, type TransactionsOptions, transactions } from 'tutti/
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { hasRelease, importRelease } from '../../compat/release.js'
-import { FULL } from '../../tier.js'
 
 interface Part {
   readonly ms?: number
@@ -158,7 +157,7 @@ test('a witness keeps the outcomes, and what `recover` lists is resolved or repo
   ])
 })
 
-test.runIf(FULL && hasRelease()).each(
+test.runIf(hasRelease()).each(
   PROTOCOLS.flatMap(
     protocol =>
       [
@@ -166,7 +165,7 @@ test.runIf(FULL && hasRelease()).each(
         [protocol, { dir: 'log' }],
       ] as const,
   ),
-)('%s with log %j works beside a member of 0.1, and after it has left (FULL=1)', async (protocol, log) => {
+)('%s with log %j works beside a member of 0.1, and after it has left', { tags: 'slow' }, async (protocol, log) => {
   const sim = new Simulation()
   const { openGroup } = await importRelease<typeof import('tutti')>('tutti')
   const old = await sim.until(sim.start('shop', { name: 'old', log }, openGroup))

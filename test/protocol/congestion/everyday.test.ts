@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { COMPARED, type Figure, measure, readRecords, type Score } from '../../compat/link-records.js'
 import { isWorse, LIMITS, objectionsTo, tradesIn } from '../../compat/link-trades.js'
 import { textOf } from '../../repo/docs/files.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 
 /** The worst figures that are accepted, whatever the releases reach. Every match counts. */
 const TARGETS: [names: RegExp, Score][] = [
@@ -34,8 +34,9 @@ function missedTargets(name: string, score: Score): string[] {
     .map(([figure, worst]) => `${figure} is ${score[figure]}, and the target is ${worst}`)
 }
 
-test.runIf(SLOW).each(COMPARED.filter(({ name }) => CHOSEN.test(name)))(
+test.each(COMPARED.filter(({ name }) => CHOSEN.test(name)))(
   '$name meets its targets, and keeps up with the best release',
+  { tags: 'slow' },
   async scenario => {
     const { name } = scenario
     const score = await measure(scenario)
@@ -44,7 +45,7 @@ test.runIf(SLOW).each(COMPARED.filter(({ name }) => CHOSEN.test(name)))(
   },
 )
 
-test.runIf(FULL).each([2, 3, 4])('a new feed does not wait for a dozing member, with seed %i', async seed => {
+test.each([2, 3, 4])('a new feed does not wait for a dozing member, with seed %i', { tags: 'slow' }, async seed => {
   const { feed } = await simulateLinks(COMPARED.find(({ name }) => name === 'feed-doze/8M')!, { seed })
   expect(feed!.p99Ms).toBeLessThan(5)
 })

@@ -2,7 +2,7 @@ import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation, type SimulationOptions } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 /** 100 Mbit/s. */
 const LINK = 12_500
@@ -51,7 +51,7 @@ function flood(group: Group, options = {}): void {
   offer()
 }
 
-test.runIf(SLOW)('a view change does not forget the rate', async () => {
+test('a view change does not forget the rate', { tags: 'slow' }, async () => {
   // A new window would need four round trips of this path to fill it.
   const lan = new Lan({ latencyMs: [15, 15] })
   const [a, b, c] = await lan.members(3)
@@ -77,7 +77,7 @@ test("writes and view changes do not wait behind a stream in its sender's interf
   expect(maps.map(map => map.get('apples'))).toEqual([3, 3, 3])
 })
 
-test.runIf(SLOW)('reports on safe messages leave most of the link to the messages', async () => {
+test('reports on safe messages leave most of the link to the messages', { tags: 'slow' }, async () => {
   const lan = new Lan()
   const groups = await lan.members(6)
   flood(groups[1], { order: 'total', safe: true })
@@ -85,7 +85,9 @@ test.runIf(SLOW)('reports on safe messages leave most of the link to the message
   expect(await lan.goodput(groups[5], 200)).toBeGreaterThan(0.8)
 })
 
-test.runIf(FULL)('senders that begin one after another share the link evenly, and keep its queue short', async () => {
+test('senders that begin one after another share the link evenly, and keep its queue short', {
+  tags: 'slow',
+}, async () => {
   const lan = new Lan({ links: { bytesPerMs: LINK, queueBytes: 1_048_576 } })
   const groups = await lan.members(4)
   const senders = groups.slice(0, 3)
@@ -101,7 +103,7 @@ test.runIf(FULL)('senders that begin one after another share the link evenly, an
   expect(Math.max(...senders.map(group => group.stats().roundTripMs!))).toBeLessThan(10)
 })
 
-test.runIf(FULL)('one NACK serves a large group when the port of a busy sender loses packets', async () => {
+test('one NACK serves a large group when the port of a busy sender loses packets', { tags: 'slow' }, async () => {
   const lan = new Lan()
   const groups = await lan.members(16)
   flood(groups[3])
@@ -119,7 +121,7 @@ test.runIf(FULL)('one NACK serves a large group when the port of a busy sender l
   expect(total('nacksSent') / losses).toBeLessThan(groups.length / 3)
 })
 
-test.runIf(FULL)('a member that was deaf for a while is not buried under its repairs', async () => {
+test('a member that was deaf for a while is not buried under its repairs', { tags: 'slow' }, async () => {
   // The drops of a single run range from a few to a hundred, depending on the moment at which the member hears again.
   const startsMs = [500, 550]
   let drops = 0
@@ -140,8 +142,10 @@ test.runIf(FULL)('a member that was deaf for a while is not buried under its rep
   expect(drops / startsMs.length).toBeLessThan(100)
 })
 
-test.runIf(FULL)('a map reaches a joiner behind a port ten times slower, while the others keep writing', async () => {
-  const megabytes = byTier(1, 4, 100)
+test('a map reaches a joiner behind a port ten times slower, while the others keep writing', {
+  tags: 'slow',
+}, async () => {
+  const megabytes = SOAK ? 100 : 4
   const lan = new Lan()
   const { sim } = lan
   const groups = await lan.members(3)

@@ -1,9 +1,10 @@
+// @module-tag slow
+
 import { LINK_SCENARIOS, simulateLinks } from 'tutti/bench'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 
-describe.runIf(FULL).each([undefined, 3])('among ten members with votersMax %s', votersMax => {
+describe.each([undefined, 3])('among ten members with votersMax %s', votersMax => {
   const play = (name: string) =>
     simulateLinks({
       ...LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!,

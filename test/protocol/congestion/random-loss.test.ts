@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { BareView } from './bare-view.js'
 
 const SENDER = 10
@@ -20,8 +20,8 @@ const MORE: typeof FEW = [...FEW, [30, 0.05], [100, 0.02], [100, 0.05]]
 describe.each([
   ['with followers', 7],
   ['without followers', undefined],
-])('in a large view %s', (_, votersMax) => {
-  test.runIf(SLOW).each(byTier(FEW, MORE, [...MORE, [300, 0.02]]))(
+])('in a large view %s', { tags: 'slow' }, (_, votersMax) => {
+  test.each(SOAK ? [...MORE, [300, 0.02]] : MORE)(
     'the sender does not take lost reports for a queue when %i members lose %f of all packets',
     (members, loss) => {
       const view = warmView(members, votersMax)
@@ -35,7 +35,7 @@ describe.each([
     },
   )
 
-  test.runIf(FULL)('one slow port sets the rate under random loss too, and its queue stays short', () => {
+  test('one slow port sets the rate under random loss too, and its queue stays short', () => {
     const view = warmView(17, votersMax)
     for (const host of view.hosts) host.loss = 0.02
     view.hosts[8].port = { bytesPerMs: 12_500, queueBytes: 1_000_000 }
@@ -57,10 +57,10 @@ test.each([
   expect(view.transfer(1, 3_000, 2_000)).toBeGreaterThan(2_000)
 })
 
-test.runIf(SLOW).each([
+test.each([
   [100, true],
   [300, false],
-])('whether a view of %i members repairs by parity: %s', (members, hasParity) => {
+])('whether a view of %i members repairs by parity: %s', { tags: 'slow' }, (members, hasParity) => {
   const view = warmView(members, 7)
   const onParity = vi.spyOn(view.hosts[0].streams, 'onParity')
   for (const host of view.hosts) host.loss = 0.01
@@ -68,7 +68,7 @@ test.runIf(SLOW).each([
   expect(onParity.mock.calls.length > 0).toBe(hasParity)
 })
 
-test.runIf(FULL)('loss in a view of 500 members causes no implosion of reports at the sender', () => {
+test('loss in a view of 500 members causes no implosion of reports at the sender', { tags: 'slow' }, () => {
   const view = warmView(500, 7)
   const onControl = vi.spyOn(view.hosts[SENDER].streams, 'onControl')
   for (const host of view.hosts) host.loss = 0.01

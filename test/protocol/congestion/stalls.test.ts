@@ -1,6 +1,8 @@
+// @module-tag slow
+
 import { LINK_SCENARIOS, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
-import { FULL, SLOW, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 async function goodputOf(
   name: string,
@@ -13,19 +15,19 @@ async function goodputOf(
 }
 
 describe('while processes wait for a processor', () => {
-  test.runIf(SLOW)('a sender still learns that loss is random', async () => {
+  test('a sender still learns that loss is random', async () => {
     expect(await goodputOf('loss1-stalls/8M')).toBeGreaterThan(0.7)
   })
 
   const LOSSY = { loss: 0.05, stallMsMax: 12, stallShare: 0.5 }
   const STARVED = { stallMsMax: 16, stallShare: 0.95, measureMs: 2_000 }
 
-  test.runIf(SLOW)('hosts that know how long datagrams have waited keep a lossy link busy', async () => {
+  test('hosts that know how long datagrams have waited keep a lossy link busy', async () => {
     const changes = { ...LOSSY, stallMsMax: 16, stallShare: 0.9, warmUpMs: 1_000, measureMs: 500 }
     expect(await goodputOf('four/8M', changes, { path: 'trains' })).toBeGreaterThan(0.7)
   })
 
-  test.runIf(SLOW).each([1, 6, 8])('a sender does not take overflows for random loss, with seed %i', async seed => {
+  test.each([1, 6, 8])('a sender does not take overflows for random loss, with seed %i', async seed => {
     const changes = { members: 3, mbit: 1_000, slowdown: 50, stallMsMax: 45, stallShare: 0.7, measureMs: 8_000 }
     const scenario = { ...LINK_SCENARIOS.find(({ name }) => name === 'slow/8M')!, ...changes }
     expect((await simulateLinks(scenario, { seed })).wireBytesPerByte).toBeLessThan(1.3)
@@ -40,7 +42,7 @@ describe('while processes wait for a processor', () => {
     ['four/8M', 'datagrams', LOSSY, 0.5],
   ] as const
 
-  test.runIf(FULL).each(SOAK ? cases : cases.slice(0, 3))(
+  test.each(SOAK ? cases : cases.slice(0, 3))(
     '%s keeps its rate on the path %s',
     async (name, path, changes, goodputMin) => {
       // With such stalls, single runs differ by a third.
@@ -51,11 +53,11 @@ describe('while processes wait for a processor', () => {
     },
   )
 
-  test.runIf(FULL)('senders that run only for moments keep their pace', async () => {
+  test('senders that run only for moments keep their pace', async () => {
     expect(await goodputOf('four/8M', STARVED)).toBeGreaterThan(0.55)
   })
 
-  test.runIf(FULL)('senders with small windows do not take the stalls for a queue', async () => {
+  test('senders with small windows do not take the stalls for a queue', async () => {
     expect(await goodputOf('four-q32-stalls/208K')).toBeGreaterThan(0.6)
   })
 })

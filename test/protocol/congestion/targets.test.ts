@@ -1,7 +1,9 @@
+// @module-tag slow
+
 import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { expect, test } from 'vitest'
 import { STEADY_SCENARIOS } from '../../../bench/links/scenarios.js'
-import { byTier, FULL as IS_FULL, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 interface Target {
   readonly goodput: number
@@ -24,13 +26,11 @@ const TARGETS: [names: RegExp, Target][] = [
   [/rtt20/, { goodput: 0.25 }],
 ]
 
-const QUICK = /^loss5\/208K$/
-const FULL =
+const IN_CI =
   /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed|followers-four|direct.*|one-stalls|byzantine-slow)\/8M|(four|loss5|tcp-q1024|ten.*)\/208K)$/
-const SOAK = /./
-const isChosen = ({ name }: LinkScenario) => byTier(QUICK, FULL, SOAK).test(name)
+const isChosen = ({ name }: LinkScenario) => SOAK || IN_CI.test(name)
 
-test.runIf(SLOW).each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
+test.each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
   const target = TARGETS.find(([names]) => names.test(scenario.name))?.[1] ?? { goodput: 0.5 }
   const { goodput, wireBytesPerByte = Infinity, p99Ms = Infinity, tcpShare = 0 } = target
   const figures = await simulateLinks(scenario)
@@ -48,7 +48,7 @@ const CROWDS = [
   ['hundred-loss1', 'open', 0.75, 1.5],
 ] as const
 
-test.runIf(IS_FULL).each(CROWDS.slice(0, byTier(2, 2, 4)))(
+test.each(CROWDS.slice(0, SOAK ? 4 : 2))(
   '%s, %s, repairs by parity, with little feedback',
   async (name, mode, least, controlMax) => {
     const { goodput, packets } = await simulateLinks({

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { BorrowedLease } from '../../../src/protocol/membership/leases/borrowed-lease.js'
 import { FEATURES } from '../../../src/wire/features.js'
-import { FULL } from '../../tier.js'
 import { Harness } from './harness.js'
 
 /** The core is abc. */
@@ -44,7 +43,7 @@ test('the cut includes a packet that one follower alone has from a dead sender',
   for (const { log } of members) expect(log).toContain('e: last words')
 })
 
-test.runIf(FULL)('followers pass a decision on that all living voters have missed', () => {
+test('followers pass a decision on that all living voters have missed', { tags: 'slow' }, () => {
   const { net, members } = largeGroup()
   const [, , c, d, , f] = members
   net.loses = ({ is, from, to }) => is === 'decide' && from === 'a' && to !== 'd'

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Engine } from '../../../src/protocol/engine/engine.js'
 import { ViewStreams } from '../../../src/protocol/view/view-streams.js'
 import { otherSimulationsEnd } from '../../setup/other-simulations.js'
-import { byTier, FULL, SLOW, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 const { endShortTurn } = Engine.prototype
 const { endExpectedTurn } = ViewStreams.prototype
@@ -54,33 +54,30 @@ test('a served group takes the short path, although it has no leader', async () 
 
 const seeds = (count: number) => Array.from({ length: count }, (_, i) => i + 1)
 
-describe('the short path gives the history of the long one', () => {
+describe('the short path gives the history of the long one', { tags: 'slow' }, () => {
   const optionsOf = (i: number): SendOptions | undefined =>
     i % 11 === 0 ? { order: 'total' } : i % 13 === 0 ? { safe: true } : i % 17 === 0 ? { order: 'causal' } : undefined
 
-  test.runIf(SLOW).each(seeds(byTier(4, 12, 400)))(
-    'in feeds of every order, with loss, tells and a crash: seed %i',
-    async seed => {
-      const { short, expected } = await compare(async () => {
-        const sim = new Simulation({ seed })
-        const groups = await groupsOf(sim, 'abcd')
-        if (seed % 2 === 1) sim.impair({ loss: 0.05 })
-        for (let i = 0; i < 300; i++) {
-          const group = groups[(i % 7) % 3]
-          if (i % 50 === 25) void group.tell('b', 'alone')
-          else group.offer(`message ${i}`, optionsOf(i))
-          if (i === 150) sim.crash('d')
-          await sim.run(1 + (i % 9))
-        }
-        await sim.run(500)
-        return sim.hash
-      })
-      expect(expected).toBeGreaterThan(300)
-      expect(short).toBeGreaterThan(expected)
-    },
-  )
+  test.each(seeds(SOAK ? 400 : 12))('in feeds of every order, with loss, tells and a crash: seed %i', async seed => {
+    const { short, expected } = await compare(async () => {
+      const sim = new Simulation({ seed })
+      const groups = await groupsOf(sim, 'abcd')
+      if (seed % 2 === 1) sim.impair({ loss: 0.05 })
+      for (let i = 0; i < 300; i++) {
+        const group = groups[(i % 7) % 3]
+        if (i % 50 === 25) void group.tell('b', 'alone')
+        else group.offer(`message ${i}`, optionsOf(i))
+        if (i === 150) sim.crash('d')
+        await sim.run(1 + (i % 9))
+      }
+      await sim.run(500)
+      return sim.hash
+    })
+    expect(expected).toBeGreaterThan(300)
+    expect(short).toBeGreaterThan(expected)
+  })
 
-  test.runIf(SLOW).each([100, 1_000])('in a feed of %i bytes a message that outlasts its window', async bytes => {
+  test.each([100, 1_000])('in a feed of %i bytes a message that outlasts its window', async bytes => {
     const { expected } = await compare(async () => {
       const sim = new Simulation({ seed: 1, receiveBufferBytes: 16_384 })
       const [a] = await groupsOf(sim, 'abc', { limits: { windowBytesMax: 16_384 } })
@@ -96,16 +93,14 @@ describe('the short path gives the history of the long one', () => {
 
 // Hashes can differ under faults although no work is skipped: congestion control and the lease are sampled in long
 // turns, and an idle wake-up shifts the random numbers of a simulated process.
-describe('a long turn finds nothing to do after a short one', () => {
+describe('a long turn finds nothing to do after a short one', { tags: 'slow' }, () => {
   const quick = { state: stateWorkload, calls: callsWorkload, topics: topicsWorkload }
   const messages = (options: object) => messageWorkload({ ...options, ...(!SOAK && { seconds: 15, messages: 40 }) })
-  const workloads = FULL ? { ...quick, messages } : quick
+  const workloads = { ...quick, messages }
   const outputOf = ({ outbox }: Engine) =>
     [outbox.bytes, outbox.probes, outbox.deliveries, outbox.events].map(({ length }) => length).join()
 
-  test
-    .runIf(SLOW)
-    .each(Object.keys(workloads).flatMap(name => seeds(byTier(1, 2, 100)).map(seed => [name, seed] as const)))(
+  test.each(Object.keys(workloads).flatMap(name => seeds(SOAK ? 100 : 2).map(seed => [name, seed] as const)))(
     'under the faults of the workload %s: seed %i',
     async (name, seed) => {
       const skipped: string[] = []

@@ -2,7 +2,6 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { NOT_REUSED, Slab, SlabPool } from '../../../src/base/slab.js'
 import { Assembly } from '../../../src/wire/fragments.js'
-import { FULL } from '../../tier.js'
 
 describe('a pool', () => {
   test('never gives out a slab that is held', () => {
@@ -53,8 +52,8 @@ describe('a pool', () => {
   })
 })
 
-describe('reassembled messages', () => {
-  test.runIf(FULL)('do not overlap in memory while they are held', () => {
+describe('reassembled messages', { tags: 'slow' }, () => {
+  test('do not overlap in memory while they are held', () => {
     const bytes = fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }))
     fc.assert(
       fc.property(fc.array(fc.tuple(bytes, fc.boolean()), { maxLength: 100, size: 'max' }), messages => {

@@ -3,7 +3,6 @@ import type { MemberReport } from '../../../src/base/types.js'
 import { tutti } from '../../../src/wire/generated/control.js'
 import { HEADER_BYTES } from '../../../src/wire/header.js'
 import { CONTROL_BYTES_MAX, NAME_BYTES_MAX } from '../../../src/wire/limits.js'
-import { FULL } from '../../tier.js'
 import { control } from '../hostile/forge.js'
 import { Harness, type Member } from './harness.js'
 
@@ -74,8 +73,9 @@ test('a member answers an address at most once a second, and few addresses in th
   expect(ask(survey(), from)).toHaveLength(3)
 })
 
-test.runIf(FULL).each([512, 1_400])(
+test.each([512, 1_400])(
   'no answer is longer than its request, whatever the names are; packets of %i bytes',
+  { tags: 'slow' },
   size => {
     const names = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(i === 0 ? NAME_BYTES_MAX : 90, '.'))
     const { ask, members } = observed(names, size)

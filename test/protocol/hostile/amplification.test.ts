@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 import { invented } from './attack.js'
@@ -45,7 +44,7 @@ describe.each([1_400, 8_972])('with long names and packets of %i bytes, an outsi
     expect(returnOf(story, [founder], () => ({ [kind]: {} }), 1_000)).toBeLessThanOrEqual(RETURN_MAX)
   })
 
-  test.runIf(FULL)('from a member without a quorum, by requests to join', () => {
+  test('from a member without a quorum, by requests to join', { tags: 'slow' }, () => {
     const story = new Story({ config: { packetBytes } })
     const [survivor] = story.group(...NAMES)
     for (const name of NAMES.slice(1)) story.vanishes(name)

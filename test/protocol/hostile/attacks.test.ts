@@ -1,8 +1,10 @@
+// @module-tag slow
+
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { ownGroup, type PipeProcess, runTutti } from '../../cli/pipe-process.js'
 import { Troupe } from '../../system/real/troupe.js'
-import { FULL, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { refinished } from '../../wire/reference.js'
 import type { Attack } from './attack.js'
 import { Attacker } from './attacker.js'
@@ -22,10 +24,10 @@ const RETURN_MAX = 10
 const CONCURRENT = 2
 const SECRET = 'a secret for tests of closed groups'
 
-describe.runIf(FULL).each([
+describe.each([
   ['open', withstand],
   ['closed', ignore],
-] as const)('three members under traffic (FULL=1), %s', { timeout: 120_000 }, (kind, play) => {
+] as const)('three members under traffic, %s', { timeout: 120_000 }, (kind, play) => {
   const attacks = [...forgeries, ...floods, ...joiners].filter(({ sample }) => SOAK || sample === kind)
   for (let at = 0; at < attacks.length; at += CONCURRENT) {
     describe(`part ${at / CONCURRENT + 1}`, () => {
@@ -137,7 +139,7 @@ function peakBytes({ pid }: PipeProcess): number {
 }
 
 // Only a secret could prove that an answer comes from the group.
-describe.runIf(FULL)('a process that joins fails with an error (FULL=1)', { timeout: 60_000 }, () => {
+describe('a process that joins fails with an error', { timeout: 60_000 }, () => {
   it('after a forged refusal, whose text cannot control the terminal', async () => {
     const reason = 'forged \u001b]0;title\u0007'
     const { code, stdout, stderr } = await joinUnder((attacker, incarnation) =>

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ControlReader } from '../../../src/wire/control-codec.js'
 import { MEMBERS_MAX } from '../../../src/wire/limits.js'
-import { SLOW } from '../../tier.js'
 import { Story } from '../scenarios/story.js'
 import { invented } from './attack.js'
 import { control } from './forge.js'
@@ -22,7 +21,7 @@ function floodAfter(story: Story, kind: string, name: string, count: number): vo
 }
 
 describe('one endpoint cannot displace', () => {
-  test.runIf(SLOW)('the invitation of a joiner', () => {
+  test('the invitation of a joiner', { tags: 'slow' }, () => {
     const story = new Story()
     const [a] = story.group('a', 'b')
     floodAfter(story, 'join', 'invented', MEMBERS_MAX)

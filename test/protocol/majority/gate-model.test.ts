@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { SLOW } from '../../tier.js'
 
 /**
  * A model of docs/internals/recovery.md#the-gate. It begins where model.test.ts ends: the members of a view deliver
@@ -102,19 +101,17 @@ function explore(fault?: Fault): string | null {
   return null
 }
 
-test.runIf(SLOW)('every change is shown in the end, and none is undone afterwards (R22, R23)', () => {
+test('every change is shown in the end, and none is undone afterwards (R22, R23)', { tags: 'slow' }, () => {
   expect(explore()).toBeNull()
 })
 
-test
-  .runIf(SLOW)
-  .each<Fault>([
-    'shows a change on delivery',
-    'counts its own disk alone',
-    'shows the tail of a restart at once',
-    'counts disks that lack the view',
-    'opens the gate when it is excluded',
-  ])('a member that %s shows a change that is undone', fault => {
+test.each<Fault>([
+  'shows a change on delivery',
+  'counts its own disk alone',
+  'shows the tail of a restart at once',
+  'counts disks that lack the view',
+  'opens the gate when it is excluded',
+])('a member that %s shows a change that is undone', { tags: 'slow' }, fault => {
   expect(explore(fault)).toBe('a change that was shown is undone')
 })
 

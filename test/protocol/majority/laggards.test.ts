@@ -5,7 +5,7 @@ import { linesOf } from '../../../src/cli/top/lines.js'
 import { metricsText } from '../../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
+import { FULL } from '../../tier.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 let world: MajorityWorld
@@ -34,8 +34,8 @@ const GROUPS = [
     : []),
 ]
 
-describe.each(GROUPS)('in $title', ({ names, guests, votersMax }) => {
-  test.runIf(SLOW).each(Object.entries(TROUBLES))('no write waits for a server that %s', async (_, trouble) => {
+describe.each(GROUPS)('in $title', { tags: 'slow' }, ({ names, guests, votersMax }) => {
+  test.each(Object.entries(TROUBLES))('no write waits for a server that %s', async (_, trouble) => {
     const members = await world.found([...names], { votersMax, failureTimeoutMs: 3_000 })
     for (let i = 0; i < guests; i++) members.push(await world.spawn(`guest${i}`, GUEST))
     await world.run(500)
@@ -64,7 +64,7 @@ describe('a member that keeps the window closed (M4)', () => {
     return resumed.resolve
   }
 
-  test.runIf(SLOW)('is excluded after the failure timeout, and returns through the log', async () => {
+  test('is excluded after the failure timeout, and returns through the log', { tags: 'slow' }, async () => {
     const [a, b, c] = await world.found(undefined, { limits })
     const readOn = stopReading(c)
     const sent = flood(b)
@@ -79,7 +79,7 @@ describe('a member that keeps the window closed (M4)', () => {
     expect(c.texts).toEqual(a.texts)
   })
 
-  test.runIf(SLOW)('stays if it is merely far away', async () => {
+  test('stays if it is merely far away', { tags: 'slow' }, async () => {
     const [a, b, c] = await world.found(undefined, { limits })
     world.distance('c', 150)
     await world.until(flood(b))
@@ -97,7 +97,7 @@ describe('a member that keeps the window closed (M4)', () => {
     expect(exclusionsOf([a, b, c])).toEqual([0, 0, 0])
   })
 
-  test.runIf(SLOW)('gets the time of `slowMember` to read', async () => {
+  test('gets the time of `slowMember` to read', { tags: 'slow' }, async () => {
     const [, b, c] = await world.found(undefined, {
       limits,
       slowMember: JSON.parse('{"afterMs":8000,"then":"exclude"}'),

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { SMALL_WINDOW } from '../../setup/world.js'
-import { SLOW } from '../../tier.js'
 import { MajorityWorld } from './world.js'
 
 test('a joiner misses no message if it lags behind the checkpoint that it receives (R21)', async () => {
@@ -31,7 +30,7 @@ test('a joiner misses no message if it lags behind the checkpoint that it receiv
   expect(d.texts).toEqual(['trimmed', 'trimmed too', 'in the checkpoint', 'after it'])
 })
 
-test.runIf(SLOW)('a joiner whose disk is too slow is excluded like any laggard (M4)', async () => {
+test('a joiner whose disk is too slow is excluded like any laggard (M4)', { tags: 'slow' }, async () => {
   const world = new MajorityWorld()
   const [a] = await world.found(undefined, { limits: SMALL_WINDOW })
   world.spawn('d').catch(() => {})
@@ -40,22 +39,21 @@ test.runIf(SLOW)('a joiner whose disk is too slow is excluded like any laggard (
   expect(await world.longestWrite(a, 1_500, 3_000)).toBeLessThan(1_500)
 })
 
-test.runIf(SLOW)(
-  'a joiner whose transfer stands still stays, stops no write, and catches up afterwards (M4)',
-  async () => {
-    const world = new MajorityWorld()
-    const [a] = await world.found(undefined, { limits: SMALL_WINDOW })
-    world.drop(({ from, isData, control }) => from === 'd' && !isData && control === null)
-    const joining = world.spawn('d', { limits: { heldBytesMax: 10_000 } })
-    expect(await world.longestWrite(a, 2_000, 5_000)).toBeLessThan(400)
-    world.drop(() => false)
-    const d = await joining
-    await world.run(500)
-    expect([d.texts, d.group.stats().exclusions]).toEqual([a.texts, 0])
-  },
-)
+test('a joiner whose transfer stands still stays, stops no write, and catches up afterwards (M4)', {
+  tags: 'slow',
+}, async () => {
+  const world = new MajorityWorld()
+  const [a] = await world.found(undefined, { limits: SMALL_WINDOW })
+  world.drop(({ from, isData, control }) => from === 'd' && !isData && control === null)
+  const joining = world.spawn('d', { limits: { heldBytesMax: 10_000 } })
+  expect(await world.longestWrite(a, 2_000, 5_000)).toBeLessThan(400)
+  world.drop(() => false)
+  const d = await joining
+  await world.run(500)
+  expect([d.texts, d.group.stats().exclusions]).toEqual([a.texts, 0])
+})
 
-test.runIf(SLOW)('a joiner that may hold no messages catches up with a steady feed', async () => {
+test('a joiner that may hold no messages catches up with a steady feed', { tags: 'slow' }, async () => {
   const world = new MajorityWorld()
   const [a] = await world.found()
   world.distance('d', 20)

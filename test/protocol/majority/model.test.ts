@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
+import { byTier } from '../../tier.js'
 
 /**
  * A model of docs/internals/majority.md. Members 1 and 2 send one message each, and member 0 orders them. It explores
@@ -143,7 +143,7 @@ const SHRINKING = {
   ],
 }
 const FIVE = { members: 4, seats: [[0, 1, 2, 3, 4]] }
-const SETUPS = FULL ? { THREE, SHRINKING, GUEST, GUEST_SEQUENCER, CHANGE, FIVE } : { THREE, SHRINKING }
+const SETUPS = byTier({ THREE, SHRINKING }, { THREE, SHRINKING, GUEST, GUEST_SEQUENCER, CHANGE, FIVE })
 
 test.each(Object.entries(SETUPS))('no message that is delivered or confirmed by the rules is lost: %s', (_, setup) => {
   expect(explore(setup)).toBeNull()
@@ -165,6 +165,6 @@ test('a restart from logs can lose a message that was delivered, so only a durab
   expect(explore(THREE, 'confirms before the sync')).toBe('a restart loses a confirmed message')
 })
 
-test.runIf(FULL)('during a change either majority would do for a commit, because every ballot needs both', () => {
+test('during a change either majority would do for a commit, because every ballot needs both', { tags: 'slow' }, () => {
   expect(explore(CHANGE, 'ignores the former seats')).toBeNull()
 })

@@ -2,7 +2,6 @@ import { beforeEach, expect, test } from 'vitest'
 import { checkOptions } from '../../../src/runtime/options.js'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_3 } from '../../compat/release.js'
-import { FULL, SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 let world: MajorityWorld
@@ -27,7 +26,7 @@ test('a Byzantine member refuses it', () => {
   )
 })
 
-test.runIf(SLOW)('a rolling restart turns it on with the last server, and off with the first (M6)', async () => {
+test('a rolling restart turns it on with the last server, and off with the first (M6)', { tags: 'slow' }, async () => {
   const members = await world.found(undefined, { confirm: 'all' })
   const guest = await world.spawn('guest', { ...GUEST, confirm: 'all' })
   const modes: string[] = []
@@ -64,22 +63,26 @@ test('a single server has it, and does not wait for its guest', async () => {
   expect(await world.longestWrite(a, 300)).toBeLessThan(50)
 })
 
-test.runIf(SLOW)('a server that lacks it for a minute is named', async () => {
+test('a server that lacks it for a minute is named', { tags: 'slow' }, async () => {
   await Promise.all([world.spawn('a'), world.spawn('b', { confirm: undefined }), world.spawn('c', { confirm: 'all' })])
   await world.run(61_000)
   expect(world.warnings).toEqual([expect.stringMatching(/^a TUTTI_CONFIRM: .* at b, c$/)])
 })
 
-test.runIf(FULL && hasRelease(V0_3))('a member of 0.3 keeps it off while it is there, and is named (M6)', async () => {
-  const [a] = await world.found()
-  const { openGroup } = await loadRelease(buildRelease(V0_3))
-  const old = await world.until(world.start('orders', { name: 'old', voter: false, receive: false }, openGroup))
-  await world.confirm(a, 'x')
-  await world.run(2_000)
-  expect(a.group.view.confirm).toBeUndefined()
-  expect(world.warnings).toContainEqual(expect.stringMatching(/^a TUTTI_CONFIRM: .*upgrade old \(0\.3/))
-  await world.until(old.leave())
-  await world.runUntil(() => a.group.view.confirm === 'majority', 2_000)
-  await world.run(5_000)
-  expect(world.warnings).toHaveLength(3)
-})
+test.runIf(hasRelease(V0_3))(
+  'a member of 0.3 keeps it off while it is there, and is named (M6)',
+  { tags: 'slow' },
+  async () => {
+    const [a] = await world.found()
+    const { openGroup } = await loadRelease(buildRelease(V0_3))
+    const old = await world.until(world.start('orders', { name: 'old', voter: false, receive: false }, openGroup))
+    await world.confirm(a, 'x')
+    await world.run(2_000)
+    expect(a.group.view.confirm).toBeUndefined()
+    expect(world.warnings).toContainEqual(expect.stringMatching(/^a TUTTI_CONFIRM: .*upgrade old \(0\.3/))
+    await world.until(old.leave())
+    await world.runUntil(() => a.group.view.confirm === 'majority', 2_000)
+    await world.run(5_000)
+    expect(world.warnings).toHaveLength(3)
+  },
+)

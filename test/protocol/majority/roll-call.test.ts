@@ -4,7 +4,6 @@ import { expect, test } from 'vitest'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
 import { type Application, namesIn } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 /** Three servers and the clients x, y and z. */
@@ -66,31 +65,27 @@ const STALLS = [
   { stalled: 'z', ms: 8_000, changed: 'y', votersMax: 3 },
 ]
 
-test.runIf(SLOW).each(SLOW ? STALLS : STALLS.slice(0, 1))(
-  'a join or leave in a stall stops nothing: %o (M7)',
-  async stall => {
-    const { stalled, ms, changed, votersMax } = stall
-    const world = await Deployment.start({ votersMax })
-    await world.expectUndisturbed(() => {
-      world.pause(stalled, ms)
-      return changed === 'new' ? world.spawn(changed, GUEST) : world.apps[changed].group.leave()
-    })
-    expect(namesIn(world.apps.b).includes(changed)).toBe(changed === 'new')
-  },
-)
+test.each(STALLS)('a join or leave in a stall stops nothing: %o (M7)', { tags: 'slow' }, async stall => {
+  const { stalled, ms, changed, votersMax } = stall
+  const world = await Deployment.start({ votersMax })
+  await world.expectUndisturbed(() => {
+    world.pause(stalled, ms)
+    return changed === 'new' ? world.spawn(changed, GUEST) : world.apps[changed].group.leave()
+  })
+  expect(namesIn(world.apps.b).includes(changed)).toBe(changed === 'new')
+})
 
-test.runIf(SLOW)(
-  'an early answer does not count after another stall, and the joiner learns whom it waits for (M7)',
-  async () => {
-    const world = await Deployment.start()
-    await world.expectUndisturbed(() => {
-      world.pause('x', 600)
-      world.at(world.nowMs + 300, () => world.pause('y', 2_300))
-      return world.spawn('new', GUEST)
-    })
-    expect(world.waits.new).toMatchObject({ reason: 'view-change', members: ['y'] })
-  },
-)
+test('an early answer does not count after another stall, and the joiner learns whom it waits for (M7)', {
+  tags: 'slow',
+}, async () => {
+  const world = await Deployment.start()
+  await world.expectUndisturbed(() => {
+    world.pause('x', 600)
+    world.at(world.nowMs + 300, () => world.pause('y', 2_300))
+    return world.spawn('new', GUEST)
+  })
+  expect(world.waits.new).toMatchObject({ reason: 'view-change', members: ['y'] })
+})
 
 test('a distant member does not keep a joiner waiting (M7)', async () => {
   const world = await Deployment.start()
@@ -98,13 +93,13 @@ test('a distant member does not keep a joiner waiting (M7)', async () => {
   expect(await world.timeOf(world.spawn('new', GUEST))).toBeLessThan(1_000)
 })
 
-test.runIf(SLOW)('a joiner waits no longer than the failure timeout for the ballot (M7)', async () => {
+test('a joiner waits no longer than the failure timeout for the ballot (M7)', { tags: 'slow' }, async () => {
   const world = await Deployment.start()
   world.stallInTurn()
   expect(await world.timeOf(world.spawn('new', GUEST))).toBeLessThan(4_000)
 })
 
-test.runIf(SLOW)('a leave ends well, however long the failure timeout is (M7)', async () => {
+test('a leave ends well, however long the failure timeout is (M7)', { tags: 'slow' }, async () => {
   const world = await Deployment.start({ failureTimeoutMs: 30_000 })
   world.stallInTurn()
   expect(await world.until(world.timeOf(world.apps.z.group.leave()))).toBeLessThan(4_500)
@@ -125,7 +120,7 @@ test('a server that the group needs for its writes does not wait (M7)', async ()
   expect(await world.timeOf(world.spawn('c'))).toBeLessThan(2_500)
 })
 
-test.runIf(FULL && hasRelease(V0_4))('a client of 0.4 joins and leaves during stalls (M7)', async () => {
+test.runIf(hasRelease(V0_4))('a client of 0.4 joins and leaves during stalls (M7)', { tags: 'slow' }, async () => {
   const world = await Deployment.start()
   const { openGroup } = await loadRelease(buildRelease(V0_4))
   await world.expectUndisturbed(async () => {

@@ -3,7 +3,6 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { SeatMajority } from '../../../src/protocol/view/majority/seat-majority.js'
 import { isSeatMajority } from '../../../src/wire/seats.js'
 import { namesIn } from '../../setup/logged-world.js'
-import { SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 let world: MajorityWorld
@@ -12,11 +11,11 @@ beforeEach(() => {
 })
 
 describe('a message waits for a majority of the seats (M1)', () => {
-  test.runIf(SLOW).each([
+  test.each([
     ['one of three', 'abc', 'bc'],
     ['two of four', 'abcd', 'cd'],
     ['two of five', 'abcde', 'cde'],
-  ])('so %s and a guest are not enough', async (_, names, deaf) => {
+  ])('so %s and a guest are not enough', { tags: 'slow' }, async (_, names, deaf) => {
     const [a] = await world.found([...names])
     const guest = await world.spawn('guest', GUEST)
     await world.run(200)
@@ -37,7 +36,7 @@ describe('a message waits for a majority of the seats (M1)', () => {
     expect(a.texts).toEqual([])
   })
 
-  test.runIf(SLOW)('to hold it, even if all have its order run', async () => {
+  test('to hold it, even if all have its order run', { tags: 'slow' }, async () => {
     const [a, b] = await world.found([...'abcde'])
     world.drop(({ isData, from, to, control }) => (isData && from === 'b' && to !== 'a') || !!control?.nack)
     void b.group.send('x')

@@ -57,7 +57,7 @@ test('a decision without the feature does not tell a leaver from a dead process'
   expect([...reasons.values()]).toEqual(['unknown', 'excluded'])
 })
 
-test.runIf(hasRelease(V0_2))('beside a member of 0.2, only silence is a known reason', async () => {
+test.runIf(hasRelease(V0_2))('beside a member of 0.2, only silence is a known reason', { tags: 'slow' }, async () => {
   const { openGroup } = await loadRelease(buildRelease(V0_2))
   const sim = newWorld()
   await sim.until(sim.launch('old', 'orders', { name: 'old' }, openGroup))

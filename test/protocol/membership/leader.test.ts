@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { Leadership, unknownLeases } from '../../../src/protocol/membership/leases/leadership.js'
 import { electorateOfVoters } from '../../../src/protocol/paxos/quorum.js'
-import { byTier, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 import { viewOf } from './views.js'
@@ -79,7 +79,9 @@ test('the next member leads at once if the leader has left, but after the lease 
   expect(leaderOf(story, c)).toBe('c')
 })
 
-test.runIf(SLOW)('a member that stood still delivers nothing in total order before it has received a quorum', () => {
+test('a member that stood still delivers nothing in total order before it has received a quorum', {
+  tags: 'slow',
+}, () => {
   for (let seed = 1; seed <= 10; seed++) {
     const story = new Story({ seed })
     const [a, b, c] = story.group('a', 'b', 'c')

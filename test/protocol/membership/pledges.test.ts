@@ -5,7 +5,6 @@ import { LEASE_MS } from '../../../src/wire/timing.js'
 import { buildRelease, hasRelease, V0_3 } from '../../compat/release.js'
 import type { Application } from '../../setup/logged-world.js'
 import { namesIn, SeatedWorld } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 const TIMEOUT_MS = 5_000
 
@@ -75,7 +74,7 @@ describe('a lock in a bare majority of the seats', () => {
     expect([namesIn(members[0]), held.untilMs]).toEqual([['a', 'b', 'c'], undefined])
   })
 
-  test.runIf(SLOW)('ends before the others grant it after a restart with a shorter timeout', async () => {
+  test('ends before the others grant it after a restart with a shorter timeout', { tags: 'slow' }, async () => {
     const { held } = await start()
     world.partition(['a'])
     world.cutPower('b')
@@ -83,17 +82,16 @@ describe('a lock in a bare majority of the seats', () => {
     await expectHandover(held, c)
   })
 
-  test.runIf(SLOW)(
-    'ends before a server that kept running grants it, which has lost its quorum to a crash',
-    async () => {
-      const { members, held } = await start({ names: 'abcde', absent: 'de' })
-      await world.run(TIMEOUT_MS)
-      world.partition(['a'])
-      world.crash('c')
-      await world.restart('d', 'e')
-      await expectHandover(held, members[1])
-    },
-  )
+  test('ends before a server that kept running grants it, which has lost its quorum to a crash', {
+    tags: 'slow',
+  }, async () => {
+    const { members, held } = await start({ names: 'abcde', absent: 'de' })
+    await world.run(TIMEOUT_MS)
+    world.partition(['a'])
+    world.crash('c')
+    await world.restart('d', 'e')
+    await expectHandover(held, members[1])
+  })
 
   test('ends with the lease while the partner lacks the view on disk', async () => {
     const [a, , c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: TIMEOUT_MS })
@@ -125,16 +123,20 @@ test.each([
   expect(held.untilMs).toBeDefined()
 })
 
-test.runIf(FULL && hasRelease(V0_3))('a server of 0.3 gets no restart before the lock has ended', async () => {
-  const { openGroup } = await loadRelease(buildRelease(V0_3))
-  const { held } = await start()
-  world.partition(['a'])
-  world.cutPower('b')
-  const options = { name: 'c', servers: 3, packetBytes: 512, log: { dir: 'log' }, waiting() {} }
-  await Promise.all([world.spawn('b'), world.until(world.launch('c', 'orders', options, openGroup))])
-  await world.run(LEASE_MS)
-  expect(held.untilMs).toBeDefined()
-})
+test.runIf(hasRelease(V0_3))(
+  'a server of 0.3 gets no restart before the lock has ended',
+  { tags: 'slow' },
+  async () => {
+    const { openGroup } = await loadRelease(buildRelease(V0_3))
+    const { held } = await start()
+    world.partition(['a'])
+    world.cutPower('b')
+    const options = { name: 'c', servers: 3, packetBytes: 512, log: { dir: 'log' }, waiting() {} }
+    await Promise.all([world.spawn('b'), world.until(world.launch('c', 'orders', options, openGroup))])
+    await world.run(LEASE_MS)
+    expect(held.untilMs).toBeDefined()
+  },
+)
 
 describe('a restart', () => {
   test('waits less than the timeout for a server of a bare majority, and says so', async () => {
@@ -146,17 +148,17 @@ describe('a restart', () => {
     expect(await restarted).toBeLessThan(TIMEOUT_MS)
   })
 
-  test.runIf(FULL).each([
+  test.each([
     ['that server is back', {}, 'ab'],
     ['the last view had all servers', { absent: '' }, 'bc'],
     ['the timeout is the default', { failureTimeoutMs: 600 }, 'bc'],
-  ])('does not wait if %s', async (_, shape, returning) => {
+  ])('does not wait if %s', { tags: 'slow' }, async (_, shape, returning) => {
     const { members } = await start(shape)
     world.cutPower(...namesIn(members[0]))
     expect(await restartMs(...returning)).toBeLessThan(500)
   })
 
-  test.runIf(FULL)('does not wait again for a server that has been silent for the timeout', async () => {
+  test('does not wait again for a server that has been silent for the timeout', { tags: 'slow' }, async () => {
     await start()
     world.partition(['a'])
     await world.run(TIMEOUT_MS + 500)

@@ -1,10 +1,12 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { nextView } from '../../../src/protocol/membership/agreement/next-view.js'
 import { electorateOf } from '../../../src/protocol/membership/quorum/voters.js'
 import { FEATURES } from '../../../src/wire/features.js'
 import type { Profile } from '../../../src/wire/profile.js'
 import { type AgreedView, lacksSeats, lacksVoters, type Peer } from '../../../src/wire/view-codec.js'
-import { FULL, SLOW, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { peerOf, viewOf } from './views.js'
 
 /**
@@ -12,11 +14,11 @@ import { peerOf, viewOf } from './views.js'
  * log, leave and crash. The successor of a view is the real one. Ballots, restarts and time are left out.
  */
 
-const NAMES = [...(SOAK ? 'abcde' : FULL ? 'abcd' : 'abc')]
+const NAMES = [...(SOAK ? 'abcde' : 'abcd')]
 const OPTIONS = [
   { servers: 1, quorumMin: 1 },
   { servers: 3, quorumMin: 2 },
-  FULL ? { servers: 5, quorumMin: 3 } : { servers: 2, quorumMin: 2 },
+  { servers: 5, quorumMin: 3 },
   { servers: 3, quorumMin: 3 },
 ]
 
@@ -106,7 +108,7 @@ function* brokenRules(before: AgreedView, { crashed, leaver }: Move, { view, pro
   if (quorumsOf(before).some(old => quorums.some(set => (set & old) === 0))) yield 'two quorums share no server'
 }
 
-test.runIf(SLOW)('quorumMin follows the seats in every order of joins, transfers, leaves and crashes', () => {
+test('quorumMin follows the seats in every order of joins, transfers, leaves and crashes', () => {
   const founder = serverOf('a')
   const view = { ...viewOf(1), members: [founder], features: FEATURES, servers: 1, seats: [{ id: 'a', name: 'a' }] }
   const first = { view, profiles: new Map([[founder.incarnation, profileOf('a', OPTIONS[0])]]) }

@@ -12,7 +12,6 @@ import { checkRestoreOptions, type RestoreOptions } from '../../../src/runtime/r
 import { SeededRandom } from '../../../src/sim/random.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 const CHECKPOINTS: JoinOptions = { log: { dir: 'log', sync: 'never', checkpointBytes: 2_000 } }
@@ -37,45 +36,49 @@ async function restoreAt(world: OperatedWorld, host: string, bytes: Buffer, opti
   await world.until(restore(backup, log, { random: () => random.next(), timeOfDayMs: 0, terms }))
 }
 
-test.runIf(FULL).each<[string, JoinOptions, number]>([
+test.each<[string, JoinOptions, number]>([
   ['whole logs', {}, 1],
   ['checkpoints and a secret', { ...CHECKPOINTS, secret }, 3],
   ['small messages', { ...CHECKPOINTS, limits: { messageBytesMax: 400 } }, 4],
-])('a backup under writes restores every write that was confirmed before it: %s', async (_, options, seed) => {
-  const world = new OperatedWorld({ seed, loss: 0.01 })
-  const members = await world.startAll('abc', options)
-  const [a] = members
-  const [sum] = await world.until(Promise.all(members.map(({ group }) => group.replicate('sum', SUM))))
-  const map = await world.openMap(a)
-  let confirmed = 0
-  let isWriting = true
-  const writing = (async () => {
-    for (let i = 0; isWriting; confirmed = ++i)
-      await Promise.all([a.group.send(`${i}`.padEnd(100), { durable: true }), map.set(`${i}`, i), sum.send(1)])
-  })()
-  await world.runUntil(() => confirmed >= 20)
-  const before = confirmed
-  const bytes = await takeBackup(world, 'c', options)
-  expect(confirmed).toBeGreaterThan(before)
-  isWriting = false
-  await world.until(writing)
-  world.cutPower('a', 'b', 'c')
+])(
+  'a backup under writes restores every write that was confirmed before it: %s',
+  { tags: 'slow' },
+  async (_, options, seed) => {
+    const world = new OperatedWorld({ seed, loss: 0.01 })
+    const members = await world.startAll('abc', options)
+    const [a] = members
+    const [sum] = await world.until(Promise.all(members.map(({ group }) => group.replicate('sum', SUM))))
+    const map = await world.openMap(a)
+    let confirmed = 0
+    let isWriting = true
+    const writing = (async () => {
+      for (let i = 0; isWriting; confirmed = ++i)
+        await Promise.all([a.group.send(`${i}`.padEnd(100), { durable: true }), map.set(`${i}`, i), sum.send(1)])
+    })()
+    await world.runUntil(() => confirmed >= 20)
+    const before = confirmed
+    const bytes = await takeBackup(world, 'c', options)
+    expect(confirmed).toBeGreaterThan(before)
+    isWriting = false
+    await world.until(writing)
+    world.cutPower('a', 'b', 'c')
 
-  await restoreAt(world, 'x', bytes)
-  for (const member of await world.startAll('xy', options)) {
-    const [restoredMap, restoredSum] = [
-      await world.openMap(member),
-      await world.until(member.group.replicate('sum', SUM)),
-    ]
-    expect(member.texts).toEqual(a.texts.slice(0, member.texts.length))
-    expect([...restoredMap]).toEqual([...map].slice(0, restoredMap.size))
-    for (const count of [member.texts.length, restoredMap.size, restoredSum.state]) {
-      expect(count).toBeGreaterThanOrEqual(before)
-      expect(Math.abs(count - member.texts.length)).toBeLessThanOrEqual(1)
+    await restoreAt(world, 'x', bytes)
+    for (const member of await world.startAll('xy', options)) {
+      const [restoredMap, restoredSum] = [
+        await world.openMap(member),
+        await world.until(member.group.replicate('sum', SUM)),
+      ]
+      expect(member.texts).toEqual(a.texts.slice(0, member.texts.length))
+      expect([...restoredMap]).toEqual([...map].slice(0, restoredMap.size))
+      for (const count of [member.texts.length, restoredMap.size, restoredSum.state]) {
+        expect(count).toBeGreaterThanOrEqual(before)
+        expect(Math.abs(count - member.texts.length)).toBeLessThanOrEqual(1)
+      }
+      expect(member.errors).toEqual([])
     }
-    expect(member.errors).toEqual([])
-  }
-})
+  },
+)
 
 test('the commands tell a restore on one server from a restore on two', async () => {
   const world = new OperatedWorld()
@@ -119,7 +122,9 @@ test.each(['open', 'closed'])('a custom state survives that the source has never
   expect([x.texts, (await world.until(x.group.replicate('sum', SUM))).state]).toEqual([['1', '2'], 3])
 })
 
-test.runIf(SLOW)('a restored group has its new options, frees old locks with higher tokens, and restarts', async () => {
+test('a restored group has its new options, frees old locks with higher tokens, and restarts', {
+  tags: 'slow',
+}, async () => {
   const world = new OperatedWorld()
   await world.run(5_000)
   const [a] = await world.startAll('abc', { failureTimeoutMs: 1_000 })
@@ -137,7 +142,7 @@ test.runIf(SLOW)('a restored group has its new options, frees old locks with hig
   expect((await world.restart('x'))[0].texts).toEqual(['new'])
 })
 
-test.runIf(FULL)('a group with `servers` is restored to one server, and the others join it', async () => {
+test('a group with `servers` is restored to one server, and the others join it', { tags: 'slow' }, async () => {
   const world = new OperatedWorld()
   const start = (names: string) => Promise.all([...names].map(name => world.spawn(name, { servers: 3 })))
   const [a] = await start('abc')
@@ -170,26 +175,25 @@ test('a restored group never merges with the old one', async () => {
   expect(x.errors[0]).toMatchObject({ code: 'ERR_TUTTI_LINEAGE' })
 })
 
-test.runIf(FULL)(
-  'a tool that stalls or dies takes no vote and holds up no write, and its source may die too',
-  async () => {
-    const world = new OperatedWorld({ receiveBufferBytes: 1 << 20 })
-    const [a, b] = await world.startAll('abc', { state: undefined })
-    await world.until(a.group.send(new Uint8Array(1_100_000)))
-    const tool = await joinAsTool(world)
-    const bytes = tool.backupFrom('c')[Symbol.asyncIterator]()
-    await world.until(bytes.next())
-    expect(tool.self.voter).toBe(false)
-    await world.confirm(a, 'meanwhile')
-    world.cutPower('c')
-    const rest = buffer(Readable.from({ [Symbol.asyncIterator]: () => bytes }))
-    await expect(world.until(rest)).rejects.toThrow('c could not send its log: it has left')
-    const whole = await world.until(buffer(Readable.from(tool.backupFrom('b'))))
-    expect(await verifyBackup(Readable.from([whole]), 'file')).toMatchObject({ group: 'orders' })
-    world.cutPower('tool')
-    await world.confirm(b, 'after')
-  },
-)
+test('a tool that stalls or dies takes no vote and holds up no write, and its source may die too', {
+  tags: 'slow',
+}, async () => {
+  const world = new OperatedWorld({ receiveBufferBytes: 1 << 20 })
+  const [a, b] = await world.startAll('abc', { state: undefined })
+  await world.until(a.group.send(new Uint8Array(1_100_000)))
+  const tool = await joinAsTool(world)
+  const bytes = tool.backupFrom('c')[Symbol.asyncIterator]()
+  await world.until(bytes.next())
+  expect(tool.self.voter).toBe(false)
+  await world.confirm(a, 'meanwhile')
+  world.cutPower('c')
+  const rest = buffer(Readable.from({ [Symbol.asyncIterator]: () => bytes }))
+  await expect(world.until(rest)).rejects.toThrow('c could not send its log: it has left')
+  const whole = await world.until(buffer(Readable.from(tool.backupFrom('b'))))
+  expect(await verifyBackup(Readable.from([whole]), 'file')).toMatchObject({ group: 'orders' })
+  world.cutPower('tool')
+  await world.confirm(b, 'after')
+})
 
 test('the source of a backup is a junior with a log, in a group that has a quorum', async () => {
   const world = new OperatedWorld()

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { planReform, reformGroup, reviewPlan } from '../../../src/cli/operator/reforming.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 
@@ -18,11 +17,11 @@ async function stranded(options: JoinOptions = {}) {
   return { world, d, e, operator: await world.operator(options) }
 }
 
-test.runIf(FULL).each([
+test.each([
   ['with logs', {}],
   ['without logs', NO_LOG],
   ['with a secret', { secret }],
-])('the survivors of a group %s continue together', async (_, options) => {
+])('the survivors of a group %s continue together', { tags: 'slow' }, async (_, options) => {
   const { world, d, e, operator } = await stranded(options)
   const plan = await world.until(planReform(operator))
   expect(plan).toMatchObject({ founder: { name: 'd' }, missing: ['a', 'b', 'c'], ahead: [] })
@@ -32,7 +31,7 @@ test.runIf(FULL).each([
   expect([d.texts, e.texts]).toEqual(Array(2).fill(['kept', 'new']))
 })
 
-test.runIf(SLOW)('the longest log continues, also if its member has restarted and waits in `join`', async () => {
+test('the longest log continues, also if its member has restarted and waits in `join`', { tags: 'slow' }, async () => {
   const world = new OperatedWorld()
   const [a] = await world.startAll('abcde')
   await world.confirm(a, 'early')
@@ -53,7 +52,7 @@ test.runIf(SLOW)('the longest log continues, also if its member has restarted an
   expect(members.map(({ texts }) => texts)).toEqual(Array(2).fill(['early', 'late']))
 })
 
-test.runIf(FULL)('an empty server neither counts as a quorum nor becomes the founder', async () => {
+test('an empty server neither counts as a quorum nor becomes the founder', { tags: 'slow' }, async () => {
   const { world, operator } = await stranded()
   world.cutPower('d')
   const empty = world.spawn('blank', { expect: 2 })
@@ -77,29 +76,28 @@ test('a minority is not re-formed while the operator reaches a quorum', async ()
   await expect(world.until(planReform(await world.operator(), 'c'))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
 })
 
-test.runIf(SLOW)(
-  'a member whose quorum is back refuses, and a copy of that instruction has no effect later',
-  async () => {
-    const world = new OperatedWorld()
-    const [, , c] = await world.startAll('abc')
-    const { lineage, id } = c.group.view
-    const operator = await world.operator()
-    for (const name of 'ab') world.pause(name, 8_000)
-    await world.run(3_000)
-    const plan = await world.until(planReform(operator))
-    await world.run(5_000)
-    await expect(world.until(reviewPlan(operator, plan))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
-    await expect(world.until(reformGroup(operator, plan))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
+test('a member whose quorum is back refuses, and a copy of that instruction has no effect later', {
+  tags: 'slow',
+}, async () => {
+  const world = new OperatedWorld()
+  const [, , c] = await world.startAll('abc')
+  const { lineage, id } = c.group.view
+  const operator = await world.operator()
+  for (const name of 'ab') world.pause(name, 8_000)
+  await world.run(3_000)
+  const plan = await world.until(planReform(operator))
+  await world.run(5_000)
+  await expect(world.until(reviewPlan(operator, plan))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
+  await expect(world.until(reformGroup(operator, plan))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
 
-    world.cutPower('a', 'b')
-    await world.run(3_000)
-    for (const repeat of world.repetitions) repeat()
-    await world.run(1_000)
-    expect(c.group.view).toMatchObject({ lineage, id })
-  },
-)
+  world.cutPower('a', 'b')
+  await world.run(3_000)
+  for (const repeat of world.repetitions) repeat()
+  await world.run(1_000)
+  expect(c.group.view).toMatchObject({ lineage, id })
+})
 
-test.runIf(SLOW)('a plan is void once its founder is in another view', async () => {
+test('a plan is void once its founder is in another view', { tags: 'slow' }, async () => {
   const { world, d, operator } = await stranded()
   const plan = await world.until(planReform(operator))
   await world.until(reformGroup(operator, plan))
@@ -112,7 +110,7 @@ test.runIf(SLOW)('a plan is void once its founder is in another view', async () 
   expect(namesIn(d)).toEqual([...'defg'])
 })
 
-test.runIf(FULL)('an operator without the secret of a closed group reaches nobody', async () => {
+test('an operator without the secret of a closed group reaches nobody', { tags: 'slow' }, async () => {
   const { world, d, operator } = await stranded({ secret })
   const { founder } = await world.until(planReform(operator))
   expect(await world.until((await world.operator()).instruct(founder, { action: 'reform' }))).toBeUndefined()

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { removeMember } from '../../../src/cli/operator/removal.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
-import { FULL } from '../../tier.js'
 
 const PATIENT = { ...NO_LOG, failureTimeoutMs: 60_000 }
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
@@ -33,18 +32,17 @@ test.each(['a', 'c'])('the silent member %s is excluded long before the failure 
   await world.until(b.group.send('on', { safe: true }), 1_000)
 })
 
-test.runIf(FULL)(
-  'a removal names another silent member that holds it up, and ends with the removal of that one',
-  async () => {
-    const world = new OperatedWorld()
-    const [a] = await world.startAll('abcde', PATIENT)
-    for (const name of 'de') world.crash(name, { isSilent: true })
-    const operator = await world.operator()
-    await expect(world.until(removeMember(operator, 'd', 5_000))).rejects.toThrow('also waits for e')
-    await world.until(removeMember(operator, 'e', 30_000), 10_000)
-    expect(namesIn(a)).toEqual(['a', 'b', 'c'])
-  },
-)
+test('a removal names another silent member that holds it up, and ends with the removal of that one', {
+  tags: 'slow',
+}, async () => {
+  const world = new OperatedWorld()
+  const [a] = await world.startAll('abcde', PATIENT)
+  for (const name of 'de') world.crash(name, { isSilent: true })
+  const operator = await world.operator()
+  await expect(world.until(removeMember(operator, 'd', 5_000))).rejects.toThrow('also waits for e')
+  await world.until(removeMember(operator, 'e', 30_000), 10_000)
+  expect(namesIn(a)).toEqual(['a', 'b', 'c'])
+})
 
 test('a member is not removed if the group could not write without it', async () => {
   const world = new OperatedWorld()

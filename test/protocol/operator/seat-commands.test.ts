@@ -5,7 +5,6 @@ import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
 import { removeSeat } from '../../../src/cli/operator/seats.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { OperatedWorld } from '../../setup/operated-world.js'
-import { FULL } from '../../tier.js'
 
 const SERVERS = { servers: 3 }
 
@@ -38,8 +37,9 @@ test('seats are listed with a quorum, without one, and without any view', async 
   expect(await statesOf(world, operator)).toEqual({ a: 'absent', b: 'waiting', c: 'absent' })
 })
 
-test.runIf(FULL).each(['runs', 'is absent'])(
+test.each(['runs', 'is absent'])(
   'the log of a member that %s counts no more when its seat is removed',
+  { tags: 'slow' },
   async how => {
     const { world, operator } = await three()
     if (how === 'is absent') world.cutPower('c')
@@ -53,7 +53,7 @@ test.runIf(FULL).each(['runs', 'is absent'])(
   },
 )
 
-test.runIf(FULL)('a group that is re-formed from one seat gives new ones to new servers', async () => {
+test('a group that is re-formed from one seat gives new ones to new servers', { tags: 'slow' }, async () => {
   const { world, members, operator } = await three()
   const [a] = members
   await world.confirm(a, 'one')

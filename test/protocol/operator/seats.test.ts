@@ -3,7 +3,6 @@ import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
 import { removeMember } from '../../../src/cli/operator/removal.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { OperatedWorld } from '../../setup/operated-world.js'
-import { FULL } from '../../tier.js'
 
 const SERVERS = { servers: 3 }
 
@@ -15,8 +14,9 @@ async function seated() {
   return { world, members, operator: await world.operator() }
 }
 
-test.runIf(FULL).each(['fail', 'leave', 'fail, and the third restarts'])(
+test.each(['fail', 'leave', 'fail, and the third restarts'])(
   'a group of three seats is re-formed after two servers %s, and writes with one replacement',
+  { tags: 'slow' },
   async how => {
     const { world, members, operator } = await seated()
     if (how === 'leave') for (const { group } of members.slice(0, 2)) await world.until(group.leave())

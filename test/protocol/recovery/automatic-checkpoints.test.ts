@@ -2,7 +2,6 @@ import { text } from 'node:stream/consumers'
 import type { JoinOptions } from 'tutti'
 import { expect, test, vi } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
 
 const log = { dir: 'log', checkpointBytes: 3_000 }
 
@@ -33,38 +32,37 @@ class SmallLogs extends LoggedWorld {
 
 const stateless = { state: undefined }
 
-test.runIf(FULL).each([[1, 600], byTier([20, 30], [50, 12])])(
-  'the log of a map stays small over %d runs with %d writes each',
-  async (runs, writes) => {
-    const world = new SmallLogs()
-    for (let run = 0; run < runs; run++) {
-      const a = await world.spawn('a', stateless)
-      await world.count(a, writes)
-      await world.until(a.group.leave())
-      expect(world.logBytes('a')).toBeLessThan(20_000)
-    }
-    expect((await world.openMap(await world.spawn('a', stateless))).get('n')).toBe(600)
-    expect(world.logWarnings).toEqual([])
-  },
-)
-
-test.runIf(SLOW)(
-  'a program without `state` keeps the messages that follow a checkpoint, also through a witness',
-  async () => {
-    const world = new SmallLogs()
+test.each([
+  [1, 600],
+  [50, 12],
+])('the log of a map stays small over %d runs with %d writes each', { tags: 'slow' }, async (runs, writes) => {
+  const world = new SmallLogs()
+  for (let run = 0; run < runs; run++) {
     const a = await world.spawn('a', stateless)
-    await world.spawn('w', { ...stateless, witness: true, logger: { info() {}, warn() {} } })
-    await world.count(a, 100)
-    expect(world.sizes('a', '.state')).not.toEqual([])
-    await world.fill(a)
-    expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*option `state`/)])
+    await world.count(a, writes)
     await world.until(a.group.leave())
-    expect(a.texts).toHaveLength(150)
-    for (const name of ['b', 'a']) expect((await world.spawn(name, stateless)).texts).toEqual(a.texts)
-  },
-)
+    expect(world.logBytes('a')).toBeLessThan(20_000)
+  }
+  expect((await world.openMap(await world.spawn('a', stateless))).get('n')).toBe(600)
+  expect(world.logWarnings).toEqual([])
+})
 
-test.runIf(FULL)('a state replaces its messages, and is carried over while only a map changes', async () => {
+test('a program without `state` keeps the messages that follow a checkpoint, also through a witness', {
+  tags: 'slow',
+}, async () => {
+  const world = new SmallLogs()
+  const a = await world.spawn('a', stateless)
+  await world.spawn('w', { ...stateless, witness: true, logger: { info() {}, warn() {} } })
+  await world.count(a, 100)
+  expect(world.sizes('a', '.state')).not.toEqual([])
+  await world.fill(a)
+  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*option `state`/)])
+  await world.until(a.group.leave())
+  expect(a.texts).toHaveLength(150)
+  for (const name of ['b', 'a']) expect((await world.spawn(name, stateless)).texts).toEqual(a.texts)
+})
+
+test('a state replaces its messages, and is carried over while only a map changes', { tags: 'slow' }, async () => {
   const world = new SmallLogs()
   const a = await world.spawn('a')
   await world.fill(a, 10)
@@ -137,8 +135,9 @@ test('a checkpoint waits for a reader that begins late and applies each message 
   expect((await world.spawn('b')).texts).toEqual(a.texts)
 })
 
-test.runIf(FULL).each(['automatic', 'manual'])(
+test.each(['automatic', 'manual'])(
   'an export that nobody runs pins the log, and is named once, with %s checkpoints',
+  { tags: 'slow' },
   async mode => {
     const world = new SmallLogs()
     const a = await world.spawn('a', { ...stateless, log: { dir: 'log' } })
@@ -156,7 +155,7 @@ test.runIf(FULL).each(['automatic', 'manual'])(
   },
 )
 
-test.runIf(FULL)('a state that only another member has open does not pin the log', async () => {
+test('a state that only another member has open does not pin the log', { tags: 'slow' }, async () => {
   const world = new SmallLogs()
   const a = await world.spawn('a', { ...stateless, log: { dir: 'log' } })
   await world.spawn('b', stateless)

@@ -1,32 +1,32 @@
 import { expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
 
-test.runIf(FULL)(
-  'a joiner receives the changes of a map that was not open when the checkpoint was written',
-  async () => {
-    const world = new LoggedWorld()
-    let a = await world.spawn('a')
-    for (let i = 0; i < 2; i++) {
-      await world.fill(a)
-      await world.until(a.group.checkpoint())
-    }
-    const map = await world.openMap(a)
-    await world.until(map.set('apples', 3))
-    map.close()
+test('a joiner receives the changes of a map that was not open when the checkpoint was written', {
+  tags: 'slow',
+}, async () => {
+  const world = new LoggedWorld()
+  let a = await world.spawn('a')
+  for (let i = 0; i < 2; i++) {
     await world.fill(a)
     await world.until(a.group.checkpoint())
-    world.crash('a')
-    a = await world.spawn('a')
-    const b = await world.spawn('b')
-    await world.until(a.group.leave())
-    const c = await world.spawn('c')
-    expect([...(await world.openMap(c))]).toEqual([['apples', 3]])
-    expect([b.texts.length, c.texts.length]).toEqual([450, 450])
-  },
-)
+  }
+  const map = await world.openMap(a)
+  await world.until(map.set('apples', 3))
+  map.close()
+  await world.fill(a)
+  await world.until(a.group.checkpoint())
+  world.crash('a')
+  a = await world.spawn('a')
+  const b = await world.spawn('b')
+  await world.until(a.group.leave())
+  const c = await world.spawn('c')
+  expect([...(await world.openMap(c))]).toEqual([['apples', 3]])
+  expect([b.texts.length, c.texts.length]).toEqual([450, 450])
+})
 
-test.runIf(FULL)('a checkpoint of a member that is behind does not replace the one that it receives', async () => {
+test('a checkpoint of a member that is behind does not replace the one that it receives', {
+  tags: 'slow',
+}, async () => {
   const world = new LoggedWorld()
   const [a, b, c] = await world.startThree()
   await world.confirm(a, 'one')
@@ -44,7 +44,7 @@ test.runIf(FULL)('a checkpoint of a member that is behind does not replace the o
   expect((await world.restart('c'))[0].texts).toEqual(a.texts)
 })
 
-test.runIf(FULL)('a joiner writes a checkpoint to its disk while the rest arrives', async () => {
+test('a joiner writes a checkpoint to its disk while the rest arrives', { tags: 'slow' }, async () => {
   const world = new LoggedWorld({ bytesPerMs: 3_000 })
   const a = await world.spawn('a')
   await world.confirm(a, 'x'.repeat(2_200_000))

@@ -4,7 +4,6 @@ import { summarize } from '../../../src/log/summary.js'
 import { DAMAGES, damageFile, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 import { MajorityWorld } from '../majority/world.js'
 
 type Files = ReadonlyMap<string, Uint8Array>
@@ -98,11 +97,12 @@ async function isIntact(world: MajorityWorld, name: string): Promise<boolean> {
 }
 
 describe('at the start', () => {
-  test.runIf(SLOW).each(['a', 'c'])(
+  test.each(['a', 'c'])(
     'no damage to a file of %s costs a write, and all three serve again',
+    { tags: 'slow' },
     async name => {
       for (const [i, harm] of harmsOf(name).entries()) {
-        for (const order of FULL ? ORDERS : [ORDERS[i % ORDERS.length]]) {
+        for (const order of ORDERS) {
           const world = worldWith([harm], i)
           const [before, wasIntact] = [filesOf(world, name), await isIntact(world, name)]
           const what = `${JSON.stringify(harm)}, ${order}`
@@ -114,9 +114,11 @@ describe('at the start', () => {
     },
   )
 
-  test.runIf(SLOW)('with two damaged logs the group has every write, or refuses and names the files', async () => {
+  test('with two damaged logs the group has every write, or refuses and names the files', {
+    tags: 'slow',
+  }, async () => {
     const random = new SeededRandom(1)
-    for (let seed = 0; seed < (FULL ? 40 : 4); seed++) {
+    for (let seed = 0; seed < 40; seed++) {
       const harms = [random.pick(harmsOf('a')), random.pick(harmsOf('c'))]
       const world = worldWith(harms, seed)
       const intact = [await isIntact(world, 'a'), await isIntact(world, 'c')].filter(Boolean).length
@@ -156,7 +158,7 @@ describe('at the start', () => {
   })
 })
 
-describe('in a running server', () => {
+describe('in a running server', { tags: 'slow' }, () => {
   async function damaged(how: keyof typeof DAMAGES, names = 'a') {
     const world = new MajorityWorld()
     const [a, b] = await world.found(undefined, { state: undefined })
@@ -168,7 +170,7 @@ describe('in a running server', () => {
     return { world, a, b, map }
   }
 
-  test.runIf(SLOW).each(['corrupted', 'deleted'] as const)(
+  test.each(['corrupted', 'deleted'] as const)(
     'a provider with a %s file stays, and heals after the joiner (R25)',
     async how => {
       const { world, a, b, map } = await damaged(how)
@@ -187,7 +189,7 @@ describe('in a running server', () => {
     },
   )
 
-  test.runIf(SLOW)('two damaged servers keep their logs, and go on (R25)', async () => {
+  test('two damaged servers keep their logs, and go on (R25)', async () => {
     const { world, a, b } = await damaged('corrupted', 'ab')
     expect(await world.isPending(world.replace('c', { state: undefined }))).toBe(true)
     const { id } = a.group.view
@@ -195,7 +197,7 @@ describe('in a running server', () => {
     expect([codesOf(world), a.group.view.id]).toEqual([['a TUTTI_LOG_DAMAGED', 'b TUTTI_LOG_DAMAGED'], id])
   })
 
-  test.runIf(SLOW)('two damaged servers do not count on each other (R25)', async () => {
+  test('two damaged servers do not count on each other (R25)', async () => {
     const world = new MajorityWorld()
     const [a, b] = await world.found()
     await world.fill(a, 60)
@@ -208,7 +210,7 @@ describe('in a running server', () => {
     expect(a.group.stats().awaitedDisks).toEqual([])
   })
 
-  test.runIf(SLOW)('old damage does not keep a server from returning, or from helping another to return', async () => {
+  test('old damage does not keep a server from returning, or from helping another to return', async () => {
     const world = new MajorityWorld()
     const [a, , c] = await world.found()
     for (let i = 0; i < 80; i++) await world.confirm(a, `${i}`.padEnd(200))
@@ -222,7 +224,7 @@ describe('in a running server', () => {
     expect([c.texts, c.errors, votersIn(c)]).toEqual([a.texts, [], ['a', 'b', 'c']])
   })
 
-  test.runIf(SLOW)('a map that the damaged log cannot supply opens after the healing', async () => {
+  test('a map that the damaged log cannot supply opens after the healing', async () => {
     const world = new MajorityWorld()
     const [a] = await world.found()
     const map = await world.openMap(a)
@@ -245,27 +247,26 @@ test('a damaged log is replaced although its server knows the address of only on
   expect((await world.openMap(await joining)).size).toBe(WRITES)
 })
 
-test.runIf(SLOW)(
-  'a founder whose log has lost all but its first start rejoins, although it has restarted alone',
-  async () => {
-    const world = new MajorityWorld()
-    const founding = world.spawn('a')
-    await world.run(2_000)
-    const early = filesOf(world, 'a')
-    const [, b] = await Promise.all([founding, world.spawn('b'), world.spawn('c')])
-    await world.confirm(b, 'one')
-    world.crash('a')
-    for (const file of filesOf(world, 'a').keys()) replaceFile(world.disk('a', 'log'), file, early.get(file))
-    world.partition(['a'])
-    const joining = world.spawn('a')
-    await world.run(5_000)
-    world.heal()
-    await world.until(joining, 8_000)
-    await world.confirm(b, 'two')
-    world.cutPower('a', 'b', 'c')
-    for (const { texts } of await world.restart('a', 'b')) expect(texts).toEqual(['one', 'two'])
-  },
-)
+test('a founder whose log has lost all but its first start rejoins, although it has restarted alone', {
+  tags: 'slow',
+}, async () => {
+  const world = new MajorityWorld()
+  const founding = world.spawn('a')
+  await world.run(2_000)
+  const early = filesOf(world, 'a')
+  const [, b] = await Promise.all([founding, world.spawn('b'), world.spawn('c')])
+  await world.confirm(b, 'one')
+  world.crash('a')
+  for (const file of filesOf(world, 'a').keys()) replaceFile(world.disk('a', 'log'), file, early.get(file))
+  world.partition(['a'])
+  const joining = world.spawn('a')
+  await world.run(5_000)
+  world.heal()
+  await world.until(joining, 8_000)
+  await world.confirm(b, 'two')
+  world.cutPower('a', 'b', 'c')
+  for (const { texts } of await world.restart('a', 'b')) expect(texts).toEqual(['one', 'two'])
+})
 
 describe('a copy of a log', () => {
   async function copied() {

@@ -2,7 +2,6 @@ import { Readable } from 'node:stream'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { openBackup } from '../../../src/log/backup/reader.js'
 import type { Application } from '../../setup/logged-world.js'
-import { SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from '../majority/world.js'
 
 let world: MajorityWorld
@@ -32,7 +31,7 @@ describe('a confirmed message that shares its record with an orphan (R20)', () =
 
   test('is replayed', () => expect(c.texts).toEqual(['confirmed']))
 
-  test.runIf(SLOW)('reaches a joiner', async () => {
+  test('reaches a joiner', { tags: 'slow' }, async () => {
     for (const name of 'ab') {
       world.crash(name)
       await world.restart(name)
@@ -42,7 +41,7 @@ describe('a confirmed message that shares its record with an orphan (R20)', () =
     expect(d.texts).toEqual(['confirmed'])
   })
 
-  test.runIf(SLOW)('is part of a backup', async () => {
+  test('is part of a backup', { tags: 'slow' }, async () => {
     const { group } = await world.spawn('tool', GUEST)
     const chunks = await world.until(Readable.from(group.backupFrom('c')).toArray())
     const { records } = await openBackup(Readable.from(chunks), 'file')

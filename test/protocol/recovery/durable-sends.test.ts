@@ -4,7 +4,6 @@ import type { Waiting } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 test('a durable send reports the disks for which it waits', async () => {
   const world = new LoggedWorld()
@@ -15,7 +14,7 @@ test('a durable send reports the disks for which it waits', async () => {
   expect(waiting).toMatchObject({ call: 'send', reason: 'sync', members: ['b', 'c'] })
 })
 
-test.runIf(FULL)('durable sends that follow each other without a pause report nothing', async () => {
+test('durable sends that follow each other without a pause report nothing', { tags: 'slow' }, async () => {
   const world = new LoggedWorld()
   const [a] = await world.startThree()
   world.impair({ delayMs: [20, 20] })
@@ -62,7 +61,9 @@ describe('a sender of durable messages in a row', () => {
     return members.map(({ group }, i) => group.stats().messagesOut - before[i])
   }
 
-  test.runIf(FULL)('gets one answer from each voter without asking, also after a change of the view', async () => {
+  test('gets one answer from each voter without asking, also after a change of the view', {
+    tags: 'slow',
+  }, async () => {
     const { world, a, b, c } = await subscribed()
     const guest = await world.spawn('guest', { log: undefined, state: undefined })
     await world.run(1_000)
@@ -83,8 +84,9 @@ describe('a sender of durable messages in a row', () => {
     expect(await world.isPending(b.group.send('four', { durable: true }))).toBe(true)
   })
 
-  test.runIf(FULL).each([1, 2, 3, 4])(
+  test.each([1, 2, 3, 4])(
     'loses nothing among plain messages, packet loss and a power cut (seed %i)',
+    { tags: 'slow' },
     async seed => {
       const { world, b } = await subscribed(seed)
       world.impair({ loss: 0.15, delayMs: [0, 4] })
@@ -103,7 +105,7 @@ describe('a sender of durable messages in a row', () => {
 describe('a member without a log in a group with logs', () => {
   const GUEST = { log: undefined, state: undefined }
 
-  test.runIf(FULL)('waits for the disks of the voters with a durable send', async () => {
+  test('waits for the disks of the voters with a durable send', { tags: 'slow' }, async () => {
     const world = new LoggedWorld()
     await world.startThree()
     const guest = await world.spawn('guest', GUEST)
@@ -171,7 +173,7 @@ describe('a member without a log in a group with logs', () => {
     await expect(world.spawn(name)).rejects.toThrow('the members of the group keep no logs')
   })
 
-  test.runIf(SLOW)('sends messages for the log also while it is excluded', async () => {
+  test('sends messages for the log also while it is excluded', { tags: 'slow' }, async () => {
     const world = new LoggedWorld()
     const [a] = await world.startThree()
     const guest = await world.spawn('guest', GUEST)

@@ -3,7 +3,7 @@ import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
 import { SMALL_WINDOW } from '../../setup/world.js'
-import { FULL, SLOW } from '../../tier.js'
+import { byTier, casesByTier } from '../../tier.js'
 
 type Fault = 'hung' | 'hung in its syncs' | 'full'
 
@@ -76,12 +76,10 @@ class Servers extends LoggedWorld {
   }
 }
 
-describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option => {
+describe.each(casesByTier(['quorumMin', 'servers'] as const, [1]))('three servers with %s', option => {
   const three = () => new Servers().open('abc', OPTIONS[option])
-  /** The quick tier runs each test with one of the options. */
-  const testWith = (quick: typeof option) => test.runIf(option === quick || FULL)
 
-  testWith('servers').each([
+  test.each([
     ['hung', 'a'],
     ['full', 'c'],
   ] as const)('go on without a %s disk at %s, whose member returns with it', async (fault, name) => {
@@ -102,36 +100,33 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     expect(world.reports[name]).toEqual([`disk ${fault}`, 'excluded disk', 'disk null'])
   })
 
-  testWith('servers')('go on without a disk that only fails to sync', async () => {
+  test('go on without a disk that only fails to sync', async () => {
     const world = await three()
     world.break('c', 'hung in its syncs')
     await world.until(world.write('a'), 8_000)
     await world.runUntil(() => world.members('a') === 'ab', 8_000)
   })
 
-  testWith('servers').each(['hung', 'full'] as const)(
-    'wait for two %s disks, say so, and go on when one works',
-    async fault => {
-      const world = await three()
-      world.break('b', fault)
-      world.break('c', fault)
-      const written = world.write('a')
-      // Longer than a log that nobody watches waits for room.
-      await world.run(fault === 'full' && FULL ? 35_000 : 8_000)
-      expect(world.members('a')).toBe('abc')
-      for (const name of 'abc') expect(world.groups[name].stats().awaitedDisks).toEqual(['b', 'c'])
-      expect(world.remedies.a.at(-1)).toBe('log b,c')
-      expect(world.groups.a.survey().waiting).toEqual({ reason: 'log', members: ['b', 'c'] })
+  test.each(['hung', 'full'] as const)('wait for two %s disks, say so, and go on when one works', async fault => {
+    const world = await three()
+    world.break('b', fault)
+    world.break('c', fault)
+    const written = world.write('a')
+    // Longer than a log that nobody watches waits for room.
+    await world.run(fault === 'full' ? byTier(8_000, 35_000) : 8_000)
+    expect(world.members('a')).toBe('abc')
+    for (const name of 'abc') expect(world.groups[name].stats().awaitedDisks).toEqual(['b', 'c'])
+    expect(world.remedies.a.at(-1)).toBe('log b,c')
+    expect(world.groups.a.survey().waiting).toEqual({ reason: 'log', members: ['b', 'c'] })
 
-      world.repair('b')
-      await world.until(written, 5_000)
-      await world.runUntil(() => world.members('a') === 'ab', 5_000)
-      expect(world.reports.b).toEqual([`disk ${fault}`, 'disk null'])
-      expect(world.groups.a.stats().awaitedDisks).toEqual([])
-    },
-  )
+    world.repair('b')
+    await world.until(written, 5_000)
+    await world.runUntil(() => world.members('a') === 'ab', 5_000)
+    expect(world.reports.b).toEqual([`disk ${fault}`, 'disk null'])
+    expect(world.groups.a.stats().awaitedDisks).toEqual([])
+  })
 
-  testWith('quorumMin')('keep their view if all disks stall together', async () => {
+  test('keep their view if all disks stall together', async () => {
     const world = await new Servers().open('ab', { ...OPTIONS[option], servers: undefined, log: { dir: 'log' } })
     await world.open('c', { ...OPTIONS[option], log: { dir: 'log', timeoutMs: 2_000 } })
     const { id } = world.groups.a.view
@@ -144,7 +139,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     expect(world.groups.a.view.id).toBe(id)
   })
 
-  testWith('quorumMin')('restart without a hung server if one of their view returns', async () => {
+  test('restart without a hung server if one of their view returns', async () => {
     const world = await three()
     await world.until(world.write('a', 1))
     await world.run(100)
@@ -158,7 +153,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     await world.runUntil(() => world.texts.b.includes('again'), 5_000)
   })
 
-  testWith('quorumMin')('keep a hung server while another one is down', async () => {
+  test('keep a hung server while another one is down', async () => {
     const world = await three()
     world.crash('b')
     await world.runUntil(() => world.members('a') === 'ac')
@@ -171,7 +166,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
     expect(world.reports.c).toEqual(['disk hung', 'disk null'])
   })
 
-  testWith('quorumMin')('restart without the best log if its disk hangs', async () => {
+  test('restart without the best log if its disk hangs', async () => {
     const world = await three()
     await world.until(world.write('a', 1))
     world.stall('write', 'a', 'b')
@@ -190,8 +185,8 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', option
   })
 })
 
-describe('with seats', () => {
-  test.runIf(FULL).each([
+describe('with seats', { tags: 'slow' }, () => {
+  test.each([
     ['hung', 'a'],
     ['full', 'c'],
   ] as const)('a server that returns takes the place of a %s disk at %s', async (fault, name) => {
@@ -210,21 +205,18 @@ describe('with seats', () => {
     await world.runUntil(() => world.texts[name].includes('again'), 5_000)
   })
 
-  test.runIf(FULL).each(FULL ? ['a', 'c'] : ['a'])(
-    'a joiner gets the log although the disk of %s hangs from its admission on',
-    async name => {
-      const world = await new Servers().open('abc', OPTIONS.servers)
-      world.crash('b')
-      await world.until(world.write('a'))
-      world.groups[name].once('view', () => world.break(name, 'hung'))
-      const { group } = await world.spawn('b', { ...OPTIONS.servers, packetBytes: 1_400 })
-      await world.until(group.send('again', { durable: true }), 3_000)
-    },
-  )
+  test.each(['a', 'c'])('a joiner gets the log although the disk of %s hangs from its admission on', async name => {
+    const world = await new Servers().open('abc', OPTIONS.servers)
+    world.crash('b')
+    await world.until(world.write('a'))
+    world.groups[name].once('view', () => world.break(name, 'hung'))
+    const { group } = await world.spawn('b', { ...OPTIONS.servers, packetBytes: 1_400 })
+    await world.until(group.send('again', { durable: true }), 3_000)
+  })
 })
 
-describe('a slow disk under load', () => {
-  test.runIf(FULL)('stays if its calls end in time, however long their queue is', async () => {
+describe('a slow disk under load', { tags: 'slow' }, () => {
+  test('stays if its calls end in time, however long their queue is', async () => {
     const world = await new Servers().open('abc', OPTIONS.quorumMin)
     world.disk('c', 'log').delayMs = 3_000
     await world.until(world.write('a', 12), 600_000)
@@ -232,7 +224,7 @@ describe('a slow disk under load', () => {
     expect(world.reports.c).toEqual([])
   })
 
-  test.runIf(SLOW)('steps out once if its calls take too long, and then gets more time', async () => {
+  test('steps out once if its calls take too long, and then gets more time', async () => {
     const world = await new Servers().open('abc', OPTIONS.quorumMin)
     world.disk('c', 'log').delayMs = 7_000
     for (let round = 0; round < 3; round++) {
@@ -244,7 +236,7 @@ describe('a slow disk under load', () => {
   })
 })
 
-describe('a member whose disk has no room for the checkpoint of the others', () => {
+describe('a member whose disk has no room for the checkpoint of the others', { tags: 'slow' }, () => {
   /** c returns to a group that has trimmed its log. */
   async function returned(): Promise<Servers> {
     const world = await new Servers().open('abc', { servers: 3 })
@@ -260,7 +252,7 @@ describe('a member whose disk has no room for the checkpoint of the others', () 
     return world
   }
 
-  test.runIf(SLOW)('steps out, and returns when it has', async () => {
+  test('steps out, and returns when it has', async () => {
     const world = await returned()
     expect([world.members('a'), world.groups.c.stats().diskFault]).toEqual(['ab', 'full'])
     world.repair('c')
@@ -269,14 +261,14 @@ describe('a member whose disk has no room for the checkpoint of the others', () 
     expect(world.reports.c).not.toContain('left')
   })
 
-  test.runIf(FULL)('can leave', async () => {
+  test('can leave', async () => {
     const world = await returned()
     await world.until(world.groups.c.leave(), 5_000)
     expect([...world.disk('c', 'log').files.keys()].filter(name => name.endsWith('.tmp'))).toEqual([])
   })
 })
 
-test.runIf(FULL)('a follower with a hung disk steps out', async () => {
+test('a follower with a hung disk steps out', { tags: 'slow' }, async () => {
   const world = await new Servers().open('abcd', { votersMax: 3 })
   expect(world.groups.d.self.voter).toBe(false)
   world.break('d', 'hung')
@@ -286,7 +278,7 @@ test.runIf(FULL)('a follower with a hung disk steps out', async () => {
   await world.expectAllMessages('abcd')
 })
 
-test.runIf(FULL)('with `log.timeoutMs: Infinity` the member stays', async () => {
+test('with `log.timeoutMs: Infinity` the member stays', { tags: 'slow' }, async () => {
   const world = await new Servers().open('abc', { log: { dir: 'log', timeoutMs: Number.POSITIVE_INFINITY } })
   world.break('c', 'hung')
   expect(await world.isPending(world.write('a'))).toBe(true)
@@ -307,7 +299,7 @@ test('`leave` ends although the disk hangs', async () => {
   expect(world.reports.c).toEqual(['left'])
 })
 
-test.runIf(FULL)('a joiner is told whose disks its view waits for', async () => {
+test('a joiner is told whose disks its view waits for', { tags: 'slow' }, async () => {
   const servers = await new Servers().open('abcd', { servers: 4 })
   for (const name of 'ab') servers.disk(name, 'log').hang()
   void servers.groups.c.send('one', { durable: true })

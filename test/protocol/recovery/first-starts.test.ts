@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { isBlank } from '../../../src/protocol/membership/restart/restart-rules.js'
 import type { AgreedView } from '../../../src/wire/view-codec.js'
 import { SeatedWorld, votersIn } from '../../setup/logged-world.js'
-import { SLOW } from '../../tier.js'
 
 /** a and b wait for a third server. */
 async function halfStarted(seed = 1) {
@@ -34,7 +33,9 @@ test('a server that still waits for its first start does not insist on the lost 
   expect(votersIn(b)).toEqual(['a', 'b', 'c'])
 })
 
-test.runIf(SLOW)('a blank log does not replace the group that the others have established without it', async () => {
+test('a blank log does not replace the group that the others have established without it', {
+  tags: 'slow',
+}, async () => {
   const { world, joins } = await halfStarted()
   world.crash('b')
   const [a] = await Promise.all([joins[0], world.spawn('c'), world.spawn('d')])

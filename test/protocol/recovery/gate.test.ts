@@ -2,7 +2,6 @@ import { type ExportStream, exportTo } from 'tutti/export'
 import { lock } from 'tutti/lock'
 import { describe, expect, test } from 'vitest'
 import type { Application } from '../../setup/logged-world.js'
-import { SLOW } from '../../tier.js'
 import { GUEST, MajorityWorld } from '../majority/world.js'
 
 /** A stream outside the group, which takes nothing while it is down. */
@@ -60,25 +59,26 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     ])
   })
 
-  test.runIf(SLOW)(
-    'a lock passes on only when its release is durable, so tokens rise whatever the clocks say (R22)',
-    async () => {
-      const { world, a, loseTail } = await start()
-      const tokens: bigint[] = []
-      void lock(a.group, 'k', () => world.sleep(1_000).then(() => world.stall('write', 'b', 'c')))
-      void lock(a.group, 'k', ({ token }) => tokens.push(token))
-      await world.run(2_000)
-      for (const name of 'bc') world.setClock(name, -60_000)
-      expect(tokens).toEqual([])
-      const [b] = await loseTail()
-      await world.until(lock(b.group, 'k', ({ token }) => tokens.push(token)))
-      world.heal()
-      await world.runUntil(() => tokens.length === 2)
-      expect(tokens[1]).toBeGreaterThan(tokens[0])
-    },
-  )
+  test('a lock passes on only when its release is durable, so tokens rise whatever the clocks say (R22)', {
+    tags: 'slow',
+  }, async () => {
+    const { world, a, loseTail } = await start()
+    const tokens: bigint[] = []
+    void lock(a.group, 'k', () => world.sleep(1_000).then(() => world.stall('write', 'b', 'c')))
+    void lock(a.group, 'k', ({ token }) => tokens.push(token))
+    await world.run(2_000)
+    for (const name of 'bc') world.setClock(name, -60_000)
+    expect(tokens).toEqual([])
+    const [b] = await loseTail()
+    await world.until(lock(b.group, 'k', ({ token }) => tokens.push(token)))
+    world.heal()
+    await world.runUntil(() => tokens.length === 2)
+    expect(tokens[1]).toBeGreaterThan(tokens[0])
+  })
 
-  test.runIf(SLOW)('an excluded member drops the changes that wait, and keeps its direct messages (R23)', async () => {
+  test('an excluded member drops the changes that wait, and keeps its direct messages (R23)', {
+    tags: 'slow',
+  }, async () => {
     const { world, a, b, loseTail } = await start()
     const [map, seen] = [await world.openMap(a), [] as string[]]
     map.on('change', key => seen.push(key))
@@ -143,27 +143,33 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     expect(map.get('k')).toBe(1)
   })
 
-  test.runIf(SLOW).each(['group', 'channel'])('an export of the %s never has an orphan (R22, R23)', async kind => {
-    const { world, a, loseTail } = await start()
-    const [stream, source] = [new Stream(), kind === 'group' ? a.group : a.group.channel('orders')]
-    const exported = exportTo(source, stream).on('failed', () => {})
-    await world.run(2_000)
-    await world.until(source.send('one').then(() => exported.flush()))
-    world.stall('write', 'b', 'c')
-    await world.until(source.send('orphan'))
-    await world.run(100)
-    const others = await loseTail()
-    world.heal()
-    await world.run(5_000)
-    // Only the most senior server writes.
-    for (const { group } of others)
-      await world.until(group.leave().then(() => world.spawn(group.self.name, { confirm })))
-    await world.until(source.send('two').then(() => exported.flush()))
-    expect(stream.texts).toEqual(['one', 'two'])
-  })
+  test.each(['group', 'channel'])(
+    'an export of the %s never has an orphan (R22, R23)',
+    { tags: 'slow' },
+    async kind => {
+      const { world, a, loseTail } = await start()
+      const [stream, source] = [new Stream(), kind === 'group' ? a.group : a.group.channel('orders')]
+      const exported = exportTo(source, stream).on('failed', () => {})
+      await world.run(2_000)
+      await world.until(source.send('one').then(() => exported.flush()))
+      world.stall('write', 'b', 'c')
+      await world.until(source.send('orphan'))
+      await world.run(100)
+      const others = await loseTail()
+      world.heal()
+      await world.run(5_000)
+      // Only the most senior server writes.
+      for (const { group } of others)
+        await world.until(group.leave().then(() => world.spawn(group.self.name, { confirm })))
+      await world.until(source.send('two').then(() => exported.flush()))
+      expect(stream.texts).toEqual(['one', 'two'])
+    },
+  )
 })
 
-test.runIf(SLOW)('the export of a channel continues from checkpoints and logs after a restart of all', async () => {
+test('the export of a channel continues from checkpoints and logs after a restart of all', {
+  tags: 'slow',
+}, async () => {
   const [world, stream] = [new MajorityWorld(), new Stream()]
   const open = async (servers: Application[]) => {
     await world.until(Promise.all(servers.map(({ group }) => exportTo(group.channel('orders'), stream).ready)))

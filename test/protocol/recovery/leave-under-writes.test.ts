@@ -1,18 +1,23 @@
 import { expect, test } from 'vitest'
 import { SeatedWorld } from '../../setup/logged-world.js'
-import { SLOW } from '../../tier.js'
 
-test.runIf(SLOW).each([8, 20])('a server leaves gracefully while it confirms a write every %i ms', async intervalMs => {
-  const world = new SeatedWorld()
-  const [a, , c] = await world.found()
-  for (let ms = 0; ms < 5_000; ms += intervalMs)
-    world.at(world.nowMs + ms, () => void a.group.send('write', { durable: true }))
-  // Until then, a new stream probes after each packet.
-  await world.run(1_500)
-  await expect(world.until(c.group.leave(), 500)).resolves.toBeUndefined()
-})
+test.each([8, 20])(
+  'a server leaves gracefully while it confirms a write every %i ms',
+  { tags: 'slow' },
+  async intervalMs => {
+    const world = new SeatedWorld()
+    const [a, , c] = await world.found()
+    for (let ms = 0; ms < 5_000; ms += intervalMs)
+      world.at(world.nowMs + ms, () => void a.group.send('write', { durable: true }))
+    // Until then, a new stream probes after each packet.
+    await world.run(1_500)
+    await expect(world.until(c.group.leave(), 500)).resolves.toBeUndefined()
+  },
+)
 
-test.runIf(SLOW)('a server leaves gracefully although some of its confirmations are always in flight', async () => {
+test('a server leaves gracefully although some of its confirmations are always in flight', {
+  tags: 'slow',
+}, async () => {
   const world = new SeatedWorld()
   const [a, , c] = await world.found()
   world.impair({ delayMs: [10, 10] })

@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { beforeEach, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 let world: LoggedWorld
 let a: Application
@@ -35,14 +34,14 @@ async function rejoin(): Promise<number> {
   return orphans
 }
 
-test.runIf(SLOW)('an application with orphans receives `reset`, and then the history of the group', async () => {
+test('an application with orphans receives `reset`, and then the history of the group', { tags: 'slow' }, async () => {
   await orphan(() => a.group.send('lost'))
   expect(a.texts).toEqual(['one', 'lost'])
   expect(await rejoin()).toBe(1)
   expect(a.texts).toEqual(['one', 'two'])
 })
 
-test.runIf(FULL)('a checkpoint replaces a state with orphans, without `reset`', async () => {
+test('a checkpoint replaces a state with orphans, without `reset`', { tags: 'slow' }, async () => {
   await world.until(a.group.checkpoint())
   a.group.removeAllListeners('reset')
   await orphan(() => a.group.send('lost'))
@@ -50,7 +49,7 @@ test.runIf(FULL)('a checkpoint replaces a state with orphans, without `reset`', 
   expect([a.texts, a.errors]).toEqual([['one', 'two'], []])
 })
 
-test.runIf(SLOW)('a member whose state with orphans cannot be replaced ends with the remedy', async () => {
+test('a member whose state with orphans cannot be replaced ends with the remedy', { tags: 'slow' }, async () => {
   a.group.removeAllListeners('reset')
   await orphan(() => a.group.send('lost'))
   world.heal()
@@ -62,7 +61,7 @@ test.runIf(SLOW)('a member whose state with orphans cannot be replaced ends with
   expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
 })
 
-test.runIf(SLOW)('no checkpoint keeps orphans, whenever the application writes it', async () => {
+test('no checkpoint keeps orphans, whenever the application writes it', { tags: 'slow' }, async () => {
   await orphan(() => a.group.send('lost'))
   world.heal()
   await world.runUntil(() => !a.group.self.voter)
@@ -76,7 +75,7 @@ test.runIf(SLOW)('no checkpoint keeps orphans, whenever the application writes i
   expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
 })
 
-test.runIf(SLOW)('a member whose checkpoint has orphans receives the whole log again (R18)', async () => {
+test('a member whose checkpoint has orphans receives the whole log again (R18)', { tags: 'slow' }, async () => {
   await world.until(a.group.checkpoint())
   await orphan(() => a.group.send('lost'))
   // This one replaces the first, and the log before it is released.
@@ -88,19 +87,18 @@ test.runIf(SLOW)('a member whose checkpoint has orphans receives the whole log a
   expect((await world.restart('d'))[0].texts).toEqual(['one', 'two'])
 })
 
-test.runIf(SLOW)(
-  'a member that has trimmed its log up to a checkpoint with orphans loses no earlier message (R18)',
-  async () => {
-    await world.fill(a)
-    await world.confirm(a, 'kept')
-    const expected = [...a.texts, 'two']
-    await orphan(() => a.group.send('lost'))
-    for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
-    await world.run(500)
-    await rejoin()
-    expect(a.texts).toEqual(expected)
-  },
-)
+test('a member that has trimmed its log up to a checkpoint with orphans loses no earlier message (R18)', {
+  tags: 'slow',
+}, async () => {
+  await world.fill(a)
+  await world.confirm(a, 'kept')
+  const expected = [...a.texts, 'two']
+  await orphan(() => a.group.send('lost'))
+  for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
+  await world.run(500)
+  await rejoin()
+  expect(a.texts).toEqual(expected)
+})
 
 test('a restarted member does not replay its orphans (R10, R12)', async () => {
   await orphan(() => a.group.send('lost'))
@@ -109,7 +107,7 @@ test('a restarted member does not replay its orphans (R10, R12)', async () => {
   expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])
 })
 
-test.runIf(SLOW)('a map never shows an orphan, also if no other member has opened it', async () => {
+test('a map never shows an orphan, also if no other member has opened it', { tags: 'slow' }, async () => {
   const map = await world.openMap(a)
   await world.until(map.set('kept', 1))
   const b = await orphan(() => map.set('lost', 2))
@@ -120,7 +118,7 @@ test.runIf(SLOW)('a map never shows an orphan, also if no other member has opene
   expect([...(await world.openMap(b)).keys()]).toEqual(['kept'])
 })
 
-test.runIf(SLOW)('a checkpoint at an index before removed orphans does not void the last one', async () => {
+test('a checkpoint at an index before removed orphans does not void the last one', { tags: 'slow' }, async () => {
   const map = await world.openMap(a)
   let index = 0
   a.group.on('message', message => {

@@ -1,9 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
 import { type Application, LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
-describe('servers that have restarted the old group lose against a re-formed one', () => {
+describe('servers that have restarted the old group lose against a re-formed one', { tags: 'slow' }, () => {
   const writes: Record<string, (world: SeatedWorld, member: Application) => Promise<unknown>> = {
     'a message': (world, member) => world.write(member, 'after'),
     'a message on a channel': (world, { group }) => world.until(group.channel('news').send('after', { durable: true })),
@@ -40,8 +39,8 @@ describe('servers that have restarted the old group lose against a re-formed one
     expect(a.texts).toEqual(write === 'a message' ? ['before', 'after'] : ['before'])
   }
 
-  test.runIf(SLOW).each(Object.keys(writes))('that has confirmed %s', write => meet(write, false))
-  test.runIf(FULL).each(Object.keys(writes))('that has confirmed %s, and restarted', write => meet(write, true))
+  test.each(Object.keys(writes))('that has confirmed %s', write => meet(write, false))
+  test.each(Object.keys(writes))('that has confirmed %s, and restarted', write => meet(write, true))
 })
 
 test('old servers that a re-formed group has invited do not restart theirs while it admits them', async () => {
@@ -61,26 +60,25 @@ test('old servers that a re-formed group has invited do not restart theirs while
   expect(a.group.view.lineage).toBe(c.group.view.lineage)
 })
 
-test.runIf(SLOW)(
-  'an old server gets its copy in `discarded` if the group was re-formed without its confirmed write',
-  async () => {
-    const world = new SeatedWorld()
-    const [a, , c] = await world.found()
-    const [old, stale] = [await world.openMap(a), await world.openMap(c)]
-    const heal = world.partition(['a', 'b'])
-    await world.until(old.set('confirmed', 1))
-    c.group.reform()
-    await world.spawn('d')
-    await world.run(2_000)
-    await world.until(stale.set('after', 2))
-    const discarded = []
-    old.on('discarded', entries => discarded.push(...entries))
-    heal()
-    await world.runUntil(() => namesIn(a).length === 4)
-    await world.run(500)
-    expect([discarded, [...old]]).toEqual([[['confirmed', 1]], [['after', 2]]])
-  },
-)
+test('an old server gets its copy in `discarded` if the group was re-formed without its confirmed write', {
+  tags: 'slow',
+}, async () => {
+  const world = new SeatedWorld()
+  const [a, , c] = await world.found()
+  const [old, stale] = [await world.openMap(a), await world.openMap(c)]
+  const heal = world.partition(['a', 'b'])
+  await world.until(old.set('confirmed', 1))
+  c.group.reform()
+  await world.spawn('d')
+  await world.run(2_000)
+  await world.until(stale.set('after', 2))
+  const discarded = []
+  old.on('discarded', entries => discarded.push(...entries))
+  heal()
+  await world.runUntil(() => namesIn(a).length === 4)
+  await world.run(500)
+  expect([discarded, [...old]]).toEqual([[['confirmed', 1]], [['after', 2]]])
+})
 
 describe('a member that re-forms a running group by mistake loses', () => {
   async function reformApart(world: LoggedWorld, [a, , c]: Application[], meanwhile = async () => {}): Promise<void> {
@@ -103,7 +101,7 @@ describe('a member that re-forms a running group by mistake loses', () => {
     await reformApart(world, await world.startThree())
   })
 
-  test.runIf(SLOW)('if it lacks the voters to confirm a write', async () => {
+  test('if it lacks the voters to confirm a write', { tags: 'slow' }, async () => {
     const world = new SeatedWorld()
     const members = await world.found()
     await reformApart(world, members, async () => void (await world.until(members[2].group.send('alone'))))

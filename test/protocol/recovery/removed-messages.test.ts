@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest'
 import { openBackup } from '../../../src/log/backup/reader.js'
 import { SimFile } from '../../../src/sim/sim-file.js'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { FULL } from '../../tier.js'
 
 type Copy = ReadonlyMap<string, Uint8Array>
 
@@ -128,7 +127,7 @@ describe.each([
   })
 })
 
-test.runIf(FULL)('a member whose disk has no room for them says so, and joins', async () => {
+test('a member whose disk has no room for them says so, and joins', { tags: 'slow' }, async () => {
   const world = new Copied({ quorumMin: 2, expect: 2 })
   await world.restoreTwo(a => world.fill(a, 50))
   world.disk('a', 'log').bytesMax = [...world.copy('a').values()].reduce((sum, { length }) => sum + length, 9_000)

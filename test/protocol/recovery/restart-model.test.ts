@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import type { LiveMember } from './restart-live.js'
 import { BROKEN, type Broken, play, World } from './restart-model.js'
 
@@ -68,15 +67,14 @@ function playForgottenView(broken: Broken | null): string | null {
 }
 
 describe('restart of a group from its logs', () => {
-  test.runIf(FULL)(
-    'confirmed messages survive, one history continues, and all processes meet in one view (C2, C10, C11)',
-    () => {
-      const results = SEEDS.map(seed => play(seed))
-      expect(results.flatMap(({ fault }, seed) => (fault === null ? [] : [`${seed}: ${fault}`]))).toEqual([])
-      expect(results.filter(({ founded }) => founded > 0).length).toBeGreaterThan(SEEDS.length / 4)
-      expect(results.filter(({ confirmed }) => confirmed > 0).length).toBeGreaterThan(SEEDS.length / 4)
-    },
-  )
+  test('confirmed messages survive, one history continues, and all processes meet in one view (C2, C10, C11)', {
+    tags: 'slow',
+  }, () => {
+    const results = SEEDS.map(seed => play(seed))
+    expect(results.flatMap(({ fault }, seed) => (fault === null ? [] : [`${seed}: ${fault}`]))).toEqual([])
+    expect(results.filter(({ founded }) => founded > 0).length).toBeGreaterThan(SEEDS.length / 4)
+    expect(results.filter(({ confirmed }) => confirmed > 0).length).toBeGreaterThan(SEEDS.length / 4)
+  })
 
   test.each(Object.entries(EXPOSED) as [Broken, number][])('the model finds the broken rule %s', (rule, seed) => {
     expect(play(seed).fault, BROKEN[rule]).toBe(null)

@@ -1,6 +1,5 @@
 import { beforeEach, expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
-import { SLOW } from '../../tier.js'
 
 let world: LoggedWorld
 beforeEach(() => {
@@ -64,7 +63,7 @@ test('a founder admits no member before its first view is on disk (R15)', async 
   expect(a.group.view.id).toBe(1)
 })
 
-test.runIf(SLOW)('a joiner gives up its log only when a quorum has the new view on disk', async () => {
+test('a joiner gives up its log only when a quorum has the new view on disk', { tags: 'slow' }, async () => {
   const [a, b] = await world.startThree()
   await world.confirm(a, 'one')
   world.crash('c')

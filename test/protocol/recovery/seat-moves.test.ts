@@ -3,7 +3,6 @@ import { lock } from 'tutti/lock'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Application } from '../../setup/logged-world.js'
 import { namesIn, SeatedWorld, votersIn } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -31,7 +30,7 @@ const leaveTogether = (members: readonly Application[], ms = 500) =>
   world.until(Promise.all(members.map(({ group }) => group.leave())), ms)
 
 describe('leavers', () => {
-  test.runIf(SLOW)('hand their seats to spares before they go', async () => {
+  test('hand their seats to spares before they go', { tags: 'slow' }, async () => {
     const old = await world.found()
     await world.write(old[0], 'one')
     const [d] = await world.restart('d', 'e', 'f')
@@ -42,10 +41,10 @@ describe('leavers', () => {
     expect((await world.restart('e', 'f'))[0].texts).toEqual(['one', 'two'])
   })
 
-  test.runIf(SLOW).each([
+  test.each([
     ['hand their seats to it', false, ['a', 'd']],
     ['go if it fails', true, ['a']],
-  ])('wait for a spare that is receiving the log, and %s', async (_, fails, names) => {
+  ])('wait for a spare that is receiving the log, and %s', { tags: 'slow' }, async (_, fails, names) => {
     const [a, ...others] = await world.found()
     await world.write(a, 'one')
     void world.spawn('d').catch(() => {})
@@ -70,7 +69,7 @@ describe('leavers', () => {
     expect(namesIn(a)).toEqual(['a'])
   })
 
-  test.runIf(FULL).each([1, 2, 3, 4])('hand over despite packet loss, seed %i', async seed => {
+  test.each([1, 2, 3, 4])('hand over despite packet loss, seed %i', { tags: 'slow' }, async seed => {
     world = new SeatedWorld({ seed, loss: 0.1 })
     const [first, ...others] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 3_000 })
     const a = await restart(first, { servers: 1 })
@@ -79,40 +78,39 @@ describe('leavers', () => {
     expect(namesIn(a)).toEqual(['a'])
   })
 
-  test.runIf(FULL)('do not wait if the spares leave too', async () => {
+  test('do not wait if the spares leave too', { tags: 'slow' }, async () => {
     const members = [...(await world.found()), ...(await world.restart('d', 'e', 'f'))]
     await leaveTogether(members, 200)
     expect(members.flatMap(({ errors }) => errors)).toEqual([])
   })
 
-  test.runIf(FULL)(
-    'let a set of numbered servers scale out and in, with restarts from the last to the first',
-    async () => {
-      const names = ['a', 'b', 'c', 'd', 'e']
-      const pods = await world.found(names.slice(0, 3))
-      const writes: string[] = []
-      const write = async () => {
-        writes.push(`${writes.length}`)
-        await world.write(pods[0], writes.at(-1)!)
-      }
-      for (const servers of [5, 3, 1]) {
-        pods.push(...(await world.restart(...names.slice(pods.length, servers))))
-        world.servers = servers
-        for (const i of [...pods.keys()].reverse()) {
-          pods[i] = await restart(pods[i])
-          await write()
-        }
-        await leaveTogether(pods.splice(servers))
+  test('let a set of numbered servers scale out and in, with restarts from the last to the first', {
+    tags: 'slow',
+  }, async () => {
+    const names = ['a', 'b', 'c', 'd', 'e']
+    const pods = await world.found(names.slice(0, 3))
+    const writes: string[] = []
+    const write = async () => {
+      writes.push(`${writes.length}`)
+      await world.write(pods[0], writes.at(-1)!)
+    }
+    for (const servers of [5, 3, 1]) {
+      pods.push(...(await world.restart(...names.slice(pods.length, servers))))
+      world.servers = servers
+      for (const i of [...pods.keys()].reverse()) {
+        pods[i] = await restart(pods[i])
         await write()
-        await world.run(200)
-        expect(votersIn(pods[0])).toEqual(names.slice(0, servers))
       }
-      expect(pods[0].texts).toEqual(writes)
-    },
-  )
+      await leaveTogether(pods.splice(servers))
+      await write()
+      await world.run(200)
+      expect(votersIn(pods[0])).toEqual(names.slice(0, servers))
+    }
+    expect(pods[0].texts).toEqual(writes)
+  })
 })
 
-test.runIf(SLOW)('servers that return together over a slow link do not crowd out the running group', async () => {
+test('servers that return together over a slow link do not crowd out the running group', { tags: 'slow' }, async () => {
   const [a] = await world.found()
   const spares = [...'defghi']
   await leaveTogether(await world.restart(...spares))
@@ -135,17 +133,16 @@ describe('failureTimeoutMs', () => {
     return isOut
   }
 
-  test.runIf(FULL)(
-    'rises with the first restart that states more, and falls with the last that states less',
-    async () => {
-      const [a, b, c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
-      const raised = await restart(c, { failureTimeoutMs: 5_000 })
-      await restart(b, { failureTimeoutMs: 600 })
-      expect(await isExcluded('b', a)).toBe(false)
-      await restart(raised, { failureTimeoutMs: 600 })
-      expect(await isExcluded('b', a)).toBe(true)
-    },
-  )
+  test('rises with the first restart that states more, and falls with the last that states less', {
+    tags: 'slow',
+  }, async () => {
+    const [a, b, c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
+    const raised = await restart(c, { failureTimeoutMs: 5_000 })
+    await restart(b, { failureTimeoutMs: 600 })
+    expect(await isExcluded('b', a)).toBe(false)
+    await restart(raised, { failureTimeoutMs: 600 })
+    expect(await isExcluded('b', a)).toBe(true)
+  })
 
   test('changes with the restart of a single server', async () => {
     const [first] = await world.found(['a'])
@@ -185,7 +182,9 @@ describe('a lock', () => {
     expect([a.group.hasQuorum, signal.aborted]).toEqual([false, true])
   })
 
-  test.runIf(SLOW)('does not outlast a stall of its holder during a view change that lowers the timeout', async () => {
+  test('does not outlast a stall of its holder during a view change that lowers the timeout', {
+    tags: 'slow',
+  }, async () => {
     const [, , c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
     const patient = await world.spawn('d', { failureTimeoutMs: 10_000 })
     const signal = await hold(c)
@@ -199,19 +198,18 @@ describe('a lock', () => {
     expect(signal.aborted).toBe(true)
   })
 
-  test.runIf(SLOW)(
-    'outlasts a rolling restart in which each server stops as soon as the last one has joined',
-    async () => {
-      const [a, b, c] = await world.found()
-      const signal = await hold(a)
-      await restart(b)
-      await restart(c)
-      await world.run(1_500)
-      expect(signal.aborted).toBe(false)
-    },
-  )
+  test('outlasts a rolling restart in which each server stops as soon as the last one has joined', {
+    tags: 'slow',
+  }, async () => {
+    const [a, b, c] = await world.found()
+    const signal = await hold(a)
+    await restart(b)
+    await restart(c)
+    await world.run(1_500)
+    expect(signal.aborted).toBe(false)
+  })
 
-  test.runIf(FULL).each([1, 2, 3, 4])('outlasts every way of scaling, seed %i', async seed => {
+  test.each([1, 2, 3, 4])('outlasts every way of scaling, seed %i', { tags: 'slow' }, async seed => {
     world = new SeatedWorld({ seed, loss: seed % 2 === 0 ? 0.02 : 0 })
     const options = { failureTimeoutMs: 60_000 }
     const start = (names: string, servers: number) =>
@@ -234,26 +232,25 @@ describe('a lock', () => {
     })
   })
 
-  test.runIf(SLOW)(
-    'of a server that is cut off ends within the probation of a restart, which also binds later joiners',
-    async () => {
-      const [a] = await world.found()
-      await world.spawn('d')
-      await world.spawn('e')
-      const signal = await hold(a)
-      world.partition(['a'])
-      world.cutPower('b', 'c', 'd', 'e')
-      const others = await world.restart('b', 'c')
-      // They take the seat of a, and then that of c.
-      others.push(...(await world.restart('d', 'e')))
-      await world.until(others[1].group.leave())
-      for (let ms = 0; ms < 1_000; ms += 10) {
-        expect(others.filter(({ group }) => group.hasQuorum)).toEqual([])
-        await world.run(10)
-      }
-      expect(signal.aborted).toBe(true)
-    },
-  )
+  test('of a server that is cut off ends within the probation of a restart, which also binds later joiners', {
+    tags: 'slow',
+  }, async () => {
+    const [a] = await world.found()
+    await world.spawn('d')
+    await world.spawn('e')
+    const signal = await hold(a)
+    world.partition(['a'])
+    world.cutPower('b', 'c', 'd', 'e')
+    const others = await world.restart('b', 'c')
+    // They take the seat of a, and then that of c.
+    others.push(...(await world.restart('d', 'e')))
+    await world.until(others[1].group.leave())
+    for (let ms = 0; ms < 1_000; ms += 10) {
+      expect(others.filter(({ group }) => group.hasQuorum)).toEqual([])
+      await world.run(10)
+    }
+    expect(signal.aborted).toBe(true)
+  })
 })
 
 test('a seat moves from a host with two to a spare on a host with none', async () => {

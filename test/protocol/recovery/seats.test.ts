@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { namesIn, SeatedWorld, votersIn } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -17,7 +16,7 @@ describe('the first founding', () => {
     expect(votersIn(a)).toEqual(['a', 'b', 'c'])
   })
 
-  test.runIf(SLOW)('is not repeated by a lost disk and a new server (S6)', async () => {
+  test('is not repeated by a lost disk and a new server (S6)', { tags: 'slow' }, async () => {
     const [a] = await world.found()
     await world.write(a, 'one')
     world.cutPower('a', 'b', 'c')
@@ -51,11 +50,11 @@ describe('a majority of the seats', () => {
     ])
   })
 
-  test.runIf(FULL).each([
+  test.each([
     ['a', 'b'],
     ['a', 'c'],
     ['b', 'c'],
-  ])('restarts as %s and %s after all have left, one by one', async (...names) => {
+  ])('restarts as %s and %s after all have left, one by one', { tags: 'slow' }, async (...names) => {
     const [a, b, c] = await world.found()
     await world.until(c.group.leave())
     await world.write(a, 'one')
@@ -84,7 +83,7 @@ describe('a majority of the seats', () => {
     expect([namesIn(a), a.group.hasQuorum, a.group.leader]).toEqual([['a', 'b'], false, undefined])
   })
 
-  test.runIf(FULL)('is named by a view that lacks it, whose members still leave at once', async () => {
+  test('is named by a view that lacks it, whose members still leave at once', { tags: 'slow' }, async () => {
     const members = await world.found(['a', 'b', 'c', 'd', 'e'])
     for (const member of members) await world.openMap(member)
     const [a, b, ...others] = members
@@ -137,7 +136,7 @@ describe('a seat', () => {
     expect(b.view.members.map(({ name }) => name).sort()).toEqual(['new-b', 'new-c'])
   })
 
-  test.runIf(FULL)('goes to a new server, which counts once its join has resolved (S4)', async () => {
+  test('goes to a new server, which counts once its join has resolved (S4)', { tags: 'slow' }, async () => {
     const [a] = await world.found()
     await world.write(a, 'one')
     world.cutPower('c')
@@ -148,7 +147,7 @@ describe('a seat', () => {
     expect(b.texts).toEqual(['one', 'two'])
   })
 
-  test.runIf(SLOW)('is not given to a further member until one is free', async () => {
+  test('is not given to a further member until one is free', { tags: 'slow' }, async () => {
     const [a, b] = await world.found()
     const d = await world.spawn('d')
     await world.write(d, 'one')
@@ -162,7 +161,7 @@ describe('a seat', () => {
     expect(votersIn(d)).toEqual(['c', 'd'])
   })
 
-  test.runIf(FULL)('passes through a rolling deployment with new names and disks', async () => {
+  test('passes through a rolling deployment with new names and disks', { tags: 'slow' }, async () => {
     let members = await world.found()
     for (const name of ['d', 'e', 'f']) {
       const fresh = await world.spawn(name)
@@ -175,7 +174,7 @@ describe('a seat', () => {
     expect((await world.restart('e', 'f'))[1].texts).toEqual(['d', 'e', 'f'])
   })
 
-  test.runIf(SLOW)('is added when the group grows, and removed when it shrinks', async () => {
+  test('is added when the group grows, and removed when it shrinks', { tags: 'slow' }, async () => {
     const members = await world.found()
     world.servers = 5
     members.push(await world.spawn('d'), await world.spawn('e'))
@@ -203,7 +202,7 @@ test('a group without seats adopts them in a rolling restart', async () => {
   expect((await world.restart('b', 'c'))[1].texts).toEqual(['one', 'two'])
 })
 
-test.runIf(SLOW)('a log that has promised a failed restart joins in a higher era (S3)', async () => {
+test('a log that has promised a failed restart joins in a higher era (S3)', { tags: 'slow' }, async () => {
   const [a] = await world.found()
   await world.write(a, 'one')
   // So c has the best log, and begins ballots that nobody receives.
@@ -252,12 +251,12 @@ describe('a log that must be replaced (S5)', () => {
     expect([b.texts, hasFile('.state')]).toEqual([texts, true])
   })
 
-  test.runIf(SLOW).each([
+  test.each([
     ['.tmp', 'runs on'],
     ['.state', 'runs on'],
     ['.tmp', 'crashes'],
     ['.state', 'crashes'],
-  ])('still counts if the provider is lost at a file %s, and the member %s', async (ending, fate) => {
+  ])('still counts if the provider is lost at a file %s, and the member %s', { tags: 'slow' }, async (ending, fate) => {
     await trimPastB()
     world.shape({ bytesPerMs: 50, queueBytes: 2_048 }, 'b')
     void world.launch('a', 'orders', { name: 'a', packetBytes: 512, log: { dir: 'log' }, waiting() {} })

@@ -1,9 +1,9 @@
 import { recoveryWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 
 /** `npm run soak -- seeds:recovery` runs more. */
-const SEEDS = SLOW ? byTier(2, 15) : 1
+const SEEDS = byTier(1, 15)
 
 test(`no confirmed message is lost (${SEEDS} seeds)`, async () => {
   const { failed } = await runWorkload(recoveryWorkload(), 1, SEEDS)

@@ -11,7 +11,6 @@ import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
 import { OperatedWorld } from '../../setup/operated-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 const SERVER = { servers: 3, confirm: 'majority', log: { dir: 'log', checkpointBytes: 3_000 } } as const
 const WITNESS = { ...SERVER, witness: true, state: undefined }
@@ -58,34 +57,35 @@ test('an ordinary server that starts last is the founder', async () => {
   expect(group.view.members[0].name).toBe('c')
 })
 
-test.runIf(SLOW)(
-  'maps, run-once keys and retained values outlive all clients, checkpoints and a power cut',
-  async () => {
-    const world = new ServedWorld()
-    await world.serve()
-    const x = await world.client('x')
-    const map = await world.openMap(x)
-    await world.until(lock(x.group, 'stock', () => map.set('pears', 7)))
-    await world.until(map.set('offer', 1, { ttl: 3_000 }))
-    expect(await world.until(runOnce(x.group, 'invoice'))).toBe(true)
-    await world.until(new TopicBus(x.group).publish('price', 12, { retain: true }))
-    expect(await world.trims(x, 'abc')).toEqual([true, true, true])
-    await world.until(x.group.leave())
-    await world.run(3_500)
-    world.cutPower('a', 'b', 'c')
+test('maps, run-once keys and retained values outlive all clients, checkpoints and a power cut', {
+  tags: 'slow',
+}, async () => {
+  const world = new ServedWorld()
+  await world.serve()
+  const x = await world.client('x')
+  const map = await world.openMap(x)
+  await world.until(lock(x.group, 'stock', () => map.set('pears', 7)))
+  await world.until(map.set('offer', 1, { ttl: 3_000 }))
+  expect(await world.until(runOnce(x.group, 'invoice'))).toBe(true)
+  await world.until(new TopicBus(x.group).publish('price', 12, { retain: true }))
+  expect(await world.trims(x, 'abc')).toEqual([true, true, true])
+  await world.until(x.group.leave())
+  await world.run(3_500)
+  world.cutPower('a', 'b', 'c')
 
-    await world.serve('bc')
-    const y = await world.client('y')
-    expect([...(await world.openMap(y))]).toEqual([['pears', 7]])
-    expect(await world.until(runOnce(y.group, 'invoice'))).toBe(false)
-    const prices = new TopicBus(y.group).subscribe('price')[Symbol.asyncIterator]()
-    expect((await world.until(prices.next())).value.data).toBe(12)
-    expect(await world.trims(y, 'bc')).toEqual([true, true])
-    expect(world.warnings).toEqual([])
-  },
-)
+  await world.serve('bc')
+  const y = await world.client('y')
+  expect([...(await world.openMap(y))]).toEqual([['pears', 7]])
+  expect(await world.until(runOnce(y.group, 'invoice'))).toBe(false)
+  const prices = new TopicBus(y.group).subscribe('price')[Symbol.asyncIterator]()
+  expect((await world.until(prices.next())).value.data).toBe(12)
+  expect(await world.trims(y, 'bc')).toEqual([true, true])
+  expect(world.warnings).toEqual([])
+})
 
-test.runIf(SLOW)('a leader and shards stay while the servers restart, and move when their client crashes', async () => {
+test('a leader and shards stay while the servers restart, and move when their client crashes', {
+  tags: 'slow',
+}, async () => {
   const world = new ServedWorld()
   const servers = await world.serve()
   const leases: { name: string; signal: AbortSignal }[] = []
@@ -104,7 +104,7 @@ test.runIf(SLOW)('a leader and shards stay while the servers restart, and move w
   expect(holders()).toMatch(/yyy$/)
 })
 
-test.runIf(SLOW)('plain messages stay while an ordinary server has a seat, even an absent one', async () => {
+test('plain messages stay while an ordinary server has a seat, even an absent one', { tags: 'slow' }, async () => {
   const world = new ServedWorld()
   const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
   const x = await world.client('x')
@@ -115,7 +115,9 @@ test.runIf(SLOW)('plain messages stay while an ordinary server has a seat, even 
   expect(back.texts).toHaveLength(60)
 })
 
-test.runIf(SLOW)('once witnesses have all seats, they discard the state that the messages have outdated', async () => {
+test('once witnesses have all seats, they discard the state that the messages have outdated', {
+  tags: 'slow',
+}, async () => {
   const world = new ServedWorld()
   const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
   const x = await world.client('x')
@@ -148,8 +150,9 @@ test('an operator can remove one server of three, but not a second', async () =>
   await expect(world.until(removeMember(operator, 'b', 10_000))).rejects.toThrow('could not write without b')
 })
 
-test.runIf(FULL && hasRelease(V0_4)).each([1, 2, 3])(
+test.runIf(hasRelease(V0_4)).each([1, 2, 3])(
   'witnesses and a client of 0.4 take part (seed %i)',
+  { tags: 'slow' },
   async seed => {
     const world = new ServedWorld({ seed, loss: 0.02 })
     const { openGroup, ReplicatedMap } = await loadRelease(buildRelease(V0_4))

@@ -1,11 +1,10 @@
 import type { Waiting } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
-import { SLOW } from '../../tier.js'
 
 const NAMES = ['a', 'b', 'c']
 
-describe.each(['with', 'without'])('a restart %s seats', kind => {
+describe.each(['with', 'without'])('a restart %s seats', { tags: 'slow' }, kind => {
   /** All three have confirmed a message, and only the log of a has a later one. */
   async function afterPowerCut(): Promise<LoggedWorld> {
     const world = kind === 'with' ? new SeatedWorld() : new LoggedWorld()
@@ -19,7 +18,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     return world
   }
 
-  test.runIf(SLOW)('passes over the best log if that receives nothing', async () => {
+  test('passes over the best log if that receives nothing', async () => {
     const world = await afterPowerCut()
     const repairs = ['b', 'c'].map(name => world.cut(name, 'a'))
     const fromMs = world.nowMs
@@ -34,7 +33,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     expect(a.texts).toEqual(b.texts)
   })
 
-  test.runIf(SLOW)('passes over the best log if its disk hangs, without waiting for log.timeoutMs', async () => {
+  test('passes over the best log if its disk hangs, without waiting for log.timeoutMs', async () => {
     const world = await afterPowerCut()
     void world.spawn('a', { log: { dir: 'log', timeoutMs: 30_000 } }).catch(() => {})
     await world.run(200)
@@ -45,7 +44,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     expect(b.texts[0]).toBe('confirmed')
   })
 
-  test.runIf(SLOW)('succeeds if each call of the disks takes half a second', async () => {
+  test('succeeds if each call of the disks takes half a second', async () => {
     const world = await afterPowerCut()
     for (const name of NAMES) world.disk(name, 'log').delayMs = 500
     const remedies: string[] = []

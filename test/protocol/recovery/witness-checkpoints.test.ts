@@ -1,7 +1,6 @@
 import type { Group, JoinOptions, Replica } from 'tutti'
 import { expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
 
@@ -32,8 +31,9 @@ class Witnessed extends LoggedWorld {
   }
 }
 
-test.runIf(SLOW).each([{ servers: 3, quorumMin: undefined }, ...(FULL ? [{}] : [])])(
+test.each([{ servers: 3, quorumMin: undefined }, ...[{}]])(
   'with %j a witness trims its log, and alone supplies a custom state, a map and the `state`',
+  { tags: 'slow' },
   async options => {
     const world = new Witnessed()
     const [a, b] = await world.startAll(options)
@@ -57,7 +57,7 @@ test.runIf(SLOW).each([{ servers: 3, quorumMin: undefined }, ...(FULL ? [{}] : [
   },
 )
 
-test.runIf(FULL)('a checkpoint passes a small limit for messages', async () => {
+test('a checkpoint passes a small limit for messages', { tags: 'slow' }, async () => {
   const world = new Witnessed()
   const [a] = await world.startAll({ limits: { messageBytesMax: 1_024 } })
   for (let i = 0; i < 20; i++)
@@ -67,7 +67,7 @@ test.runIf(FULL)('a checkpoint passes a small limit for messages', async () => {
   expect(a.errors).toEqual([])
 })
 
-test.runIf(FULL)('a witness asks the next server if one has no checkpoint', async () => {
+test('a witness asks the next server if one has no checkpoint', { tags: 'slow' }, async () => {
   const world = new Witnessed()
   const never = { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY }, quorumMin: 1 }
   const [a, b] = [await world.spawn('a', never), await world.spawn('b'), await world.spawn('w')]
@@ -77,7 +77,7 @@ test.runIf(FULL)('a witness asks the next server if one has no checkpoint', asyn
   expect(world.bytes('w', '.log')).toBeLessThan(25_000)
 })
 
-test.runIf(SLOW)('a witness warns if no server has one', async () => {
+test('a witness warns if no server has one', { tags: 'slow' }, async () => {
   const world = new Witnessed()
   const a = await world.spawn('a', { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY }, quorumMin: 1 })
   await world.spawn('w')

@@ -1,11 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { Message } from '../../../src/base/delivery.js'
-import { SLOW } from '../../tier.js'
 import { causal, fifo, safe, total } from './orders.js'
 import { deliveriesOf, Story } from './story.js'
 
-describe('the causal past of a message', () => {
-  test.runIf(SLOW)('may need more than one packet, also in the middle of a message', () => {
+describe('the causal past of a message', { tags: 'slow' }, () => {
+  test('may need more than one packet, also in the middle of a message', () => {
     // 62 members send; b, in the middle of a message larger than its window, must state that it delivered them all.
     const names = ['a', 'b', ...Array.from({ length: 62 }, (_, i) => `m${i}`)]
     const story = new Story({ config: { receiveBufferBytes: 2_097_152, windowBytesMax: 8 * 512 } })

@@ -2,7 +2,6 @@ import type { Group, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation, type SimulationOptions } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, SLOW } from '../../tier.js'
 import { packetsOf } from '../engine/packet.js'
 
 /** Timers and periodic traffic among many members, and with members that are far or on Wi-Fi. */
@@ -47,28 +46,28 @@ async function room(size: number, network: Partial<SimulationOptions> = {}, opti
 const p99Of = (delaysMs: number[][], count: number): number =>
   delaysMs.flat().sort((a, b) => a - b)[Math.floor(0.99 * count * delaysMs.length)] ?? Number.POSITIVE_INFINITY
 
-test.runIf(SLOW)(
-  'thirty idle members send few bytes of heartbeats, and few packets while their switch reboots',
-  async () => {
-    const { sim, groups, sentOf } = await room(30)
-    await sim.run(1_000)
-    const bits = sentOf('beat').reduce((sum, { bytes }) => sum + 8 * (bytes + HEADERS_BYTES), 0)
-    expect(bits).toBeGreaterThan(0)
-    expect(bits).toBeLessThan(300_000)
+test('thirty idle members send few bytes of heartbeats, and few packets while their switch reboots', {
+  tags: 'slow',
+}, async () => {
+  const { sim, groups, sentOf } = await room(30)
+  await sim.run(1_000)
+  const bits = sentOf('beat').reduce((sum, { bytes }) => sum + 8 * (bytes + HEADERS_BYTES), 0)
+  expect(bits).toBeGreaterThan(0)
+  expect(bits).toBeLessThan(300_000)
 
-    const { id } = groups[0].view
-    for (const [i, { self }] of groups.entries()) sim.at(sim.nowMs + 1_500 + 10 * i, sim.partition([self.name]))
-    for (let ms = 0; ms < 2_500; ms += 500) {
-      const { packets } = sim.traffic
-      await sim.run(500)
-      expect(sim.traffic.packets - packets).toBeLessThan(150 * groups.length)
-    }
-    for (const { reachesQuorum, view } of groups) expect([reachesQuorum, view.id]).toEqual([true, id])
-  },
-)
+  const { id } = groups[0].view
+  for (const [i, { self }] of groups.entries()) sim.at(sim.nowMs + 1_500 + 10 * i, sim.partition([self.name]))
+  for (let ms = 0; ms < 2_500; ms += 500) {
+    const { packets } = sim.traffic
+    await sim.run(500)
+    expect(sim.traffic.packets - packets).toBeLessThan(150 * groups.length)
+  }
+  for (const { reachesQuorum, view } of groups) expect([reachesQuorum, view.id]).toEqual([true, id])
+})
 
-test.runIf(SLOW).each([{}, { votersMax: 5 }])(
+test.each([{}, { votersMax: 5 }])(
   'a far member does not delay the repairs of the others, with %j',
+  { tags: 'slow' },
   async options => {
     const { sim, groups, delaysMs, feed } = await room(10, {}, options)
     const far = groups.findIndex(({ self, view }) => self.name === view.members[2].name)
@@ -80,7 +79,7 @@ test.runIf(SLOW).each([{}, { votersMax: 5 }])(
   },
 )
 
-test.runIf(SLOW)('tail probes leave room for five small feeds on slow and lossy multicast', async () => {
+test('tail probes leave room for five small feeds on slow and lossy multicast', { tags: 'slow' }, async () => {
   const { sim, groups, delaysMs, feed } = await room(10, { latencyMs: [1.6, 2.4], links: { bytesPerMs: 12_500 } })
   sim.shape({ multicastBytesPerMs: 125, multicastLoss: 0.1 })
   await feed(groups.slice(0, 5), 300, 5)
@@ -88,23 +87,27 @@ test.runIf(SLOW)('tail probes leave room for five small feeds on slow and lossy 
   expect(p99Of(delaysMs, 300)).toBeLessThan(300)
 })
 
-test.runIf(SLOW).each([
+test.each([
   { size: 3, options: {}, announcesMax: 2, nacksMax: 2 },
   { size: 14, options: {}, announcesMax: 1, nacksMax: 5 },
   // The sender also announces that the packet is stable.
   { size: 14, options: { votersMax: 5 }, announcesMax: 2, nacksMax: 5 },
-])('a lone packet that all lose is repaired within 25 ms: %j', async ({ size, options, announcesMax, nacksMax }) => {
-  const { sim, groups, delaysMs, feed, sentOf } = await room(size, {}, options)
-  const losses = 6
-  for (let i = 0; i < losses; i++) {
-    sim.at(sim.nowMs + 1, sim.partition(['m1']))
-    await feed([groups[1]], 1, 610)
-  }
-  expect(sentOf('nack').length).toBeGreaterThanOrEqual(losses)
-  expect(p99Of(delaysMs, losses)).toBeLessThan(25)
-  expect(sentOf('announce').length / losses).toBeLessThanOrEqual(announcesMax)
-  expect(sentOf('nack').length / losses).toBeLessThanOrEqual(nacksMax)
-})
+])(
+  'a lone packet that all lose is repaired within 25 ms: %j',
+  { tags: 'slow' },
+  async ({ size, options, announcesMax, nacksMax }) => {
+    const { sim, groups, delaysMs, feed, sentOf } = await room(size, {}, options)
+    const losses = 6
+    for (let i = 0; i < losses; i++) {
+      sim.at(sim.nowMs + 1, sim.partition(['m1']))
+      await feed([groups[1]], 1, 610)
+    }
+    expect(sentOf('nack').length).toBeGreaterThanOrEqual(losses)
+    expect(p99Of(delaysMs, losses)).toBeLessThan(25)
+    expect(sentOf('announce').length / losses).toBeLessThanOrEqual(announcesMax)
+    expect(sentOf('nack').length / losses).toBeLessThanOrEqual(nacksMax)
+  },
+)
 
 test('the last packet of a steady feed is repaired after one and a half intervals', async () => {
   const { sim, groups, delaysMs, feed } = await room(3)
@@ -115,8 +118,9 @@ test('the last packet of a steady feed is repaired after one and a half interval
   expect(delaysMs.map(({ length }) => length)).toEqual([6, 6, 6])
 })
 
-test.runIf(SLOW).each(byTier([4], [1, 2, 3, 4]))(
+test.each([1, 2, 3, 4])(
   'jitter at one member does not put a feed behind, with seed %i',
+  { tags: 'slow' },
   async seed => {
     const links = { bytesPerMs: 125_000, queueBytes: 1 << 20 }
     const { sim, groups, delaysMs, feed } = await room(4, { seed, links, multicast: false })
@@ -126,7 +130,7 @@ test.runIf(SLOW).each(byTier([4], [1, 2, 3, 4]))(
   },
 )
 
-test.runIf(SLOW)('less jitter does not put a larger feed behind', async () => {
+test('less jitter does not put a larger feed behind', { tags: 'slow' }, async () => {
   const links = { bytesPerMs: 125_000, queueBytes: 1 << 20 }
   const { sim, groups, delaysMs, feed } = await room(4, { seed: 1, links, multicast: false })
   sim.impair({ delayMs: [0, 50] }, { to: 'm3' })

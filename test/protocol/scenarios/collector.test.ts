@@ -1,7 +1,6 @@
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { FIRST_SEQ } from '../../../src/wire/seqno.js'
-import { SLOW } from '../../tier.js'
 import { control } from '../hostile/forge.js'
 import { fifo, safe, total } from './orders.js'
 import { deliveriesOf, Story } from './story.js'
@@ -58,7 +57,7 @@ test('only the sequencer can declare packets stable', () => {
   expect([delivered(), c.engine.counters.dropped.malformed]).toEqual([0, 1])
 })
 
-test.runIf(SLOW)('spacing the order runs does not slow a sender that awaits each message', async () => {
+test('spacing the order runs does not slow a sender that awaits each message', { tags: 'slow' }, async () => {
   const sim = new Simulation({ seed: 1, latencyMs: [0.1, 0.1] })
   const groups = await Promise.all(
     [...'abcdefghij'].map(name => sim.join('g', { name, expect: 10, order: 'total', safe: true })),

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { SLOW } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g'] as const
@@ -44,7 +43,7 @@ describe('the coordinator dies in the middle of a change', () => {
       for (const name of ['b', 'c', 'd', 'f']) expect(story.member(name).log).toContain('g: g#0:')
     })
 
-    test.runIf(SLOW)(`${at}, and then its successor, and the successor of that one`, () => {
+    test(`${at}, and then its successor, and the successor of that one`, { tags: 'slow' }, () => {
       const story = sevenWithSomethingToFill(/[Ff]ill/.test(at) ? 'c' : undefined)
       for (const name of ['a', 'b', 'c']) strike(story, name)
       story.start('h')
@@ -55,7 +54,7 @@ describe('the coordinator dies in the middle of a change', () => {
       for (const name of ['d', 'e', 'f', 'g']) expect(viewsOf(story.member(name)).length).toBeLessThanOrEqual(6)
     })
 
-    test.runIf(SLOW)(`${at}, together with its host`, () => {
+    test(`${at}, together with its host`, { tags: 'slow' }, () => {
       const story = sevenWithSomethingToFill()
       strike(story, 'a')
       // A host that is gone does not even refuse.

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 
 const SEEDS = byTier(1, 4, 10)
@@ -135,7 +135,7 @@ describe('a value that may have been decided', () => {
     }
   })
 
-  test.runIf(FULL)('all members leave at once while one crashes', () => {
+  test('all members leave at once while one crashes', { tags: 'slow' }, () => {
     for (const victim of ['a', 'b', 'c', 'd']) {
       const story = new Story()
       story.group('a', 'b', 'c', 'd')
@@ -201,7 +201,7 @@ describe('the next view', () => {
     expect(viewsOf(story.member('e'))).toEqual(['a b c d e f'])
   })
 
-  test.runIf(FULL)('excludes no live member at ten per cent loss (C13)', () => {
+  test('excludes no live member at ten per cent loss (C13)', { tags: 'slow' }, () => {
     for (let seed = 1; seed <= 5; seed++) {
       const story = new Story({ seed })
       story.group('a', 'b', 'c', 'd', 'e')
@@ -212,8 +212,9 @@ describe('the next view', () => {
     }
   })
 
-  test.runIf(SLOW).each([1_000, 4_000])(
+  test.each([1_000, 4_000])(
     'has all members that are reachable again after a cut of %d ms that left no quorum',
+    { tags: 'slow' },
     cutMs => {
       for (let seed = 1; seed <= SEEDS; seed++) {
         const story = new Story({ seed })

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { CONGESTION, FEATURES } from '../../../src/wire/features.js'
-import { FULL } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from './story.js'
 
@@ -10,7 +9,7 @@ const RULES = { failureTimeoutMs: 600, slowMs: 0, continues: false, logged: fals
 const flood = (sender: Member) => sender.post(3_000, 100)
 
 describe('a member whose application does not read', () => {
-  test.runIf(FULL)('stops the senders for as long as the group allows, and is then excluded as slow', () => {
+  test('stops the senders for as long as the group allows, and is then excluded as slow', { tags: 'slow' }, () => {
     const story = new Story({ config: { rules: { ...RULES, slowMs: 2_000 } } })
     const [a, b, c] = story.group('a', 'b', 'c')
     c.isReading = false

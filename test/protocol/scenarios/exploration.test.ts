@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { byTier, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import { play } from './play.js'
 import { plotOf, shrink } from './plot.js'
 
-const SEEDS = SLOW ? byTier(16, 150, 2_000) : 6
+const SEEDS = byTier(6, 150, 2_000)
 const SHARDS = byTier(1, 3, 20)
 
 /** For each fault the seed, and the smallest plot that leads to one. */

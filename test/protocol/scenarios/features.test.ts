@@ -3,7 +3,6 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { FEATURES } from '../../../src/wire/features.js'
 import { hasRelease, importRelease } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
 import { Story } from './story.js'
 
 test('a feature begins one view after the last member without it, which may pass that decision on', () => {
@@ -28,7 +27,7 @@ test('a feature of a later release stays off, and causes no view changes', () =>
   expect(a.engine.view).toMatchObject({ id: 2, features: FEATURES })
 })
 
-describe.runIf(FULL && hasRelease())('with members of the last release (FULL=1)', () => {
+describe.runIf(hasRelease())('with members of the last release', { tags: 'slow' }, () => {
   let old: typeof openGroup
   beforeAll(async () => {
     old = (await importRelease<typeof import('tutti')>('tutti')).openGroup

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { STATUS_MS } from '../../../src/wire/timing.js'
-import { FULL, SLOW } from '../../tier.js'
 import type { Member, Packet } from '../engine/harness.js'
 import { fifo, safe } from './orders.js'
 import { deliveriesOf, Story } from './story.js'
@@ -44,7 +43,7 @@ describe('acknowledgements', () => {
     expect(ms).toBeLessThan(STATUS_MS / 25)
   })
 
-  test.runIf(SLOW)('in a large group each member acknowledges a safe message to its sender alone (C22)', () => {
+  test('in a large group each member acknowledges a safe message to its sender alone (C22)', { tags: 'slow' }, () => {
     const story = new Story()
     const members = story.group(...crowd)
     members[1].send('m', null, safe(fifo))
@@ -54,7 +53,7 @@ describe('acknowledgements', () => {
     story.until(() => members.every(member => deliveriesOf(member).includes('- m1: m!')))
   })
 
-  test.runIf(FULL)('a sender keeps its rate under random loss (C23)', () => {
+  test('a sender keeps its rate under random loss (C23)', { tags: 'slow' }, () => {
     const story = new Story()
     const [a] = story.group('a', 'b', 'c', 'd')
     const withoutLoss = sendFor(STATUS_MS, story, a)
@@ -67,7 +66,9 @@ describe('acknowledgements', () => {
 describe('requests for lost packets', () => {
   const nacksOf = (story: Story) => story.sent.filter(({ is }) => is === 'nack')
 
-  test.runIf(FULL)('members of a large group wait for random times, so one request serves all of them (C24)', () => {
+  test('members of a large group wait for random times, so one request serves all of them (C24)', {
+    tags: 'slow',
+  }, () => {
     const story = new Story()
     const [a] = story.group(...crowd)
     const losses = 10

@@ -3,7 +3,6 @@ import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 /** With three voters: the core is abc, and the sections are abcd, efgh and ijkl. */
 const NAMES = [...'abcdefghijkl']
@@ -43,14 +42,14 @@ const flood = ({ groups }: World, name: string, count = 600) =>
 const BEYOND_WINDOW = 2_500
 
 describe('votes', () => {
-  test.runIf(FULL)('only so many members vote, and every member has a quorum and knows the leader', async () => {
+  test('only so many members vote, and every member has a quorum and knows the leader', { tags: 'slow' }, async () => {
     const world = await largeGroup()
     expect(votersAt(world, 'l')).toBe('abc')
     for (const group of Object.values(world.groups))
       expect(group).toMatchObject({ hasQuorum: true, leader: { name: 'a' }, view: { id: world.groups.a.view.id } })
   })
 
-  test.runIf(FULL)('followers replace the voters, one after another', async () => {
+  test('followers replace the voters, one after another', { tags: 'slow' }, async () => {
     const world = await largeGroup()
     for (const [i, name] of [...'abcde'].entries()) {
       world.crash(name, { isSilent: i % 2 === 0 })
@@ -74,7 +73,7 @@ describe('votes', () => {
     await world.runUntil(() => last.view.members.length === 4 && last.hasQuorum, 5_000)
   })
 
-  test.runIf(SLOW)('rolling restarts set, raise and keep the limit', async () => {
+  test('rolling restarts set, raise and keep the limit', { tags: 'slow' }, async () => {
     const world = new World()
     for (const name of 'abcdef') await world.add(name)
     const counts: number[] = []
@@ -100,8 +99,8 @@ describe('votes', () => {
   })
 })
 
-describe('failures', () => {
-  test.runIf(FULL).each([
+describe('failures', { tags: 'slow' }, () => {
+  test.each([
     ['a follower', 'f', 1_500],
     ['a head', 'h', 1_500],
     ['a rack, with the watchers of its members', 'efghij', 2_500],
@@ -113,7 +112,7 @@ describe('failures', () => {
     expect(world.groups.a.view.id).toBe(id + 1)
   })
 
-  test.runIf(SLOW)('followers without voters wait, keep a new process from founding, and can re-form', async () => {
+  test('followers without voters wait, keep a new process from founding, and can re-form', async () => {
     const world = await largeGroup()
     for (const name of 'abc') world.crash(name, { isSilent: true })
     await world.run(1_500)
@@ -126,7 +125,7 @@ describe('failures', () => {
     await untilView(world, 'defghijklm')
   })
 
-  test.runIf(FULL)("with partition: 'continue', a side of followers continues", async () => {
+  test("with partition: 'continue', a side of followers continues", async () => {
     const world = await largeGroup({ partition: 'continue' })
     world.partition([...'hijk'])
     await untilView(world, 'hijk')
@@ -134,13 +133,13 @@ describe('failures', () => {
     await untilView(world, NAMES.join(''))
   })
 
-  test.runIf(FULL)('a follower that receives no multicast is excluded', async () => {
+  test('a follower that receives no multicast is excluded', async () => {
     const world = await largeGroup()
     for (const name of NAMES) world.cut(name, 'g', { multicastOnly: true })
     await untilView(world, 'abcdefhijkl')
   })
 
-  test.runIf(SLOW)('a follower that receives no full-size packet is excluded', async () => {
+  test('a follower that receives no full-size packet is excluded', async () => {
     const world = await largeGroup()
     listen(world)
     world.impair({ bytesMax: 1_300 }, { to: 'g' })
@@ -148,7 +147,7 @@ describe('failures', () => {
     expect(namesAt(world, 'a')).toBe('abcdefhijkl')
   })
 
-  test.runIf(SLOW)('a follower that misses the decision fetches it, and is not excluded', async () => {
+  test('a follower that misses the decision fetches it, and is not excluded', async () => {
     const world = await largeGroup()
     const watch = world.onStep('accept', () => {
       watch()
@@ -159,8 +158,8 @@ describe('failures', () => {
   })
 })
 
-describe('leases', () => {
-  test.runIf(FULL).each([1, 2, 3])(
+describe('leases', { tags: 'slow' }, () => {
+  test.each([1, 2, 3])(
     'a follower that is cut off has lost its lock before the next holder gets it (%i)',
     async seed => {
       const world = await largeGroup({}, seed)
@@ -178,22 +177,19 @@ describe('leases', () => {
     },
   )
 
-  test.runIf(FULL).each([1, 3])(
-    "a follower's lease ends no later than its lender's, with quorumMin: %i",
-    async quorumMin => {
-      const world = await largeGroup({ quorumMin })
-      const { groups } = world
-      expect(groups.k.hasQuorum).toBe(true)
-      // a still sends heartbeats and answers, but gets no echoes.
-      for (const name of 'bc') world.cut('a', name)
-      for (const name of 'bc') world.cut('k', name)
-      await world.runUntil(() => !groups.a.hasQuorum)
-      await world.run(400)
-      expect(groups.k.hasQuorum).toBe(false)
-    },
-  )
+  test.each([1, 3])("a follower's lease ends no later than its lender's, with quorumMin: %i", async quorumMin => {
+    const world = await largeGroup({ quorumMin })
+    const { groups } = world
+    expect(groups.k.hasQuorum).toBe(true)
+    // a still sends heartbeats and answers, but gets no echoes.
+    for (const name of 'bc') world.cut('a', name)
+    for (const name of 'bc') world.cut('k', name)
+    await world.runUntil(() => !groups.a.hasQuorum)
+    await world.run(400)
+    expect(groups.k.hasQuorum).toBe(false)
+  })
 
-  test.runIf(FULL)('it lasts through view changes', async () => {
+  test('it lasts through view changes', async () => {
     const world = await largeGroup({ quorumMin: 2 })
     const changes: boolean[] = []
     world.groups.k.on('quorum', hasQuorum => changes.push(hasQuorum))
@@ -205,8 +201,8 @@ describe('leases', () => {
   })
 })
 
-describe('reports', () => {
-  test.runIf(FULL).each(['g', 'h'])('a safe message waits for %s, which does not have it', async name => {
+describe('reports', { tags: 'slow' }, () => {
+  test.each(['g', 'h'])('a safe message waits for %s, which does not have it', async name => {
     const world = await largeGroup({ failureTimeoutMs: 2_000 })
     const texts = listen(world)
     world.pause(name, 300)
@@ -218,7 +214,7 @@ describe('reports', () => {
     expect(Object.values(texts).flat()).toHaveLength(NAMES.length)
   })
 
-  test.runIf(SLOW).each([
+  test.each([
     ['from a member to its head', ['fh']],
     ['from the sender to a member', ['jf']],
     ['from the sender to a voter', ['ja']],
@@ -234,7 +230,7 @@ describe('reports', () => {
     expect(groups.a.view.id).toBe(id)
   })
 
-  test.runIf(FULL)('a message arrives even if no multicast of its sender does', async () => {
+  test('a message arrives even if no multicast of its sender does', async () => {
     const world = await largeGroup()
     const texts = listen(world)
     const mend = NAMES.map(name => world.cut('j', name, { multicastOnly: true }))
@@ -244,7 +240,7 @@ describe('reports', () => {
     await world.runUntil(() => Object.values(texts).every(({ length }) => length === 1), 1_000)
   })
 
-  test.runIf(FULL).each([[['ie', 'il']], [['ie', 'ei', 'il', 'li']]])(
+  test.each([[['ie', 'il']], [['ie', 'ei', 'il', 'li']]])(
     'a sender that cannot hear a member in any way has the junior of the two excluded until it can: %j',
     async links => {
       const world = await largeGroup()
@@ -258,7 +254,7 @@ describe('reports', () => {
     },
   )
 
-  test.runIf(SLOW)('a safe message waits for about 3 s if its sender cannot hear a head', async () => {
+  test('a safe message waits for about 3 s if its sender cannot hear a head', async () => {
     const world = await largeGroup()
     listen(world)
     world.cut('h', 'a')
@@ -266,7 +262,7 @@ describe('reports', () => {
     expect(namesAt(world, 'a')).toBe('abcdefgijkl')
   })
 
-  test.runIf(SLOW).each(['c', 'f', 'h'])('senders wait for %s during a stall within failureTimeoutMs', async name => {
+  test.each(['c', 'f', 'h'])('senders wait for %s during a stall within failureTimeoutMs', async name => {
     const world = await largeGroup({ failureTimeoutMs: 5_000 })
     listen(world)
     world.pause(name, 4_500)
@@ -276,29 +272,26 @@ describe('reports', () => {
     expect(namesAt(world, 'a')).toBe(NAMES.join(''))
   })
 
-  test.runIf(SLOW)(
-    'a voter that was deaf withdraws its accusations during a view change that needs its vote',
-    async () => {
-      const world = await largeGroup()
-      listen(world)
-      for (const name of NAMES.slice(1)) world.cut(name, 'a')
-      world.crash('c', { isSilent: true })
-      void world.groups.a.channel('c').send('unanswered', { safe: true })
-      await world.run(3_000)
-      // The first packet that it receives again wedges its stream.
-      world.onStep('prepare', () => world.heal())
-      await untilView(world, 'abdefghijkl', 5_000)
-    },
-  )
+  test('a voter that was deaf withdraws its accusations during a view change that needs its vote', async () => {
+    const world = await largeGroup()
+    listen(world)
+    for (const name of NAMES.slice(1)) world.cut(name, 'a')
+    world.crash('c', { isSilent: true })
+    void world.groups.a.channel('c').send('unanswered', { safe: true })
+    await world.run(3_000)
+    // The first packet that it receives again wedges its stream.
+    world.onStep('prepare', () => world.heal())
+    await untilView(world, 'abdefghijkl', 5_000)
+  })
 
-  test.runIf(SLOW)('a follower stays out while the link to the one that watches it is broken', async () => {
+  test('a follower stays out while the link to the one that watches it is broken', async () => {
     const world = await largeGroup()
     world.cut('k', 'l')
     await world.run(8_000)
     expect([exclusionsIn(world), namesAt(world, 'a')]).toEqual(['l', 'abcdefghijk'])
   })
 
-  test.runIf(FULL).each([
+  test.each([
     [100, undefined],
     [1_000, ['f']],
   ])('a slow reader is excluded after %i ms, and not its section', async (afterMs, named) => {
@@ -315,7 +308,7 @@ describe('reports', () => {
     expect(NAMES.filter(name => world.groups[name].stats().exclusions > 0)).toEqual(['f'])
   })
 
-  test.runIf(FULL)('all members can send at once without overflowing a buffer for long', async () => {
+  test('all members can send at once without overflowing a buffer for long', async () => {
     const world = await largeGroup()
     const texts = listen(world)
     await world.until(Promise.all(NAMES.map(name => flood(world, name, 100))))
@@ -324,7 +317,9 @@ describe('reports', () => {
   })
 })
 
-test.runIf(FULL)('a map that only followers hold waits for them behind a partition, and loses nothing', async () => {
+test('a map that only followers hold waits for them behind a partition, and loses nothing', {
+  tags: 'slow',
+}, async () => {
   const world = await largeGroup()
   const { groups } = world
   const map = await world.until(ReplicatedMap.open(groups.k, 'm'))

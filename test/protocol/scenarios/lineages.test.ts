@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { Message } from '../../../src/base/delivery.js'
-import { FULL, SLOW } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story, viewsOf } from './story.js'
 
@@ -111,7 +110,7 @@ describe('returning to a lineage', () => {
       expect(story.faults).toEqual([])
     })
 
-  test.runIf(SLOW)('a process that may not found does not keep others from founding', () => {
+  test('a process that may not found does not keep others from founding', { tags: 'slow' }, () => {
     for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
       const story = new Story({ seed })
       const [a, , c] = story.group('a', 'b', 'c')
@@ -129,32 +128,31 @@ describe('returning to a lineage', () => {
 })
 
 describe('two lineages', () => {
-  test.runIf(FULL)(
-    'a member never takes packets of the other lineage, though view, rank and number are equal (C5)',
-    () => {
-      for (let seed = 1; seed <= 5; seed++) {
-        const { story, join } = apart(seed, 'a', 'b', 'c', 'd')
-        const ids = [...story.members.values()].map(({ viewKey }) => viewKey.split(' ')[0])
-        expect(new Set(ids).size).toBe(1)
-        join()
-        for (let i = 0; i < 40; i++) {
-          for (const [name, member] of story.members) member.send(`${name}#${i}:`)
-          story.run(7)
-        }
-        story.untilOne('a', 'b', 'c', 'd')
-        for (const { record } of story.members.values()) {
-          let members: readonly { incarnation: string }[] = []
-          for (const { event } of record) {
-            if (event.type === 'view') members = event.view.members
-            if (event instanceof Message) {
-              expect(members.some(({ incarnation }) => incarnation === event.from.incarnation)).toBe(true)
-            }
+  test('a member never takes packets of the other lineage, though view, rank and number are equal (C5)', {
+    tags: 'slow',
+  }, () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const { story, join } = apart(seed, 'a', 'b', 'c', 'd')
+      const ids = [...story.members.values()].map(({ viewKey }) => viewKey.split(' ')[0])
+      expect(new Set(ids).size).toBe(1)
+      join()
+      for (let i = 0; i < 40; i++) {
+        for (const [name, member] of story.members) member.send(`${name}#${i}:`)
+        story.run(7)
+      }
+      story.untilOne('a', 'b', 'c', 'd')
+      for (const { record } of story.members.values()) {
+        let members: readonly { incarnation: string }[] = []
+        for (const { event } of record) {
+          if (event.type === 'view') members = event.view.members
+          if (event instanceof Message) {
+            expect(members.some(({ incarnation }) => incarnation === event.from.incarnation)).toBe(true)
           }
         }
-        expect(story.faults).toEqual([])
       }
-    },
-  )
+      expect(story.faults).toEqual([])
+    }
+  })
 
   test('exactly one of them continues (C7 iii)', () => {
     for (let seed = 1; seed <= 10; seed++) {

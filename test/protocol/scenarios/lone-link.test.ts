@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { SAFE_CLASS } from '../../../src/protocol/engine/engine.js'
-import { FULL, SLOW } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 
 /** A pair that cannot reach each other may cost so many views in this time: it merges again less and less often. */
@@ -79,7 +78,7 @@ describe('one dead link, one way (C12)', () => {
   })
 
   for (const [from, to] of ['ca', 'ac', 'cb', 'bc', 'ab', 'ba']) {
-    test.runIf(SLOW || from === 'c')(`from ${from} to ${to}, for a minute: few views, and one group afterwards`, () => {
+    test(`from ${from} to ${to}, for a minute: few views, and one group afterwards`, { tags: 'slow' }, () => {
       const story = new Story()
       const members = story.group('a', 'b', 'c')
       story.cut(from, to)
@@ -209,10 +208,10 @@ describe('several dead links', () => {
     return delivering.length > names.length / 2
   }
 
-  test.runIf(FULL)('of three members: two that reach each other continue', () => {
+  test('of three members: two that reach each other continue', { tags: 'slow' }, () => {
     const ways = ['ab', 'ba', 'ac', 'ca', 'bc', 'cb']
     const stuck: string[] = []
-    for (let dead = 1; dead < 2 ** ways.length; dead += process.env.FULL ? 1 : 5) {
+    for (let dead = 1; dead < 2 ** ways.length; dead += 1) {
       const links = ways.filter((_, i) => dead & (1 << i))
       const isPair = (one: string, other: string) => !links.includes(one + other) && !links.includes(other + one)
       if (!isPair('a', 'b') && !isPair('a', 'c') && !isPair('b', 'c')) continue
@@ -232,7 +231,7 @@ describe('several dead links', () => {
     test(`of ${names}: ${links.join(', ')}; a quorum goes on`, () => expect(goesOn(names, links)).toBe(true))
 })
 
-test.runIf(FULL)('if multicast from the coordinator to one member fails, the others do not block', () => {
+test('if multicast from the coordinator to one member fails, the others do not block', { tags: 'slow' }, () => {
   const story = new Story()
   const [, b] = story.group('a', 'b', 'c', 'd', 'e')
   story.losing(({ from, to, isMulticast }) => from === 'a' && to === 'c' && isMulticast)

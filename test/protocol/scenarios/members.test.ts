@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { plus } from '../../../src/wire/seqno.js'
-import { FULL } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 
 describe('a process that sleeps', () => {
@@ -205,7 +204,7 @@ describe('one name (C26)', () => {
 })
 
 describe('many processes at once', () => {
-  test.runIf(FULL)('twelve processes that start at the same time become one group', () => {
+  test('twelve processes that start at the same time become one group', { tags: 'slow' }, () => {
     const names = [...'abcdefghijkl']
     for (let seed = 1; seed <= 3; seed++) {
       const story = new Story({ seed })

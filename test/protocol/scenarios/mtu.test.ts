@@ -5,7 +5,6 @@ import { hasRelease, importRelease } from '../../compat/release.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { resizable } from '../../setup/resizable.js'
 import { World } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
 
 const LONG = 'x'.repeat(5_000)
 
@@ -126,7 +125,7 @@ test('Byzantine members send smaller packets after the MTU of one has fallen', a
   expect(d.texts).toEqual([LONG])
 })
 
-describe.runIf(FULL && hasRelease())('beside a member of the last release (FULL=1)', () => {
+describe.runIf(hasRelease())('beside a member of the last release', { tags: 'slow' }, () => {
   let old: typeof openGroup
   beforeAll(async () => {
     old = (await importRelease<typeof import('tutti')>('tutti')).openGroup

@@ -6,7 +6,7 @@ import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
 import { SimNetwork } from '../../../src/sim/sim-network.js'
 import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import { total } from './orders.js'
 import { Story, viewsOf } from './story.js'
 
@@ -120,7 +120,7 @@ describe('if the dead voters cannot have decided anything', () => {
     expect(told).toEqual([['before'], ['after']])
   })
 
-  test.runIf(FULL)('followers stay with the last voter, and no loss is reported', async () => {
+  test('followers stay with the last voter, and no loss is reported', { tags: 'slow' }, async () => {
     const shop = await stocked('abcde', { votersMax: 3 })
     const { incarnation } = shop.groups.e.self
     for (const name of 'ab') shop.crash(name)
@@ -144,33 +144,32 @@ function refuseProbesOf(...side: Group[]): () => void {
   return remove
 }
 
-test.runIf(SLOW)(
-  'a survivor that its old lineage readmits and excludes reports no earlier message as lost',
-  async () => {
-    const shop = new Shop(1)
-    for (const name of 'abcd') await shop.open(name)
-    const { a, c, d } = shop.groups
-    const { lineage } = a.view
-    const codes: string[] = []
-    c.on('lost', (_, { code }) => codes.push(code))
-    for (let i = 0; i < 20; i++) {
-      await shop.until(c.send(`hello ${i}`))
-      await shop.run(5)
-    }
-    const repairs = [refuseProbesOf(c, d), shop.partition(['c', 'd'])]
-    await shop.runUntil(() => c.view.lineage !== lineage && a.view.members.length === 2)
-    expect(shop.lastView('c').change.stayed).toHaveLength(2)
-    // The old lineage becomes the heavier one.
-    await shop.until(shop.maps.a.set('pears', 4))
-    for (const repair of repairs) repair()
-    await shop.runUntil(() => c.view.lineage === lineage)
-    shop.pause('c', 3_000)
-    await shop.runUntil(() => shop.logs.c.includes('excluded'))
-    await shop.untilOne(...'abcd')
-    expect(shop.logs.a).toContain('c: hello 19')
-    expect(codes).toEqual([])
-  },
-)
+test('a survivor that its old lineage readmits and excludes reports no earlier message as lost', {
+  tags: 'slow',
+}, async () => {
+  const shop = new Shop(1)
+  for (const name of 'abcd') await shop.open(name)
+  const { a, c, d } = shop.groups
+  const { lineage } = a.view
+  const codes: string[] = []
+  c.on('lost', (_, { code }) => codes.push(code))
+  for (let i = 0; i < 20; i++) {
+    await shop.until(c.send(`hello ${i}`))
+    await shop.run(5)
+  }
+  const repairs = [refuseProbesOf(c, d), shop.partition(['c', 'd'])]
+  await shop.runUntil(() => c.view.lineage !== lineage && a.view.members.length === 2)
+  expect(shop.lastView('c').change.stayed).toHaveLength(2)
+  // The old lineage becomes the heavier one.
+  await shop.until(shop.maps.a.set('pears', 4))
+  for (const repair of repairs) repair()
+  await shop.runUntil(() => c.view.lineage === lineage)
+  shop.pause('c', 3_000)
+  await shop.runUntil(() => shop.logs.c.includes('excluded'))
+  await shop.untilOne(...'abcd')
+  expect(shop.logs.a).toContain('c: hello 19')
+  expect(codes).toEqual([])
+})
 
 test('a member that survivors took for dead is not told that its delivered message is lost', async () => {
   const shop = await stocked('abc', { failureTimeoutMs: 3_000 })
@@ -189,25 +188,29 @@ test('a member that survivors took for dead is not told that its delivered messa
 })
 
 describe('if the dead voters may have gone on', () => {
-  test.runIf(SLOW).each<[JoinOptions, number]>([
+  test.each<[JoinOptions, number]>([
     [{}, 5],
     [{ quorumMin: 2 }, 2],
     [{ servers: 5 }, 3],
-  ])('the survivor of five with %j continues once %i processes are there, and says so', async (options, needed) => {
-    const shop = await stocked('abcde', options)
-    await shop.powerOff('bcde')
-    // The other hosts come back without their processes.
-    await shop.open('bcde', { voter: false })
-    const returning = 'vwxy'.slice(0, needed - 1)
-    await shop.open(returning.slice(1))
-    await shop.run(3_000)
-    expect(shop.waits.a).toMatchObject({ reason: 'no-quorum', members: [...'bcde'] })
-    expect(shop.waits.a.remedy).toContain(`continues once ${needed} members are running`)
-    expect(shop.waits.b.remedy).toBe(shop.waits.a.remedy)
-    await shop.open(returning[0])
-    await shop.untilStocked(`${returning}bcde`)
-    expect(shop.reportedLosses).toEqual(['a'])
-  })
+  ])(
+    'the survivor of five with %j continues once %i processes are there, and says so',
+    { tags: 'slow' },
+    async (options, needed) => {
+      const shop = await stocked('abcde', options)
+      await shop.powerOff('bcde')
+      // The other hosts come back without their processes.
+      await shop.open('bcde', { voter: false })
+      const returning = 'vwxy'.slice(0, needed - 1)
+      await shop.open(returning.slice(1))
+      await shop.run(3_000)
+      expect(shop.waits.a).toMatchObject({ reason: 'no-quorum', members: [...'bcde'] })
+      expect(shop.waits.a.remedy).toContain(`continues once ${needed} members are running`)
+      expect(shop.waits.b.remedy).toBe(shop.waits.a.remedy)
+      await shop.open(returning[0])
+      await shop.untilStocked(`${returning}bcde`)
+      expect(shop.reportedLosses).toEqual(['a'])
+    },
+  )
 
   test('the group waits for a silent host, and names it', async () => {
     const shop = await stocked('abc', { servers: 3 })
@@ -227,7 +230,7 @@ describe('if the dead voters may have gone on', () => {
     expect(b.view).toBe('a b')
   })
 
-  test.runIf(FULL)('a follower continues, and counts the others', async () => {
+  test('a follower continues, and counts the others', { tags: 'slow' }, async () => {
     const shop = await stocked('abcdef', { votersMax: 3 })
     await shop.powerOff('abc')
     await shop.open('abc')
@@ -236,7 +239,7 @@ describe('if the dead voters may have gone on', () => {
     expect(shop.reportedLosses).toEqual(['d'])
   })
 
-  test.runIf(SLOW)('the survivor of a later view continues, not the senior', async () => {
+  test('the survivor of a later view continues, not the senior', { tags: 'slow' }, async () => {
     const shop = await stocked('abcde', { quorumMin: 2 })
     const connect = shop.partition(['a'])
     // The senior is the sequencer, and so delivers more messages than the others.
@@ -426,7 +429,7 @@ describe('a provisional lineage', () => {
     await shop.untilStocked('ct')
   })
 
-  test.runIf(FULL && hasRelease(V0_2))('of an older empty log does not let a client begin (FULL=1)', async () => {
+  test.runIf(hasRelease(V0_2))('of an older empty log does not let a client begin', { tags: 'slow' }, async () => {
     const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
     const shop = new Shop(1)
     const server = { expect: 2, quorumMin: 2, log: { dir: 'log' } }
@@ -545,7 +548,7 @@ describe('in a merge', () => {
   })
 })
 
-describe.runIf(FULL && hasRelease()).each(RELEASES)('a survivor of the release %s (FULL=1)', release => {
+describe.runIf(hasRelease()).each(RELEASES)('a survivor of the release %s', { tags: 'slow' }, release => {
   test.each([false, true])('is in the next group; the hosts were silent at first: %s', async isSilent => {
     const { openGroup } = await importRelease<typeof import('tutti')>('tutti', release)
     const world = new World()
@@ -576,7 +579,7 @@ test('a survivor does not wait for more processes beside a lighter group that ru
   expect(shop.reportedLosses).toEqual(['c'])
 })
 
-test.runIf(SLOW)('a survivor follows another one into a lighter lineage that has confirmed writes', async () => {
+test('a survivor follows another one into a lighter lineage that has confirmed writes', { tags: 'slow' }, async () => {
   const shop = await stocked('abcde', { quorumMin: 2 })
   await shop.powerOff('abc')
   const connectD = shop.partition(['d'])

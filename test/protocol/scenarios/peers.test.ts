@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { Story } from './story.js'
 
 const NAMES = [...'abcde']
-const SEEDS = Number(process.env.SEEDS ?? (process.env.SOAK ? 200 : 15))
+const SEEDS = Number(process.env.SEEDS ?? (SOAK ? 200 : 15))
 
 /** The lists form a random tree. Of two neighbours in it, only one lists the other. */
 function withSparseLists(seed: number): Story {
@@ -17,7 +17,7 @@ function withSparseLists(seed: number): Story {
   return story
 }
 
-test.runIf(SLOW)('members with incomplete lists of peers become one group, in any order of their starts', () => {
+test('members with incomplete lists of peers become one group, in any order of their starts', { tags: 'slow' }, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const story = withSparseLists(seed)
     for (const name of NAMES) story.in(story.random() % 2_000, () => story.start(name))

@@ -1,7 +1,6 @@
 import type { Message } from 'tutti'
 import { expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
 
 async function servers(names: string, seed = 1): Promise<World> {
   const world = new World({ seed }, { quorumMin: 2 })
@@ -77,8 +76,9 @@ test('tokens rise while restarts move the majority between two lineages', async 
   expect(await tokenAt('a')).toBeGreaterThan(second)
 })
 
-test.runIf(FULL).each([{}, { log: { dir: 'log' } }])(
+test.each([{}, { log: { dir: 'log' } }])(
   'rolling restarts raise, keep and lower it, with %j',
+  { tags: 'slow' },
   async common => {
     const world = new World({}, common)
     for (const name of 'abc') await world.add(name)

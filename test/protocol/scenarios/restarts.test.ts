@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { byTier, FULL, SLOW } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from './story.js'
 
@@ -47,10 +46,10 @@ test('a joiner without a vote looks for a group anew if all voters die with thei
   expect(story.faults).toEqual([])
 })
 
-test.runIf(FULL).each([
+test.each([
   ['the most senior member', 0],
   ['the most junior member', -1],
-])('%s of three is killed again and again, each time as soon as all vote', (_, rank) => {
+])('%s of three is killed again and again, each time as soon as all vote', { tags: 'slow' }, (_, rank) => {
   for (let seed = 1; seed <= 3; seed++) {
     const story = new Story({ seed })
     story.group('a', 'b', 'c')
@@ -144,42 +143,39 @@ describe('the junior of two', () => {
   })
 })
 
-describe('a path that loses full-size packets and passes smaller ones', () => {
+describe('a path that loses full-size packets and passes smaller ones', { tags: 'slow' }, () => {
   const NAMES = ['a', 'b', 'c', 'd']
   for (const where of ['to', 'from'] as const) {
     for (const rank of [0, 1, 3]) {
-      test.runIf(SLOW)(
-        `${where} member ${rank} of four: the others exclude it and continue, also if one leaves meanwhile`,
-        () => {
-          for (let seed = 1; seed <= 3; seed++) {
-            const story = new Story({ seed })
-            const members = story.group(...NAMES)
-            const broken = NAMES[rank]
-            const others = NAMES.filter(name => name !== broken)
-            story.losing(packet => packet[where] === broken && packet.bytes.length > 480)
-            if (seed === 2) story.losing(() => story.random() < 0.1 * 2 ** 32)
-            const sender = where === 'from' ? members[rank] : story.member(others[1])
-            sender.send('L'.repeat(2_000))
-            const isLeaving = seed === 3
-            if (isLeaving) story.member(others[2]).leave(story.nowMs)
-            const staying = isLeaving ? others.slice(0, 2) : others
-            expect(story.untilOne(...staying)).toBeLessThan(12_000)
-            story.run(3_000)
-            // It comes back only when it receives full-size packets again.
-            for (const name of staying) expect(story.member(name).view.split(' ')).not.toContain(broken)
-            story.heal()
-            story.untilOne(...staying, broken)
-            expect(story.faults).toEqual([])
-          }
-        },
-      )
+      test(`${where} member ${rank} of four: the others exclude it and continue, also if one leaves meanwhile`, () => {
+        for (let seed = 1; seed <= 3; seed++) {
+          const story = new Story({ seed })
+          const members = story.group(...NAMES)
+          const broken = NAMES[rank]
+          const others = NAMES.filter(name => name !== broken)
+          story.losing(packet => packet[where] === broken && packet.bytes.length > 480)
+          if (seed === 2) story.losing(() => story.random() < 0.1 * 2 ** 32)
+          const sender = where === 'from' ? members[rank] : story.member(others[1])
+          sender.send('L'.repeat(2_000))
+          const isLeaving = seed === 3
+          if (isLeaving) story.member(others[2]).leave(story.nowMs)
+          const staying = isLeaving ? others.slice(0, 2) : others
+          expect(story.untilOne(...staying)).toBeLessThan(12_000)
+          story.run(3_000)
+          // It comes back only when it receives full-size packets again.
+          for (const name of staying) expect(story.member(name).view.split(' ')).not.toContain(broken)
+          story.heal()
+          story.untilOne(...staying, broken)
+          expect(story.faults).toEqual([])
+        }
+      })
     }
   }
 
-  test.runIf(SLOW).each(['to', 'from'] as const)(
+  test.each(['to', 'from'] as const)(
     '%s one of twelve, which suppress each other’s NACKs: the others exclude it',
     where => {
-      for (let seed = 1; seed <= byTier(1, 3); seed++) {
+      for (let seed = 1; seed <= 3; seed++) {
         const story = new Story({ seed })
         const names = [...'abcdefghijkl']
         const members = story.group(...names)

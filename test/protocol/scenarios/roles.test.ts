@@ -1,7 +1,6 @@
 import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
 import { Story, viewsOf } from './story.js'
 
 /** Starts members in this order; w is a witness. */
@@ -59,7 +58,7 @@ describe('a witness', () => {
     expect(world.waits.b).toMatchObject({ reason: 'no-quorum', members: ['a'] })
   })
 
-  test.runIf(FULL).each([1, 2, 3])('with a log restarts the group with one server (%i)', async seed => {
+  test.each([1, 2, 3])('with a log restarts the group with one server (%i)', { tags: 'slow' }, async seed => {
     const world = await started('abw', { log: { dir: 'log' }, quorumMin: 2 }, seed)
     await world.until(world.groups.a.send('kept', { durable: true }))
     const { lineage } = world.groups.a.view

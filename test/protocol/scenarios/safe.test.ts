@@ -1,12 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { SLOW } from '../../tier.js'
 import { causal, fifo, safe, total } from './orders.js'
 import { deliveriesOf, Story } from './story.js'
 
 const crowd = (count: number) => Array.from({ length: count }, (_, i) => `m${i}`)
 
 describe('in a group too large for every member to report to every other', () => {
-  test.runIf(SLOW)('the messages before a safe one are safe too, though their sender is idle', () => {
+  test('the messages before a safe one are safe too, though their sender is idle', { tags: 'slow' }, () => {
     const story = new Story()
     const members = story.group(...crowd(18))
     members[5].send('plain', null, total)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { faultsOf, killing, play, type Scenario, sample } from '../adversary/explore.js'
 import { causal, safe, total } from './orders.js'
 
@@ -30,10 +30,10 @@ test('undisturbed', () => {
   expect(faults).toEqual([])
 })
 
-test.runIf(FULL).each(['a', 'b', 'd'])('%s dies at any one packet', victim => {
+test.each(['a', 'b', 'd'])('%s dies at any one packet', { tags: 'slow' }, victim => {
   const found = sample(packets, 16).flatMap((at, i) =>
     [[0], []]
-      .filter((_, n) => process.env.SOAK || n === i % 2)
+      .filter((_, n) => SOAK || n === i % 2)
       .flatMap(copies => faultsOf(packets[at], play(sending, killing(victim, at, copies)), 3_000)),
   )
   expect(found).toEqual([])

@@ -1,11 +1,12 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
 
 const ROUNDS = 12
 const MAJORITY = { servers: 3, confirm: 'majority', log: { dir: 'log' } } as const
 
-test.runIf(FULL).each([
+test.each([
   { kind: 'reports to all', members: 10, optionsOf: () => ({}) },
   { kind: 'followers', members: 16, optionsOf: () => ({ votersMax: 3 }) },
   { kind: 'a confirming majority', members: 12, optionsOf: (i: number) => (i < 3 ? MAJORITY : {}) },

@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest'
 import { PENDING, REFUSED } from '../../../src/protocol/engine/engine.js'
 import { HEADER_BYTES, orderOf } from '../../../src/wire/header.js'
 import { ORDER_RUNS } from '../../../src/wire/order.js'
-import { FULL } from '../../tier.js'
 import type { Packet } from '../engine/harness.js'
 import { fifo, safe, total } from './orders.js'
 import { deliveriesOf, Story } from './story.js'
@@ -149,8 +148,9 @@ describe('the windows', () => {
     expect(a.log).toContain('drain')
   })
 
-  test.runIf(FULL).each([8, 16, 100])(
+  test.each([8, 16, 100])(
     'windows of %i packets, full at all members, with readers that pause, deliver everything',
+    { tags: 'slow' },
     packets => {
       const story = new Story({ config: { windowBytesMax: packets * 512, receiveBufferBytes: 32_768 }, seed: packets })
       const members = story.group('a', 'b', 'c', 'd')

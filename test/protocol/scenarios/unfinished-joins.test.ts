@@ -3,7 +3,6 @@ import type { Group, GroupState, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { FULL, SLOW } from '../../tier.js'
 
 /** What can happen between a joiner's first view and the moment at which its `join` resolves. */
 
@@ -75,8 +74,9 @@ test.each(SEEDS)('a joiner founds a group if its own has excluded it and has end
   expect(j.group!.view.lineage).not.toBe(lineage)
 })
 
-test.runIf(SLOW).each(SEEDS)(
+test.each(SEEDS)(
   'a joiner without the state outlasts the last messages of a lineage that ends (%i)',
+  { tags: 'slow' },
   async seed => {
     const sim = new Simulation({ seed })
     sim.partition(['a', 'j'])
@@ -217,8 +217,9 @@ test.each(SEEDS)('a message to a joiner outlasts the member that sends it the st
   expect(sim.check()).toEqual([])
 })
 
-test.runIf(FULL).each(SEEDS)(
+test.each(SEEDS)(
   'a joiner gets its vote although a backlog waits behind a closed window (%i)',
+  { tags: 'slow' },
   async seed => {
     const sim = new Simulation({ seed })
     const limits = { windowBytesMax: 16_384 }
@@ -248,7 +249,7 @@ test.runIf(FULL).each(SEEDS)(
   },
 )
 
-test.runIf(SLOW)('a late answer to a repeated invitation causes no further view', async () => {
+test('a late answer to a repeated invitation causes no further view', { tags: 'slow' }, async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const sim = new Simulation({ seed })
     const a = await join(sim, 'a')

@@ -8,7 +8,6 @@ import { portableCipher } from '../../../src/protocol/seal/cipher.js'
 import { GroupSecret } from '../../../src/protocol/seal/keyring.js'
 import { epochIdOf, isSealed, PROBE, SEAL_BYTES, sealedTagOf, writeSealedHeader } from '../../../src/wire/sealed.js'
 import { World } from '../../setup/world.js'
-import { byTier, FULL } from '../../tier.js'
 import { control } from '../hostile/forge.js'
 
 const [OLD, NEW] = ['the old secret of a test', 'the new secret of a test']
@@ -81,7 +80,7 @@ test.each([OLD, undefined])('a capture shows names and payloads only without a s
   expect(inspect([groups, world.trace], { depth: 9, showHidden: true })).not.toContain(OLD)
 })
 
-test.runIf(FULL)('replays and forgeries change no view and cause no pause, even at a later member', async () => {
+test('replays and forgeries change no view and cause no pause, even at a later member', { tags: 'slow' }, async () => {
   const world = new TappedWorld()
   const groups = await world.assemble()
   await world.talk(groups)
@@ -171,8 +170,9 @@ test('an open member answers sealed packets with one notice, and a notice with n
   expect(notices().map(([bytes]) => bytes.length)).toEqual([32])
 })
 
-test.runIf(FULL).each(FULL ? [undefined, { dir: 'log' }] : [undefined])(
+test.each([undefined, { dir: 'log' }])(
   'a running group is closed, and keeps its state: log %o',
+  { tags: 'slow' },
   async log => {
     const world = new TappedWorld()
     const groups = await world.assemble({ log })
@@ -246,22 +246,23 @@ test('the seal must fit into a packet', async () => {
   await expect(new TappedWorld().spawn('a', { secret: OLD, packetBytes: 559 })).rejects.toThrow(/from 560/)
 })
 
-test.runIf(FULL).each([35, 297])('a short run has time to recover from its last fault: seed %i', async seed => {
+test.each([35, 297])('a short run has time to recover from its last fault: seed %i', { tags: 'slow' }, async seed => {
   const { failed } = await runCampaign(seed, 1, { sealed: true, members: 3, seconds: 10, messages: 30 })
   expect(failed).toEqual([])
 })
 
-test.runIf(FULL)('seeds with faults and rotation keep every guarantee, and are reproducible', async () => {
+test('seeds with faults and rotation keep every guarantee, and are reproducible', { tags: 'slow' }, async () => {
   const options = { sealed: true, members: 3, seconds: 10, messages: 30 }
   const { failed, hashes } = await runCampaign(1, 10, options)
   expect(failed).toEqual([])
   expect((await runCampaign(1, 1, options)).hashes).toEqual([hashes[0]])
 })
 
-test.runIf(FULL).each(Object.entries({ state: stateWorkload, recovery: recoveryWorkload }))(
+test.each(Object.entries({ state: stateWorkload, recovery: recoveryWorkload }))(
   'the %s workload keeps its guarantees with a secret',
+  { tags: 'slow' },
   async (_, workloadOf) => {
-    const { failed, hashes } = await runWorkload(workloadOf({ sealed: true }), 1, byTier(1, 2))
+    const { failed, hashes } = await runWorkload(workloadOf({ sealed: true }), 1, 2)
     expect(failed).toEqual([])
     expect((await runWorkload(workloadOf(), 1, 1)).hashes).not.toEqual([hashes[0]])
   },

@@ -12,7 +12,7 @@ import { DATA, flagsOf, HEADER_BYTES, lengthOf, orderOf, readU32, SAFE } from '.
 import { CAUSAL, FIFO, SAFE_CLASS, TOTAL } from '../../../src/wire/order.js'
 import { trainSlabs } from '../../../src/wire/packer.js'
 import { FIRST_SEQ, plus } from '../../../src/wire/seqno.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import { fromHex, readGolden, toHex } from '../../wire/golden.js'
 import { groupTag, KINDS, packet } from '../../wire/reference.js'
 
@@ -113,7 +113,7 @@ const anyMessages: fc.Arbitrary<Sent[]> = fc
 const RUNS = { seed: 1, numRuns: byTier(150, 1_000) }
 
 describe('messages on any channels', () => {
-  test.runIf(SLOW)('are read as they were sent, with and without padding', () => {
+  test('are read as they were sent, with and without padding', { tags: 'slow' }, () => {
     const slabs = fc.constantFrom(1_024, 4_096, 65_536)
     const property = fc.property(anyMessages, fc.boolean(), slabs, (messages, isScarce, slabBytes) => {
       expect(read(write(messages, { isScarce }), { slabBytes })).toMatchObject({ messages, malformed: 0 })
@@ -121,7 +121,7 @@ describe('messages on any channels', () => {
     fc.assert(property, RUNS)
   })
 
-  test.runIf(SLOW)('have no switch between them unless every receiver reads it', () => {
+  test('have no switch between them unless every receiver reads it', { tags: 'slow' }, () => {
     const property = fc.property(anyMessages, messages => {
       const packets = write(messages, { writesSwitches: false })
       expect(read(packets, { readsSwitches: false })).toMatchObject({ messages, malformed: 0 })
@@ -186,7 +186,7 @@ describe('malformed bodies', () => {
     expect(outcome([...TO_7, 0x80, 0, 0, 0, 9, ...A, ...TO_7])).toEqual([[9], 0])
   })
 
-  test.runIf(FULL)('damaged packets are read alike, however the memory of a member is laid out', () => {
+  test('damaged packets are read alike, however the memory of a member is laid out', { tags: 'slow' }, () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(0, 1, 0x80, 0xff)), { maxLength: 30 })
     const property = fc.property(anyMessages, damage, (messages, changes) => {
       const packets = write(messages, { isScarce: true })

@@ -14,7 +14,6 @@ import { CAUSAL, ORDER_RUNS, SAFE_CLASS } from '../../../src/wire/order.js'
 import { readRuns } from '../../../src/wire/order-runs.js'
 import { PREFIX_BYTES, trainSlabs } from '../../../src/wire/packer.js'
 import { distance, plus } from '../../../src/wire/seqno.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
 
 const PACKET_BYTES = 512
 const FIRST = -16
@@ -138,7 +137,7 @@ describe('a stream within one host', () => {
     expect(lengthsOf(new Bench(), sizes).at(-1)).toBe(PACKET_BYTES)
   })
 
-  test.runIf(SLOW)('has trains that the kernel cuts into its packets, however the sizes change', () => {
+  test('has trains that the kernel cuts into its packets, however the sizes change', { tags: 'slow' }, () => {
     const burst = fc.record({
       count: fc.constantFrom(1, 2, 70, 130),
       length: fc.oneof(fc.integer({ min: 315, max: 480 }), fc.nat(600)),
@@ -163,7 +162,7 @@ describe('a stream within one host', () => {
       out.wedge()
       expect(read(bench.takePackets().filter(packet => wire.kindOf(packet, 0) === wire.DATA)).messages).toEqual(sent)
     })
-    fc.assert(property, { numRuns: byTier(30, 200) })
+    fc.assert(property, { numRuns: 200 })
   })
 })
 
@@ -178,7 +177,7 @@ describe('messages of all classes in one stream', () => {
     { weight: 1, arbitrary: fc.record({ ride: fc.integer({ min: 1, max: 600 }) }) },
   )
 
-  test.runIf(FULL)('are read as they were sent, each class in its order, in trains of full packets', () => {
+  test('are read as they were sent, each class in its order, in trains of full packets', { tags: 'slow' }, () => {
     const property = fc.property(fc.array(act, { maxLength: 60, size: 'max' }), acts => {
       const bench = new Bench()
       const { out } = bench
@@ -224,7 +223,7 @@ describe('messages of all classes in one stream', () => {
       expect(got.messages).toEqual(sent)
       expect(got.runs).toHaveLength(runs)
     })
-    fc.assert(property, { numRuns: byTier(80, 200) })
+    fc.assert(property, { numRuns: 200 })
   })
 
   test('a causal one says all that was delivered before it was taken', () => {

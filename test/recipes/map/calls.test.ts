@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
-import { SLOW } from '../../tier.js'
 
 describe('increment', () => {
   test('gives each call its own sum', async () => {
@@ -100,7 +99,9 @@ describe('watch', () => {
     expect(events).toEqual(['delete gone 1> sync', 'set changed 1>2 sync', 'set new >3 sync'])
   })
 
-  test.runIf(SLOW)('keeps a bounded number of events for a slow reader, whose copy still becomes right', async () => {
+  test('keeps a bounded number of events for a slow reader, whose copy still becomes right', {
+    tags: 'slow',
+  }, async () => {
     const { sim, a } = await mapWorld<number>()
     const watcher = a.map.watch()
     const churn = (i: number) => [a.map.set(`${i % 7}`, i), a.map.set(`once ${i}`, i), a.map.delete(`once ${i}`)]

@@ -2,7 +2,6 @@ import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
-import { FULL, SLOW } from '../../tier.js'
 
 const LOGS = { log: { dir: 'log' } }
 const DEPLOYMENTS = [
@@ -64,8 +63,9 @@ describe('an entry with a ttl', () => {
     expect([...a.map.values()]).toEqual(keys.map(() => 1))
   })
 
-  test.runIf(FULL).each(DEPLOYMENTS)(
+  test.each(DEPLOYMENTS)(
     'keeps its time when all members that saw the write are replaced, %s',
+    { tags: 'slow' },
     async (_, options) => {
       const { sim, start, a, b, c } = await mapWorld(options)
       const endMs = sim.nowMs + 5_000
@@ -107,7 +107,7 @@ describe('an entry with a ttl', () => {
     expect(sim.nowMs - endMs).toBeLessThan(50)
   })
 
-  test.runIf(SLOW)('keeps its time at a member that catches up from its log', async () => {
+  test('keeps its time at a member that catches up from its log', { tags: 'slow' }, async () => {
     const { sim, exclude, a, b, c } = await mapWorld(LOGS)
     const back = await exclude('c')
     const endMs = sim.nowMs + 8_000
@@ -121,7 +121,9 @@ describe('an entry with a ttl', () => {
     expect(sim.nowMs - endMs).toBeLessThan(50)
   })
 
-  test.runIf(SLOW)('is gone when the map opens after a restart of all servers, before they have a lease', async () => {
+  test('is gone when the map opens after a restart of all servers, before they have a lease', {
+    tags: 'slow',
+  }, async () => {
     const sim = new Simulation({ seed: 1 })
     const start = () =>
       [...'abc'].map(name => ReplicatedMap.open(sim.join('orders', { name, servers: 3, ...LOGS }), 'data'))
@@ -145,7 +147,7 @@ describe('an entry with a ttl', () => {
     expect([...b.map.keys()]).toEqual(['plain'])
   })
 
-  test.runIf(FULL)('expires with thousands of others, although messages are small', async () => {
+  test('expires with thousands of others, although messages are small', { tags: 'slow' }, async () => {
     const { sim, a, c } = await mapWorld({ limits: { messageBytesMax: 4_096 } })
     await sim.until(Promise.all(Array.from({ length: 2_000 }, (_, i) => a.map.set(`${i}`, i, { ttl: 300 }))))
     sim.pause('a', 400)
@@ -175,7 +177,7 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
     expect(seen.sort()).toEqual(['', '', 'b undefined b', 'c', 'c', 'c undefined c'])
   })
 
-  test.runIf(SLOW)('returns after an exclusion, unless it was taken, deleted or has run out', async () => {
+  test('returns after an exclusion, unless it was taken, deleted or has run out', { tags: 'slow' }, async () => {
     const { sim, exclude, a, c } = await mapWorld<number>(options)
     for (const key of ['back', 'count', 'taken', 'deleted']) await sim.until(c.map.set(key, 1, { ephemeral: true }))
     await sim.until(c.map.set('short', 1, { ephemeral: true, ttl: 500 }))
@@ -196,8 +198,9 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
     expect([...a.map.keys()]).toEqual(['taken'])
   })
 
-  test.runIf(SLOW).each(['leaves', 'crashes'])(
+  test.each(['leaves', 'crashes'])(
     'is not revived by increments that began before its owner %s',
+    { tags: 'slow' },
     async how => {
       const { sim, a, b, c } = await mapWorld<number>(options)
       await sim.until(Promise.all([c.map.set('k', 0, { ephemeral: true }), b.map.set('kept', 0, { ephemeral: true })]))
@@ -228,24 +231,28 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
   })
 })
 
-test.runIf(SLOW).each([
+test.each([
   [10, 2],
   [3, 7],
-])('an ephemeral entry that goes before its owner has caught up is not confirmed (%i, %i)', async (delayMs, ms) => {
-  const { sim, exclude, a, c } = await mapWorld(LOGS)
-  await exclude('c')
-  await sim.until(a.map.set('missed', 1))
-  await sim.runUntil(() => !c.group.hasQuorum)
-  const setting = c.map.set('own', 1, { ephemeral: true }).catch(error => error.code)
-  sim.heal()
-  sim.impair({ delayMs: [delayMs, delayMs] })
-  await sim.runUntil(() => a.map.has('own'))
-  sim.disk('c', 'log').delayMs = 3_000
-  await sim.run(ms)
-  expect(c.map.has('own')).toBe(false)
-  sim.pause('c', 2_500)
-  expect(await sim.until(setting)).toBe('ERR_TUTTI_FATE_UNKNOWN')
-})
+])(
+  'an ephemeral entry that goes before its owner has caught up is not confirmed (%i, %i)',
+  { tags: 'slow' },
+  async (delayMs, ms) => {
+    const { sim, exclude, a, c } = await mapWorld(LOGS)
+    await exclude('c')
+    await sim.until(a.map.set('missed', 1))
+    await sim.runUntil(() => !c.group.hasQuorum)
+    const setting = c.map.set('own', 1, { ephemeral: true }).catch(error => error.code)
+    sim.heal()
+    sim.impair({ delayMs: [delayMs, delayMs] })
+    await sim.runUntil(() => a.map.has('own'))
+    sim.disk('c', 'log').delayMs = 3_000
+    await sim.run(ms)
+    expect(c.map.has('own')).toBe(false)
+    sim.pause('c', 2_500)
+    expect(await sim.until(setting)).toBe('ERR_TUTTI_FATE_UNKNOWN')
+  },
+)
 
 test('a replay of the log removes ephemeral entries at the same places', async () => {
   const { sim, start, a, b, c } = await mapWorld(LOGS)

@@ -4,7 +4,6 @@ import { expect, test } from 'vitest'
 import { SlicedQueue, STRIDE, visiting } from '../../../src/recipes/map/sliced-queue.js'
 import { TURN_STEPS, TurnBudget } from '../../../src/runtime/turn-budget.js'
 import { follow, mapWorld } from '../../setup/maps.js'
-import { SLOW } from '../../tier.js'
 
 const MANY = TURN_STEPS + 1_000
 const keysOf = (length: number): string[] => Array.from({ length }, (_, i) => `${i}`)
@@ -36,29 +35,30 @@ async function largestStep(sim: Simulation, count: () => number, end: number): P
   return largest
 }
 
-test.runIf(SLOW)(
-  'a view removes many entries at once, and their events follow in slices, ahead of later ones',
-  async () => {
-    const { sim, a, c } = await mapWorld<number>()
-    await sim.until(fill(c.map, MANY, 1, true).then(() => a.map.sync()))
-    const [copy, sizes, values] = [mirror(a.map), [] as number[], [] as unknown[]]
-    expect(await largestStep(sim, () => copy.size, MANY)).toBeLessThan(MANY)
-    let late: string[] | undefined
-    a.map.on('change', (_, value) => {
-      if (late === undefined) void a.map.set(`${MANY - 1}`, 2)
-      late ??= follow(a.map.watch({ initial: true }))
-      sizes.push(a.map.size)
-      values.push(value)
-    })
-    void c.group.leave()
-    expect(await largestStep(sim, () => values.length, MANY + 1)).toBeLessThan(MANY)
-    await sim.run(100)
-    expect([sizes[0], values.indexOf(2), [...copy]]).toEqual([0, MANY, [[`${MANY - 1}`, 2]]])
-    expect(late).toEqual([`set ${MANY - 1} >2 write`])
-  },
-)
+test('a view removes many entries at once, and their events follow in slices, ahead of later ones', {
+  tags: 'slow',
+}, async () => {
+  const { sim, a, c } = await mapWorld<number>()
+  await sim.until(fill(c.map, MANY, 1, true).then(() => a.map.sync()))
+  const [copy, sizes, values] = [mirror(a.map), [] as number[], [] as unknown[]]
+  expect(await largestStep(sim, () => copy.size, MANY)).toBeLessThan(MANY)
+  let late: string[] | undefined
+  a.map.on('change', (_, value) => {
+    if (late === undefined) void a.map.set(`${MANY - 1}`, 2)
+    late ??= follow(a.map.watch({ initial: true }))
+    sizes.push(a.map.size)
+    values.push(value)
+  })
+  void c.group.leave()
+  expect(await largestStep(sim, () => values.length, MANY + 1)).toBeLessThan(MANY)
+  await sim.run(100)
+  expect([sizes[0], values.indexOf(2), [...copy]]).toEqual([0, MANY, [[`${MANY - 1}`, 2]]])
+  expect(late).toEqual([`set ${MANY - 1} >2 write`])
+})
 
-test.runIf(SLOW)('many entries return in batches, and a call that depends on one does not overtake it', async () => {
+test('many entries return in batches, and a call that depends on one does not overtake it', {
+  tags: 'slow',
+}, async () => {
   const { sim, exclude, a, c } = await mapWorld<number>()
   await sim.until(fill(c.map, 1_200, 1, true))
   await exclude('c')
@@ -81,7 +81,7 @@ test.runIf(SLOW)('many entries return in batches, and a call that depends on one
   expect([...a.map.keys()].indexOf('1194')).toBeLessThan(600)
 })
 
-test.runIf(SLOW)('clear ends the return of entries', async () => {
+test('clear ends the return of entries', { tags: 'slow' }, async () => {
   const { sim, exclude, a, c } = await mapWorld<number>()
   await sim.until(fill(c.map, 1_200, 1, true))
   const back = await exclude('c')

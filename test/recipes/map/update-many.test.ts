@@ -3,7 +3,6 @@ import { lock } from 'tutti/lock'
 import type { ReplicatedMap } from 'tutti/map'
 import { expect, expectTypeOf, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
-import { SLOW } from '../../tier.js'
 
 const transfer = (map: ReplicatedMap<number>, from: string, to: string) =>
   map.updateMany([from, to], ([debited = 0, credited = 0]) => [debited - 1, credited + 1])
@@ -21,7 +20,7 @@ test('writes, creates and deletes in one change, and resolves with the values', 
   expect(seen).toEqual(Array(3).fill('x,2 z,1'))
 })
 
-test.runIf(SLOW)('loses no transfer when members compete for overlapping keys in any order', async () => {
+test('loses no transfer when members compete for overlapping keys in any order', { tags: 'slow' }, async () => {
   const { sim, a, b, c } = await mapWorld<number>()
   const sums = new Set<number>()
   b.map.on('change', () => sums.add([...b.map.values()].reduce((sum, value) => sum + value)))
@@ -36,8 +35,9 @@ test.runIf(SLOW)('loses no transfer when members compete for overlapping keys in
   expect([Object.fromEntries(a.map), [...sums]]).toEqual([{ x: 15, y: -15, z: 0 }, [0]])
 })
 
-test.runIf(SLOW).each([0, 60])(
+test.each([0, 60])(
   'ends although others update each key without a break, and its callback takes %i ms',
+  { tags: 'slow' },
   async ms => {
     const { sim, a, b, c } = await mapWorld<number>()
     sim.impair({ delayMs: [2, 2] })
@@ -56,7 +56,7 @@ test.runIf(SLOW).each([0, 60])(
   },
 )
 
-test.runIf(SLOW)('two calls that need the locks of the same keys do not wait for each other', async () => {
+test('two calls that need the locks of the same keys do not wait for each other', { tags: 'slow' }, async () => {
   const { sim, a, b, c } = await mapWorld<number>()
   const slow = (map: ReplicatedMap<number>, keys: string[]) =>
     map.updateMany(keys, values => sim.sleep(30).then(() => values.map((value = 0) => value + 1)))

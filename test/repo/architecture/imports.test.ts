@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -25,7 +27,7 @@ const TREE = {
   'unknown/a': ['node:fs'],
 }
 
-test.runIf(process.env.FULL === '1')('the import rules find each kind of violation (FULL=1)', () => {
+test('the import rules find each kind of violation', () => {
   const cwd = mkdtempSync(join(tmpdir(), 'tutti-imports-'))
   onTestFinished(() => rmSync(cwd, { recursive: true }))
   for (const name of ['.dependency-cruiser.mjs', 'package.json', 'scripts'])

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest'
 import { documents, readResults, SECTIONS } from '../../../bench/docs/documents.mjs'
 import { measureSections } from '../../../bench/docs/measure.mjs'
 import { conditionList, headlineTable, sectionTable } from '../../../bench/docs/tables.mjs'
-import { SLOW } from '../../tier.js'
 
 const latency = {
   version: '1.0.0',
@@ -58,7 +57,7 @@ describe('the published figures', () => {
   })
 })
 
-describe('measuring sections', () => {
+describe('measuring sections', { tags: 'soak' }, () => {
   async function measure(bodies: Record<string, string>, minutes: number, kind = 'round') {
     const modules = Object.entries(bodies).map(([name, body]) => {
       const source = `export default { roundSeconds: 1, columns: { n: 'n' }, method: () => '', async *${kind}() { ${body} } }`
@@ -69,14 +68,14 @@ describe('measuring sections', () => {
     return { saved, problems: await measureSections(modules, { rounds: 2, minutes }, save, () => {}) }
   }
 
-  it.runIf(SLOW)('carries on after a section that does not load or that crashes', async () => {
+  it('carries on after a section that does not load or that crashes', async () => {
     expect(await measure({ broken: '(', crash: 'process.exit(1)', good: "yield ['row', { n: 7 }]" }, 5)).toEqual({
       saved: [['good', { row: { n: [7, 7] } }]],
       problems: [expect.stringMatching(/^broken: /), 'crash: 0 of 2 rounds completed'],
     })
   })
 
-  it.runIf(SLOW)('keeps one process for warm rounds, and replaces it if it crashes', async () => {
+  it('keeps one process for warm rounds, and replaces it if it crashes', async () => {
     const steady = "for (let n = 1; ; n++) yield [['row', { n }]]"
     const crash = "yield [['row', { n: 7 }]]; process.exit(1)"
     expect(await measure({ steady, crash }, 5, 'warmRounds')).toEqual({
@@ -88,7 +87,7 @@ describe('measuring sections', () => {
     })
   })
 
-  it.runIf(SLOW)('ends a hung round at the time limit', async () => {
+  it('ends a hung round at the time limit', async () => {
     const hung = 'await new Promise(() => setInterval(() => {}, 1000))'
     expect(await measure({ hung }, 0.005)).toEqual({ saved: [], problems: ['hung: 0 of 2 rounds completed'] })
   })

@@ -8,7 +8,7 @@ import { openGroup } from '../../../src/group/open-group.js'
 import { THIS_RELEASE } from '../../../src/sim/release.js'
 import { runHere } from '../../cli/run-here.js'
 import { buildRelease, hasRelease, V0_1 } from '../../compat/release.js'
-import { casesByTier, FULL, SLOW } from '../../tier.js'
+import { casesByTier } from '../../tier.js'
 
 const scenario = (name: string): LinkScenario => LINK_SCENARIOS.find(each => each.name === name)!
 const brief = (name: string): LinkScenario => ({ ...scenario(name), warmUpMs: 20, measureMs: 60 })
@@ -100,7 +100,7 @@ test.each(casesByTier(['one', 'peers', 'sealed', 'direct', 'byzantine'], [0, 4])
   },
 )
 
-test.runIf(SLOW)('the seed determines the figures, and only the last member runs the other build', async () => {
+test('the seed determines the figures, and only the last member runs the other build', { tags: 'slow' }, async () => {
   const release = { openGroup: vi.fn(openGroup) }
   const run = (seed: number) => simulateLinks({ ...brief('tcp/208K'), loss: 0.01 }, { seed, release })
   const first = await run(1)
@@ -136,7 +136,7 @@ test('all members run the baseline, except a last one with another release', asy
   expect(['one/8M', 'followers/8M'].map(name => optionsLacking(scenario(name), older))).toEqual([[], ['votersMax']])
 })
 
-test.runIf(FULL && hasRelease(V0_1))('the command skips what the baseline cannot play', async () => {
+test.runIf(hasRelease(V0_1))('the command skips what the baseline cannot play', { tags: 'slow' }, async () => {
   const run = (pattern: string) => runHere('bench', 'links', pattern, '--baseline', buildRelease(V0_1))
   const { code, stdout, stderr } = await run('^frames-doze(-followers)?/8M')
   expect(code).toBe(0)
@@ -145,7 +145,7 @@ test.runIf(FULL && hasRelease(V0_1))('the command skips what the baseline cannot
   expect(await run('^followers/8M')).toMatchObject({ code: 2, stderr: expect.stringContaining('can play none') })
 })
 
-test.runIf(SLOW)('the command lists scenarios, and prints the figures of those that match', async () => {
+test('the command lists scenarios, and prints the figures of those that match', { tags: 'slow' }, async () => {
   expect((await runHere('bench', 'links', '--list', '^slow/')).stdout).toMatch(
     /^slow\/208K +slowdown=10 .*\nslow\/8M .*\n$/,
   )

@@ -1,6 +1,5 @@
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
-import { SLOW } from '../../tier.js'
 import { LOGS, PARTS, servers } from './shop.js'
 
 async function running() {
@@ -53,7 +52,7 @@ describe('after an exclusion', () => {
     expect([c.state, counts.snapshots]).toEqual([a.state, 1])
   })
 
-  test.runIf(SLOW)('a copy stays if the trimmed records had no changes of it', async () => {
+  test('a copy stays if the trimmed records had no changes of it', { tags: 'slow' }, async () => {
     const { sim, a, c, groups, counts, exclude, checkpoint } = await running()
     const channel = groups.a.channel('news', { receive: false })
     for (const text of 'xyz')
@@ -90,8 +89,9 @@ describe('after a restart', () => {
     expect(reports).toEqual([expect.stringMatching(/^ERR_TUTTI_STATE .*fetched instead: too old/)])
   })
 
-  test.runIf(SLOW).each(['a checkpoint', 'a record'])(
+  test.each(['a checkpoint', 'a record'])(
     'a timer in %s keeps its time, whatever the clock says',
+    { tags: 'slow' },
     async where => {
       const { sim, restart, mapAt, checkpoint } = await running()
       const a = await mapAt('a')

@@ -1,7 +1,6 @@
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { verificationReport } from '../../../src/cli/verify.js'
-import { SLOW } from '../../tier.js'
 import { BOOK, LOGS, SHOP, servers } from './shop.js'
 
 const shopWith = free => ({ ...SHOP, initial: () => ({ free }) })
@@ -59,7 +58,7 @@ describe('with logs, the initial state', () => {
     expect((await startAll(shopWith(50)))[0].state).toEqual({ free: 4 })
   })
 
-  test.runIf(SLOW)('is in the checkpoints of members that do not have it open', async () => {
+  test('is in the checkpoints of members that do not have it open', { tags: 'slow' }, async () => {
     const { sim, startAll, cutPower, checkpoint, groups, reports } = servers(LOGS)
     for (const copy of await startAll(shopWith(10))) copy.close()
     for (let round = 0; round < 2; round++) await sim.until(groups.a.states()).then(() => checkpoint())

@@ -1,7 +1,6 @@
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
-import { SLOW } from '../../tier.js'
 import { LOGS, PARTS, servers } from './shop.js'
 
 /** A change moves one from the first account to the last, so a snapshot that mixes two versions has a wrong sum. */
@@ -25,7 +24,7 @@ async function running(options = {}) {
   return { ...world, a, b, hold }
 }
 
-test.runIf(SLOW)('a digest or a snapshot over several turns has no change that follows its request', async () => {
+test('a digest or a snapshot over several turns has no change that follows its request', { tags: 'slow' }, async () => {
   const { sim, a, groups, join } = await running()
   const d = await join('d')
   await sim.run(100)
@@ -67,10 +66,10 @@ test('a handler of calls runs at its place among the held changes', async () => 
   expect(seen).toEqual([0, -1])
 })
 
-test.runIf(SLOW).each([
+test.each([
   [64 << 20, true],
   [100_000, false],
-])('with heldBytesMax %i, all held changes count as read: %s', async (heldBytesMax, isRead) => {
+])('with heldBytesMax %i, all held changes count as read: %s', { tags: 'slow' }, async (heldBytesMax, isRead) => {
   const { sim, a, b, hold } = await running({ limits: { heldBytesMax, windowBytesMax: 1 << 18 } })
   hold()
   const sent = Promise.all(Array.from({ length: 50 }, () => a.send('x'.repeat(20_000))))
@@ -80,7 +79,7 @@ test.runIf(SLOW).each([
   await sim.runUntil(() => b.state[0] === -50)
 })
 
-test.runIf(SLOW)('a member that is excluded during a hold loses none of its changes', async () => {
+test('a member that is excluded during a hold loses none of its changes', { tags: 'slow' }, async () => {
   const { sim, a, b, groups, hold } = await running(LOGS)
   for (let i = 0; i < 20; i++) hold()
   await sim.until(a.send(0))
@@ -91,7 +90,7 @@ test.runIf(SLOW)('a member that is excluded during a hold loses none of its chan
   expect([await sim.until(b.send(0, { id: 'last' })), groups.b.stats().exclusions]).toEqual([3, 1])
 })
 
-test.runIf(SLOW)("the application's long snapshot is announced, and the patience ends with it", async () => {
+test("the application's long snapshot is announced, and the patience ends with it", { tags: 'slow' }, async () => {
   const { sim, startAll, start, groups, checkpoint } = servers(LOGS)
   const [a] = await startAll(PARTS)
   await sim.until(a.send(400_000))
@@ -111,7 +110,7 @@ test.runIf(SLOW)("the application's long snapshot is announced, and the patience
   expect(groups.d.stats().exclusions).toBe(1)
 })
 
-test.runIf(SLOW)('maps go on during a hold, so an ephemeral entry goes with its owner', async () => {
+test('maps go on during a hold, so an ephemeral entry goes with its owner', { tags: 'slow' }, async () => {
   const { sim, groups, hold } = await running()
   const [b, c] = await sim.until(Promise.all([...'bc'].map(name => ReplicatedMap.open(groups[name], 'present'))))
   await sim.until(c.set('c', 1, { ephemeral: true }).then(() => b.sync()))

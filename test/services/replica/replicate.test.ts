@@ -3,7 +3,6 @@ import { ReplicatedMap } from 'tutti/map'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../../setup/world.js'
-import { FULL } from '../../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -105,7 +104,7 @@ describe('a replicated state', () => {
     expect((await sim.until(waiting)).state).toBe(5)
   })
 
-  test.runIf(FULL)('is replaced before the changes that come after it', async () => {
+  test('is replaced before the changes that come after it', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const large = { initial: () => 'x'.repeat(1_000_000), apply: (state: string, change: string) => state + change }
     const replicas = await sim.until(Promise.all(groups.map(group => group.replicate('text', large))))
@@ -240,7 +239,7 @@ describe('a member that opens a replicated state', () => {
     expect((await sim.until(late)).state).toBe(5)
   })
 
-  test.runIf(FULL)('waits for no member that waits for it', async () => {
+  test('waits for no member that waits for it', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const replicas = await sim.until(Promise.all(groups.map(group => group.replicate('count', counter))))
     await sim.until(replicas[0].send(5))
@@ -302,7 +301,7 @@ describe('a replicated map', () => {
     ])
   })
 
-  test.runIf(FULL)('counts each update once while members join and crash', async () => {
+  test('counts each update once while members join and crash', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c', 'd'])
     const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open<number>(group, 'numbers'))))
     let updates = 0

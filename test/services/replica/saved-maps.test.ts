@@ -3,7 +3,6 @@ import { ReplicatedMap } from 'tutti/map'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { newWorld } from '../../setup/world.js'
-import { FULL, SLOW } from '../../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -26,7 +25,7 @@ async function fill(group: Group, map: ReplicatedMap<number>, rounds: number): P
 }
 
 describe('a checkpoint of a group with replicated maps', () => {
-  test.runIf(FULL)('shortens the log, and the map comes back from it', async () => {
+  test('shortens the log, and the map comes back from it', { tags: 'slow' }, async () => {
     const group = await open('a')
     const map = await mapAt(group, 'stock')
     const sizes = await fill(group, map, 8)
@@ -37,7 +36,7 @@ describe('a checkpoint of a group with replicated maps', () => {
     expect([...(await mapAt(await open('a'), 'stock'))]).toEqual(entries)
   })
 
-  test.runIf(SLOW)('reaches a joiner that needs messages which are gone', async () => {
+  test('reaches a joiner that needs messages which are gone', { tags: 'slow' }, async () => {
     const group = await open('a')
     const map = await mapAt(group, 'stock')
     await fill(group, map, 4)
@@ -50,7 +49,7 @@ describe('a checkpoint of a group with replicated maps', () => {
     expect([...(await mapAt(b, 'stock'))]).toEqual(entries)
   })
 
-  test.runIf(FULL)('keeps the changes of maps that its member has not opened', async () => {
+  test('keeps the changes of maps that its member has not opened', { tags: 'slow' }, async () => {
     const [a, b] = [await open('a'), await open('b')]
     const [stock, prices] = [await mapAt(a, 'stock'), await mapAt(b, 'prices')]
     await fill(a, stock, 2)
@@ -64,7 +63,7 @@ describe('a checkpoint of a group with replicated maps', () => {
     expect([...(await mapAt(c, 'stock'))]).toEqual([...stock])
   })
 
-  test.runIf(SLOW)('keeps the changes of a custom state that is not open', async () => {
+  test('keeps the changes of a custom state that is not open', { tags: 'slow' }, async () => {
     const sum = { initial: () => 0, apply: (state: number, change: number) => state + change }
     const group = await open('a')
     const closed = await sim.until(group.replicate('sum', sum))
@@ -74,7 +73,7 @@ describe('a checkpoint of a group with replicated maps', () => {
     expect((await sim.until(group.replicate('sum', sum))).state).toBe(7)
   })
 
-  test.runIf(SLOW)('has the maps of earlier processes', async () => {
+  test('has the maps of earlier processes', { tags: 'slow' }, async () => {
     const first = await open('a')
     await sim.until((await mapAt(first, 'prices')).set('tea', 1))
     await sim.until(first.checkpoint())

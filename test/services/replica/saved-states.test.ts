@@ -1,25 +1,28 @@
 import { describe, expect, test } from 'vitest'
-import { FULL, SLOW } from '../../tier.js'
 import { JOURNAL, LOGS, PARTS, servers } from './shop.js'
 
 const LAZY = { ...PARTS, snapshot: parts => PARTS.snapshot(parts).values() }
 
-test.runIf(SLOW).each([
+test.each([
   ['large', PARTS, [1, 49_153, 120_000], {}],
   ['empty', PARTS, [1, 0, 2], {}],
   ['lazy', LAZY, [49_146, 0, 49_147], {}],
   ['larger than a message', PARTS, [4_090, 1], { limits: { messageBytesMax: 4_096 } }],
-])('restore gets the parts of snapshot, from a holder and from the log: %s', async (_, machine, lengths, options) => {
-  const { sim, start, startAll, checkpoint, cutPower } = servers({ ...LOGS, ...options })
-  const [a] = await startAll(machine)
-  for (const length of lengths) await sim.until(a.send(length, { id: length }))
-  const joiner = await start('d', machine, { voter: false, log: undefined })
-  await checkpoint()
-  expect(sim.check()).toEqual([])
-  cutPower('abcd')
-  for (const { state } of [joiner, ...(await startAll(machine))])
-    expect(state.map(part => part.length)).toEqual(lengths)
-})
+])(
+  'restore gets the parts of snapshot, from a holder and from the log: %s',
+  { tags: 'slow' },
+  async (_, machine, lengths, options) => {
+    const { sim, start, startAll, checkpoint, cutPower } = servers({ ...LOGS, ...options })
+    const [a] = await startAll(machine)
+    for (const length of lengths) await sim.until(a.send(length, { id: length }))
+    const joiner = await start('d', machine, { voter: false, log: undefined })
+    await checkpoint()
+    expect(sim.check()).toEqual([])
+    cutPower('abcd')
+    for (const { state } of [joiner, ...(await startAll(machine))])
+      expect(state.map(part => part.length)).toEqual(lengths)
+  },
+)
 
 test('sim.check finds a decoder that expects whole parts', async () => {
   const { sim, startAll } = servers()
@@ -29,7 +32,7 @@ test('sim.check finds a decoder that expects whole parts', async () => {
   expect(sim.check()[0]).toMatchObject({ checker: 'faithful-snapshot' })
 })
 
-describe('a state that all have closed', () => {
+describe('a state that all have closed', { tags: 'slow' }, () => {
   async function club(log = {}) {
     const world = servers({ log: { dir: 'log', ...log } })
     const { sim, join, groups, checkpoint } = world
@@ -48,7 +51,7 @@ describe('a state that all have closed', () => {
     return { ...world, other, play, trim }
   }
 
-  test.runIf(SLOW)('is carried from checkpoint to checkpoint, and to a new server', async () => {
+  test('is carried from checkpoint to checkpoint, and to a new server', async () => {
     const { join, play, trim, reports } = await club()
     await play('a', 'e4', { ...JOURNAL, initial: () => ['board'] })
     await trim()
@@ -58,7 +61,7 @@ describe('a state that all have closed', () => {
     expect([state.length, await play('d', 'e4'), reports]).toEqual([3, { result: 2, state }, []])
   })
 
-  test.runIf(SLOW)('begins again after a drop', async () => {
+  test('begins again after a drop', async () => {
     const { sim, groups, play, trim } = await club()
     await play('a', 'e4')
     await trim()
@@ -69,7 +72,7 @@ describe('a state that all have closed', () => {
     expect([state.length, await play('c', 'd4')]).toEqual([2, { result: 2, state }])
   })
 
-  test.runIf(SLOW)('lets automatic checkpoints trim the log', async () => {
+  test('lets automatic checkpoints trim the log', async () => {
     const { sim, other, play, reports } = await club({ checkpointBytes: 100_000 })
     const { state } = await play('a', 'e4')
     for (let i = 0; i < 100; i++) await sim.until(other.send('x'.repeat(10_000)))
@@ -95,7 +98,7 @@ test('a change for which apply throws rejects, and so does its repetition, also 
   expect(restarted.state).toEqual([1])
 })
 
-test.runIf(FULL)('the oldest replies go beyond 64 MiB, and their changes are not applied again', async () => {
+test('the oldest replies go beyond 64 MiB, and their changes are not applied again', { tags: 'slow' }, async () => {
   const { sim, start } = servers({ servers: 1 })
   const page = new Uint8Array(1 << 20)
   const a = await start('a', { initial: () => 0, apply: (count, _, { reply }) => reply(page) ?? count + 1 })

@@ -9,7 +9,7 @@ import { atOnce } from '../../../src/services/msgpack/slices.js'
 import { CustomMachine } from '../../../src/services/replica/custom-machine.js'
 import { ResultTable } from '../../../src/services/replica/result-table.js'
 import { ContentDecoder, snapshotOf } from '../../../src/services/replica/snapshot.js'
-import { byTier, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 const machineWith = (options = {}) =>
   new CustomMachine('test', { initial() {}, apply() {}, ...options }, { warn: (_, text) => expect.fail(text) })
@@ -65,7 +65,7 @@ function apply(root, [target, source, slot, isLink]) {
   else Object.defineProperty(node, key, { value, enumerable: true, configurable: true, writable: true })
 }
 
-test.runIf(SLOW)('a restored graph behaves like the original under further changes', () => {
+test('a restored graph behaves like the original under further changes', { tags: 'slow' }, () => {
   const changes = fc.array(fc.tuple(fc.nat(99), fc.nat(99), fc.nat(5), fc.boolean()), { maxLength: 60, size: 'max' })
   const property = fc.property(changes, changes, fc.integer({ min: 1, max: 99 }), (before, after, step) => {
     const state = { list: [], index: new Map() }
@@ -76,7 +76,7 @@ test.runIf(SLOW)('a restored graph behaves like the original under further chang
     for (const change of after) for (const each of [state, restored]) apply(each, change)
     expect(shapeOf(restored)).toEqual(shapeOf(state))
   })
-  fc.assert(property, { seed: 1, numRuns: byTier(100, 1_000, 20_000) })
+  fc.assert(property, { seed: 1, numRuns: SOAK ? 20_000 : 1_000 })
 })
 
 test('a tree has the bytes that earlier releases read', () => {
@@ -88,7 +88,7 @@ test('a tree has the bytes that earlier releases read', () => {
   fc.assert(property, { seed: 1 })
 })
 
-test.runIf(SLOW)('a large tree is encoded and summarized in slices, and earlier releases read it', () => {
+test('a large tree is encoded and summarized in slices, and earlier releases read it', { tags: 'slow' }, () => {
   const state = new Map(Array.from({ length: 20_000 }, (_, i) => [`key ${i}`, new Set([i, new Map([[i, 'value']])])]))
   for (const slices of [packGraph(state), summarizeGraph(state, HashSummary, true)])
     expect([...slices].length).toBeGreaterThan(10)

@@ -4,7 +4,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 
 let sim: Simulation
 let warnings: string[]
@@ -69,7 +69,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     return members
   }
 
-  test.runIf(SLOW)('waits for an outdated holder for a minute, says so, and begins afresh', async () => {
+  test('waits for an outdated holder for a minute, says so, and begins afresh', { tags: 'slow' }, async () => {
     const { b, map } = await outdatedHolder()
     map.close()
     const opening = ReplicatedMap.open(b, 'prices')
@@ -78,7 +78,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect((await sim.until(opening, 2_000)).size).toBe(0)
   })
 
-  test.runIf(FULL)('ends at once if that holder has been away for long', async () => {
+  test('ends at once if that holder has been away for long', { tags: 'slow' }, async () => {
     const { b, map } = await outdatedHolder()
     await sim.run(61_000)
     map.close()
@@ -86,7 +86,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await sim.until(b.states())).toEqual([])
   })
 
-  test.runIf(FULL)('ends although the members that saw it close have left', async () => {
+  test('ends although the members that saw it close have left', { tags: 'slow' }, async () => {
     const { third, b, map } = await outdatedHolder()
     map.close()
     const c = await start('c')
@@ -95,7 +95,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await sim.until(c.states())).toEqual([])
   })
 
-  test.runIf(FULL)('ends although it is closed and opened again at any time during a view change', async () => {
+  test('ends although it is closed and opened again at any time during a view change', { tags: 'slow' }, async () => {
     const { b, others } = await outdatedHolder({ others: 40 })
     await sim.run(61_000)
     const c = await start('c')
@@ -112,13 +112,13 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect((await sim.until(Promise.all(reopened), 1_000)).map(({ size }) => size)).toEqual(others.map(() => 0))
   })
 
-  test.runIf(SLOW)('still waits for a holder with the current copy', async () => {
+  test('still waits for a holder with the current copy', { tags: 'slow' }, async () => {
     const { b, map } = await outdatedHolder({ writes: false })
     map.close()
     expect(await isPending(ReplicatedMap.open(b, 'prices'), 65_000)).toBe(true)
   })
 
-  test.runIf(SLOW)('still waits for an outdated holder if the last current one has died', async () => {
+  test('still waits for an outdated holder if the last current one has died', { tags: 'slow' }, async () => {
     const { third, map } = await outdatedHolder()
     await start('c')
     const kept = await start('d')
@@ -129,7 +129,9 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await isPending(ReplicatedMap.open(third, 'prices'), 65_000)).toBe(true)
   })
 
-  test.runIf(SLOW)('gives a holder that returns too late the new state, and its own copy in an event', async () => {
+  test('gives a holder that returns too late the new state, and its own copy in an event', {
+    tags: 'slow',
+  }, async () => {
     const { b, stale } = await givenUp()
     const discarded: unknown[] = []
     stale.on('discarded', copy => discarded.push(...copy))
@@ -377,23 +379,27 @@ describe('the tables of locks and run-once keys', () => {
 })
 
 describe('writes', () => {
-  test.runIf(FULL).each([true, false])('count once and in their order across view changes (safe: %s)', async safe => {
-    const a = await start('a')
-    const [atA, atB] = [await listAt(a), await listAt(await start('b'))]
-    let isChurning = true
-    const churn = async () => {
-      for (const name of ['c', 'd', 'e']) await (await start(name)).leave()
-      isChurning = false
-    }
-    const sends = [churn()]
-    while (isChurning) {
-      sends.push(atB.send(sends.length, { safe }))
-      await sim.run(0.2)
-    }
-    await sim.until(Promise.all(sends))
-    await sim.run(100)
-    expect(atA.state).toEqual(sends.slice(1).map((_, i) => i + 1))
-  })
+  test.each([true, false])(
+    'count once and in their order across view changes (safe: %s)',
+    { tags: 'slow' },
+    async safe => {
+      const a = await start('a')
+      const [atA, atB] = [await listAt(a), await listAt(await start('b'))]
+      let isChurning = true
+      const churn = async () => {
+        for (const name of ['c', 'd', 'e']) await (await start(name)).leave()
+        isChurning = false
+      }
+      const sends = [churn()]
+      while (isChurning) {
+        sends.push(atB.send(sends.length, { safe }))
+        await sim.run(0.2)
+      }
+      await sim.until(Promise.all(sends))
+      await sim.run(100)
+      expect(atA.state).toEqual(sends.slice(1).map((_, i) => i + 1))
+    },
+  )
 
   test('are not confirmed by fewer voters than quorumMin', async () => {
     const [a] = await Promise.all(['a', 'b'].map(name => start(name, { quorumMin: 2, expect: 2 })))
@@ -417,21 +423,20 @@ describe('writes', () => {
 })
 
 describe('a copy', () => {
-  test.runIf(SLOW)(
-    'reaches a member that is opening it before its last holder leaves, however long that takes',
-    async () => {
-      const old = await start('old')
-      const map = await mapAt(old)
-      await sim.until(Promise.all(Array.from({ length: 300 }, (_, i) => map.set(`cart ${i}`, 'x'.repeat(10_000)))))
-      const opening = ReplicatedMap.open(await start('new'), 'prices')
-      await sim.run(2)
-      sim.impair({ delayMs: [100, 100] })
-      await sim.until(old.leave())
-      expect((await sim.until(opening)).size).toBe(300)
-    },
-  )
+  test('reaches a member that is opening it before its last holder leaves, however long that takes', {
+    tags: 'slow',
+  }, async () => {
+    const old = await start('old')
+    const map = await mapAt(old)
+    await sim.until(Promise.all(Array.from({ length: 300 }, (_, i) => map.set(`cart ${i}`, 'x'.repeat(10_000)))))
+    const opening = ReplicatedMap.open(await start('new'), 'prices')
+    await sim.run(2)
+    sim.impair({ delayMs: [100, 100] })
+    await sim.until(old.leave())
+    expect((await sim.until(opening)).size).toBe(300)
+  })
 
-  test.runIf(FULL)('holds its last holder back for longer than unsent messages would', async () => {
+  test('holds its last holder back for longer than unsent messages would', { tags: 'slow' }, async () => {
     const old = await start('old')
     // Empty parts take turns of the event loop, during which no message holds the leaver back.
     const snapshot = (state: unknown[]) => [...Array(2_000).fill(new Uint8Array()), pack(state)]

@@ -5,7 +5,7 @@ import { indexWithoutGaps } from '../../../src/sim/checkers/index-without-gaps.j
 import { safe } from '../../../src/sim/checkers/safe.js'
 import { totalOrder } from '../../../src/sim/checkers/total-order.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
-import { byTier, FULL } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import { type Flaw, randomRun } from './random-run.js'
 
 const RUNS = byTier(15, 30, 300)
@@ -38,7 +38,7 @@ describe('correct runs with members that crash and are excluded', () => {
   })
 })
 
-describe('runs of an implementation with a flaw', () => {
+describe('runs of an implementation with a flaw', { tags: 'slow' }, () => {
   const flaws: [flaw: Flaw, by: Checker[]][] = [
     ['causal vectors are ignored', [causal]],
     ['safe messages are not held back', [safe]],
@@ -47,7 +47,7 @@ describe('runs of an implementation with a flaw', () => {
     ['each member closes a view in an order of its own', [totalOrder]],
     ['indices do not close up behind the dead', [indexWithoutGaps]],
   ]
-  it.runIf(FULL).each(flaws)('%s', (flaw, by) => {
+  it.each(flaws)('%s', (flaw, by) => {
     const found = Array.from({ length: 100 }).some((_, seed) => {
       const run = randomRun(seed, flaw)
       return by.some(checker => checker.check(run).length > 0)

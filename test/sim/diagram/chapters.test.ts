@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { CHAPTERS, perform } from '../../../src/sim/diagram/chapters/index.js'
 import type { Mark } from '../../../src/sim/diagram/marks.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { byTier } from '../../tier.js'
 import { countersOf, factsOf, knownAt, observe, packetsOf, statesOf } from './facts.js'
 
 const SEEDS = [1, 0, Number.MAX_SAFE_INTEGER, ...Array.from({ length: 200 }, (_, i) => i + 2)].slice(
@@ -119,14 +119,14 @@ describe.each(CHAPTERS)('the chapter $name', chapter => {
 })
 
 // The waits are random, so in a rare run every NACK leaves before the first one arrives.
-test.runIf(SLOW)('suppression saves most NACKs on average', async () => {
+test('suppression saves most NACKs on average', { tags: 'slow' }, async () => {
   const script = CHAPTERS.find(({ name }) => name === 'nacks')!.scripts['With suppression']
   let sent = 0
   for (const seed of SEEDS) sent += Number(countersOf((await script(seed)).take())[0])
   expect(sent / SEEDS.length).toBeLessThan(15 / 2)
 })
 
-test.runIf(FULL)('a seed repeats a chapter, and another one gives another run', async () => {
+test('a seed repeats a chapter, and another one gives another run', { tags: 'slow' }, async () => {
   const flush = CHAPTERS.find(({ name }) => name === 'flush')!
   const first = await perform(flush, 7)
   expect(await perform(flush, 7)).toEqual(first)

@@ -6,7 +6,7 @@ import { GroupDissector } from '../../../src/sim/diagram/dissector.js'
 import type { AudienceAct, Mark } from '../../../src/sim/diagram/marks.js'
 import { ACTS_MAX, PLAYGROUND, Playground, RUN_MS_MAX } from '../../../src/sim/diagram/playground.js'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { byTier, FULL, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { factsOf, knownAt, observePlayground, packetsOf, statesOf } from './facts.js'
 
 const act = (atMs: number, verb: AudienceAct['verb'], value = ''): AudienceAct => ({ atMs, verb, value })
@@ -21,7 +21,7 @@ const STORY = [
   act(8_000, 'add', 'guest'),
 ]
 
-test.runIf(FULL)('each act has its effect, and the marks agree with the trace', async () => {
+test('each act has its effect, and the marks agree with the trace', { tags: 'slow' }, async () => {
   const { marks, facts, scene } = await observePlayground(1, 5, STORY, 9_000)
   expect(factsOf(marks)).toEqual(facts)
   expect(facts.nacks).toBeGreaterThan(0)
@@ -33,7 +33,7 @@ test.runIf(FULL)('each act has its effect, and the marks agree with the trace', 
   expect([...scene.groups.values()].map(({ view }) => view.members.length)).toEqual([6, 6, 6, 6, 6, 6])
 })
 
-test.runIf(FULL)('a run does not depend on the steps in which it is advanced', async () => {
+test('a run does not depend on the steps in which it is advanced', { tags: 'slow' }, async () => {
   const whole = await (await Playground.open(2, 5)).advance(3_000, STORY.slice(0, 5))
   const playground = await Playground.open(2, 5)
   const marks: Mark[] = []
@@ -62,40 +62,39 @@ test('each NACK has a visible cause, and follows a gap that its sender is shown 
   expect(packetsOf(marks).filter(({ type }) => type === 'hint').length).toBeLessThanOrEqual(lost.length)
 })
 
-test.runIf(FULL)(
-  'the sequence numbers that a member is shown to have are those that its heartbeats report',
-  async () => {
-    const playground = await Playground.open(1, 5)
-    const dissect = vi.spyOn(GroupDissector.prototype, 'dissect')
-    onTestFinished(() => dissect.mockRestore())
-    const marks = await playground.advance(1_500, [])
-    const reports = dissect.mock.results.filter(({ value }) => value.label === 'heartbeat')
-    const beats = packetsOf(marks, 'heartbeat').filter(({ type }) => type === 'status')
-    expect(beats.length).toBeGreaterThan(20)
-    for (const [i, { lane, atMs }] of beats.entries()) {
-      // A packet may wait in the socket during the turn that sends the heartbeat.
-      const texts = [atMs - 0.1, atMs].map(ms => knownAt(marks, lane, Math.max(0, ms))['Sequence numbers'])
-      for (const { origin, number } of reports[i].value.mentions) {
-        const entries = texts.map(text => new RegExp(`${origin} #(\\d+)(?: \\(lacks #(\\d+))?`).exec(text) ?? [])
-        expect(entries.map(([, last = 0, gap]) => (gap ? Number(gap) - 1 : Number(last)))).toContain(number)
-      }
+test('the sequence numbers that a member is shown to have are those that its heartbeats report', {
+  tags: 'slow',
+}, async () => {
+  const playground = await Playground.open(1, 5)
+  const dissect = vi.spyOn(GroupDissector.prototype, 'dissect')
+  onTestFinished(() => dissect.mockRestore())
+  const marks = await playground.advance(1_500, [])
+  const reports = dissect.mock.results.filter(({ value }) => value.label === 'heartbeat')
+  const beats = packetsOf(marks, 'heartbeat').filter(({ type }) => type === 'status')
+  expect(beats.length).toBeGreaterThan(20)
+  for (const [i, { lane, atMs }] of beats.entries()) {
+    // A packet may wait in the socket during the turn that sends the heartbeat.
+    const texts = [atMs - 0.1, atMs].map(ms => knownAt(marks, lane, Math.max(0, ms))['Sequence numbers'])
+    for (const { origin, number } of reports[i].value.mentions) {
+      const entries = texts.map(text => new RegExp(`${origin} #(\\d+)(?: \\(lacks #(\\d+))?`).exec(text) ?? [])
+      expect(entries.map(([, last = 0, gap]) => (gap ? Number(gap) - 1 : Number(last)))).toContain(number)
     }
-  },
-)
+  }
+})
 
-test.runIf(FULL)('a group that has formed behind a partition merges after it', async () => {
+test('a group that has formed behind a partition merges after it', { tags: 'slow' }, async () => {
   const acts = [act(0, 'split'), act(10, 'kill', 'cello'), act(20, 'restart', 'cello'), act(30, 'add', 'bass')]
   const { marks, facts } = await observePlayground(1, 3, [...acts, act(2_000, 'heal')], 4_000)
   expect(factsOf(marks).views).toEqual(facts.views)
 })
 
-test.runIf(SLOW)('more than eight members suppress NACKs', async () => {
+test('more than eight members suppress NACKs', { tags: 'slow' }, async () => {
   const { marks, facts } = await observePlayground(1, 9, [act(0, 'loss', '30')], 800)
   expect(factsOf(marks)).toEqual(facts)
   expect(facts.suppressed).toBeGreaterThan(0)
 })
 
-test.runIf(FULL)('the memory of a run with 16 members does not grow (FULL=1)', async () => {
+test('the memory of a run with 16 members does not grow', { tags: 'slow' }, async () => {
   setFlagsFromString('--expose-gc')
   const playground = await Playground.open(1, 16)
   let atMs = 0
@@ -106,7 +105,7 @@ test.runIf(FULL)('the memory of a run with 16 members does not grow (FULL=1)', a
     return (heapUsed + arrayBuffers) / 2 ** 20
   }
   const early = await mibAt(6_000)
-  expect((await mibAt(byTier(0, 15_000, 120_000))) - early).toBeLessThan(8)
+  expect((await mibAt(SOAK ? 120_000 : 15_000)) - early).toBeLessThan(8)
 })
 
 test('refuses bad acts, and goes on without them', async () => {
@@ -135,8 +134,9 @@ test('refuses bad acts, and goes on without them', async () => {
   expect([...playground.scene.lanes.keys()]).toEqual(['violin', 'viola', 'guest 0'])
 })
 
-test.runIf(SLOW).each(Array.from({ length: byTier(1, 3, 150) }, (_, i) => i + 1))(
+test.each(Array.from({ length: SOAK ? 150 : 3 }, (_, i) => i + 1))(
   'no audience can make a member fail, or the marks disagree with the trace: seed %i',
+  { tags: 'slow' },
   async seed => {
     const random = new SeededRandom(seed)
     const names = ['violin', 'viola', 'cello']

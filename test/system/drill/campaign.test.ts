@@ -1,5 +1,6 @@
+// @module-tag slow
+
 import { afterAll, beforeAll, describe, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import { drill } from './drill.js'
 import type { Fault } from './fault.js'
 import { Installation } from './installation.js'
@@ -36,7 +37,7 @@ const SCHEDULES = [
   ]),
 ]
 
-describe.runIf(FULL && whyNoSite() === undefined)('the drill (FULL=1, root)', () => {
+describe.runIf(whyNoSite() === undefined)('the drill (root)', () => {
   let installation: Installation
   beforeAll(() => {
     installation = new Installation()

@@ -1,10 +1,11 @@
+// @module-tag slow
+
 import { execFile } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { temporaryDirectory } from '../../compat/loopback.js'
 import { freePort } from '../../ports.js'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -19,7 +20,7 @@ function firstVersion(): string {
   return `../${dir}/server.mjs`
 }
 
-test.runIf(FULL)('bookings: keys and rules hold through an upgrade and the death of all (FULL=1)', async () => {
+test('bookings: keys and rules hold through an upgrade and the death of all', async () => {
   const [port, DATA] = [freePort(), temporaryDirectory()]
   const servers = {}
   const start = async (name, env = {}, file = 'bookings/server.mjs') => {

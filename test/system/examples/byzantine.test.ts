@@ -1,12 +1,13 @@
+// @module-tag slow
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeKeyPairs } from '../../../src/cli/key-files.js'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
-test.runIf(FULL)('the ledger refuses an overdraft, and a late bank catches up (FULL=1)', async () => {
+test('the ledger refuses an overdraft, and a late bank catches up', async () => {
   const cwd = mkdtempSync(join(tmpdir(), 'tutti-ledger-'))
   onTestFinished(() => {
     killExamples()

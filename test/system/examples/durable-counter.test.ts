@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,7 +11,7 @@ const run = examples({ cwd })
 afterEach(killExamples)
 afterAll(() => rmSync(cwd, { recursive: true }))
 
-test.runIf(process.env.FULL === '1')('the count survives the death of all processes (FULL=1)', async () => {
+test('the count survives the death of all processes', async () => {
   const start = () => ['a', 'b', 'c'].map(name => run('durable-counter/counter.mjs', name))
   const counters = start()
   await Promise.all(counters.map(counter => counter.shows('count: 0\n')))

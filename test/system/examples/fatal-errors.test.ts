@@ -1,6 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
 import { filesIn, textOf } from '../../repo/docs/files.js'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -14,16 +13,14 @@ test('every example that keeps running exits when its member ends', () => {
   expect(others.sort()).toEqual(SHORT_LIVED.map(file => `examples/${file}`))
 })
 
-test
-  .runIf(FULL)
-  .each([
-    ['chat/chat.mjs'],
-    ['clean-shutdown/server.mjs', '0'],
-    ['cron/jobs.mjs'],
-    ['leader/mailbox.mjs'],
-    ['monitoring/member.mjs', 'a', '0'],
-    ['socket-io/server.js', '0'],
-  ])('%s exits with 1 after a fatal error (FULL=1)', async (file, ...args) => {
+test.each([
+  ['chat/chat.mjs'],
+  ['clean-shutdown/server.mjs', '0'],
+  ['cron/jobs.mjs'],
+  ['leader/mailbox.mjs'],
+  ['monitoring/member.mjs', 'a', '0'],
+  ['socket-io/server.js', '0'],
+])('%s exits with 1 after a fatal error', { tags: 'slow' }, async (file, ...args) => {
   const example = examples({ env: { TUTTI_TEST_FATAL: '1', PORT: '0' } })(file, ...args)
   expect(await example.ended).toBe(1)
   expect(example.output).toContain('the member has ended')

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -30,7 +32,7 @@ function install(project: string): void {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
 }
 
-test.runIf(process.env.FULL === '1')('edits under Vite leave one member, listener and leader (FULL=1)', async () => {
+test('edits under Vite leave one member, listener and leader', async () => {
   const project = mkdtempSync(join(tmpdir(), 'tutti-hot-reload-'))
   cpSync(join(root, 'examples/hot-reload'), project, { recursive: true })
   install(project)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,7 +10,7 @@ import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
 
-test.runIf(process.env.FULL === '1')('a pod is live while it waits, and ready with the others (FULL=1)', async () => {
+test('a pod is live while it waits, and ready with the others', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'tutti-pods-'))
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }))
   const env = { PEERS: '127.0.0.1', TUTTI_SECRET: randomBytes(32).toString('hex') }

@@ -1,14 +1,15 @@
+// @module-tag slow
+
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
 
-test.runIf(FULL)('one receiver stores the image, and the sender learns why the other cannot (FULL=1)', async () => {
+test('one receiver stores the image, and the sender learns why the other cannot', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'tutti-large-file-'))
   onTestFinished(() => rmSync(dir, { recursive: true }))
   const image = randomBytes(10_000_000)

@@ -1,8 +1,9 @@
+// @module-tag slow
+
 import type { Browser, Page } from 'playwright-core'
 import { afterEach, describe, expect, test } from 'vitest'
-import { BROWSER, launchBrowser } from '../../browser.js'
+import { hasBrowser, launchBrowser } from '../../browser.js'
 import { freePort } from '../../ports.js'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 let browser: Browser | undefined
@@ -23,7 +24,7 @@ async function start(...names: string[]) {
   return members
 }
 
-test.runIf(FULL)('the example reports its health and its metrics, and leaves on a signal', async () => {
+test('the example reports its health and its metrics, and leaves on a signal', async () => {
   const [{ example, url }, other] = await start('anna', 'bruno')
   expect((await fetch(`${url}healthz`)).status).toBe(200)
   expect(await (await fetch(`${url}metrics`)).text()).toMatch(/^tutti_members\{group="orders"\} 2$/m)
@@ -33,7 +34,7 @@ test.runIf(FULL)('the example reports its health and its metrics, and leaves on 
     .toMatch(/^tutti_members\{group="orders"\} 1$/m)
 })
 
-describe.runIf(BROWSER)('in a browser (FULL=1, Chromium)', () => {
+describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
   const names = (page: Page) => page.locator('tbody b').allTextContents()
 
   test('a killed member leaves the page', async () => {

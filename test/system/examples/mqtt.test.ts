@@ -1,12 +1,13 @@
+// @module-tag slow
+
 import mqtt from 'mqtt'
 import { afterEach, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 const run = examples({ join: { expect: 2, failureTimeoutMs: 10_000 } })
 afterEach(killExamples)
 
-test.runIf(FULL)('a client of one broker receives the message of a client of the other one (FULL=1)', async () => {
+test('a client of one broker receives the message of a client of the other one', async () => {
   const brokers = [run('mqtt/broker.mjs', '0'), run('mqtt/broker.mjs', '0')]
   const urls = await Promise.all(brokers.map(async broker => (await broker.shows(/^mqtt.+/m))[0]))
   const [subscriber, publisher] = await Promise.all(urls.map(url => mqtt.connectAsync(url)))

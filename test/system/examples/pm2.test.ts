@@ -1,3 +1,5 @@
+// @module-tag soak
+
 import { execFile, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -5,7 +7,6 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { SOAK } from '../../tier.js'
 
 interface Trial {
   readonly clients: readonly { readonly events: string[]; readonly recovered: boolean[] }[]
@@ -29,7 +30,7 @@ const HOST = `set -e
 const ISOLATED = ['--net', 'sh', '-c', HOST, 'sh']
 const run = promisify(execFile)
 
-describe.runIf(SOAK && spawnSync('unshare', [...ISOLATED, 'true']).status === 0)('pm2 (SOAK=1, root)', () => {
+describe.runIf(spawnSync('unshare', [...ISOLATED, 'true']).status === 0)('pm2 (root)', () => {
   let dir: string
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), 'tutti-pm2-'))

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -5,7 +7,6 @@ import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { runHere } from '../../cli/run-here.js'
 import { freeRange } from '../../ports.js'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -18,7 +19,7 @@ async function deployment() {
   return (name: string) => run('production/server.mjs', name, '127.0.0.1')
 }
 
-test.runIf(FULL)("two of the README's three servers continue from their logs after all are killed", async () => {
+test("two of the README's three servers continue from their logs after all are killed", async () => {
   const start = await deployment()
   const first = ['a', 'b', 'c'].map(start)
   for (const server of first) await server.shows('is up, start number 1')
@@ -29,7 +30,7 @@ test.runIf(FULL)("two of the README's three servers continue from their logs aft
   for (const server of second) expect(await server.kill('SIGTERM')).toBe('SIGTERM')
 })
 
-test.runIf(FULL && process.platform === 'linux')("the README's server exits with 1 when its disk fails", async () => {
+test.runIf(process.platform === 'linux')("the README's server exits with 1 when its disk fails", async () => {
   const [a, b, c] = ['a', 'b', 'c'].map(await deployment())
   for (const server of [a, b, c]) await server.shows('is up')
   execFileSync('prlimit', ['--pid', String(a.pid), '--fsize=100'])

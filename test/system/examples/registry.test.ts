@@ -1,10 +1,11 @@
+// @module-tag slow
+
 import { afterEach, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
 
-test.runIf(FULL)('registry: a killed server goes from the list, and its session lives on (FULL=1)', async () => {
+test('registry: a killed server goes from the list, and its session lives on', async () => {
   const run = examples({ env: { PORT: '0', SESSION_MS: '600000' }, join: { failureTimeoutMs: 10_000 } })
   const servers = [1, 2, 3].map(() => run('registry/server.mjs'))
   const [first, second] = await Promise.all(
@@ -21,7 +22,7 @@ test.runIf(FULL)('registry: a killed server goes from the list, and its session 
   expect((await fetch(`${second}/sessions/unknown`)).status).toBe(401)
 })
 
-test.runIf(FULL)('registry: a session that is not used expires (FULL=1)', async () => {
+test('registry: a session that is not used expires', async () => {
   const run = examples({ env: { PORT: '0', SESSION_MS: '1' }, join: { failureTimeoutMs: 10_000 } })
   const [server] = [1, 2].map(() => run('registry/server.mjs'))
   const url = `http://127.0.0.1:${(await server.shows(/on port (\d+)/))[1]}/sessions`

@@ -7,7 +7,6 @@ import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { runHere } from '../../cli/run-here.js'
 import { freePort, freeRange } from '../../ports.js'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -39,7 +38,7 @@ test.each(['localhost', '70000', '::1:80'])('tutti serve refuses --http %s', asy
   expect([code, stderr]).toEqual([2, expect.stringContaining('0.0.0.0:7476')])
 })
 
-test.runIf(FULL)('a server that waits for the others is live but not healthy, and stops cleanly', async () => {
+test('a server that waits for the others is live but not healthy, and stops cleanly', { tags: 'slow' }, async () => {
   const { child, url, probe } = await deployment().serve('a')
   await child.shows('needs all 3 servers')
   expect([await probe('livez'), await probe('healthz')]).toEqual([200, 503])
@@ -48,7 +47,7 @@ test.runIf(FULL)('a server that waits for the others is live but not healthy, an
   expect(await child.kill('SIGTERM')).toBe(0)
 })
 
-test.runIf(FULL)("the guide's orders outlive the application and all servers", async () => {
+test("the guide's orders outlive the application and all servers", { tags: 'slow' }, async () => {
   const { cwd, serve, startApp } = deployment()
   const servers = await Promise.all(['a', 'b', 'c'].map(serve))
   for (const { probe } of servers) await expect.poll(() => probe('healthz')).toBe(200)

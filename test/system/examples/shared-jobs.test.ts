@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, expect, test } from 'vitest'
 import { type Example, examples, killExamples } from './example.js'
 
@@ -11,7 +13,7 @@ function mailboxesOf({ output }: Example): number[] {
   return [...owned]
 }
 
-test.runIf(process.env.FULL === '1')('the mailboxes are spread as workers leave, come and die (FULL=1)', async () => {
+test('the mailboxes are spread as workers leave, come and die', async () => {
   const workers = Array.from({ length: 3 }, () => run('shared-jobs/worker.mjs'))
   const spread = (each: number) =>
     expect

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, expect, test } from 'vitest'
 import { type Example, examples, killExamples } from './example.js'
 
@@ -10,18 +12,15 @@ async function urlOf(server: Example): Promise<string> {
   return `http://127.0.0.1:${port}`
 }
 
-test.runIf(process.env.FULL === '1')(
-  'settings: each server has the changes of the others, also one that was killed and starts again (FULL=1)',
-  async () => {
-    const servers = [run('shared-map/settings.mjs'), run('shared-map/settings.mjs')]
-    const [first, second] = await Promise.all(servers.map(urlOf))
-    const save = async () => (await fetch(`${first}/dark-mode`, { method: 'PUT', body: 'on' })).text()
-    await expect.poll(save).toBe('saved at all servers\n')
-    await expect.poll(async () => (await fetch(`${second}/dark-mode`)).text()).toBe('on\n')
+test('settings: each server has the changes of the others, also one that was killed and starts again', async () => {
+  const servers = [run('shared-map/settings.mjs'), run('shared-map/settings.mjs')]
+  const [first, second] = await Promise.all(servers.map(urlOf))
+  const save = async () => (await fetch(`${first}/dark-mode`, { method: 'PUT', body: 'on' })).text()
+  await expect.poll(save).toBe('saved at all servers\n')
+  await expect.poll(async () => (await fetch(`${second}/dark-mode`)).text()).toBe('on\n')
 
-    await servers[0].kill()
-    const returned = await urlOf(run('shared-map/settings.mjs'))
-    expect(await (await fetch(`${returned}/dark-mode`)).text()).toBe('on\n')
-    expect((await fetch(`${returned}/unknown`)).status).toBe(404)
-  },
-)
+  await servers[0].kill()
+  const returned = await urlOf(run('shared-map/settings.mjs'))
+  expect(await (await fetch(`${returned}/dark-mode`)).text()).toBe('on\n')
+  expect((await fetch(`${returned}/unknown`)).status).toBe(404)
+})

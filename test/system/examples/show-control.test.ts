@@ -1,36 +1,35 @@
+// @module-tag slow
+
 import { afterEach, expect, test } from 'vitest'
 import { examples, killExamples } from './example.js'
 
 const run = examples()
 afterEach(killExamples)
 
-test.runIf(process.env.FULL === '1')(
-  'the show goes on without the machine that ran it, which returns with the cues (FULL=1)',
-  async () => {
-    const machines = new Map(['desk', 'booth', 'spare'].map(name => [name, run('show-control/show.mjs', name)]))
-    const allShow = (text: string) => Promise.all([...machines.values()].map(machine => machine.shows(text)))
-    const controllers = () => [...machines].filter(([, { output }]) => output.includes('here: House'))
-    await allShow('ready')
-    machines.get('desk')!.type('go')
-    machines.get('desk')!.type('3 Curtain up, cold light')
-    await allShow('has changed cue 3')
-    await expect.poll(controllers).toHaveLength(1)
-    const [[name, failing]] = controllers()
+test('the show goes on without the machine that ran it, which returns with the cues', async () => {
+  const machines = new Map(['desk', 'booth', 'spare'].map(name => [name, run('show-control/show.mjs', name)]))
+  const allShow = (text: string) => Promise.all([...machines.values()].map(machine => machine.shows(text)))
+  const controllers = () => [...machines].filter(([, { output }]) => output.includes('here: House'))
+  await allShow('ready')
+  machines.get('desk')!.type('go')
+  machines.get('desk')!.type('3 Curtain up, cold light')
+  await allShow('has changed cue 3')
+  await expect.poll(controllers).toHaveLength(1)
+  const [[name, failing]] = controllers()
 
-    machines.delete(name)
-    await failing.kill()
-    await expect.poll(controllers).toHaveLength(1)
-    const [[, other]] = controllers()
-    other.type('go')
-    await other.shows('lights and sound here: Overture')
+  machines.delete(name)
+  await failing.kill()
+  await expect.poll(controllers).toHaveLength(1)
+  const [[, other]] = controllers()
+  other.type('go')
+  await other.shows('lights and sound here: Overture')
 
-    const returned = run('show-control/show.mjs', name)
-    const [cue] = await returned.shows(/^cue \d: \w+/m)
-    expect(cue).toBe('cue 2: Overture')
-    machines.set(name, returned)
-    returned.type('go')
-    await allShow('cue 3: Curtain up, cold light')
-    expect(returned.output).not.toContain('lights and sound here')
-    for (const machine of machines.values()) expect(await machine.end()).toBe(0)
-  },
-)
+  const returned = run('show-control/show.mjs', name)
+  const [cue] = await returned.shows(/^cue \d: \w+/m)
+  expect(cue).toBe('cue 2: Overture')
+  machines.set(name, returned)
+  returned.type('go')
+  await allShow('cue 3: Curtain up, cold light')
+  expect(returned.output).not.toContain('lights and sound here')
+  for (const machine of machines.values()) expect(await machine.end()).toBe(0)
+})

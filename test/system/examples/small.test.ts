@@ -1,11 +1,9 @@
 import { afterEach, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import { examples, killExamples } from './example.js'
 
-const isFull = process.env.FULL === '1'
 afterEach(killExamples)
 
-test.runIf(FULL)('chat: each terminal shows the lines of the others (FULL=1)', async () => {
+test('chat: each terminal shows the lines of the others', { tags: 'slow' }, async () => {
   const run = examples()
   const [alice, bob] = [run('chat/chat.mjs', 'alice'), run('chat/chat.mjs', 'bob')]
   await Promise.all([alice, bob].map(chat => chat.shows(/here: (alice, bob|bob, alice)\)/)))
@@ -23,7 +21,7 @@ test('troubleshooting: the preloaded file prints the members', async () => {
   await run('chat/chat.mjs', 'alice').shows(/\[chat\] members: alice \(this one: alice, 127\.0\.0\.1:\d+\)/)
 })
 
-test.runIf(isFull)('troubleshooting: it also prints the reason for which a program waits (FULL=1)', async () => {
+test('troubleshooting: it also prints the reason for which a program waits', { tags: 'slow' }, async () => {
   const run = examples({ node: watch, env: { PORT: '0' } })
   const first = run('shared-map/settings.mjs')
   await first.shows(/\[settings\] members: .* 127\.0\.0\.1:\d+\)/)
@@ -35,7 +33,7 @@ test.runIf(isFull)('troubleshooting: it also prints the reason for which a progr
   await first.shows(/\[settings\] members: [^,]+ \(.*\n$/)
 })
 
-test.runIf(isFull)('testing: the tests of the application pass (FULL=1)', async () => {
+test('testing: the tests of the application pass', { tags: 'slow' }, async () => {
   const run = examples({ node: ['--test', '--test-reporter', 'tap'] })
   const tests = run('testing/box-office.test.mjs')
   expect([await tests.ended, tests.output]).toEqual([0, expect.stringContaining('# pass 10')])

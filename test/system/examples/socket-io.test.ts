@@ -1,9 +1,10 @@
+// @module-tag slow
+
 import type { Page } from 'playwright-core'
 import { io } from 'socket.io-client'
 import { afterEach, expect, test } from 'vitest'
-import { BROWSER, launchBrowser } from '../../browser.js'
+import { hasBrowser, launchBrowser } from '../../browser.js'
 import { freePort } from '../../ports.js'
-import { FULL } from '../../tier.js'
 import { type Example, examples, killExamples } from './example.js'
 
 const run = examples({ join: { expect: 2 } })
@@ -21,7 +22,7 @@ async function say(page: Page, name: string, text: string): Promise<void> {
   await page.click('button')
 }
 
-test.runIf(FULL)('a client of one server receives the message of a client of the other one (FULL=1)', async () => {
+test('a client of one server receives the message of a client of the other one', async () => {
   const ports = [freePort(), freePort()]
   await Promise.all(ports.map(start))
   const clients = ports.map(port => io(`http://127.0.0.1:${port}`, { transports: ['websocket'] }))
@@ -35,8 +36,8 @@ test.runIf(FULL)('a client of one server receives the message of a client of the
   }
 })
 
-test.runIf(BROWSER)(
-  'two browsers chat through two servers, and miss nothing while one restarts (FULL=1, Chromium)',
+test.runIf(hasBrowser)(
+  'two browsers chat through two servers, and miss nothing while one restarts (Chromium)',
   async () => {
     const ports = [freePort(), freePort()]
     const [first] = await Promise.all(ports.map(start))

@@ -23,6 +23,7 @@ const child = spawn(process.execPath, [...vitest, `--maxConcurrency=${values.job
   cwd: root,
   env: {
     ...process.env,
+    FULL: '1',
     FIELD_ONLY: values.only,
     FIELD_DETAILS: values.details ? '1' : '0',
     TUTTI_SECRET: values.sealed ? 'the secret of the lab' : undefined,

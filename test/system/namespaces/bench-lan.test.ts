@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { LanResult } from 'tutti/bench'
@@ -5,10 +7,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { whyNoNamespaces } from '../../../bench/harness/namespaces/availability.js'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import { distFile } from '../../../src/base/package-files.js'
-import { FULL } from '../../tier.js'
 
-test.runIf(FULL && whyNoNamespaces() === undefined)(
-  'without koffi, data reaches this host and another one, but does not loop back (FULL=1, root)',
+test.runIf(whyNoNamespaces() === undefined)(
+  'without koffi, data reaches this host and another one, but does not loop back (root)',
   async () => {
     const lan = Lan.of(2)
     onTestFinished(() => lan.remove())

@@ -2,7 +2,6 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { whyNoShapedLinks } from '../../../bench/harness/namespaces/availability.js'
 import { runTutti } from '../../cli/pipe-process.js'
 import { runHere } from '../../cli/run-here.js'
-import { FULL } from '../../tier.js'
 
 describe('tutti bench links --real', () => {
   it('lists the scenarios without delay or stalls, with the duration', async () => {
@@ -42,8 +41,9 @@ describe('tutti bench links --real', () => {
     expect([code, stderr]).toEqual([2, expect.stringContaining('network namespaces need root')])
   })
 
-  it.runIf(FULL && whyNoShapedLinks() === undefined)(
-    'measures tutti, TCP and a competing flow (FULL=1, root)',
+  it.runIf(whyNoShapedLinks() === undefined)(
+    'measures tutti, TCP and a competing flow (root)',
+    { tags: 'slow' },
     async () => {
       const { code, stdout, stderr } = await runTutti([
         'bench',
@@ -64,7 +64,7 @@ describe('tutti bench links --real', () => {
     },
   )
 
-  it.runIf(FULL && whyNoShapedLinks() === undefined)('stops one receiver of a feed (FULL=1, root)', async () => {
+  it.runIf(whyNoShapedLinks() === undefined)('stops one receiver of a feed (root)', { tags: 'slow' }, async () => {
     const args = ['bench', 'links', '^feed-pause/8M', '--real', '--seconds', '1', '--json']
     const { code, stdout, stderr } = await runTutti(args)
     expect(code, stderr).toBe(0)

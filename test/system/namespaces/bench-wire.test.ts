@@ -3,7 +3,6 @@ import { whyNoWire } from '../../../bench/harness/namespaces/availability.js'
 import type { WireResult } from '../../../bench/wire/run.js'
 import { runTutti } from '../../cli/pipe-process.js'
 import { runHere } from '../../cli/run-here.js'
-import { FULL } from '../../tier.js'
 
 describe('tutti bench wire', () => {
   it.each([
@@ -27,7 +26,7 @@ describe('tutti bench wire', () => {
     expect([code, stderr]).toEqual([2, expect.stringContaining('network namespaces need root')])
   })
 
-  it.runIf(FULL && whyNoWire() === undefined)('measures two builds and TCP on one link (FULL=1, root)', async () => {
+  it.runIf(whyNoWire() === undefined)('measures two builds and TCP on one link (root)', { tags: 'slow' }, async () => {
     const args =
       '--mbit 20 --receivers 2 --peers --sealed --baseline . --warm-up 0.5 --seconds 1 --repetitions 1 --json'
     const { code, stdout, stderr } = await runTutti(['bench', 'wire', ...args.split(' ')])

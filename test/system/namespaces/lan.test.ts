@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { whyNoShapedLinks } from '../../../bench/harness/namespaces/availability.js'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
-import { casesByTier, FULL } from '../../tier.js'
+import { casesByTier } from '../../tier.js'
 
 const GROUP = '239.1.1.1'
 const PACKETS = 200
@@ -23,14 +23,14 @@ function send(lan: Lan, address: string): void {
 const overflowed = (lan: Lan): number => JSON.parse(lan.switch.sh('tc -s -j qdisc show dev q-p2 root'))[0].drops
 
 describe.skipIf(whyNoShapedLinks() !== undefined)('a switch between network namespaces (root only)', () => {
-  it.runIf(FULL)('drops what does not fit into the queue of a slow port', () => {
+  it('drops what does not fit into the queue of a slow port', { tags: 'slow' }, () => {
     const lan = twoHosts()
     lan.shape(lan.hosts[1], { bitsPerSecond: 10_000, queueBytes: 10_000 })
     send(lan, GROUP)
     expect(overflowed(lan)).toBeGreaterThan(PACKETS / 2)
   })
 
-  it.runIf(FULL)('keeps slow multicast in a queue of its own', () => {
+  it('keeps slow multicast in a queue of its own', { tags: 'slow' }, () => {
     const lan = twoHosts()
     lan.shape(lan.hosts[1], { bitsPerSecond: 1e9, multicastBitsPerSecond: 10_000, queueBytes: 300_000 })
     send(lan, lan.address(1))

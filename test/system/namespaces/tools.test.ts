@@ -1,3 +1,5 @@
+// @module-tag slow
+
 // `tutti top` and `tutti probe` between hosts, as an operator sees them.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,13 +10,12 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { whyNoNamespaces } from '../../../bench/harness/namespaces/availability.js'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
-import { FULL } from '../../tier.js'
 
 const TUTTI = [process.execPath, resolve('dist/src/cli/main.js')]
 /** `tutti top` erases the screen with this before each overview. */
 const ERASE = '\x1b[J'
 
-describe.runIf(FULL && whyNoNamespaces() === undefined)('on three hosts (FULL=1, root)', () => {
+describe.runIf(whyNoNamespaces() === undefined)('on three hosts (root)', () => {
   let lan: Lan
   let cwd: string
   beforeEach(async () => {

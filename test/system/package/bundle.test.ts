@@ -6,7 +6,6 @@ import { build } from 'esbuild'
 import { loadRelease, Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
-import { FULL, SLOW } from '../../tier.js'
 
 const root = join(import.meta.dirname, '../../..')
 const entries = Object.values(manifest.exports).flatMap(entry => (typeof entry === 'string' ? [] : entry.default))
@@ -36,7 +35,7 @@ test('an import of tutti loads a few files, without the code of what the program
   expect(sources.filter(path => optional.test(path))).toEqual([])
 })
 
-test.runIf(SLOW)('a program that uses every entry point bundles without warnings', async () => {
+test('a program that uses every entry point bundles without warnings', { tags: 'slow' }, async () => {
   const contents = entries.map((path, i) => `export * as entry${i} from '${path}'`).join('\n')
   const options = { bundle: true, platform: 'node', format: 'esm', packages: 'external', write: false } as const
   const { warnings } = await build({ ...options, logLevel: 'silent', stdin: { contents, resolveDir: root } })
@@ -44,7 +43,7 @@ test.runIf(SLOW)('a program that uses every entry point bundles without warnings
 })
 
 // An import of node:process evaluates every property of `process`, and so opens the standard input.
-test.runIf(SLOW)('an import of tutti leaves the standard input alone', () => {
+test('an import of tutti leaves the standard input alone', { tags: 'slow' }, () => {
   const program = `
     Object.defineProperty(process, 'stdin', { get: () => console.log('opened') })
     await import('tutti')`
@@ -57,7 +56,9 @@ test.skipIf(process.platform === 'win32')('tutti can be imported with 32 file de
   expect(execFileSync('sh', args, { cwd: root, encoding: 'utf8' })).toBe('function\n')
 })
 
-test.runIf(SLOW)('every entry point of the bundle exports what its module does, under unchanged names', async () => {
+test('every entry point of the bundle exports what its module does, under unchanged names', {
+  tags: 'slow',
+}, async () => {
   const namesIn = async (path: string) =>
     Object.entries(await import(pathToFileURL(join(root, path)).href))
       .map(([name, value]) => (typeof value === 'function' ? `${name} = ${value.name}` : name))
@@ -65,7 +66,7 @@ test.runIf(SLOW)('every entry point of the bundle exports what its module does, 
   for (const path of entries) expect(await namesIn(path), path).toEqual(await namesIn(path.replace('dist', 'build')))
 })
 
-test.runIf(FULL)('entry points share their classes', () => {
+test('entry points share their classes', { tags: 'slow' }, () => {
   const program = `
     import { Group, TuttiError } from 'tutti'
     import { ReplicatedMap } from 'tutti/map'
@@ -77,7 +78,7 @@ test.runIf(FULL)('entry points share their classes', () => {
   expect(run(program)).toBe('true true\n')
 })
 
-test.runIf(FULL)('with source maps enabled, a stack trace names the sources', () => {
+test('with source maps enabled, a stack trace names the sources', { tags: 'slow' }, () => {
   const program = "await (await import('tutti')).join('').catch(error => console.log(error.stack))"
   expect(run(program, '--enable-source-maps')).toMatch(/src.runtime.options\.ts:\d+/)
 })

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
@@ -6,7 +8,7 @@ import ts from '../../typescript.js'
 const root = join(import.meta.dirname, '../../..')
 
 // The build strips internal declarations without checking whether a public one refers to them.
-test.runIf(process.env.FULL === '1')('the published declarations compile without skipLibCheck (FULL=1)', () => {
+test('the published declarations compile without skipLibCheck', () => {
   const entries = Object.values(manifest.exports).flatMap(entry =>
     typeof entry === 'string' ? [] : join(root, entry.types),
   )

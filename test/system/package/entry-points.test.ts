@@ -30,10 +30,10 @@ test('a project with "module": "commonjs" finds the types of every entry point',
 
 const [, banner] = /--banner:js="(.*)"/.exec(readFileSync(join(root, 'docs/operations/platforms.md'), 'utf8'))!
 
-test.runIf(process.env.FULL === '1').each([
+test.each([
   ['app.mjs', ['--format=esm', `--banner:js=${banner}`]],
   ['app.cjs', ['--format=cjs']],
-])('a bundle of every entry point runs without other files: %s (FULL=1)', (file, format) => {
+])('a bundle of every entry point runs without other files: %s', { tags: 'slow' }, (file, format) => {
   const input = `
     ${entries.map(({ name }, i) => `export * as entry${i} from '${name}'`).join('\n')}
     import { join } from 'tutti'

@@ -1,4 +1,6 @@
-import { execFileSync } from 'node:child_process'
+// @module-tag slow
+
+import { execFileSync, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -32,8 +34,6 @@ const OBSERVED = `
   const group = await join('choir', { name: 'soprano' })
   createServer(observe(group)).listen(8080, '127.0.0.1', () => console.log('http://127.0.0.1:8080/'))`
 
-const SOURCES = { 'a git URL': /^npm install (git\+\S+)/m, 'a tarball': /^npm install (\S+\.tgz)/m }
-
 /** Commits the working tree, without anything built, to a new repository. Other tests are using the build in `root`. */
 function copyRepository(clone: string): void {
   const git = (cwd: string, ...args: string[]) => execFileSync('git', args, { cwd, encoding: 'utf8', stdio: 'pipe' })
@@ -48,155 +48,160 @@ function copyRepository(clone: string): void {
 /** Members with default settings need a network namespace, which only root can create. */
 const isRoot = process.getuid?.() === 0
 
-describe.runIf(process.env.FULL === '1' && isRoot).each(Object.entries(SOURCES))(
-  'from %s (FULL=1, root)',
-  (source, line) => {
-    const temporary = join(tmpdir(), `tutti-package-${randomUUID()}`)
-    const clone = join(temporary, 'clone')
-    const folder = join(temporary, 'project')
-    const spec = line.exec(readme)![1].replace('/path/to/tutti', clone)
-    const isTarball = source === 'a tarball'
-    /** A network namespace with only loopback, so that members with default settings reach no other network. */
-    let host: Namespace
-    const run = (command: string, args: string[], cwd = folder) =>
-      execFileSync(command, args, {
-        cwd,
-        encoding: 'utf8',
-        // `npm test --ignore-scripts` passes its flag on, and a git URL needs `prepare`.
-        env: { ...process.env, NO_COLOR: '1', npm_config_ignore_scripts: undefined },
-        stdio: 'pipe',
-        timeout: 600_000,
-      })
-
-    const tutti = join(folder, 'node_modules/.bin/tutti')
-    const runOnHost = (command: string, args: string[]) => run('ip', ['netns', 'exec', host.name, command, ...args])
-
-    /** Runs the example in two processes at the same time, as the README says. Returns the messages that both print. */
-    const runTwice = (example: string) =>
-      runOnHost('sh', ['-c', `timeout 40 node ${example} & timeout 40 node ${example}; wait`]).match(/: hello$/gm)
-
-    beforeAll(() => {
-      mkdirSync(folder, { recursive: true })
-      host = new Namespace('package')
-      copyRepository(clone)
-      if (isTarball) {
-        symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'))
-        // The git URL tests a build from nothing.
-        for (const built of ['dist', 'build']) cpSync(join(root, built), join(clone, built), { recursive: true })
-        run('npm', ['pack'], clone)
-      }
-      writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'user', private: true, type: 'module' }))
-      run('npm', ['install', '--no-audit', '--prefer-offline', ...(isTarball ? ['--ignore-scripts'] : []), spec])
-    }, 600_000)
-
-    afterAll(() => {
-      host.remove()
-      rmSync(temporary, { recursive: true, force: true })
+describe.runIf(isRoot)('the installed package (root)', () => {
+  const temporary = join(tmpdir(), `tutti-package-${randomUUID()}`)
+  const clone = join(temporary, 'clone')
+  /** The project that has installed the tarball. */
+  const folder = join(temporary, 'project')
+  const gitFolder = join(temporary, 'git-project')
+  const [gitUrl, tarball] = [/^npm install (git\+\S+)/m, /^npm install (\S+\.tgz)/m].map(line =>
+    line.exec(readme)![1].replace('/path/to/tutti', clone),
+  )
+  /** A network namespace with only loopback, so that members with default settings reach no other network. */
+  let host: Namespace
+  const run = (command: string, args: string[], cwd = folder) =>
+    execFileSync(command, args, {
+      cwd,
+      encoding: 'utf8',
+      // `npm test --ignore-scripts` passes its flag on, and a git URL needs `prepare`.
+      env: { ...process.env, NO_COLOR: '1', npm_config_ignore_scripts: undefined },
+      stdio: 'pipe',
+      timeout: 600_000,
     })
 
-    if (isTarball) {
-      test('a global install of the clone provides the command', () => {
-        const prefix = join(temporary, 'global')
-        run('npm', ['install', '--global', '--no-audit', '--prefix', prefix, '.'], clone)
-        expect(spec).toContain(`tutti-${run(join(prefix, 'bin/tutti'), ['--version']).trim()}.tgz`)
-      })
+  const tutti = join(folder, 'node_modules/.bin/tutti')
+  const runOnHost = (command: string, args: string[], cwd = folder) =>
+    run('ip', ['netns', 'exec', host.name, command, ...args], cwd)
+
+  /** Runs the example in two processes at the same time, as the README says. Returns the messages that both print. */
+  const runTwice = (example: string, cwd = folder) =>
+    runOnHost('sh', ['-c', `timeout 40 node ${example} & timeout 40 node ${example}; wait`], cwd).match(/: hello$/gm)
+
+  function install(project: string, ...args: string[]): void {
+    mkdirSync(project)
+    writeFileSync(join(project, 'package.json'), JSON.stringify({ name: 'user', private: true, type: 'module' }))
+    run('npm', ['install', '--no-audit', '--prefer-offline', ...args], project)
+  }
+
+  beforeAll(() => {
+    host = new Namespace('package')
+    copyRepository(clone)
+    // The git URL builds from nothing, and the tarball has the build that the other tests use.
+    install(gitFolder, gitUrl)
+    symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'))
+    for (const built of ['dist', 'build']) cpSync(join(root, built), join(clone, built), { recursive: true })
+    run('npm', ['pack'], clone)
+    install(folder, '--ignore-scripts', tarball)
+  }, 600_000)
+
+  afterAll(() => {
+    host.remove()
+    rmSync(temporary, { recursive: true, force: true })
+  })
+
+  test('has the same files from a git URL as from a tarball', () => {
+    const packages = [gitFolder, folder].map(project => join(project, 'node_modules/tutti'))
+    expect(spawnSync('diff', ['-rq', ...packages], { encoding: 'utf8' })).toMatchObject({ status: 0, stdout: '' })
+  })
+
+  test('a global install of the clone provides the command', () => {
+    const prefix = join(temporary, 'global')
+    run('npm', ['install', '--global', '--no-audit', '--prefix', prefix, '.'], clone)
+    expect(tarball).toContain(`tutti-${run(join(prefix, 'bin/tutti'), ['--version']).trim()}.tgz`)
+  })
+
+  test('has the built files and the documents, but no sources and no tests', () => {
+    const files = readdirSync(join(folder, 'node_modules/tutti'))
+    expect(files).toEqual(expect.arrayContaining(['dist', 'proto', 'docs', 'README.md', 'LICENSE']))
+    expect(files).not.toContain('test')
+    expect(files).not.toContain('src')
+  })
+
+  test('npx --no tutti demo ends with equal digests', () => {
+    expect(runOnHost('npx', ['--no', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
+  })
+
+  test('every entry point imports', () => {
+    for (const peer of Object.keys(manifest.peerDependencies))
+      symlinkSync(join(root, 'node_modules', peer), join(folder, 'node_modules', peer))
+    const names = Object.keys(manifest.exports).flatMap(path => (path.endsWith('.json') ? [] : `tutti${path.slice(1)}`))
+    const program =
+      'for (const name of process.argv.slice(1)) if (Object.keys(await import(name))[0]) console.log(name)'
+    expect(
+      run('node', ['--input-type=module', '-e', program, ...names])
+        .trim()
+        .split('\n'),
+    ).toEqual(names)
+  })
+
+  test('every command has a session below', () => {
+    const shown = Object.keys(SESSIONS).flatMap(names => names.split(' '))
+    expect(commandsIn(run(tutti, ['--help'])).sort()).toEqual(shown.sort())
+  })
+
+  test.each(Object.entries(SESSIONS))('a session with: %s', (_, session) => session(new UserShell(folder, host.name)))
+
+  test.runIf(existsSync(CHROMIUM))('every web page shows live data in a browser, without an error', async () => {
+    const shell = new UserShell(folder, host.name)
+    const serve = (args: string, program?: string) => shell.start(args, program).prints(/http:\S+(?=\s)/)
+    writeFileSync(join(folder, 'observed.mjs'), OBSERVED)
+    const [board, demo] = [await serve('draw board --name ann'), await serve('demo --web')]
+    const visits = [
+      [await serve('observed.mjs', 'node'), 'td:has-text("soprano")', 'choir'],
+      [await serve('top choir --web 8081'), 'td:has-text("soprano")', 'choir'],
+      [board, '#sheet', 'board'],
+      // The second visitor sees the first.
+      [board, '#people:has-text("ann")', 'board'],
+      [demo, 'dd:has-text("violin")', 'Reliable multicast'],
+      [`${demo}#chapter=equivocation`, '.panel .delivery', 'two stories'],
+    ]
+    const args = [join(import.meta.dirname, 'visit-pages.mjs'), CHROMIUM, ...visits.flatMap(each => each.slice(0, 2))]
+    const lines = runOnHost('node', args).trim().split('\n')
+    expect(lines).toEqual(visits.map(([, , title]) => expect.stringContaining(title)))
+  })
+
+  test.each([
+    ['a git URL', gitFolder],
+    ['a tarball', folder],
+  ])('the README example runs from JavaScript, installed from %s', (_, project) => {
+    writeFileSync(join(project, 'example.mjs'), readmeExample())
+    expect(runTwice('example.mjs', project)).toHaveLength(4)
+  })
+
+  test('the README example compiles and runs from TypeScript', () => {
+    writeFileSync(join(folder, 'example.ts'), readmeExample())
+    const options = '{ name: undefined, limits: { windowBytesMax: undefined }, signal: undefined }'
+    writeFileSync(
+      join(folder, 'options.ts'),
+      `import type { JoinOptions } from 'tutti'\nexport const options: JoinOptions = ${options}\n`,
+    )
+    const compilerOptions = {
+      strict: true,
+      exactOptionalPropertyTypes: true,
+      module: 'nodenext',
+      target: 'es2022',
+      lib: ['es2023', 'esnext.disposable'],
+      outDir: 'out',
+      types: ['node'],
+      typeRoots: [join(root, 'node_modules/@types')],
     }
+    writeFileSync(
+      join(folder, 'tsconfig.json'),
+      JSON.stringify({ compilerOptions, files: ['example.ts', 'options.ts'] }),
+    )
+    run('node', [join(root, 'node_modules/typescript/bin/tsc'), '-p', folder])
+    expect(runTwice('out/example.js')).toHaveLength(4)
+  })
 
-    test('has the built files and the documents, but no sources and no tests', () => {
-      const files = readdirSync(join(folder, 'node_modules/tutti'))
-      expect(files).toEqual(expect.arrayContaining(['dist', 'proto', 'docs', 'README.md', 'LICENSE']))
-      expect(files).not.toContain('test')
-      expect(files).not.toContain('src')
-    })
+  test('can be loaded with require() from CommonJS', () => {
+    writeFileSync(join(folder, 'example.cjs'), "console.log(typeof require('tutti').join)")
+    expect(run('node', ['--experimental-require-module', 'example.cjs'])).toContain('function')
+  })
 
-    test('npx --no tutti demo ends with equal digests', () => {
-      expect(runOnHost('npx', ['--no', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
-    })
-
-    test('every entry point imports', () => {
-      for (const peer of Object.keys(manifest.peerDependencies))
-        symlinkSync(join(root, 'node_modules', peer), join(folder, 'node_modules', peer))
-      const names = Object.keys(manifest.exports).flatMap(path =>
-        path.endsWith('.json') ? [] : `tutti${path.slice(1)}`,
-      )
-      const program =
-        'for (const name of process.argv.slice(1)) if (Object.keys(await import(name))[0]) console.log(name)'
-      expect(
-        run('node', ['--input-type=module', '-e', program, ...names])
-          .trim()
-          .split('\n'),
-      ).toEqual(names)
-    })
-
-    test('every command has a session below', () => {
-      const shown = Object.keys(SESSIONS).flatMap(names => names.split(' '))
-      expect(commandsIn(run(tutti, ['--help'])).sort()).toEqual(shown.sort())
-    })
-
-    test.each(Object.entries(SESSIONS))('a session with: %s', (_, session) => session(new UserShell(folder, host.name)))
-
-    test.runIf(existsSync(CHROMIUM))('every web page shows live data in a browser, without an error', async () => {
-      const shell = new UserShell(folder, host.name)
-      const serve = (args: string, program?: string) => shell.start(args, program).prints(/http:\S+(?=\s)/)
-      writeFileSync(join(folder, 'observed.mjs'), OBSERVED)
-      const [board, demo] = [await serve('draw board --name ann'), await serve('demo --web')]
-      const visits = [
-        [await serve('observed.mjs', 'node'), 'td:has-text("soprano")', 'choir'],
-        [await serve('top choir --web 8081'), 'td:has-text("soprano")', 'choir'],
-        [board, '#sheet', 'board'],
-        // The second visitor sees the first.
-        [board, '#people:has-text("ann")', 'board'],
-        [demo, 'dd:has-text("violin")', 'Reliable multicast'],
-        [`${demo}#chapter=equivocation`, '.panel .delivery', 'two stories'],
-      ]
-      const args = [join(import.meta.dirname, 'visit-pages.mjs'), CHROMIUM, ...visits.flatMap(each => each.slice(0, 2))]
-      const lines = runOnHost('node', args).trim().split('\n')
-      expect(lines).toEqual(visits.map(([, , title]) => expect.stringContaining(title)))
-    })
-
-    test('the README example runs from JavaScript', () => {
-      writeFileSync(join(folder, 'example.mjs'), readmeExample())
-      expect(runTwice('example.mjs')).toHaveLength(4)
-    })
-
-    // Both sources install the same files.
-    if (!isTarball) return
-
-    test('the README example compiles and runs from TypeScript', () => {
-      writeFileSync(join(folder, 'example.ts'), readmeExample())
-      const options = '{ name: undefined, limits: { windowBytesMax: undefined }, signal: undefined }'
-      writeFileSync(
-        join(folder, 'options.ts'),
-        `import type { JoinOptions } from 'tutti'\nexport const options: JoinOptions = ${options}\n`,
-      )
-      const compilerOptions = {
-        strict: true,
-        exactOptionalPropertyTypes: true,
-        module: 'nodenext',
-        target: 'es2022',
-        lib: ['es2023', 'esnext.disposable'],
-        outDir: 'out',
-        types: ['node'],
-        typeRoots: [join(root, 'node_modules/@types')],
-      }
-      writeFileSync(
-        join(folder, 'tsconfig.json'),
-        JSON.stringify({ compilerOptions, files: ['example.ts', 'options.ts'] }),
-      )
-      run('node', [join(root, 'node_modules/typescript/bin/tsc'), '-p', folder])
-      expect(runTwice('out/example.js')).toHaveLength(4)
-    })
-
-    test('can be loaded with require() from CommonJS', () => {
-      writeFileSync(join(folder, 'example.cjs'), "console.log(typeof require('tutti').join)")
-      expect(run('node', ['--experimental-require-module', 'example.cjs'])).toContain('function')
-    })
-
-    test('works without koffi', () => {
-      for (const name of ['koffi', '@koromix'])
-        rmSync(join(folder, 'node_modules', name), { recursive: true, force: true })
-      expect(runOnHost('npx', ['--no', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
-      expect(runTwice('example.mjs')).toHaveLength(4)
-    })
-  },
-)
+  test('works without koffi', () => {
+    for (const name of ['koffi', '@koromix'])
+      rmSync(join(folder, 'node_modules', name), { recursive: true, force: true })
+    expect(runOnHost('npx', ['--no', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
+    expect(runTwice('example.mjs')).toHaveLength(4)
+  })
+})

@@ -1,9 +1,10 @@
+// @module-tag slow
+
 import { cpSync, mkdirSync } from 'node:fs'
 import { afterEach, expect, test } from 'vitest'
 import { writeKeyPairs } from '../../../src/cli/key-files.js'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../../cli/pipe-process.js'
 import { temporaryDirectory } from '../../compat/loopback.js'
-import { FULL } from '../../tier.js'
 
 afterEach(killAll)
 
@@ -82,63 +83,60 @@ class Deployment {
   }
 }
 
-test.runIf(FULL)(
-  'under writes, all four keys are replaced and the group grows to seven; the old keys then have no effect (FULL=1)',
-  { timeout: 240_000 },
-  async () => {
-    const group = new Deployment()
-    group.rekey(...'abcd')
-    const [oldHomes, oldList] = [new Map(group.homes), group.list]
-    await group.start('abcd')
-    for (const name of 'abcd') {
-      const [homes, old] = [new Map(group.homes), group.running.get(name)!]
-      const others = 'abcd'.replace(name, '')
-      group.rekey(name)
-      if (name === 'a') expect(await group.reconfigure(others, homes)).toMatchObject({ code: 0 })
-      else {
-        for (const each of others)
-          group.running.get(each)!.command({ op: 'reconfigure', members: group.list, id: name })
-        const witness = group.running.get(others[0])!
-        await witness.until(() => witness.of('reconfigured').some(({ id }) => id === name))
-      }
-      await group.start(name)
-      await old.until(() => old.of('error').some(({ code }) => code === 'ERR_TUTTI_REMOVED'))
-      await old.ended
+test('under writes, all four keys are replaced and the group grows to seven; the old keys then have no effect', {
+  timeout: 240_000,
+}, async () => {
+  const group = new Deployment()
+  group.rekey(...'abcd')
+  const [oldHomes, oldList] = [new Map(group.homes), group.list]
+  await group.start('abcd')
+  for (const name of 'abcd') {
+    const [homes, old] = [new Map(group.homes), group.running.get(name)!]
+    const others = 'abcd'.replace(name, '')
+    group.rekey(name)
+    if (name === 'a') expect(await group.reconfigure(others, homes)).toMatchObject({ code: 0 })
+    else {
+      for (const each of others) group.running.get(each)!.command({ op: 'reconfigure', members: group.list, id: name })
+      const witness = group.running.get(others[0])!
+      await witness.until(() => witness.of('reconfigured').some(({ id }) => id === name))
     }
-    const homes = new Map(group.homes)
-    group.rekey(...'efg')
-    const newcomers = group.start('efg', '--first-start')
-    expect(await group.reconfigure('abc', homes)).toMatchObject({
-      code: 0,
-      stdout: '{"members":["a","b","c","d","e","f","g"]}\n',
-    })
-    await newcomers
+    await group.start(name)
+    await old.until(() => old.of('error').some(({ code }) => code === 'ERR_TUTTI_REMOVED'))
+    await old.ended
+  }
+  const homes = new Map(group.homes)
+  group.rekey(...'efg')
+  const newcomers = group.start('efg', '--first-start')
+  expect(await group.reconfigure('abc', homes)).toMatchObject({
+    code: 0,
+    stdout: '{"members":["a","b","c","d","e","f","g"]}\n',
+  })
+  await newcomers
 
-    const returned = group.spawn('a', ['--log', `${oldHomes.get('a')}/log`], oldHomes, oldList)
-    const thief = group.spawn('b', ['--log', `${group.dir}/stolen`, '--twin'], oldHomes, oldList)
-    for (const member of [returned, thief]) member.send('by an old key', 'old')
-    const refused = await group.reconfigure('abc', oldHomes, oldList)
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('not that of a current member') })
-    for (const member of [returned, thief]) {
-      await member.ended
-      expect(member.of('error').map(({ code }) => code)).toContain('ERR_TUTTI_REMOVED')
-    }
+  const returned = group.spawn('a', ['--log', `${oldHomes.get('a')}/log`], oldHomes, oldList)
+  const thief = group.spawn('b', ['--log', `${group.dir}/stolen`, '--twin'], oldHomes, oldList)
+  for (const member of [returned, thief]) member.send('by an old key', 'old')
+  const refused = await group.reconfigure('abc', oldHomes, oldList)
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('not that of a current member') })
+  for (const member of [returned, thief]) {
+    await member.ended
+    expect(member.of('error').map(({ code }) => code)).toContain('ERR_TUTTI_REMOVED')
+  }
 
-    // With k = 2, five members go on.
-    for (const name of 'ab') group.running.get(name)!.kill('SIGKILL')
-    const survivors = [...'cdefg'].map(name => group.running.get(name)!)
-    const before = group.confirmed.length
-    await expect.poll(() => group.confirmed.length).toBeGreaterThan(before + 20)
-    group.isWriting = false
-    await Promise.all(survivors.map(member => member.until(() => member.unanswered === 0)))
-    await expect.poll(() => new Set(survivors.map(member => String(group.textsOf(member)))).size).toBe(1)
-    const texts = new Set(group.textsOf(survivors[4]))
-    expect(texts.size).toBe(group.textsOf(survivors[4]).length)
-    expect(group.confirmed.filter(text => !texts.has(text))).toEqual([])
-    expect(texts).not.toContain('by an old key')
-    for (const member of survivors) {
-      expect(member.of('view').at(-1).id).toBe(6)
-      expect([...member.of('error'), ...member.of('faulty')]).toEqual([])
-    }
-  },
-)
+  // With k = 2, five members go on.
+  for (const name of 'ab') group.running.get(name)!.kill('SIGKILL')
+  const survivors = [...'cdefg'].map(name => group.running.get(name)!)
+  const before = group.confirmed.length
+  await expect.poll(() => group.confirmed.length).toBeGreaterThan(before + 20)
+  group.isWriting = false
+  await Promise.all(survivors.map(member => member.until(() => member.unanswered === 0)))
+  await expect.poll(() => new Set(survivors.map(member => String(group.textsOf(member)))).size).toBe(1)
+  const texts = new Set(group.textsOf(survivors[4]))
+  expect(texts.size).toBe(group.textsOf(survivors[4]).length)
+  expect(group.confirmed.filter(text => !texts.has(text))).toEqual([])
+  expect(texts).not.toContain('by an old key')
+  for (const member of survivors) {
+    expect(member.of('view').at(-1).id).toBe(6)
+    expect([...member.of('error'), ...member.of('faulty')]).toEqual([])
+  }
+})

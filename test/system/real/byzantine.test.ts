@@ -5,7 +5,7 @@ import { verifyProof } from 'tutti'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { writeKeyPairs } from '../../../src/cli/key-files.js'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../../cli/pipe-process.js'
-import { FULL, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 let dir: string
 beforeEach(() => {
@@ -52,7 +52,7 @@ test('tutti key writes a private file, and never overwrites a key', async () => 
   expect(writeKeyPairs(dir, ['b'])).toHaveLength(2)
 })
 
-describe.runIf(FULL)('real processes (FULL=1)', () => {
+describe('real processes', { tags: 'slow' }, () => {
   const cases = [4, 7].flatMap(size => ['silent', 'killed', 'equivocating'].map(fault => [size, fault] as const))
 
   test.each(cases.filter(([size, fault]) => SOAK || size === 4 || fault === 'equivocating'))(
@@ -120,7 +120,7 @@ describe.runIf(FULL)('real processes (FULL=1)', () => {
   })
 })
 
-test.runIf(FULL)('a pipe reports the health after its view, and when a member is down (FULL=1)', async () => {
+test('a pipe reports the health after its view, and when a member is down', { tags: 'slow' }, async () => {
   const names = ['east', 'north', 'south', 'west']
   writeKeyPairs(dir, names)
   const args = [...ownGroup(), '--expect', '4']

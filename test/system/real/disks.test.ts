@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
@@ -5,7 +7,6 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ownGroup, PipeProcess } from '../../cli/pipe-process.js'
 
-const isFull = process.env.FULL === '1'
 const isRoot = process.getuid?.() === 0
 const hasFiu = spawnSync('fiu-run').error === undefined
 const PADDING = 'x'.repeat(20_000)
@@ -63,7 +64,7 @@ async function expectStepOut([a, , c]: PipeProcess[], free: () => void): Promise
   await expectAfterRestart(600)
 }
 
-describe.skipIf(!isFull)('a process with a faulty disk (FULL=1)', () => {
+describe('a process with a faulty disk', () => {
   beforeEach(() => {
     dir = mkdtempSync(join(tmpdir(), 'tutti-disks-'))
     group = ownGroup()

@@ -1,6 +1,7 @@
+// @module-tag slow
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import { type Example, examples, killExamples } from '../examples/example.js'
 import { DUPLICATE_WINDOW_MS, isInstalled, nats, RunningServer, redis } from './export-servers.js'
 
@@ -54,7 +55,7 @@ class Member {
 /** Messages that each member sends between two crashes. */
 const MESSAGES = 120
 
-describe.runIf(FULL).each([redis, nats])('$program (FULL=1)', server => {
+describe.each([redis, nats])('$program', server => {
   const isMissing = !isInstalled(server)
   describe.skipIf(isMissing)(isMissing ? `(skipped: ${server.program} is not installed)` : 'as the stream', () => {
     let host: RunningServer

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { writeFileSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,7 +13,6 @@ import { type Place, Troupe } from './troupe.js'
  */
 const rounds = Number(process.env.REAL_ROUNDS ?? 0)
 const isLong = rounds > 0
-const isFull = process.env.FULL === '1'
 const isRoot = process.getuid?.() === 0
 const only = process.env.REAL_ONLY ?? ''
 const ROUND_MS_MAX = 180_000
@@ -29,7 +30,7 @@ const parts = scenarios.flatMap(scenario =>
   ),
 )
 
-describe.skipIf(!isFull && !isLong)('real processes (FULL=1, or npm run real)', () => {
+describe('real processes', () => {
   for (const place of ['loopback', 'namespaces'] as const) {
     const mayRun = place === 'loopback' || isRoot
     const chosen = parts.filter(part => part.place === place && isChosen(part))

@@ -1,17 +1,18 @@
+// @module-tag slow
+
 import { writeSync } from 'node:fs'
 import { describe, it } from 'vitest'
 import { scenarios } from '../field/index.js'
 import { limitMsOf, type Outcome, perform, type Scenario, whyNot } from '../field/scenario.js'
 
 /** Troubles of real networks. FULL=1 plays some of them. `npm run field` plays all, and prints a line for each. */
-const isFull = process.env.FULL === '1'
 const only = process.env.FIELD_ONLY
 const isLong = only !== undefined
 const chosen = scenarios.filter(({ name, inFull }) => (isLong ? name.includes(only) : inFull))
 const REMOVE_MS_MAX = 10_000
 const REASON_CHARS_MAX = 400
 
-describe.skipIf(!isFull && !isLong)('troubles of real networks (FULL=1, or npm run field)', () => {
+describe('troubles of real networks', () => {
   for (const scenario of chosen) {
     const obstacle = whyNot(scenario)
     if (obstacle !== undefined) {

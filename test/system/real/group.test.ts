@@ -1,8 +1,10 @@
+// @module-tag slow
+
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import { checkTrace } from '../../../src/sim/checkers/index.js'
 import { killAll, type Line, ownGroup, PipeProcess, traceOf } from '../../cli/pipe-process.js'
-import { FULL, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 const isRoot = process.getuid?.() === 0
 const MEMBERS = 4
@@ -14,7 +16,7 @@ const SLOW_LINK = { bitsPerSecond: 20e6, queueBytes: 128 << 10 }
 const PADDING = 'x'.repeat(1000)
 
 /** Four processes that all send. The checkers examine the trace of their commands and events. */
-describe.skipIf(!FULL)('four processes (FULL=1)', { timeout: 120_000 }, () => {
+describe('four processes', { timeout: 120_000 }, () => {
   afterEach(killAll)
 
   it.each(LOSS_PERCENTS)('on loopback, %i percent loss', async lossPercent => {

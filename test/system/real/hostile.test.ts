@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
@@ -6,13 +8,13 @@ import { expect, test } from 'vitest'
 import { GroupSecret } from '../../../src/protocol/seal/keyring.js'
 import { hash32 } from '../../../src/wire/checksum.js'
 import { freePort } from '../../ports.js'
-import { byTier, FULL } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
-const SECONDS = byTier(1, 1.5, 10)
+const SECONDS = SOAK ? 10 : 1.5
 /** Far less than the packets that the attacker sends in a second. */
 const GROWTH_BYTES_MAX = 150_000_000
 
-test.runIf(FULL).each(['open', 'closed'])(
+test.each(['open', 'closed'])(
   'a group drops random and forged packets at full rate, and still delivers all its messages: %s',
   {
     timeout: 60_000,

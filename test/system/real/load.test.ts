@@ -1,3 +1,5 @@
+// @module-tag soak
+
 import { writeSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
@@ -21,7 +23,7 @@ const GROWTH_BYTES_MAX = 32 << 20
  * All members send at full rate for minutes. A busy member is not dead, so the group must exclude none and keep its view.
  * The members' memory must not grow.
  */
-describe.skipIf(SECONDS === 0)('a loaded group (npm run real -- --load)', () => {
+describe.runIf(SECONDS > 0)('a loaded group (npm run real -- --load)', () => {
   it.each(BYTES)(
     'of four members that all send messages of %i bytes',
     async bytes => {

@@ -1,8 +1,9 @@
+// @module-tag slow
+
 import { onTestFinished, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import { Deployment } from './deployment.js'
 
-test.runIf(FULL)('kill -9 of the sequencer, and then of all, loses no write while a server lags (FULL=1)', async () => {
+test('kill -9 of the sequencer, and then of all, loses no write while a server lags', async () => {
   const deployment = new Deployment()
   onTestFinished(() => deployment.remove())
   // Longer than a poll waits, so only a majority can confirm the writes beside a frozen server.

@@ -1,10 +1,12 @@
+// @module-tag slow
+
 // Seeded random programs run against a simulated map and a real Redis. Redis has no simulated clock, so a tick is an hour there, and
 // passes by shortening every key's time.
 import { Redis } from 'ioredis'
 import { expect, onTestFinished, test } from 'vitest'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { mapWorld } from '../../setup/maps.js'
-import { byTier, SLOW } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { isInstalled, RunningServer, redis } from './export-servers.js'
 
 const [TICK_MS, REDIS_TICK_MS] = [100, 3_600_000]
@@ -16,7 +18,7 @@ end`
 const DELETE_IF_EVEN = `local value = tonumber(redis.call('GET', KEYS[1]))
 return value and value % 2 == 0 and redis.call('DEL', KEYS[1]) or 0`
 
-test.runIf(SLOW && isInstalled(redis))('ttl behaves as in Redis', { timeout: 600_000 }, async () => {
+test.runIf(isInstalled(redis))('ttl behaves as in Redis', { timeout: 600_000 }, async () => {
   const server = await RunningServer.start(redis)
   const client = new Redis(`redis://${server.url}`)
   onTestFinished(async () => {
@@ -26,7 +28,7 @@ test.runIf(SLOW && isInstalled(redis))('ttl behaves as in Redis', { timeout: 600
   const { sim, a, b, c } = await mapWorld<number>()
   let expiries = 0
   a.map.on('change', (_, value) => value === undefined && expiries++)
-  for (let seed = 1; seed <= byTier(3, 15, 500); seed++) {
+  for (let seed = 1; seed <= (SOAK ? 500 : 15); seed++) {
     const random = new SeededRandom(seed)
     const program: string[] = []
     await Promise.all([client.flushall(), sim.until(a.map.clear())])

@@ -1,15 +1,17 @@
+// @module-tag slow
+
 import { expect, onTestFinished, test } from 'vitest'
 import { Forked } from '../../../bench/harness/forked.js'
 import { temporaryDirectory } from '../../compat/loopback.js'
 import { freePort } from '../../ports.js'
-import { byTier, FULL } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 const SERVER = new URL('./memory-server.mjs', import.meta.url)
-const HEAP_MIB = byTier(64, 64, 256)
+const HEAP_MIB = SOAK ? 256 : 64
 /** If the young generation does not fit into what is left of the old one, every collection is a major one. */
 const FLAGS = `--max-old-space-size=${HEAP_MIB} --max-semi-space-size=${HEAP_MIB / 16} --no-warnings`
 
-test.runIf(FULL).each([
+test.each([
   ['large values', 10_000],
   ['small objects', 250],
 ])(

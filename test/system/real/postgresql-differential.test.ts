@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { join } from 'tutti'
@@ -7,18 +9,18 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { freePort } from '../../ports.js'
-import { byTier, FULL } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { hasPgBouncer, startPgBouncer } from './pgbouncer.js'
 import { Link } from './postgresql-link.js'
 import { hasPostgres, PostgresServer } from './postgresql-server.js'
 import { CENTS, type Plan, planOf, SIDES, schemaOf, TABLES } from './postgresql-workload.js'
 
-const SEEDS = Array.from({ length: byTier(0, 2, 30) }, (_, i) => i + 1)
-const TRANSACTIONS = byTier(0, 40, 400)
-const FAULTS = byTier(0, 2, 12)
+const SEEDS = Array.from({ length: SOAK ? 30 : 2 }, (_, i) => i + 1)
+const TRANSACTIONS = SOAK ? 400 : 40
+const FAULTS = SOAK ? 12 : 2
 const CALLERS = 20
 
-describe.runIf(hasPostgres && FULL)('random SQL transactions (FULL=1)', () => {
+describe.runIf(hasPostgres)('random SQL transactions', () => {
   let server: PostgresServer
   const rowsOf = (database: string, side: string, table: string) =>
     server.query(database, `SELECT * FROM ${side}.${table} AS row ORDER BY row::text`)

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { deferred } from '../../../src/base/async.js'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { freePort } from '../../ports.js'
-import { FULL, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { examples, killExamples } from '../examples/example.js'
 import { Link } from './postgresql-link.js'
 import { hasPostgres, PostgresServer } from './postgresql-server.js'
@@ -38,7 +38,7 @@ test('postgres refuses wrong arguments', () => {
     expect(() => Reflect.apply(postgres, null, args)).toThrow(expect.objectContaining({ code: 'ERR_TUTTI_OPTION' }))
 })
 
-describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a PostgreSQL server (FULL=1)', () => {
+describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => {
   let server: PostgresServer
   const prepared = () => server.query('east', 'SELECT gid FROM pg_prepared_xacts')
   const sumOf = async (bank: string) => Number((await server.query(bank, 'SELECT sum(cents) FROM accounts'))[0].sum)
@@ -316,7 +316,7 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
       .toEqual([[expect.stringContaining('append only'), { code: 'TUTTI_PRUNING' }]])
   })
 
-  test.runIf(FULL)('the example of the guide transfers money, and refuses an overdraft', async () => {
+  test('the example of the guide transfers money, and refuses an overdraft', async () => {
     const [cwd, port, before] = [temporaryDir(), freePort(), await sumOf('west')]
     onTestFinished(killExamples)
     const options = { port, failureTimeoutMs: 10_000 }
@@ -334,7 +334,7 @@ describe.runIf(hasPostgres && (FULL || process.env.MUTANT === '1'))('with a Post
     ])
   })
 
-  test.runIf(FULL)(`transfers keep the total through ${ROUNDS} rounds of kill -9`, { timeout: 600_000 }, async () => {
+  test(`transfers keep the total through ${ROUNDS} rounds of kill -9`, { timeout: 600_000 }, async () => {
     const [dir, port, before] = [temporaryDir(), freePort(), await total()]
     const names = ['caller', ...BANKS]
     const running = new Map<string, ChildProcess>()

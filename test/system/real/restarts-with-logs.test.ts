@@ -1,10 +1,12 @@
+// @module-tag slow
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { PipeProcess } from '../../cli/pipe-process.js'
-import { FULL, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { Troupe } from './troupe.js'
 
 /** ROUNDS=200 plays that many groups. */
@@ -81,7 +83,7 @@ async function sendOn(member: PipeProcess): Promise<void> {
 let round: Round | undefined
 afterEach(() => round?.remove())
 
-describe.skipIf(!FULL)('three processes with logs (FULL=1)', () => {
+describe('three processes with logs', () => {
   test.each(Array.from({ length: ROUNDS }, (_, i) => i + 1))('keep every durable message, round %i', async () => {
     round = new Round()
     const { troupe, story } = round

@@ -20,7 +20,7 @@ const file = `test/system/real/${values.load ? 'load' : 'faults'}.test.ts`
 const vitest = ['node_modules/vitest/vitest.mjs', 'run', file, '--reporter=./test/system/real/line-reporter.mjs']
 const { status } = spawnSync(process.execPath, vitest, {
   cwd: root,
-  env: { ...process.env, ...settings },
+  env: { ...process.env, SOAK: '1', ...settings },
   stdio: ['ignore', 'inherit', 'inherit'],
 })
 process.exitCode = status ?? 1

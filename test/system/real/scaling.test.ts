@@ -1,8 +1,9 @@
+// @module-tag slow
+
 import { expect, onTestFinished, test } from 'vitest'
-import { FULL } from '../../tier.js'
 import { Deployment } from './deployment.js'
 
-test.runIf(FULL)('servers are added, replaced, removed and retuned under writes (FULL=1)', async () => {
+test('servers are added, replaced, removed and retuned under writes', async () => {
   const deployment = new Deployment()
   onTestFinished(() => deployment.remove())
   // Longer than a poll waits, so the exclusion at the end needs the new value.

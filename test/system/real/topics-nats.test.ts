@@ -1,10 +1,12 @@
+// @module-tag slow
+
 import { createConnection } from 'node:net'
 import { createInterface } from 'node:readline'
 import { connect } from 'nats'
 import { type Subscription, TopicBus } from 'tutti/bus'
 import { SeededRandom, Simulation } from 'tutti/sim'
 import { expect, onTestFinished, test } from 'vitest'
-import { byTier, FULL } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { isInstalled, nats, RunningServer } from './export-servers.js'
 
 /** Few tokens, so that many patterns match. A wildcard within a token, or in a topic, is an ordinary character. */
@@ -31,7 +33,7 @@ function subscribe(bus: TopicBus, pattern: string, log: string[]): Subscription 
   }
 }
 
-test.runIf(FULL && isInstalled(nats))('random programs get the same messages as from a nats-server', async () => {
+test.runIf(isInstalled(nats))('random programs get the same messages as from a nats-server', async () => {
   const server = await RunningServer.start(nats)
   onTestFinished(() => server.stop())
   const sim = new Simulation()
@@ -50,7 +52,7 @@ test.runIf(FULL && isInstalled(nats))('random programs get the same messages as 
     return !answer.includes("-ERR 'Invalid Subject'")
   }
 
-  for (let seed = 1; seed <= byTier(0, 25, 1_000); seed++) {
+  for (let seed = 1; seed <= (SOAK ? 1_000 : 25); seed++) {
     const random = new SeededRandom(seed)
     const connection = await connect({ servers: server.url, reconnect: false })
     const bus = new TopicBus(group)

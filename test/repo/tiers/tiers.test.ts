@@ -1,0 +1,41 @@
+import { execFile } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
+import { promisify } from 'node:util'
+import { describe, expect, test } from 'vitest'
+import { testsOf } from '../../../scripts/affected-tests.mjs'
+import { FULL, SOAK } from '../../tier.js'
+
+describe('a sample', { tags: 'slow' }, () => {
+  test('slow', () => expect(FULL).toBe(true))
+  test('soak', { tags: 'soak' }, () => expect(SOAK).toBe(true))
+})
+
+test.each([
+  ['', []],
+  ['1', ['slow passed']],
+])('with FULL=%s, higher tiers neither run nor count as skipped', { tags: 'slow' }, async (FULL, expected) => {
+  const args = ['node_modules/vitest/vitest.mjs', 'run', import.meta.filename, '-t', '^a sample', '--reporter=json']
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, FULL, SOAK: '' } })
+  const [{ assertionResults }] = JSON.parse(stdout).testResults
+  const samples = assertionResults.filter(({ ancestorTitles }) => ancestorTitles[0] === 'a sample')
+  expect(samples.map(({ title, status }) => `${title} ${status}`)).toEqual(expected)
+})
+
+test('only tags choose the tier of a test', () => {
+  const byHand = /(run|skip)If\([^)]*\b(FULL|SOAK)\b|env\.(FULL|SOAK)\b/
+  const files = readdirSync('test', { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.ts'))
+  expect(files.filter(name => byHand.test(readFileSync(`test/${name}`, 'utf8')))).toEqual(['tier.ts'])
+})
+
+test.each([
+  ['src/services/replica/copy.ts', 'test/services/replica/results.test.ts'],
+  ['src/services/streams/removed.ts', 'test/services/streams.test.ts'],
+  ['src/services/transactions/caller.ts', 'test/protocol/commit/transactions.test.ts'],
+  ['test/protocol/adversary/explore.ts', 'test/protocol/adversary/every-crash.test.ts'],
+  ['examples/production/server.mjs', 'test/system/examples/production.test.ts'],
+  ['README.md', 'test/repo/docs/snippets.test.ts'],
+])('after a change of %s, `npm run check` runs all of %s', (changed, expected) => {
+  const tests = testsOf([changed])
+  expect(tests).toContain(expected)
+  expect(tests).not.toContain('test/node/udp-network.test.ts')
+})
