@@ -40,6 +40,7 @@ const COMMON = {
   target: 'es2022',
   logLevel: 'warning',
 }
+const OWN_IMPORT = /^tutti(\/|$)/
 const isTypeScript = path => path.endsWith('.ts') && !path.endsWith('.d.ts')
 const filesIn = folder => readdirSync(folder, { recursive: true }).map(name => join(folder, name))
 
@@ -54,7 +55,7 @@ export async function compile() {
  * orders the chunks with bare imports. `sideEffects` in package.json lists them, or a user's bundler would warn of each.
  */
 export async function bundle() {
-  const ownImports = resolver(/^tutti(\/|$)/, ({ path }) => {
+  const ownImports = resolver(OWN_IMPORT, ({ path }) => {
     const source = sourceOfImport(path)
     return isTypeScript(source) ? { path: source } : { path, external: true }
   })
@@ -81,16 +82,23 @@ export async function bundle() {
 
 /** In build/, an import of `tutti` leads to the module there and not to the bundle. */
 export async function compileModules(sources) {
-  const everyImport = resolver(/./, ({ path, kind, importer }) => {
-    if (kind === 'entry-point') return undefined
+  const ownImports = resolver(OWN_IMPORT, ({ path, importer }) => {
     const source = sourceOfImport(path)
-    if (source === undefined || !isTypeScript(source)) return { path, external: true }
+    if (!isTypeScript(source)) return { path, external: true }
     return {
       path: `./${relative(dirname(importer), source).replaceAll(sep, '/').replace(/ts$/, 'js')}`,
       external: true,
     }
   })
-  await build({ ...COMMON, entryPoints: sources, outbase: '.', outdir: 'build', bundle: true, plugins: [everyImport] })
+  await build({
+    ...COMMON,
+    entryPoints: sources,
+    outbase: '.',
+    outdir: 'build',
+    bundle: true,
+    external: ['*'],
+    plugins: [ownImports],
+  })
 }
 
 async function compilePages() {
