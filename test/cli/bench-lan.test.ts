@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -34,7 +36,7 @@ function run(...common: string[]) {
   }
 }
 
-test('a run waits for its members, refuses other settings, and gives all the result', { tags: 'slow' }, async () => {
+test('a run waits for its members, refuses other settings, and gives all the result', async () => {
   const start = run('--seconds', '0.5', '--senders', '1', '--order', 'total')
   const b = start('b')
   await b.says('waiting for 1 more of 2')
@@ -51,7 +53,7 @@ test('a run waits for its members, refuses other settings, and gives all the res
   expect(await b.ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/\na .*\nb .*in order.*The limit/s) })
 })
 
-test('a latecomer is turned away, and a crash or Ctrl-C gives a partial result', { tags: 'slow' }, async () => {
+test('a latecomer is turned away, and a crash or Ctrl-C gives a partial result', async () => {
   const start = run('--members', '3', '--seconds', '100')
   const [a, b, c] = ['a', 'b', 'c'].map(name => start(name))
   await c.says('messages/s')
@@ -66,7 +68,7 @@ test('a latecomer is turned away, and a crash or Ctrl-C gives a partial result',
   expect(await b.ended).toMatchObject({ code: 1, stdout: expect.stringContaining('a dropped out') })
 })
 
-test('a run with logs leaves their directory as it was', { tags: 'slow' }, async () => {
+test('a run with logs leaves their directory as it was', async () => {
   const dir = mkdtempSync(join(os.tmpdir(), 'tutti-'))
   onTestFinished(() => rmSync(dir, { recursive: true }))
   writeFileSync(join(dir, 'kept'), '')

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, expect, test } from 'vitest'
 import { killAll, ownGroup, PipeProcess, runTutti } from './pipe-process.js'
 
@@ -39,13 +41,13 @@ test('a pipe asks and calls, and responds only if it has opted in', async () => 
   expect(await b.leave()).toBe(0)
 })
 
-test('`demo vote` outvotes the wrong replica', { tags: 'slow' }, async () => {
+test('`demo vote` outvotes the wrong replica', async () => {
   const { code, stdout } = await runTutti(['demo', 'vote', '--json'])
   expect(JSON.parse(stdout)).toMatchObject({ held: true, masked: { value: '1.333820', outvoted: 'cello' } })
   expect(code).toBe(0)
 })
 
-test('`demo vote` prints the values of a failed vote, and why the view changed', { tags: 'slow' }, async () => {
+test('`demo vote` prints the values of a failed vote, and why the view changed', async () => {
   const { stdout } = await runTutti(['demo', 'vote'])
   expect(stdout).toMatch(
     /view \d+: viola was excluded\n {2}violin +1\.333820\n {2}viola +no answer\n {2}cello +1\.333739\n {2}ERR_TUTTI_NO_MAJORITY/,

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -40,14 +42,14 @@ test.each([
   ['chat', '--partition', 'both', "partition is 'majority' or 'continue'"],
   ['chat', '--faults', 'loss=2', 'loss is a chance from 0 to 1'],
   ['draw', '--faults', 'los=0.1', "there is no fault 'los'"],
-])('%s refuses %s %s', { tags: 'slow' }, async (command, flag, value, problem) => {
+])('%s refuses %s %s', async (command, flag, value, problem) => {
   expect(await runTutti([command, ...ownGroup(), flag, value])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining(problem),
   })
 })
 
-test('chat fails once its member is closed, without waiting for input', { tags: 'slow' }, async () => {
+test('chat fails once its member is closed, without waiting for input', async () => {
   const where = ownGroup()
   const bob = await member('bob', where)
   const chat = spawn(process.execPath, [MAIN, 'chat', ...where, '--name', 'alice'])
@@ -61,7 +63,7 @@ test('chat fails once its member is closed, without waiting for input', { tags: 
 test.each([
   ['majority', /waiting for bob\n.*--partition continue/],
   ['continue', /(left: bob|here: alice$).*alice: anybody/ms],
-])('chat with --partition %s, when the senior of two falls asleep', { tags: 'slow' }, async (choice, expected) => {
+])('chat with --partition %s, when the senior of two falls asleep', async (choice, expected) => {
   const where = ownGroup()
   const start = (name: string) => {
     const child = spawn(process.execPath, [MAIN, 'chat', ...where, '--name', name, '--partition', choice])
@@ -82,49 +84,45 @@ test.each([
 
 const hasTmux = spawnSync('tmux', ['-V']).status === 0
 
-test.runIf(hasTmux)(
-  'a terminal shows each line once, at its place in the total order (tmux)',
-  { tags: 'slow' },
-  async () => {
-    const where = ownGroup()
-    const bob = (await member('bob', where)).on('message', () => {})
-    const dir = mkdtempSync(joinPath(tmpdir(), 'tutti-chat-'))
-    const own = ['-S', joinPath(dir, 'socket'), '-f', '/dev/null']
-    const tmux = (...args: string[]) => execFileSync('tmux', [...own, ...args], { encoding: 'utf8' })
-    onTestFinished(() => {
-      spawnSync('tmux', [...own, 'kill-server'])
-      rmSync(dir, { recursive: true })
-    })
-    const chat = [process.execPath, MAIN, 'chat', ...where, '--name', 'alice', '--order', 'total']
-    tmux('new', '-d', '-x', '40', '-y', '40', ...chat)
-    const screen = () => tmux('capture-pane', '-p', '-J').replace(/ +$/gm, '').trim()
-    const shows = (text: string) => expect.poll(screen).toContain(text)
-    await shows('here: bob, alice')
+test.runIf(hasTmux)('a terminal shows each line once, at its place in the total order (tmux)', async () => {
+  const where = ownGroup()
+  const bob = (await member('bob', where)).on('message', () => {})
+  const dir = mkdtempSync(joinPath(tmpdir(), 'tutti-chat-'))
+  const own = ['-S', joinPath(dir, 'socket'), '-f', '/dev/null']
+  const tmux = (...args: string[]) => execFileSync('tmux', [...own, ...args], { encoding: 'utf8' })
+  onTestFinished(() => {
+    spawnSync('tmux', [...own, 'kill-server'])
+    rmSync(dir, { recursive: true })
+  })
+  const chat = [process.execPath, MAIN, 'chat', ...where, '--name', 'alice', '--order', 'total']
+  tmux('new', '-d', '-x', '40', '-y', '40', ...chat)
+  const screen = () => tmux('capture-pane', '-p', '-J').replace(/ +$/gm, '').trim()
+  const shows = (text: string) => expect.poll(screen).toContain(text)
+  await shows('here: bob, alice')
 
-    // One line fills its row exactly, and a message arrives while another one takes three rows.
-    const [full, long] = ['x'.repeat(40 - 'alice: '.length), 'y'.repeat(90)]
-    tmux('send', full, 'Enter')
-    await shows('#1 ')
-    tmux('send', long)
-    await shows(long)
-    await bob.send('hello', { order: 'total' })
-    await shows('#2 ')
-    tmux('send', 'Home', 'Enter')
-    await shows('#3 ')
-    tmux('send', '/hlep', 'Enter')
-    await shows('no command')
-    expect(screen().split('\n').slice(2)).toEqual([
-      `#1 alice: ${full}`,
-      '#2 bob: hello',
-      `#3 alice: ${long}`,
-      'alice: /hlep',
-      'there is no command /hlep: see /help, or send it as //hlep',
-      'alice:',
-    ])
+  // One line fills its row exactly, and a message arrives while another one takes three rows.
+  const [full, long] = ['x'.repeat(40 - 'alice: '.length), 'y'.repeat(90)]
+  tmux('send', full, 'Enter')
+  await shows('#1 ')
+  tmux('send', long)
+  await shows(long)
+  await bob.send('hello', { order: 'total' })
+  await shows('#2 ')
+  tmux('send', 'Home', 'Enter')
+  await shows('#3 ')
+  tmux('send', '/hlep', 'Enter')
+  await shows('no command')
+  expect(screen().split('\n').slice(2)).toEqual([
+    `#1 alice: ${full}`,
+    '#2 bob: hello',
+    `#3 alice: ${long}`,
+    'alice: /hlep',
+    'there is no command /hlep: see /help, or send it as //hlep',
+    'alice:',
+  ])
 
-    const departures: unknown[] = []
-    bob.on('view', (_, change) => departures.push(...change.departures.map(({ reason }) => reason)))
-    tmux('send', '/quit', 'Enter')
-    await expect.poll(() => departures).toEqual(['graceful'])
-  },
-)
+  const departures: unknown[] = []
+  bob.on('view', (_, change) => departures.push(...change.departures.map(({ reason }) => reason)))
+  tmux('send', '/quit', 'Enter')
+  await expect.poll(() => departures).toEqual(['graceful'])
+})

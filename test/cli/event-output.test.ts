@@ -17,7 +17,7 @@ it('the output is flushed once its reader has read everything', async () => {
   expect(written.join('')).toMatch(/"event":"left"/)
 })
 
-it('flushing ends if the reader has stopped reading', async () => {
+it('flushing ends if the reader has stopped reading', { tags: 'slow' }, async () => {
   const output = new EventOutput(new Writable({ write() {} }))
   output.event('left')
   expect(await output.flushed(50)).toBe(false)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
@@ -67,7 +69,7 @@ test('a pipe writes and watches a map, and tutti state shows the lifetimes', asy
   await expect.poll(() => [...map.keys()]).toEqual(['api/big'])
 })
 
-test('--watch needs --map', { tags: 'slow' }, async () => {
+test('--watch needs --map', async () => {
   expect(await runTutti(['pipe', 'shop', '--watch', '--interface', '127.0.0.1'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('--map'),

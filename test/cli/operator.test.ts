@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { once } from 'node:events'
 import { type Group, join } from 'tutti'
 import { expect, onTestFinished, test } from 'vitest'
@@ -17,7 +19,7 @@ function place() {
   return { tutti, start }
 }
 
-test('tutti remove makes a member leave', { tags: 'slow' }, async () => {
+test('tutti remove makes a member leave', async () => {
   const { tutti, start } = place()
   const [a, b] = [await start('a'), await start('b')]
   const error = new Promise(resolve => b.once('error', resolve))
@@ -44,7 +46,7 @@ test('tutti backup copies a running group, and tutti restore starts a new one fr
   expect([message.from.name, message.text()]).toEqual(['a', 'kept'])
 })
 
-test('tutti state shows a group without a quorum, and tutti reform continues it', { tags: 'slow' }, async () => {
+test('tutti state shows a group without a quorum, and tutti reform continues it', async () => {
   const { tutti, start } = place()
   const dir = temporaryDirectory()
   const [a, b] = [await start('a', temporaryDirectory()), await start('b', dir)]

@@ -159,7 +159,9 @@ describe('pipe session', () => {
     expect(kinds.indexOf('sent')).toBeGreaterThan(kinds.indexOf('view2'))
   })
 
-  it('writes `blocked` and similar events after the messages that came before them, also for a slow reader', async () => {
+  it('writes `blocked` and similar events after the messages that came before them, also for a slow reader', {
+    tags: 'slow',
+  }, async () => {
     const { group, session, events } = open({ highWaterMark: 1_000 })
     group.install(1)
     void session.follow()
@@ -173,7 +175,9 @@ describe('pipe session', () => {
     expect(lines[3_002]).toMatchObject({ event: 'blocked', n: 3_003 })
   })
 
-  it('writes `blocked` and similar events before the messages and views that came after them', async () => {
+  it('writes `blocked` and similar events before the messages and views that came after them', {
+    tags: 'slow',
+  }, async () => {
     const { group, session, events } = open({ highWaterMark: 1_000 })
     group.install(1)
     void session.follow()
@@ -279,7 +283,9 @@ describe('pipe session', () => {
     expect(group.hasLeft).toBe(true)
   })
 
-  it('writes one error for each message that was not sent before it had to leave, and never sends it later', async () => {
+  it('writes one error for each message that was not sent before it had to leave, and never sends it later', {
+    tags: 'slow',
+  }, async () => {
     const { group, session, events, send } = open()
     group.install(1)
     group.isOpen = false

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterAll, expect, test } from 'vitest'
 import { killAll, type Line, ownGroup, PipeProcess } from './pipe-process.js'
 
@@ -51,7 +53,7 @@ test.concurrent('a program gives its state to a joiner, which receives it before
   expect(stateAfter(c.events)).toEqual(stateAfter(b.events))
 })
 
-test.concurrent('wrong answers are refused, and the request remains open', { tags: 'slow' }, async () => {
+test.concurrent('wrong answers are refused, and the request remains open', async () => {
   const group = ownGroup()
   const a = program('a', group)
   await a.first('view')

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, expect, test } from 'vitest'
 import { killAll, ownGroup, PipeProcess } from './pipe-process.js'
 
@@ -60,7 +62,7 @@ test('a pipe writes streams, and reads them if it has opted in', async () => {
   expect([await a.leave(), await b.leave()]).toEqual([0, 0])
 })
 
-test('a program that does not read holds the writer up, and can discard the stream', { tags: 'slow' }, async () => {
+test('a program that does not read holds the writer up, and can discard the stream', async () => {
   const [a, b] = await pair()
   const data = 'x'.repeat(1_000_000)
   a.command({ op: 'stream', stream: 's' })

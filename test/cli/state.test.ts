@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'tutti'
@@ -6,16 +8,13 @@ import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryDirectory } from '../compat/loopback.js'
 import { freePort } from '../ports.js'
-import { casesByTier } from '../tier.js'
 import { runTutti } from './pipe-process.js'
 
 const port = freePort()
 const where = ['--interface', '127.0.0.1', '--port', String(port)]
 const state = (...args: string[]) => runTutti(['state', 'shop', ...args, ...where])
 
-test('a witness that starts first keeps the map of a server, and tutti state shows and drops it', {
-  tags: 'slow',
-}, async () => {
+test('a witness that starts first keeps the map of a server, and tutti state shows and drops it', async () => {
   const witness = spawn(process.execPath, ['dist/src/cli/main.js', 'witness', 'shop', '--name', 'witness', ...where])
   onTestFinished(() => void witness.kill('SIGKILL'))
   const group = await join('shop', {
@@ -48,7 +47,7 @@ test('a witness that starts first keeps the map of a server, and tutti state sho
   expect(await once(witness, 'exit')).toEqual([0, null])
 })
 
-test('a witness with a log votes, and gives its log to a server that has lost its disk', { tags: 'slow' }, async () => {
+test('a witness with a log votes, and gives its log to a server that has lost its disk', async () => {
   const args = ['witness', 'logged', '--log', temporaryDirectory(), ...where]
   const witness = spawn(process.execPath, ['dist/src/cli/main.js', ...args])
   onTestFinished(() => void witness.kill('SIGKILL'))
@@ -65,9 +64,7 @@ test('a witness with a log votes, and gives its log to a server that has lost it
   expect(prices).toEqual([undefined, 3])
 })
 
-test('tutti state shows one holder for the spellings of a lock, and binary data as arrays', {
-  tags: 'slow',
-}, async () => {
+test('tutti state shows one holder for the spellings of a lock, and binary data as arrays', async () => {
   const group = await join('shop', { name: 'a', interface: '127.0.0.1', port, failureTimeoutMs: 10_000 })
   onTestFinished(() => group.leave())
   const map = await ReplicatedMap.open(group, 'files')
@@ -97,7 +94,7 @@ test('tutti state shows one holder for the spellings of a lock, and binary data 
 })
 
 // With the name of a map, no survey uses up the time in which a member with a vote would found the group.
-test.each(casesByTier(['nobody prices', 'nobody'], [0]))('tutti state %s founds no group, and gives up', async args => {
+test.each(['nobody prices', 'nobody'])('tutti state %s founds no group, and gives up', async args => {
   const result = await runTutti(['state', ...args.split(' '), '--timeout', '1.5', ...where])
   expect(result).toMatchObject({
     code: 1,

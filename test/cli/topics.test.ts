@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { expect, onTestFinished, test } from 'vitest'
@@ -53,7 +55,7 @@ test('a pipe publishes and subscribes', async () => {
   expect((await bus.subscribe('>').next()).value).toMatchObject({ topic: 'q.b', data: [1, null] })
 })
 
-test('tutti state prints retained values', { tags: 'slow' }, async () => {
+test('tutti state prints retained values', async () => {
   const { bus, where } = await market()
   const state = (...args: string[]) => runTutti(['state', ...where, ...args])
   await bus.publish('q.\x1b[2J', { cents: 300n }, { retain: true })

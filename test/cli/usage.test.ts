@@ -2,7 +2,6 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { byTier } from '../tier.js'
 import { ownGroup, runTutti } from './pipe-process.js'
 import { commandsIn, runHere } from './run-here.js'
 
@@ -17,14 +16,14 @@ const GROUPS = {
 const COMMANDS = Object.values(GROUPS).flat()
 
 describe('usage', () => {
-  it.each(COMMANDS)('tutti %s --help has an example', async command => {
+  it.each(COMMANDS)('tutti %s --help has an example', { tags: 'slow' }, async command => {
     const { code, stdout, stderr } = await runHere(command, '--help')
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
     expect(stdout).toMatch(new RegExp(`Examples?:[\\s\\S]*tutti ${command}`))
     expect(stdout.split('\n').filter(line => line.length > 80)).toEqual([])
   })
 
-  it('tutti --help lists every command in its group, and mentions the web demo', async () => {
+  it('tutti --help lists every command in its group, and mentions the web demo', { tags: 'slow' }, async () => {
     const { code, stdout } = await runHere('--help')
     expect(code).toBe(0)
     expect(commandsIn(stdout)).toEqual(COMMANDS)
@@ -89,7 +88,7 @@ describe('usage', () => {
     ['probe --interface 127.0.0.1 --port 0', /port/],
     ['probe --interface 127.0.0.1 --address 1.2.3.4', /multicast address/],
   ]
-  it.each(wrong)('tutti %s: exit code 2', async (args, message) => {
+  it.each(wrong)('tutti %s: exit code 2', { tags: 'slow' }, async (args, message) => {
     const { code, stderr } = await runHere(...args.split(' ').filter(arg => arg !== ''))
     expect(stderr).toMatch(message)
     expect(stderr).not.toMatch(/^ {4}at /m)
@@ -107,15 +106,12 @@ describe('usage', () => {
     ['--sync always', /--sync needs --log/],
     ['--secret-file file', /readable file \(ENOENT\)/],
   ]
-  it.concurrent.each(byTier(refused.slice(0, 1), refused))(
-    'tutti pipe orders %s: exit code 2',
-    async (options, message) => {
-      const { code, stderr } = await runTutti(['pipe', 'orders', ...options.split(' ')])
-      expect(stderr).toMatch(message)
-      expect(stderr).not.toMatch(/^ {4}at /m)
-      expect(code).toBe(2)
-    },
-  )
+  it.concurrent.each(refused)('tutti pipe orders %s: exit code 2', { tags: 'slow' }, async (options, message) => {
+    const { code, stderr } = await runTutti(['pipe', 'orders', ...options.split(' ')])
+    expect(stderr).toMatch(message)
+    expect(stderr).not.toMatch(/^ {4}at /m)
+    expect(code).toBe(2)
+  })
 
   it('a failure is one line on standard error, and exit code 1', { tags: 'slow' }, async () => {
     const { code, stderr } = await runTutti(['pipe', 'orders', '--interface', 'nothing0'])

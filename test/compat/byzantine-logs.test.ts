@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -49,7 +51,7 @@ async function withMaps(dir: string, use: (maps: ReplicatedMap<unknown>[]) => Pr
 test.each([
   [2, ENTRIES],
   [4, new Map([...ENTRIES, ...LARGE])],
-])('logs of format %i open whole, and can be continued', { tags: 'slow' }, async (format, entries) => {
+])('logs of format %i open whole, and can be continued', async (format, entries) => {
   if (process.env.RECORD_BYZANTINE === String(format)) await record(format, entries)
   const dir = temporaryDirectory()
   execFileSync('tar', ['-xzf', fixtureOf(format), '-C', dir])
@@ -81,7 +83,7 @@ async function replaceKey(dir: string) {
   await Promise.all(groups.map(group => group.leave()))
 }
 
-test('logs with a replaced key open whole, and 0.2 refuses them', { tags: 'slow' }, async () => {
+test('logs with a replaced key open whole, and 0.2 refuses them', async () => {
   if (process.env.RECORD_BYZANTINE === '4-epochs') {
     const dir = temporaryDirectory()
     execFileSync('tar', ['-xzf', fixtureOf(2), '-C', dir])

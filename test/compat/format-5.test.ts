@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { execFileSync } from 'node:child_process'
 import { join } from 'tutti'
 import { backupLog, restoreLog } from 'tutti/log'
@@ -46,14 +48,14 @@ test.each(['a', 'restored'])('a log of format 5 opens whole (%s)', async name =>
   expect(Object.fromEntries(await ReplicatedMap.open(group, 'accounts'))).toEqual({ ann: -5, bob: 5 })
 })
 
-test.runIf(hasRelease(V0_3))('0.3 refuses it', { tags: 'slow' }, async () => {
+test.runIf(hasRelease(V0_3))('0.3 refuses it', async () => {
   const older = await import(`${buildRelease(V0_3)}/dist/src/index.js`)
   await expect(older.join('formats', optionsOf(`${extract()}/a`))).rejects.toMatchObject({
     code: 'ERR_TUTTI_UNSUPPORTED',
   })
 })
 
-test.runIf(hasRelease(V0_3))('0.3 refuses the log of a server that has pledged', { tags: 'slow' }, async () => {
+test.runIf(hasRelease(V0_3))('0.3 refuses the log of a server that has pledged', async () => {
   const [dir, network] = [temporaryDirectory(), loopback()]
   const options = name => ({ ...network, name, servers: 2, log: { dir: `${dir}/${name}` } })
   const [a, b] = await Promise.all([...'ab'].map(name => join('formats', options(name))))

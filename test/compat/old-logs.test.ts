@@ -1,10 +1,11 @@
+// @module-tag slow
+
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { lock } from 'tutti/lock'
 import { backupLog, inspectLog, restoreLog } from 'tutti/log'
 import { runOnce } from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
-import { casesByTier } from '../tier.js'
 import {
   ENDINGS,
   ENTRIES,
@@ -51,7 +52,7 @@ async function continueLogs(file: string, ending: string): Promise<void> {
     ['second start', { servers: 3 }, NAMES],
     ['third start', { servers: 3, expect: 2 }, ['a', 'b']],
   ] as const
-  for (const [start, options, names] of casesByTier(starts, [0])) {
+  for (const [start, options, names] of starts) {
     const members = await startMembers(dir, options, [...names])
     const [a, b] = members
     expect(a.isRestored).toBe(true)
@@ -80,16 +81,16 @@ async function continueLogs(file: string, ending: string): Promise<void> {
 
 /** The members mostly wait, so the groups of all archives run side by side. */
 async function forAllArchives(check: (file: string) => Promise<void>): Promise<void> {
-  const files = [...new Set([...casesByTier(readdirSync(FIXTURES), [0, 2]), ...recorded])]
+  const files = [...new Set([...readdirSync(FIXTURES), ...recorded])]
   const results = await Promise.allSettled(files.map(check))
   for (const [i, result] of results.entries())
     if (result.status === 'rejected') throw new Error(files[i], { cause: result.reason })
 }
 
 describe('the logs of each archive', () => {
-  test('can be backed up, and restored to a new group', { tags: 'slow' }, () => forAllArchives(restoreBackup))
+  test('can be backed up, and restored to a new group', () => forAllArchives(restoreBackup))
 
-  test.each(casesByTier(ENDINGS, [1]))('open whole, and can be continued (%s)', ending =>
+  test.each(ENDINGS)('open whole, and can be continued (%s)', ending =>
     forAllArchives(file => continueLogs(file, ending)),
   )
 })

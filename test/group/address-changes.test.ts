@@ -27,7 +27,7 @@ const untilViewsHaveEndpoints = (world: World) =>
 describe.each([
   ['without logs', { servers: 3 }],
   ['with logs', { log: { dir: 'log' }, servers: 3, confirm: 'majority', secret: 'a secret of enough bytes' }],
-])('%s', (_, options) => {
+])('%s', { tags: 'slow' }, (_, options) => {
   test.each(['a', 'bc', 'abc'])(
     'the members %s keep their places, state and streams at new addresses',
     async moving => {
@@ -58,7 +58,7 @@ describe.each([
   })
 })
 
-test('members that moved while they were apart continue when they meet', async () => {
+test('members that moved while they were apart continue when they meet', { tags: 'slow' }, async () => {
   const world = await started('abc')
   const heal = world.partition(['a'], ['b'], ['c'])
   for (const name of 'abc') world.move(name)
@@ -68,7 +68,7 @@ test('members that moved while they were apart continue when they meet', async (
   expect([world.logs, world.check()]).toEqual([{ a: [], b: [], c: [] }, []])
 })
 
-test('followers move too', async () => {
+test('followers move too', { tags: 'slow' }, async () => {
   const world = await started('abc', { votersMax: 3 })
   for (const name of 'de') await world.add(name)
   for (const name of 'abcde') world.move(name)
@@ -112,7 +112,9 @@ test.runIf(hasRelease(V0_4))('beside a member of 0.4, one that moves rejoins', {
   expect(world.check()).toEqual([])
 })
 
-test('with peers, a member that has moved learns of its exclusion without reaching the coordinator', async () => {
+test('with peers, a member that has moved learns of its exclusion without reaching the coordinator', {
+  tags: 'slow',
+}, async () => {
   const sim = new Simulation({ seed: 1, multicast: false })
   const groups = []
   for (const name of 'abc') groups.push(await sim.join('moves', { name, peers: '10.0.0.1' }))
@@ -128,7 +130,9 @@ test('with peers, a member that has moved learns of its exclusion without reachi
   expect(groups[2].stats().exclusions).toBe(1)
 })
 
-test('an outsider that repeats the announcement of a move does not take the place of the member', async () => {
+test('an outsider that repeats the announcement of a move does not take the place of the member', {
+  tags: 'slow',
+}, async () => {
   const world = await started('abc', { failureTimeoutMs: 3_000 })
   const { tag, members } = world.lastView('a').agreed
   const { network } = await world.start('orders', { name: 'outsider' }, async (_group, _options, ports) => ports)
@@ -144,7 +148,9 @@ test('an outsider that repeats the announcement of a move does not take the plac
   await untilViewsHaveEndpoints(world)
 })
 
-test('a member that was excluded for a broken link returns after the other end has moved', async () => {
+test('a member that was excluded for a broken link returns after the other end has moved', {
+  tags: 'slow',
+}, async () => {
   const world = await started('abcd')
   world.impair({ loss: 1 }, { from: 'b', to: 'd' })
   world.impair({ loss: 1 }, { from: 'd', to: 'b' })

@@ -2,7 +2,7 @@ import type { Channel, Group, JoinOptions, SendOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf } from '../setup/world.js'
-import { byTier } from '../tier.js'
+import { byTier, SOAK } from '../tier.js'
 
 const LIMITS = { windowBytesMax: 16_384 }
 const newWorld = (seed = 1): Simulation => new Simulation({ seed, packetBytes: 512 })
@@ -52,8 +52,8 @@ const WAYS: SendOptions[] = [
   { order: 'total', safe: true },
 ]
 
-describe('small messages share packets', () => {
-  test.each(byTier([2], [2, 1_000]).flatMap(places => [...WAYS, 'tell' as const].map(way => ({ places, way }))))(
+describe('small messages share packets', { tags: 'slow' }, () => {
+  test.each([2, 1_000].flatMap(places => [...WAYS, 'tell' as const].map(way => ({ places, way }))))(
     'on $places channels: $way',
     async ({ places, way }) => {
       const sim = newWorld()
@@ -86,48 +86,54 @@ const MODES: Record<string, JoinOptions> = {
 }
 const TRIED = byTier(['causal', 'total and safe'], Object.keys(MODES))
 
-describe.each(TRIED)('under loss and through a crash, each channel keeps its guarantees: %s', mode => {
-  test.each(Array.from({ length: byTier(1, 3, 30) }, (_, i) => i + 1))('seed %i', async seed => {
-    const [count, places] = [300, 2 + (seed % 4)]
-    const sim = new Simulation({ seed })
-    const groups = await membersOf(sim, ['a', 'b', 'c', 'd'], {
-      ...MODES[mode],
-      packetBytes: 1_400,
-      limits: LIMITS,
-      waiting() {},
-    })
-    const records = groups.map(group => record(group, places)).toSpliced(2, 1)
-    const feeds = groups.map(({ self }) => feedOf(self.name, count, places))
-    sim.impair({ loss: 0.03, duplicate: 0.01, reorder: 0.02 })
-    const sending = groups.map((group, i) => {
-      const channels = placesOf(group, places)
-      return Promise.allSettled(feeds[i].map(({ place, text }) => channels[place].send(text)))
-    })
-    await sim.runUntil(() => records[0].filter(({ from }) => from === 'c').length > 20)
-    sim.crash('c')
-    const results = await sim.until(Promise.all(sending.toSpliced(2, 1)))
-    expect(results.flat().filter(({ status }) => status === 'rejected')).toEqual([])
-    await sim.run(5_000)
+describe.each(TRIED)(
+  'under loss and through a crash, each channel keeps its guarantees: %s',
+  { tags: 'slow' },
+  mode => {
+    test.each(Array.from({ length: SOAK ? 30 : 3 }, (_, i) => i + 1))('seed %i', async seed => {
+      const [count, places] = [300, 2 + (seed % 4)]
+      const sim = new Simulation({ seed })
+      const groups = await membersOf(sim, ['a', 'b', 'c', 'd'], {
+        ...MODES[mode],
+        packetBytes: 1_400,
+        limits: LIMITS,
+        waiting() {},
+      })
+      const records = groups.map(group => record(group, places)).toSpliced(2, 1)
+      const feeds = groups.map(({ self }) => feedOf(self.name, count, places))
+      sim.impair({ loss: 0.03, duplicate: 0.01, reorder: 0.02 })
+      const sending = groups.map((group, i) => {
+        const channels = placesOf(group, places)
+        return Promise.allSettled(feeds[i].map(({ place, text }) => channels[place].send(text)))
+      })
+      await sim.runUntil(() => records[0].filter(({ from }) => from === 'c').length > 20)
+      sim.crash('c')
+      const results = await sim.until(Promise.all(sending.toSpliced(2, 1)))
+      expect(results.flat().filter(({ status }) => status === 'rejected')).toEqual([])
+      await sim.run(5_000)
 
-    const inOrder = (received: Received[]): Received[] => received.toSorted((x, y) => x.index! - y.index!)
-    for (const received of records) {
-      for (const feed of feeds.toSpliced(2, 1))
-        expect(byPlace(received, feed[0].from)).toEqual(byPlace(feed, feed[0].from))
-      const ofCrashed = byPlace(received, 'c')
-      expect(ofCrashed).toEqual(byPlace(records[0], 'c'))
-      expect(ofCrashed).toEqual(byPlace(feeds[2].slice(0, ofCrashed.length), 'c'))
-      if (MODES[mode].order !== 'total') continue
-      const ordered = inOrder(received)
-      expect(ordered).toEqual(inOrder(records[0]))
-      expect(ordered.map(({ index }) => index! - ordered[0].index!)).toEqual([...ordered.keys()])
-      expect(ordered.filter(({ from }) => from === 'b')).toMatchObject(feeds[1])
-    }
-    for (const group of groups) expect(group.stats().dropped.malformed ?? 0).toBe(0)
-    expect(sim.check()).toEqual([])
-  })
-})
+      const inOrder = (received: Received[]): Received[] => received.toSorted((x, y) => x.index! - y.index!)
+      for (const received of records) {
+        for (const feed of feeds.toSpliced(2, 1))
+          expect(byPlace(received, feed[0].from)).toEqual(byPlace(feed, feed[0].from))
+        const ofCrashed = byPlace(received, 'c')
+        expect(ofCrashed).toEqual(byPlace(records[0], 'c'))
+        expect(ofCrashed).toEqual(byPlace(feeds[2].slice(0, ofCrashed.length), 'c'))
+        if (MODES[mode].order !== 'total') continue
+        const ordered = inOrder(received)
+        expect(ordered).toEqual(inOrder(records[0]))
+        expect(ordered.map(({ index }) => index! - ordered[0].index!)).toEqual([...ordered.keys()])
+        expect(ordered.filter(({ from }) => from === 'b')).toMatchObject(feeds[1])
+      }
+      for (const group of groups) expect(group.stats().dropped.malformed ?? 0).toBe(0)
+      expect(sim.check()).toEqual([])
+    })
+  },
+)
 
-test('an answer on one channel does not overtake its cause on another that the sender alternates with', async () => {
+test('an answer on one channel does not overtake its cause on another that the sender alternates with', {
+  tags: 'slow',
+}, async () => {
   const sim = newWorld()
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'], { order: 'causal' })
   const received = record(c, 3)
@@ -145,7 +151,7 @@ test('an answer on one channel does not overtake its cause on another that the s
   expect(texts.filter((text, i) => texts.lastIndexOf(`re ${text}`, i) >= 0)).toEqual([])
 })
 
-test('direct messages keep their channels through a view change', async () => {
+test('direct messages keep their channels through a view change', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const [a, b] = await membersOf(sim, ['a', 'b'])
   const received = record(b, 3)
@@ -187,7 +193,9 @@ test("a log replays the group's messages from among those of channels and of a r
   expect((await sim.until(again.replicate('sum', machine))).state).toBe(300)
 })
 
-test('loops can await their sends while the windows are full of tiny messages in total order', async () => {
+test('loops can await their sends while the windows are full of tiny messages in total order', {
+  tags: 'slow',
+}, async () => {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b'], { order: 'total', limits: LIMITS })
   const count = 4_000
@@ -208,7 +216,7 @@ test('loops can await their sends while the windows are full of tiny messages in
   expect(read).toEqual([count, count, count, count])
 })
 
-describe('a train is few deliveries', () => {
+describe('a train is few deliveries', { tags: 'slow' }, () => {
   async function deliveriesOf(places: number, bytes: number, options: JoinOptions): Promise<number> {
     const sim = new Simulation({ seed: 1 })
     const [a, b] = await membersOf(sim, ['a', 'b'], { ...options, packetBytes: 1_400 })
@@ -230,7 +238,7 @@ describe('a train is few deliveries', () => {
     expect(await deliveriesOf(3, 20, {})).toBeLessThan(100)
   })
 
-  test('if its messages straddle packets', { tags: 'slow' }, async () => {
+  test('if its messages straddle packets', async () => {
     // They take 515 packets, which may arrive one by one.
     expect(await deliveriesOf(1, 700, {})).toBeLessThanOrEqual(515)
   })

@@ -109,34 +109,38 @@ describe('behind a window that stays closed', () => {
 })
 
 describe('what users can observe keeps its order', () => {
-  test.each([false, true])('the next holder sees the writes that were not awaited (view change: %s)', async changes => {
-    const [a, b, c, d] = await membersOf(sim, ['a', 'b', 'c', 'd'], { ...QUIET, limits: { waitingSendsMax: 300 } })
-    // The table of locks is the older state, and so the first one that is writable again.
-    await sim.until(lock(a, 'import', () => {}))
-    const [map, copy] = await openMaps([a, c])
-    const applied: unknown[] = []
-    copy.on('change', () => applied.push(copy.get('last')))
-    let jobs!: ReturnType<typeof queueJobs>
-    let next!: Promise<unknown>
-    const outcomes: Promise<unknown>[] = []
-    await sim.until(
-      lock(a, 'import', async () => {
-        next = lock(c, 'import', () => copy.get('last'))
-        jobs = queueJobs(a, b)
-        for (const i of upTo(400)) outcomes.push(map.set('last', i).catch(error => error.code))
-      }),
-    )
-    await sim.run(500)
-    if (changes) await sim.until(d.leave())
-    await sim.run(500)
-    jobs.resume()
+  test.each([false, true])(
+    'the next holder sees the writes that were not awaited (view change: %s)',
+    { tags: 'slow' },
+    async changes => {
+      const [a, b, c, d] = await membersOf(sim, ['a', 'b', 'c', 'd'], { ...QUIET, limits: { waitingSendsMax: 300 } })
+      // The table of locks is the older state, and so the first one that is writable again.
+      await sim.until(lock(a, 'import', () => {}))
+      const [map, copy] = await openMaps([a, c])
+      const applied: unknown[] = []
+      copy.on('change', () => applied.push(copy.get('last')))
+      let jobs!: ReturnType<typeof queueJobs>
+      let next!: Promise<unknown>
+      const outcomes: Promise<unknown>[] = []
+      await sim.until(
+        lock(a, 'import', async () => {
+          next = lock(c, 'import', () => copy.get('last'))
+          jobs = queueJobs(a, b)
+          for (const i of upTo(400)) outcomes.push(map.set('last', i).catch(error => error.code))
+        }),
+      )
+      await sim.run(500)
+      if (changes) await sim.until(d.leave())
+      await sim.run(500)
+      jobs.resume()
 
-    const seen = await sim.until(next)
-    const accepted = (await sim.until(Promise.all(outcomes))).indexOf('ERR_TUTTI_OVERFLOW')
-    expect(accepted).toBeGreaterThan(200)
-    expect(seen).toBe(accepted - 1)
-    expect(applied).toEqual(upTo(accepted))
-  })
+      const seen = await sim.until(next)
+      const accepted = (await sim.until(Promise.all(outcomes))).indexOf('ERR_TUTTI_OVERFLOW')
+      expect(accepted).toBeGreaterThan(200)
+      expect(seen).toBe(accepted - 1)
+      expect(applied).toEqual(upTo(accepted))
+    },
+  )
 
   test('writes that fill the window apply in order across view changes', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
@@ -164,7 +168,7 @@ describe('what users can observe keeps its order', () => {
     expect(copy.get('apples')).toBe(3)
   })
 
-  test('a transaction begins after the sends before it', async () => {
+  test('a transaction begins after the sends before it', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'], QUIET)
     const readAtPrepare: number[] = []
     // Of the messages that arrive in one turn, those of services are handled before those of channels.
@@ -181,7 +185,7 @@ describe('what users can observe keeps its order', () => {
   })
 })
 
-describe('a loop that awaits a call', () => {
+describe('a loop that awaits a call', { tags: 'slow' }, () => {
   const LIMITS = { ...QUIET, limits: { windowBytesMax: 262_144 } }
 
   /** Awaits `call` for the first message, and resolves with its result or its error code. */
@@ -213,13 +217,13 @@ describe('a loop that awaits a call', () => {
       expect(await sim.until(result, 2_000)).toBe('30 cents')
     })
 
-    test('is told if the reply is further away than it may read ahead', { tags: 'slow' }, async () => {
+    test('is told if the reply is further away than it may read ahead', async () => {
       const { a, b, result } = await start()
       tell(a, b, 5_000)
       expect(await sim.until(result, 7_000)).toBe('ERR_TUTTI_UNREAD')
     })
 
-    test('gets a late reply, however many messages to the group wait meanwhile', { tags: 'slow' }, async () => {
+    test('gets a late reply, however many messages to the group wait meanwhile', async () => {
       const { a, result } = await start(8_000)
       for (let i = 0; i < 5_000; i++) a.send('x'.repeat(1_000)).catch(() => {})
       expect(await sim.until(result, 9_000)).toBe('30 cents')
@@ -255,7 +259,7 @@ describe('a loop that awaits a call', () => {
   test.each([
     [1_000, 'held'],
     [5_000, 'ERR_TUTTI_UNREAD'],
-  ])('a lock whose holder has sent %i kB ends with %s', { tags: 'slow' }, async (kilobytes, outcome) => {
+  ])('a lock whose holder has sent %i kB ends with %s', async (kilobytes, outcome) => {
     const [a, b] = await membersOf(sim, ['a', 'b'], LIMITS)
     a.on('message', () => {})
     const result = inLoop(b, () => lock(b, 'import', () => 'held'))
@@ -298,13 +302,9 @@ describe('a loop that awaits a call', () => {
       expect(await outcomeOf(WAITS[name], [20_000])).toBe('done')
     })
 
-    test.each(Object.keys(WAITS))(
-      '%s is told if they are more than it may read ahead',
-      { tags: 'slow' },
-      async name => {
-        expect(await outcomeOf(WAITS[name], [300_000, 20_000])).toBe('ERR_TUTTI_UNREAD')
-      },
-    )
+    test.each(Object.keys(WAITS))('%s is told if they are more than it may read ahead', async name => {
+      expect(await outcomeOf(WAITS[name], [300_000, 20_000])).toBe('ERR_TUTTI_UNREAD')
+    })
   })
 })
 

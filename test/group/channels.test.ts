@@ -28,7 +28,9 @@ test('a channel has messages of its own, and the views at their places', async (
   expect(chat.indexOf('a: all')).toBe(chat.length - 1)
 })
 
-test('messages to a channel that a member has not opened, or has closed, hold nobody up', async () => {
+test('messages to a channel that a member has not opened, or has closed, hold nobody up', {
+  tags: 'slow',
+}, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'])
   log(a.channel('chat'))
   listen(a)
@@ -44,7 +46,9 @@ test('messages to a channel that a member has not opened, or has closed, hold no
   expect(own).toEqual(['a: now'])
 })
 
-test('large messages, and messages of several channels in one turn, keep their channels', async () => {
+test('large messages, and messages of several channels in one turn, keep their channels', {
+  tags: 'slow',
+}, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'])
   listen(a)
   for (const name of ['x', 'y', 'z']) log(a.channel(name))
@@ -61,7 +65,7 @@ test('large messages, and messages of several channels in one turn, keep their c
     expect(logs[i].every(line => line.startsWith(`a: ${name}`))).toBe(true)
 })
 
-test('a loop over a channel can await its own sends', async () => {
+test('a loop over a channel can await its own sends', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a', 'b'])
   const channel = a.channel('chat')
   let count = 0

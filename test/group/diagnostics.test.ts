@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'

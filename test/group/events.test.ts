@@ -49,7 +49,9 @@ test('`expect` delays join and the first view event until the view has that many
   }
 })
 
-test('a member that is excluded before join resolves receives only events since its return', async () => {
+test('a member that is excluded before join resolves receives only events since its return', {
+  tags: 'slow',
+}, async () => {
   const options = { packetBytes: 512 }
   const a = await sim.join('orders', { name: 'a', ...options })
   listen(a)
@@ -69,7 +71,7 @@ test('a member that is excluded before join resolves receives only events since 
 })
 
 describe('listeners and iterators', () => {
-  test('receive the same sequence of views and messages', async () => {
+  test('receive the same sequence of views and messages', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const received = listen(a)
     const iterated: string[] = []
@@ -157,7 +159,9 @@ describe('listeners and iterators', () => {
     expect(seen).toEqual(Array.from({ length: 11 }, (_, i) => `${i + 1} m${i}`))
   })
 
-  test('an iterator that ends after the last message of a batch leaves nothing for a batch listener', async () => {
+  test('an iterator that ends after the last message of a batch leaves nothing for a batch listener', {
+    tags: 'slow',
+  }, async () => {
     const [a] = await membersOf(sim, ['a'])
     const batches: number[] = []
     a.on('batch', batch => batches.push(batch.length))
@@ -184,7 +188,7 @@ describe('listeners and iterators', () => {
     await expect(a[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
   })
 
-  test('a message that the application keeps never changes', async () => {
+  test('a message that the application keeps never changes', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     listen(a)
     const kept: Message[] = []
@@ -234,7 +238,7 @@ describe('a listener that throws', () => {
   })
 })
 
-test('one process can join several groups, each with its own views and messages', async () => {
+test('one process can join several groups, each with its own views and messages', { tags: 'slow' }, async () => {
   const join = (group: string, name: string) => sim.join(group, { name, packetBytes: 512 })
   const groups = [await join('red', 'a'), await join('blue', 'a'), await join('red', 'b'), await join('blue', 'b')]
   await sim.runUntil(() => groups.every(({ view }) => votersOf(view) === 2))

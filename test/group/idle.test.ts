@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { Simulation } from 'tutti/sim'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Engine } from '../../src/protocol/engine/engine.js'
@@ -63,7 +65,7 @@ describe('an idle member of three', () => {
   test.each([
     ['a crashed one within 130 ms', false, 0, 130],
     ['a silent one after 500 to 630 ms', true, 495, 630],
-  ])('excludes %s', { tags: 'slow' }, async (_, isSilent, msMin, msMax) => {
+  ])('excludes %s', async (_, isSilent, msMin, msMax) => {
     for (const [seed, phaseMs] of PHASES_MS.entries()) {
       const { sim, groups } = await idleGroup(seed, phaseMs)
       const [victim] = groups.splice(seed % NAMES.length, 1)
@@ -75,7 +77,7 @@ describe('an idle member of three', () => {
     }
   })
 
-  test('reports the next leader as soon as the lease of a silent one has ended', { tags: 'slow' }, async () => {
+  test('reports the next leader as soon as the lease of a silent one has ended', async () => {
     for (const [seed, phaseMs] of PHASES_MS.entries()) {
       const { sim, groups } = await idleGroup(seed, phaseMs)
       const [, b] = groups
@@ -92,7 +94,7 @@ describe('an idle member of three', () => {
     }
   })
 
-  test('knows that it has no quorum when it resumes from a suspension', { tags: 'slow' }, async () => {
+  test('knows that it has no quorum when it resumes from a suspension', async () => {
     for (const [seed, phaseMs] of PHASES_MS.entries()) {
       const { sim, groups } = await idleGroup(seed, phaseMs)
       const [a] = groups

@@ -144,7 +144,7 @@ describe('a misplaced option', () => {
     )
   })
 
-  test('is reported by calls that take only some of the options of join', async () => {
+  test('is reported by calls that take only some of the options of join', { tags: 'slow' }, async () => {
     const noPorts = { network: { close() {} } } as Ports
     const warnings = await optionWarningsOf(async () => {
       const network = { interface: '127.0.0.1', port: Number(ownGroup().at(-1)) }

@@ -66,7 +66,9 @@ const largestBlock = (packets: readonly Packet[]): number =>
       .map(({ data }) => data.buffer.byteLength),
   )
 
-test('kept messages stay unchanged while their slab is reused, however their packets lie in it', () => {
+test('kept messages stay unchanged while their slab is reused, however their packets lie in it', {
+  tags: 'slow',
+}, () => {
   const random = new SeededRandom(1)
   const kept: Message[] = []
   const sent: Buffer[] = []

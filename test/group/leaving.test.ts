@@ -16,7 +16,7 @@ test('the other members receive a view without the leaver, whose last event is "
   expect(logs[1].at(-1)).toBe('left')
 })
 
-test('all messages of a leaver arrive, even those that a closed window held back', async () => {
+test('all messages of a leaver arrive, even those that a closed window held back', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'])
   listen(b)
   const sends: Promise<unknown>[] = []

@@ -50,7 +50,9 @@ function atNext(sim: Simulation, step: Parameters<Simulation['onStep']>[0], name
 }
 
 describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
-  test('a member accepts an invitation only while it has a reason to, so two lineages never end for each other', async () => {
+  test('a member accepts an invitation only while it has a reason to, so two lineages never end for each other', {
+    tags: 'slow',
+  }, async () => {
     // 1. a has no quorum, and requests to join m's lineage. 2. m pauses. 3. a's lineage regains its quorum, and is the one that
     // continues. 4. m resumes, requests to join a's lineage, and reads a's old request.
     const { sim, members, heal } = await sides(['a', 'b', 'c'], ['m'], (left, right) => left < right, nth)
@@ -137,7 +139,9 @@ describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
     expect(inviters).toEqual([])
   })
 
-  test('messages within a decided cut are delivered, though the proposer leaves as the lineage ends', async () => {
+  test('messages within a decided cut are delivered, though the proposer leaves as the lineage ends', {
+    tags: 'slow',
+  }, async () => {
     const { sim, members, heal } = await sides(['a', 'b'], ['m', 'n'], (left, right) => left < right, nth)
     await sim.until(members.a.send('history, so that this lineage wins'))
     const received: string[] = []
@@ -175,7 +179,9 @@ async function group(seed: number, names: readonly string[]): Promise<{ sim: Sim
 }
 
 describe.each(casesByTier([1, 2, 3, 4, 5], [0]))('with seed %i', seed => {
-  test('a member without a quorum keeps its vote while another member of its view has a quorum', async () => {
+  test('a member without a quorum keeps its vote while another member of its view has a quorum', {
+    tags: 'slow',
+  }, async () => {
     // a crashes while the switch restarts. Then b receives c and d, but c receives only b. No member can continue
     // before that link is back.
     const { sim, members } = await group(seed, ['a', 'b', 'c', 'd'])

@@ -142,7 +142,9 @@ test('a message that is transferred to a worker leaves the others in its memory 
   expect(kept.map(message => message.text())).toEqual(['m0', 'm1', 'm2', 'm3'])
 })
 
-test('a member that overwrites the data of a message does not change it for others, and views are read-only', async () => {
+test('a member that overwrites the data of a message does not change it for others, and views are read-only', {
+  tags: 'slow',
+}, async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   const received: string[] = []
   const spoil = (message: Message) => message.data.fill(0x2a)
@@ -170,7 +172,7 @@ test('the text of a message keeps its byte order mark', async () => {
 })
 
 describe('drain', () => {
-  test('is emitted only after a refused offer', async () => {
+  test('is emitted only after a refused offer', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const log = listen(a)
     listen(b)
@@ -191,7 +193,7 @@ describe('drain', () => {
   })
 })
 
-test('the number of empty messages from a member to itself is bounded', async () => {
+test('the number of empty messages from a member to itself is bounded', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a'])
   let taken = 0
   for (let i = 0; i < 5_000; i++)
@@ -204,7 +206,9 @@ test('the number of empty messages from a member to itself is bounded', async ()
   expect(taken).toBeLessThan(1_000)
 })
 
-test('a member that cannot leave in order receives ERR_TUTTI_FATE_UNKNOWN for each sent message, and then "left"', async () => {
+test('a member that cannot leave in order receives ERR_TUTTI_FATE_UNKNOWN for each sent message, and then "left"', {
+  tags: 'slow',
+}, async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   const log = listen(c)
   for (const group of [a, b]) listen(group)

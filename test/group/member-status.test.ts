@@ -12,7 +12,7 @@ beforeEach(() => {
 
 const leaderOf = (group: Group) => group.leader?.name
 
-describe('the leader', () => {
+describe('the leader', { tags: 'slow' }, () => {
   test('is the most senior member, and every member learns when it changes', async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     await sim.run(500)
@@ -47,7 +47,7 @@ describe('the leader', () => {
   })
 })
 
-test('a member that only publishes holds no sender up, and its sends arrive', async () => {
+test('a member that only publishes holds no sender up, and its sends arrive', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'])
   const publisher = await sim.join('orders', { name: 'p', packetBytes: 512, receive: false })
   const logs = [a, b].map(listen)
@@ -69,7 +69,7 @@ describe('a call that does not finish for two seconds', () => {
     seen.length = 0
   })
 
-  test('join: the group has lost its quorum', async () => {
+  test('join: the group has lost its quorum', { tags: 'slow' }, async () => {
     await membersOf(sim, ['a', 'b', 'c'])
     await sim.run(1_000)
     for (const name of ['a', 'b']) sim.crash(name, { isSilent: true })
@@ -82,7 +82,7 @@ describe('a call that does not finish for two seconds', () => {
     ])
   })
 
-  test('join: fewer members than expected', async () => {
+  test('join: fewer members than expected', { tags: 'slow' }, async () => {
     const joining = sim.join('orders', { name: 'a', expect: 2, waiting })
     await sim.run(5_000)
     expect(seen).toMatchObject([{ call: 'join', reason: 'members', members: [] }])
@@ -90,7 +90,7 @@ describe('a call that does not finish for two seconds', () => {
     await joining
   })
 
-  test('join: answers do not arrive, as behind a firewall', async () => {
+  test('join: answers do not arrive, as behind a firewall', { tags: 'slow' }, async () => {
     await membersOf(sim, ['a', 'b'])
     for (const name of ['a', 'b']) sim.cut(name, 'c', { unicastOnly: true })
     const joining = sim.join('orders', { name: 'c', packetBytes: 512, waiting })
@@ -100,7 +100,7 @@ describe('a call that does not finish for two seconds', () => {
     await joining
   })
 
-  test('join: full-size packets do not arrive', async () => {
+  test('join: full-size packets do not arrive', { tags: 'slow' }, async () => {
     await membersOf(sim, ['a', 'b'])
     sim.impair({ bytesMax: 480 }, { to: 'c' })
     const joining = sim.join('orders', { name: 'c', packetBytes: 512, waiting })
@@ -120,7 +120,7 @@ describe('a call that does not finish for two seconds', () => {
     expect(seen.map(({ reason }) => reason)).toEqual(['multicast', 'search'])
   })
 
-  test('an excluded member: multicast does not arrive', async () => {
+  test('an excluded member: multicast does not arrive', { tags: 'slow' }, async () => {
     const [, , c] = await membersOf(sim, ['a', 'b', 'c'])
     c.on('waiting', waiting)
     for (const name of ['a', 'b']) sim.cut(name, 'c', { multicastOnly: true })
@@ -130,7 +130,7 @@ describe('a call that does not finish for two seconds', () => {
     await sim.runUntil(() => c.view.members.length === 3)
   })
 
-  test('send and leave: with the members for which they wait', async () => {
+  test('send and leave: with the members for which they wait', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b', 'c'])
     a.on('waiting', waiting)
     for (const name of ['b', 'c']) sim.crash(name, { isSilent: true })

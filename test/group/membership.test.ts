@@ -16,7 +16,7 @@ const namesOf = ({ view }: Group) => view.members.map(({ name }) => name).join('
 const together = (...groups: Group[]) =>
   sim.runUntil(() => groups.every(({ view }) => view.id === groups[0].view.id && votersOf(view) === groups.length))
 
-describe('a member that crashes', () => {
+describe('a member that crashes', { tags: 'slow' }, () => {
   test('is excluded by one next view, which is the same at all other members', async () => {
     const [a, , c] = await membersOf(sim, ['a', 'b', 'c'])
     const logs = [a, c].map(listen)
@@ -67,7 +67,7 @@ describe('a member that crashes', () => {
   })
 })
 
-describe('a member that pauses for too long', () => {
+describe('a member that pauses for too long', { tags: 'slow' }, () => {
   test('receives `excluded`, and rejoins by itself as a new incarnation', async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const log = listen(b)
@@ -133,7 +133,7 @@ describe('a member that pauses for too long', () => {
   })
 })
 
-test('a member that cannot rejoin receives the reason', async () => {
+test('a member that cannot rejoin receives the reason', { tags: 'slow' }, async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   const [, , log] = [a, b, c].map(listen)
   sim.pause('c', 5_000)
@@ -154,7 +154,9 @@ describe('the event `lost`', () => {
     return lost
   }
 
-  test('reports ERR_TUTTI_EXCLUDED to an excluded member for each message beyond the cut, and for no other', async () => {
+  test('reports ERR_TUTTI_EXCLUDED to an excluded member for each message beyond the cut, and for no other', {
+    tags: 'slow',
+  }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const received = listen(a)
     const lost = losses(b)
@@ -189,7 +191,7 @@ describe('the event `lost`', () => {
     expect(namesOf(a)).toBe('a')
   })
 
-  test('is not emitted if all members that stay have the messages', async () => {
+  test('is not emitted if all members that stay have the messages', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const lost = [a, b, c].flatMap(losses)
     for (let i = 0; i < 10; i++) await a.send(`${i}`)
@@ -271,7 +273,7 @@ describe('without a quorum', () => {
 })
 
 describe('reform', () => {
-  test('founds a new lineage with one survivor, whose waiting sends continue', async () => {
+  test('founds a new lineage with one survivor, whose waiting sends continue', { tags: 'slow' }, async () => {
     const [, , c] = await membersOf(sim, ['a', 'b', 'c'])
     const log = listen(c)
     const { lineage } = c.view
@@ -290,7 +292,7 @@ describe('reform', () => {
     expect(namesOf(d)).toBe('c d')
   })
 
-  test('lets other members that lost the same quorum join the new lineage', async () => {
+  test('lets other members that lost the same quorum join the new lineage', { tags: 'slow' }, async () => {
     const [, , , d, e] = await membersOf(sim, ['a', 'b', 'c', 'd', 'e'])
     const logs = [d, e].map(listen)
     for (const name of ['a', 'b', 'c']) sim.crash(name)
@@ -314,7 +316,7 @@ describe('reform', () => {
   })
 })
 
-describe('a live group does not end', () => {
+describe('a live group does not end', { tags: 'slow' }, () => {
   /** Sends a message from each member, and returns the names of the senders. */
   async function sendFromEach(members: readonly Group[]): Promise<string[]> {
     const sent = members.map(async member => {
@@ -390,7 +392,7 @@ describe('two groups of one name that meet after a partition', () => {
     for (const log of logs) expect(log.at(-1)).toBe('d: to all')
   })
 
-  test('lose no message that was sent in either before they met', async () => {
+  test('lose no message that was sent in either before they met', { tags: 'slow' }, async () => {
     sim.partition(['a', 'b'], ['c', 'd'])
     const join = (name: string) => sim.join('orders', { name, packetBytes: 512 })
     const groups = [await join('a'), await join('b'), await join('c'), await join('d')]
@@ -421,7 +423,9 @@ describe('with links that fail in one direction', () => {
     await sim.until(b.send('goes on', { safe: true }))
   })
 
-  test('a coordinator that stops receiving during a ballot does not continue alone, so the others can (C13)', async () => {
+  test('a coordinator that stops receiving during a ballot does not continue alone, so the others can (C13)', {
+    tags: 'slow',
+  }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c', 'd', 'e'])
     for (const group of groups) listen(group)
     // No member suspects e yet, so the ballot that admits f waits for e.

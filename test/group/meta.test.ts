@@ -17,7 +17,9 @@ const metasAt = ({ view }: Group) => Object.fromEntries(view.members.map(({ name
 /** Metadata with so many bytes as JSON. */
 const sized = (bytes: number) => ({ x: 'x'.repeat(bytes - 8) })
 
-test('every member has the metadata in views, messages and departures, also after an exclusion', async () => {
+test('every member has the metadata in views, messages and departures, also after an exclusion', {
+  tags: 'slow',
+}, async () => {
   const sim = newWorld()
   const own = { port: 1, zones: ['eu'], unset: undefined }
   const a = await sim.join('api', { name: 'a', meta: own })

@@ -27,7 +27,9 @@ test.each<[JoinOptions, string]>([
   ])
 })
 
-test('a joiner is told that a higher failureTimeoutMs applies, but not if that is its own', async () => {
+test('a joiner is told that a higher failureTimeoutMs applies, but not if that is its own', {
+  tags: 'slow',
+}, async () => {
   expect(await warningsOf('shop', { failureTimeoutMs: 900 }, { failureTimeoutMs: 5_000 })).toEqual([
     expect.stringMatching('^TUTTI_OPTION_IGNORED failureTimeoutMs: 900 .* 5000, until the members that state'),
   ])
@@ -48,7 +50,7 @@ test.each([
   ['my\u00a0shop', 'no-break space'],
   ['sh\u200bop', '200B'],
   ['cafe\u0301', 'decomposed accent'],
-])('the group name %j is kept, with a warning that names the %s', async (name, cause) => {
+])('the group name %j is kept, with a warning that names the %s', { tags: 'slow' }, async (name, cause) => {
   expect(await warningsOf(name)).toEqual([expect.stringMatching(`^TUTTI_GROUP_NAME .*${cause}`)])
 })
 

@@ -22,7 +22,7 @@ const lineOf = (message: Message): string =>
   `${message.index ?? '-'} ${message.from.name} ${message.text().slice(0, 20)}${message.safe === true ? '!' : ''}`
 
 describe('total order', () => {
-  test('is one sequence at all members, with indices from 1 without gaps', async () => {
+  test('is one sequence at all members, with indices from 1 without gaps', { tags: 'slow' }, async () => {
     const members = await membersOf(sim, ['a', 'b', 'c', 'd'])
     const logs = members.map(read)
     for (let i = 0; i < 20; i++) for (const each of members) await each.send(`${i}`, { order: 'total' })
@@ -44,7 +44,7 @@ describe('total order', () => {
     expect(fromA).toEqual(Array.from({ length: 12 }, (_, i) => i))
   })
 
-  test('continues its indices in later views, for joiners too', async () => {
+  test('continues its indices in later views, for joiners too', { tags: 'slow' }, async () => {
     const [a] = await membersOf(sim, ['a'])
     const log = read(a)
     for (let i = 0; i < 3; i++) await a.send(`${i}`, { order: 'total' })
@@ -62,7 +62,7 @@ describe('total order', () => {
 })
 
 describe('causal order', () => {
-  test('delivers an answer after its question, even if the answer arrives first', async () => {
+  test('delivers an answer after its question, even if the answer arrives first', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const log = read(c)
     // Only c receives the question late.
@@ -122,7 +122,7 @@ describe('safe delivery', () => {
     expect(log).toEqual(['1 b beside it', '- b safe!', '- b behind it'])
   })
 
-  test('tolerates lost reports', async () => {
+  test('tolerates lost reports', { tags: 'slow' }, async () => {
     const members = await membersOf(sim, ['a', 'b', 'c'])
     sim.impair({ loss: 0.5 })
     for (let i = 0; i < 5; i++) await sim.until(members[i % 3].send(`${i}`, { order: 'total', safe: true }))

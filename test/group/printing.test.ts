@@ -59,7 +59,9 @@ test('the error event quotes the error that a listener threw', async () => {
   ])
 })
 
-test('a program that listens only for views does not block senders, and receives one warning', async () => {
+test('a program that listens only for views does not block senders, and receives one warning', {
+  tags: 'slow',
+}, async () => {
   const sim = newWorld()
   const [a, b] = await membersOf(sim, ['a', 'b'])
   listen(a)

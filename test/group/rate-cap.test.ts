@@ -6,7 +6,6 @@ import { checkOptions } from '../../src/runtime/options.js'
 import { isSame } from '../../src/wire/endpoints.js'
 import { otherSimulationsEnd } from '../setup/other-simulations.js'
 import { Feed, lanOf } from '../setup/traffic.js'
-import { casesByTier } from '../tier.js'
 
 /** The option `bytesPerSecondMax`. */
 
@@ -74,7 +73,7 @@ test('direct messages keep the cap', { tags: 'slow' }, async () => {
   expect(groups[0].stats().limitedBy).toBe('cap')
 })
 
-test.each(casesByTier([20_000, CAP], [0]))('the streams of a member share a cap of %i evenly', async cap => {
+test.each([20_000, CAP])('the streams of a member share a cap of %i evenly', { tags: 'slow' }, async cap => {
   const { sim, groups } = await capped('abc', {}, {}, cap)
   const feeds = [undefined, 'b', 'c'].map(to => new Feed(groups[0], 1_000, to))
   expectAtCap(await ratesOf(sim, groups[0], 4), cap)
@@ -201,7 +200,9 @@ test.each([10_000, CAP])(
   },
 )
 
-test('a view change does not wait for the cap of the only member that holds the last packets', async () => {
+test('a view change does not wait for the cap of the only member that holds the last packets', {
+  tags: 'slow',
+}, async () => {
   const { sim, groups } = await capped('abc', {}, {}, 10_000)
   const [a, b, c] = groups
   const lengths: number[] = []
@@ -215,7 +216,9 @@ test('a view change does not wait for the cap of the only member that holds the 
   expect(a.stats().repairsForOthers).toBeGreaterThan(30)
 })
 
-test('a member at the lowest cap keeps its place, and runs no more often than its packets require', async () => {
+test('a member at the lowest cap keeps its place, and runs no more often than its packets require', {
+  tags: 'slow',
+}, async () => {
   const { sim, groups } = await capped('abc', {}, {}, 10_000)
   const [a] = groups
   await otherSimulationsEnd()

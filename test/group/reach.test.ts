@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import type { NetworkPort } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'

@@ -38,7 +38,9 @@ describe.each(orders)('a safe message, %s', order => {
     expect(log).toContain(`a: ${large}`)
   })
 
-  test('that is larger than the window is safe once its last packet is, even if another message follows it', async () => {
+  test('that is larger than the window is safe once its last packet is, even if another message follows it', {
+    tags: 'slow',
+  }, async () => {
     const members = await membersOf(sim, ['a', 'b', 'c'])
     const logs = members.map(listen)
     const other = order === 'fifo' ? 'total' : 'fifo'
@@ -61,7 +63,7 @@ describe.each(orders)('a safe message, %s', order => {
     expect(log.filter(line => line === `a: ${large}`)).toHaveLength(1)
   })
 
-  test('resolves when its view closes, if it lies within the cut and so is delivered', async () => {
+  test('resolves when its view closes, if it lies within the cut and so is delivered', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const log = listen(b)
     sim.cut('a', 'c')
@@ -76,7 +78,7 @@ describe.each(orders)('a safe message, %s', order => {
     expect(c.view.members).toHaveLength(3)
   })
 
-  test('beyond the cut rejects at its excluded sender, and no member delivers it', async () => {
+  test('beyond the cut rejects at its excluded sender, and no member delivers it', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const logs = [a, b].map(listen)
     const lost = listen(c)
@@ -92,7 +94,7 @@ describe.each(orders)('a safe message, %s', order => {
     expect(lost.filter(line => line.startsWith('lost'))).toEqual([])
   })
 
-  test('is delivered, and resolves, before its sender has left', async () => {
+  test('is delivered, and resolves, before its sender has left', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const log = listen(b)
     sim.cut('a', 'c')
@@ -107,7 +109,7 @@ describe.each(orders)('a safe message, %s', order => {
   })
 })
 
-test('a safe message has an unknown fate if its sender gives up the lineage', async () => {
+test('a safe message has an unknown fate if its sender gives up the lineage', { tags: 'slow' }, async () => {
   // c crashes, and a and b do not receive each other, so each of them is alone.
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   sim.crash('c')
@@ -122,7 +124,9 @@ test('a safe message has an unknown fate if its sender gives up the lineage', as
   expect([b, c].map(({ view }) => view.members.length)).toEqual([3, 3])
 })
 
-test('a message in total order has an unknown fate if its sender never received its position', async () => {
+test('a message in total order has an unknown fate if its sender never received its position', {
+  tags: 'slow',
+}, async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   const log = listen(b)
   // The sequencer a does not receive the message of b, but c does. Then a and c crash.

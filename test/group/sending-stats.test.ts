@@ -34,7 +34,7 @@ test('an idle member has no rate and no limit, and the round trip of its heartbe
   expect(stats.roundTripMs).toBeLessThan(0.6)
 })
 
-test('a member that is alone has no round trip, and a view change does not forget one', async () => {
+test('a member that is alone has no round trip, and a view change does not forget one', { tags: 'slow' }, async () => {
   const { sim, groups } = await lanOf('abc', { latencyMs: [5, 5] })
   const [a, b, c] = groups
   const left = c.leave()
@@ -44,7 +44,7 @@ test('a member that is alone has no round trip, and a view change does not forge
   expect(a.stats().roundTripMs).toBe(null)
 })
 
-test('a follower has the round trip of the core', async () => {
+test('a follower has the round trip of the core', { tags: 'slow' }, async () => {
   const { sim, groups } = await lanOf('abcde', { latencyMs: [3, 3] }, {}, { votersMax: 3 })
   await sim.run(2_000)
   for (const group of groups) expect(group.stats().roundTripMs).toBeCloseTo(6, 0)
@@ -130,7 +130,7 @@ test('a member that has left has no limit', { tags: 'slow' }, async () => {
   expect(a.stats()).toMatchObject({ bytesPerSecond: 0, roundTripMs: null, limitedBy: null })
 })
 
-test('a report tells how its member sends', async () => {
+test('a report tells how its member sends', { tags: 'slow' }, async () => {
   const { sim, groups } = await lanOf('ab', {}, { bytesPerSecondMax: 100_000 })
   const [a, b] = groups
   new Feed(a)
@@ -142,21 +142,25 @@ test('a report tells how its member sends', async () => {
   expect(waiting).toBe(null)
 })
 
-test.each([undefined, 'b'])('a send that waits for the network does not blame a reader (to: %s)', async to => {
-  const { sim, groups } = await lanOf('abc', {}, {}, { failureTimeoutMs: 20_000 })
-  const [a] = groups
-  const waits = waitsOf(a)
-  for (const from of 'ac') sim.cut(from, 'b')
-  new Feed(a, 1_000, to)
-  await sim.run(4_000)
-  expect(waits).toMatchObject([{ call: 'send', reason: 'network', members: ['b'] }])
-  expect(waits[0].remedy).toBe(
-    'packets reach b too slowly or not at all: check the network and the process there, and try `trains: false` if only large messages suffer',
-  )
-  expect(a.survey().waiting).toEqual(to ? null : { reason: 'network', members: ['b'] })
-})
+test.each([undefined, 'b'])(
+  'a send that waits for the network does not blame a reader (to: %s)',
+  { tags: 'slow' },
+  async to => {
+    const { sim, groups } = await lanOf('abc', {}, {}, { failureTimeoutMs: 20_000 })
+    const [a] = groups
+    const waits = waitsOf(a)
+    for (const from of 'ac') sim.cut(from, 'b')
+    new Feed(a, 1_000, to)
+    await sim.run(4_000)
+    expect(waits).toMatchObject([{ call: 'send', reason: 'network', members: ['b'] }])
+    expect(waits[0].remedy).toBe(
+      'packets reach b too slowly or not at all: check the network and the process there, and try `trains: false` if only large messages suffer',
+    )
+    expect(a.survey().waiting).toEqual(to ? null : { reason: 'network', members: ['b'] })
+  },
+)
 
-test.each(['send', 'leave'])('a call of %s that waits for the cap says so', async call => {
+test.each(['send', 'leave'])('a call of %s that waits for the cap says so', { tags: 'slow' }, async call => {
   const { sim, groups } = await lanOf('ab', {}, { bytesPerSecondMax: 10_000 })
   const [a, b] = groups
   const waits = waitsOf(a)
@@ -166,7 +170,9 @@ test.each(['send', 'leave'])('a call of %s that waits for the cap says so', asyn
   expect(waits[0].remedy).toContain('bytesPerSecondMax')
 })
 
-test('a feed at the cap is neither blocked nor reported, though a packet takes over half a second', async () => {
+test('a feed at the cap is neither blocked nor reported, though a packet takes over half a second', {
+  tags: 'slow',
+}, async () => {
   const { sim, groups } = await lanOf(
     'ab',
     { packetBytes: 9_000 },
@@ -181,7 +187,7 @@ test('a feed at the cap is neither blocked nor reported, though a packet takes o
   expect(a.stats()).toMatchObject({ blocks: 0, limitedBy: 'cap' })
 })
 
-test('a member of a Byzantine group has its rate', async () => {
+test('a member of a Byzantine group has its rate', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld()
   const [{ group }] = await world.startAll()
   await world.until(group.send(new Uint8Array(50_000)))

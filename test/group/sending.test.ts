@@ -64,7 +64,7 @@ test('the caller may reuse a Buffer too, even if the message is larger than the 
 })
 
 describe('a closed window', () => {
-  test('makes offer return false, and drain follows once it is open', async () => {
+  test('makes offer return false, and drain follows once it is open', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const log = listen(a)
     const taken = fill(a)
@@ -81,7 +81,7 @@ describe('a closed window', () => {
     expect(received.filter(line => line.startsWith('a:'))).toHaveLength(taken + 1)
   })
 
-  test('bounds the memory of a member whose iterator does not read', async () => {
+  test('bounds the memory of a member whose iterator does not read', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     listen(a)
     const iterator = b[Symbol.asyncIterator]()
@@ -97,7 +97,7 @@ describe('a closed window', () => {
     await sim.runUntil(() => a.offer('on it goes'))
   })
 
-  test('delays sends, which keep their order', async () => {
+  test('delays sends, which keep their order', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     fill(a)
     const order: number[] = []
@@ -114,7 +114,7 @@ describe('a closed window', () => {
     expect(received.slice(-3)).toEqual(['a: 0', 'a: 1', 'a: 2'])
   })
 
-  test('lets a signal abort a waiting send, whose message is then not sent', async () => {
+  test('lets a signal abort a waiting send, whose message is then not sent', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     listen(a)
     fill(a)
@@ -131,7 +131,7 @@ describe('a closed window', () => {
     expect(received).not.toContain('a: given up')
   })
 
-  test('many waiting sends and joins can share one signal', async () => {
+  test('many waiting sends and joins can share one signal', { tags: 'slow' }, async () => {
     const [a] = await membersOf(sim, ['a', 'b'])
     const controller = new AbortController()
     const { signal } = controller
@@ -191,7 +191,9 @@ describe('a closed window', () => {
     await expect(a.send('one too many')).rejects.toMatchObject({ code: 'ERR_TUTTI_OVERFLOW' })
   })
 
-  test('delays a send until the end of its own message, not of one that a listener offers meanwhile', async () => {
+  test('delays a send until the end of its own message, not of one that a listener offers meanwhile', {
+    tags: 'slow',
+  }, async () => {
     let offered = 0
     // A message that ends with the window leaves no room for the offer.
     for (const bytes of [90_000, 93_000, 95_000]) {
@@ -215,7 +217,7 @@ describe('a closed window', () => {
     expect(offered).toBeGreaterThan(0)
   })
 
-  test('is reported once with the members that do not read, and again when it opens', async () => {
+  test('is reported once with the members that do not read, and again when it opens', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     listen(a)
     const blocked: unknown[] = []
@@ -267,7 +269,7 @@ describe('the size of a message', () => {
     await expect(b.send(new Uint8Array(10_001))).rejects.toMatchObject({ code: 'ERR_TUTTI_MESSAGE_SIZE' })
   })
 
-  test('is checked too for a member that sends before it has rejoined the group', async () => {
+  test('is checked too for a member that sends before it has rejoined the group', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { messageBytesMax: 10_000 } })
     const c = await sim.join('orders', { packetBytes: 512, name: 'c' })
     const log = listen(b)
@@ -286,16 +288,20 @@ describe('the size of a message', () => {
   })
 
   const ways = (['fifo', 'causal', 'total'] as const).flatMap(order => [{ order }, { order, safe: true }])
-  test.each(ways)('may be many windows, which a member that is alone sends without delay: %j', async how => {
-    const [a] = await membersOf(sim, ['a'])
-    const lengths: number[] = []
-    a.on('message', ({ length }) => lengths.push(length))
-    await sim.until(a.send(new Uint8Array(1_000_000), how), 20)
-    const last = a.send(new Uint8Array(1_000_000), how)
-    await sim.until(a.leave(), 100)
-    await last
-    expect(lengths).toEqual([1_000_000, 1_000_000])
-  })
+  test.each(ways)(
+    'may be many windows, which a member that is alone sends without delay: %j',
+    { tags: 'slow' },
+    async how => {
+      const [a] = await membersOf(sim, ['a'])
+      const lengths: number[] = []
+      a.on('message', ({ length }) => lengths.push(length))
+      await sim.until(a.send(new Uint8Array(1_000_000), how), 20)
+      const last = a.send(new Uint8Array(1_000_000), how)
+      await sim.until(a.leave(), 100)
+      await last
+      expect(lengths).toEqual([1_000_000, 1_000_000])
+    },
+  )
 })
 
 describe('a message with wrong data or options', () => {
@@ -324,7 +330,7 @@ describe('options of one message', () => {
     [{ signal: {} }, 'ERR_TUTTI_OPTION', 'signal'],
     [5, 'ERR_TUTTI_OPTION', 'options'],
     [null, 'ERR_TUTTI_OPTION', 'options'],
-  ])('%j are refused with an error that names the fault', async (options, code, names) => {
+  ])('%j are refused with an error that names the fault', { tags: 'slow' }, async (options, code, names) => {
     const [a] = await membersOf(sim, ['a', 'b'])
     const error = expect.objectContaining({ code, message: expect.stringContaining(names) })
     await expect(a.send('x', options as never)).rejects.toEqual(error)
@@ -339,7 +345,7 @@ describe('options of one message', () => {
 })
 
 describe('tell', () => {
-  test('reaches a member by its name or its object in the view, and the sender itself', async () => {
+  test('reaches a member by its name or its object in the view, and the sender itself', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const logs = [a, b, c].map(listen)
     await a.tell('b', 'by name')

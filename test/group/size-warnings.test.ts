@@ -42,7 +42,7 @@ describe('a group that outgrows its stated majority', { tags: 'slow' }, () => {
 })
 
 describe('a program without a stated size', () => {
-  test('is warned once, when its locks or maps span hosts', async () => {
+  test('is warned once, when its locks or maps span hosts', { tags: 'slow' }, async () => {
     const world = await started('a', {})
     const { groups } = world
     await world.until(ReplicatedMap.open(groups.a, 'prices'))

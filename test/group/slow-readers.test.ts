@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Group, JoinOptions, Waiting } from 'tutti'
@@ -33,7 +35,7 @@ async function pace(sim: Simulation, group: Group, ms: number): Promise<void> {
   }
 }
 
-describe('a reader that is slow but steady', { tags: 'slow' }, () => {
+describe('a reader that is slow but steady', () => {
   test.each([16_384, 65_536, 2_097_152])('is named once with a window of %i bytes', async windowBytesMax => {
     const { sim, sender, blocks, waits, reader } = await feedOf('abc', 'c', { limits: { windowBytesMax } })
     const slow = reader('c', 20)
@@ -121,7 +123,7 @@ describe('a reader that is slow but steady', { tags: 'slow' }, () => {
   })
 })
 
-describe('several readers', { tags: 'slow' }, () => {
+describe('several readers', () => {
   test('that are equally slow are named and excluded together', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abcde', 'de', excluding(1_000))
     for (const name of 'de') reader(name, 5)
@@ -158,7 +160,7 @@ describe('several readers', { tags: 'slow' }, () => {
   })
 })
 
-describe('nobody is named or excluded', { tags: 'slow' }, () => {
+describe('nobody is named or excluded', () => {
   test('for a reader that stalls now and then', async () => {
     const { sim, sender, blocks, excluded, reader } = await feedOf('abc', 'c', excluding(500))
     const stalling = reader('c', 0)
@@ -262,9 +264,7 @@ describe('an excluded reader', () => {
     expect(warnings).toEqual(expected)
   })
 
-  test('that returns with its backlog is excluded again, and holds the others up less and less', {
-    tags: 'slow',
-  }, async () => {
+  test('that returns with its backlog is excluded again, and holds the others up less and less', async () => {
     const { sim, sender, excluded, reader } = await feedOf('abc', 'c', excluding(500))
     reader('c', 200)
     void pace(sim, sender, 2)
@@ -274,7 +274,7 @@ describe('an excluded reader', () => {
     expect(sender.stats().messagesOut).toBeGreaterThan(0.7 * 6_000)
   })
 
-  test('that skips its backlog and keeps up from then on stays', { tags: 'slow' }, async () => {
+  test('that skips its backlog and keeps up from then on stays', async () => {
     const { sim, groups, sender, excluded } = await feedOf('abc', 'c', excluding(500))
     let [exclusionsAhead, ms] = [0, 50]
     groups[2].on('rejoining', () => exclusionsAhead++)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import type { Group, JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'

@@ -30,7 +30,9 @@ async function excludeAndRejoin(member: Group, others: readonly Group[]): Promis
   await sim.run(500)
 }
 
-test('two members that meet again in another lineage receive each other’s direct messages', async () => {
+test('two members that meet again in another lineage receive each other’s direct messages', {
+  tags: 'slow',
+}, async () => {
   const [, , c, d] = await membersOf(sim, ['a', 'b', 'c', 'd'])
   const [logOfC, logOfD] = [c, d].map(listen)
   await c.tell('d', 'one')
@@ -117,7 +119,9 @@ describe('an excluded member', () => {
     expect(log).toHaveLength(2_002)
   })
 
-  test('does not open the window of its new incarnation by reading messages to the earlier one', async () => {
+  test('does not open the window of its new incarnation by reading messages to the earlier one', {
+    tags: 'slow',
+  }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     for (const group of [a, b]) listen(group)
     const iterator = c[Symbol.asyncIterator]()

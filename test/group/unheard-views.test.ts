@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import type { Channel, Group, GroupEvent, Member, ViewEvent } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
@@ -52,7 +54,7 @@ function expectConsistent(events: GroupEvent[], before: readonly Member[] = []):
   }
 }
 
-test('64 views wait as they are', { tags: 'slow' }, async () => {
+test('64 views wait as they are', async () => {
   const [a] = await membersOf(sim, ['a'])
   const heard = eventsOf(a.channel('heard'))
   const unheard = a.channel('unheard')
@@ -61,7 +63,7 @@ test('64 views wait as they are', { tags: 'slow' }, async () => {
   expect(await readLate(unheard)).toEqual(heard)
 })
 
-test('older views become one, whose change is the difference from the first', { tags: 'slow' }, async () => {
+test('older views become one, whose change is the difference from the first', async () => {
   const [a, b] = await membersOf(sim, ['a', 'b', 'c'])
   const before = a.view.members
   const [heard, channel] = [eventsOf(a.channel('heard')), a.channel('unheard')]
@@ -81,7 +83,7 @@ test('older views become one, whose change is the difference from the first', { 
   expect([joined, left, stayed].map(namesOf)).toEqual([['d'], ['b', 'job'], ['a', 'c']])
 })
 
-test('a late listener gets the same as a late iterator', { tags: 'slow' }, async () => {
+test('a late listener gets the same as a late iterator', async () => {
   const [a] = await membersOf(sim, ['a'])
   const [one, other] = [a.channel('one'), a.channel('other')]
   await runJobs(40)
@@ -90,7 +92,7 @@ test('a late listener gets the same as a late iterator', { tags: 'slow' }, async
   expect(await readLate(other)).toEqual(events)
 })
 
-test('unread messages stay in their views', { tags: 'slow' }, async () => {
+test('unread messages stay in their views', async () => {
   const [a] = await membersOf(sim, ['a'])
   for (const text of ['one', 'two', 'three']) {
     await runJobs(15)
@@ -103,7 +105,7 @@ test('unread messages stay in their views', { tags: 'slow' }, async () => {
   expect(viewsIn(events)).toHaveLength(64 + 4 * 2)
 })
 
-test('of old exclusions the last one stays, and the view after it begins anew', { tags: 'slow' }, async () => {
+test('of old exclusions the last one stays, and the view after it begins anew', async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   for (const group of [a, b]) listen(group)
   for (let i = 0; i < 3; i++) {
@@ -121,7 +123,7 @@ test('of old exclusions the last one stays, and the view after it begins anew', 
   expect(events[2]).toMatchObject({ type: 'view', change: { left: [], stayed: [] } })
 })
 
-test('a lost merge stays, and nobody counts as having stayed across it', { tags: 'slow' }, async () => {
+test('a lost merge stays, and nobody counts as having stayed across it', async () => {
   const [a, , c] = await membersOf(sim, ['a', 'b', 'c'], { partition: 'continue' })
   for (let i = 0; i < 2; i++) {
     sim.partition(['a', 'b'], ['c'])

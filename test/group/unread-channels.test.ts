@@ -57,16 +57,22 @@ describe.each([
     channel = await open(receive, options)
   })
 
-  test.each([0, 2_000])('holds no sender up while nobody reads it, %i ms after it was opened', async ms => {
-    await sim.run(ms)
-    await expectNoHoldUp()
-  })
+  test.each([0, 2_000])(
+    'holds no sender up while nobody reads it, %i ms after it was opened',
+    { tags: 'slow' },
+    async ms => {
+      await sim.run(ms)
+      await expectNoHoldUp()
+    },
+  )
 
   test('does not hold up its own member', () => expectNoHoldUp(flood(text => channel.send(text))))
 
-  test('does not hold up a member that tells', () => expectNoHoldUp(flood(text => a.channel('news').tell('b', text))))
+  test('does not hold up a member that tells', { tags: 'slow' }, () =>
+    expectNoHoldUp(flood(text => a.channel('news').tell('b', text))),
+  )
 
-  test('gives a listener all messages', async () => {
+  test('gives a listener all messages', { tags: 'slow' }, async () => {
     const texts = textsOf(channel)
     flood()
     await sim.run(2_000)
@@ -96,7 +102,7 @@ describe.each([
     expect(lines).toEqual([`view ${a.view.id}: a b c`, 'a: late'])
   })
 
-  test('with other listeners drops its messages without a warning', async () => {
+  test('with other listeners drops its messages without a warning', { tags: 'slow' }, async () => {
     const told = textsOf(channel, 'told')
     await a.channel('news').tell('b', 'before')
     await expectNoHoldUp()
@@ -108,14 +114,14 @@ describe.each([
     expect(warned).not.toHaveBeenCalled()
   })
 
-  test('discards again once its listener is removed', async () => {
+  test('discards again once its listener is removed', { tags: 'slow' }, async () => {
     textsOf(channel)
     await expectNoHoldUp()
     channel.removeAllListeners()
     await expectNoHoldUp()
   })
 
-  test('makes senders wait for an iterator, and discards again after it has ended', async () => {
+  test('makes senders wait for an iterator, and discards again after it has ended', { tags: 'slow' }, async () => {
     const iterator = channel[Symbol.asyncIterator]()
     const first = iterator.next()
     const state = flood()
@@ -127,7 +133,7 @@ describe.each([
     expect(state.isDone).toBe(true)
   })
 
-  test('loses nothing between one iterator and the next', async () => {
+  test('loses nothing between one iterator and the next', { tags: 'slow' }, async () => {
     const texts: string[] = []
     flood()
     const read = async () => {
@@ -144,7 +150,7 @@ describe.each([
 test.each([
   ['by default', true, undefined],
   ['with receive: true at a member with receive: false', false, { receive: true }],
-])('a channel keeps its messages for a late listener %s', async (_, receive, options) => {
+])('a channel keeps its messages for a late listener %s', { tags: 'slow' }, async (_, receive, options) => {
   const channel = await open(receive, options)
   const state = flood()
   await sim.run(3_000)

@@ -14,7 +14,7 @@ beforeEach(() => {
   seen = []
 })
 
-describe('a call names a dead member that the group has not excluded yet', () => {
+describe('a call names a dead member that the group has not excluded yet', { tags: 'slow' }, () => {
   async function survivor() {
     const [, b] = await membersOf(sim, ['a', 'b', 'c'], { failureTimeoutMs: 20_000 })
     await sim.run(1_000)
@@ -44,7 +44,7 @@ describe('a call names a dead member that the group has not excluded yet', () =>
   })
 })
 
-test('safe sends that follow each other without a break are not reported', async () => {
+test('safe sends that follow each other without a break are not reported', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'], { waiting })
   sim.impair({ delayMs: [20, 20] })
   let isOver = false
@@ -69,7 +69,7 @@ test('the logger and the diagnostics channel receive the report too', async () =
   for (const reports of [seen, lines]) expect(reports).toMatchObject([{ call: 'join', reason: 'members' }])
 })
 
-test('tell names the member that does not read', async () => {
+test('tell names the member that does not read', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a', 'b'])
   a.on('waiting', waiting)
   for (let i = 0; i < 10; i++) void a.tell('b', new Uint8Array(50_000))

@@ -111,7 +111,7 @@ describe('without contact to the others, a topic bus', () => {
     }
   }
 
-  test('does not let the caller wait, and publishes when it is back', async () => {
+  test('does not let the caller wait, and publishes when it is back', { tags: 'slow' }, async () => {
     const { groups, buses, logs } = await busesOf(['a', 'b', 'c'])
     const heal = sim.partition(['c'])
     const [first] = [buses[2].publish('news', 'in the cut')]

@@ -25,7 +25,9 @@ describe('cacheable', () => {
 
   const valuesOf = (cache: Cacheable) => sim.until(cache.getMany(KEYS))
 
-  test('has the same entries everywhere, although all members change the same keys at once', async () => {
+  test('has the same entries everywhere, although all members change the same keys at once', {
+    tags: 'slow',
+  }, async () => {
     const caches = (await membersOf(sim, ['a', 'b', 'c'])).map(cacheOf)
     const changes = caches.flatMap((cache, member) =>
       KEYS.flatMap((key, i) => [cache.set(key, { member }), (i + member) % 5 === 0 && cache.delete(key)]),
@@ -37,7 +39,7 @@ describe('cacheable', () => {
     expect(first.filter(value => value !== undefined).length).toBeGreaterThan(10)
   })
 
-  test('returns the value that was set last, also if the others set the key often', async () => {
+  test('returns the value that was set last, also if the others set the key often', { tags: 'slow' }, async () => {
     const caches = (await membersOf(sim, ['a', 'b'])).map(cacheOf)
     for (let i = 0; i < 50; i++) {
       await sim.until(caches[0].set('mine', i))
@@ -68,7 +70,7 @@ describe('cacheable', () => {
     expect(log).toHaveLength(3)
   })
 
-  test('has no outdated value after a member was cut off', async () => {
+  test('has no outdated value after a member was cut off', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const caches = groups.map(cacheOf)
     await sim.until(Promise.all(KEYS.slice(0, 3).map(key => caches[0].set(key, 'old'))))
@@ -110,7 +112,7 @@ describe('bentocache', () => {
     await Promise.all([a, b].map(cache => cache.disconnect()))
   })
 
-  test('has no outdated value after a member was cut off', async () => {
+  test('has no outdated value after a member was cut off', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const caches = groups.map(cacheOf)
     await sim.until(caches[2].set({ key: 'price', value: 'old' }))

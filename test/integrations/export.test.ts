@@ -158,7 +158,7 @@ describe('an export', () => {
     expect(stream.texts).toEqual(['with', 'without'])
   })
 
-  test('goes on after two groups have merged', async () => {
+  test('goes on after two groups have merged', { tags: 'slow' }, async () => {
     const heal = sim.partition(['a'], ['b'])
     const groups = [await sim.join('orders', { name: 'a' }), await sim.join('orders', { name: 'b' })]
     const logs = groups.map(listen)

@@ -41,7 +41,7 @@ describe('the tests of mqemitter', () => {
   abstractTests({
     builder: (options?: object) => new MQEmitterTutti(group, options),
     test: (name: string, run: (context: Context) => Promise<void>) =>
-      test(name, async () => {
+      test(name, { tags: 'slow' }, async () => {
         const context = new Context()
         await run(context)
         context.end()

@@ -1,15 +1,17 @@
+// @module-tag slow
+
 import { randomUUID } from 'node:crypto'
 import { Aedes } from 'aedes'
 import { SeededRandom, Simulation } from 'tutti/sim'
 import { afterEach, expect, test, vi } from 'vitest'
 import { membersOf } from '../setup/world.js'
-import { byTier } from '../tier.js'
+import { SOAK } from '../tier.js'
 import { brokerAt, closeAll, Device, settle } from './mqtt-world.js'
 
 const TOPICS = ['a', 'a/x', 'a/y/z', 'b/x', 'c']
 /** They do not overlap: aedes's own persistence would repeat a queued copy at every reconnect. */
 const FILTERS = ['a/#', 'b/+', 'c']
-const SEEDS = Array.from({ length: byTier(1, 15, 500) }, (_, i) => i + 1)
+const SEEDS = Array.from({ length: SOAK ? 500 : 15 }, (_, i) => i + 1)
 
 type Step = (device: Device, brokers: readonly Aedes[]) => void
 

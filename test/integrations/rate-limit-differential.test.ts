@@ -1,9 +1,11 @@
+// @module-tag slow
+
 import { MemoryStore, type Options } from 'express-rate-limit'
 import { TuttiStore } from 'tutti/rate-limit'
 import { SeededRandom, Simulation } from 'tutti/sim'
 import { afterEach, expect, test, vi } from 'vitest'
 import { membersOf } from '../setup/world.js'
-import { byTier } from '../tier.js'
+import { SOAK } from '../tier.js'
 
 /** What a `keyGenerator` may return. */
 const KEYS = [
@@ -20,7 +22,7 @@ const KEYS = [
   '\ud800'.repeat(60),
   Symbol.iterator,
 ] as string[]
-const SEEDS = Array.from({ length: byTier(5, 50, 500) }, (_, i) => i + 1)
+const SEEDS = Array.from({ length: SOAK ? 500 : 50 }, (_, i) => i + 1)
 
 afterEach(() => void vi.useRealTimers())
 

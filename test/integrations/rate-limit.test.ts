@@ -27,7 +27,7 @@ describe('the store', () => {
   }
   const hitsOf = (store: TuttiStore) => store.get('ann')?.totalHits
 
-  test('counts the hits of all servers, and those before a server joined', async () => {
+  test('counts the hits of all servers, and those before a server joined', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b'])
     const stores = groups.map(group => new TuttiStore(group))
     hit(stores[0], 3)
@@ -41,7 +41,7 @@ describe('the store', () => {
     expect(new Set(resets).size).toBe(1)
   })
 
-  test('counts alone without a quorum, and adds its hits when it is back', async () => {
+  test('counts alone without a quorum, and adds its hits when it is back', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const stores = groups.map(group => new TuttiStore(group))
     hit(stores[0], 2)
@@ -58,7 +58,7 @@ describe('the store', () => {
     await until(() => stores.every(store => hitsOf(store) === 10))
   })
 
-  test('begins a new window after the time of the old one, and forgets old keys', async () => {
+  test('begins a new window after the time of the old one, and forgets old keys', { tags: 'slow' }, async () => {
     vi.useFakeTimers({ toFake: ['Date'], now: 1_000_000 })
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const [store, other] = [a, b].map(group => new TuttiStore(group))
@@ -105,7 +105,7 @@ describe('the store', () => {
       await everywhere('ann', 7)
     })
 
-    test('the windows of other keys go on, and all are forgotten in time', async () => {
+    test('the windows of other keys go on, and all are forgotten in time', { tags: 'slow' }, async () => {
       expect(hitsAt('bob')).toEqual([1, 1])
       vi.advanceTimersByTime(1_000)
       stores[1].increment('eve')
@@ -131,7 +131,7 @@ describe('the store', () => {
       expect(() => store.init({ windowMs } as never)).toThrow('windowMs')
   })
 
-  test('shares more hits than fit into a message', async () => {
+  test('shares more hits than fit into a message', { tags: 'slow' }, async () => {
     const [store, other] = (await membersOf(sim, ['a', 'b'], { limits: { messageBytesMax: 65_536 } })).map(
       group => new TuttiStore(group),
     )
@@ -140,7 +140,7 @@ describe('the store', () => {
     await until(() => hitsOf(other) === 1)
   })
 
-  test('forgets hits on request', async () => {
+  test('forgets hits on request', { tags: 'slow' }, async () => {
     const stores = (await membersOf(sim, ['a', 'b'])).map(group => new TuttiStore(group))
     hit(stores[0], 3)
     await until(() => hitsOf(stores[1]) === 3)
@@ -152,7 +152,7 @@ describe('the store', () => {
     await until(() => stores.every(store => hitsOf(store) === undefined))
   })
 
-  test('counts alone after the member has left, or if it cannot join', async () => {
+  test('counts alone after the member has left, or if it cannot join', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const other = new TuttiStore(b)
     const stores = [new TuttiStore(a), new TuttiStore(Promise.reject(new Error('no such interface')))]

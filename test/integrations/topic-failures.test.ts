@@ -45,7 +45,7 @@ describe('publish', () => {
     expect([groups[0].hasQuorum, a.hasQuorum, log]).toEqual([false, true, [1, 'resolved']])
   })
 
-  test('resolves if the quorum is lost before the lease has begun', async () => {
+  test('resolves if the quorum is lost before the lease has begun', { tags: 'slow' }, async () => {
     const { sim, groups, c } = await world()
     const published = c.publish('x', 1, RETAIN)
     sim.partition(['c'])
@@ -53,7 +53,7 @@ describe('publish', () => {
     expect(groups[2].reachesQuorum).toBe(false)
   })
 
-  test('with queue: false waits through a partition, also on a bus that closes', async () => {
+  test('with queue: false waits through a partition, also on a bus that closes', { tags: 'slow' }, async () => {
     const { sim, groups, a, c, cutOff, heal } = await world()
     const strict = new TopicBus(groups[2], { queue: false })
     const [received, resolved]: unknown[][] = [[], []]
@@ -101,7 +101,7 @@ describe('a retained value of a member that was cut off', () => {
   test.each<[string, JoinOptions]>([
     ['without logs', {}],
     ['with logs', { log: { dir: 'log' } }],
-  ])('yields to what another member has retained meanwhile, %s', async (_, options) => {
+  ])('yields to what another member has retained meanwhile, %s', { tags: 'slow' }, async (_, options) => {
     const { sim, a, c, warnings, cutOff, heal, retained } = await world(options)
     await sim.until(Promise.all([c.publish('sent', 'first', RETAIN), a.publish('quiet', 'first', RETAIN)]))
     await sim.run(100)
@@ -129,7 +129,7 @@ describe('a retained value of a member that was cut off', () => {
     expect(await retained('x')).toBe('new')
   })
 
-  test('yields also if the member has no copy', async () => {
+  test('yields also if the member has no copy', { tags: 'slow' }, async () => {
     const { sim, a, c, cutOff, heal, retained } = await world()
     await cutOff()
     await sim.until(c.publish('x', 'old', RETAIN))
@@ -138,7 +138,7 @@ describe('a retained value of a member that was cut off', () => {
     expect(await retained('x')).toBe('new')
   })
 
-  test("wins if its call is still waiting, or if `lost` or 'missed' publishes it again", async () => {
+  test("wins if its call is still waiting, or if `lost` or 'missed' publishes it again", { tags: 'slow' }, async () => {
     const { sim, a, c, cutOff, heal, retained } = await world()
     const publish = (topic: string, options?: PublishOptions) => c.publish(topic, 'c', { retain: true, ...options })
     await sim.until(publish('first'))
@@ -173,14 +173,14 @@ describe('a subscription with unread messages at a gap', () => {
     return [log.join(' '), subscription.dropped]
   }
 
-  test('calls `missed` after them', async () => {
+  test('calls `missed` after them', { tags: 'slow' }, async () => {
     expect(await sequenceOf(log => ({ missed: () => log.push('gap') }))).toEqual([
       'event kept plain cleared gap (kept)',
       0,
     ])
   })
 
-  test('throws what `missed` throws', async () => {
+  test('throws what `missed` throws', { tags: 'slow' }, async () => {
     const missed = () => {
       throw new Error('failed')
     }

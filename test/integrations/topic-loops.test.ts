@@ -21,7 +21,7 @@ async function world(names: string, options: JoinOptions = {}) {
 }
 
 describe('the budget of a turn', () => {
-  test('bounds what all subscriptions read of the retained values', async () => {
+  test('bounds what all subscriptions read of the retained values', { tags: 'slow' }, async () => {
     const { sim, groups, buses } = await world('a')
     await sim.until(Promise.all(range(300).map(i => buses[0].publish(`q.${i}`, i, { retain: true }))))
     const counts = new Map<number, number>()
@@ -99,7 +99,9 @@ describe('the index of retained values', () => {
     expect(['(a*.\n', '(aa.b'].map(topic => matcherOf('(a*.>').test(topic))).toEqual([true, false])
   })
 
-  test('is built over several turns while topics change, and then scans only for a wide pattern', async () => {
+  test('is built over several turns while topics change, and then scans only for a wide pattern', {
+    tags: 'slow',
+  }, async () => {
     const { values, change, search } = indexed()
     for (const i of range(9_000)) change('retain', `${i >> 1}.${i & 1}`)
     const first = search('0.*')
@@ -144,7 +146,7 @@ describe('a request in the loop of a full subscription', () => {
     expect(await work(40, 1, ownSubscription)).toEqual({ outcome: 'done', remedies: [], seconds: 0 })
   })
 
-  test('gets its reply on a lasting subscription', async () => {
+  test('gets its reply on a lasting subscription', { tags: 'slow' }, async () => {
     const lasting = (bus: TopicBus) => {
       const replies = bus.subscribe('reply')
       return () => replies.next()

@@ -48,7 +48,7 @@ async function retainedAt(bus: TopicBus): Promise<string[]> {
 }
 
 describe('a subscription', () => {
-  test('gets the topics of its pattern with their publisher, from the call on', async () => {
+  test('gets the topics of its pattern with their publisher, from the call on', { tags: 'slow' }, async () => {
     const { groups, buses } = await busesOf('ab')
     const logs = ['q.*', 'q.>', '*.a.*', 'q.a', '>'].map(pattern => read(buses[1].subscribe(pattern)))
     const first = buses[1].subscribe('q.*').next()
@@ -77,7 +77,7 @@ describe('a subscription', () => {
     }
   })
 
-  test('ends by a loop, by disposal, by its signal, with its bus and with its member', async () => {
+  test('ends by a loop, by disposal, by its signal, with its bus and with its member', { tags: 'slow' }, async () => {
     const { groups, buses } = await busesOf('ab')
     const abort = new AbortController()
     const [left, disposed] = [buses[0].subscribe('x'), buses[0].subscribe('x')]
@@ -118,7 +118,7 @@ describe('a subscription', () => {
     expect(log.sort()).toEqual(['x=1', 'x=2'])
   })
 
-  test('leaves other topics undecoded, and counts malformed messages', async () => {
+  test('leaves other topics undecoded, and counts malformed messages', { tags: 'slow' }, async () => {
     const { groups, buses } = await busesOf('ab')
     const log = read(buses[1].subscribe('x'))
     await sim.run(100)
@@ -202,7 +202,7 @@ describe('beyond highWaterMark', () => {
     await sim.until(Promise.all([echo(), flood(buses[0], 250, FAST).done]))
   })
 
-  test("'drop-oldest' and 'latest' slow nobody, and count what they drop", async () => {
+  test("'drop-oldest' and 'latest' slow nobody, and count what they drop", { tags: 'slow' }, async () => {
     const { buses } = await busesOf('ab')
     const [oldest, latest] = (['drop-oldest', 'latest'] as const).map(overflow =>
       buses[1].subscribe('*', { overflow, highWaterMark: 3 }),
@@ -391,7 +391,7 @@ describe('a retained value', () => {
   })
 })
 
-test('a Byzantine group has subscriptions, and refuses retained values', async () => {
+test('a Byzantine group has subscriptions, and refuses retained values', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld()
   const [a, b] = (await world.startAll()).map(({ group }) => new TopicBus(group))
   const subscription = b.subscribe('q.*', { highWaterMark: 1 })
@@ -404,7 +404,7 @@ test('a Byzantine group has subscriptions, and refuses retained values', async (
 })
 
 describe('mistakes', () => {
-  test('are rejected', async () => {
+  test('are rejected', { tags: 'slow' }, async () => {
     const [bus] = (await busesOf('a')).buses
     const wrong: [() => unknown, string][] = [
       [() => bus.subscribe('a.>.b'), "'>' must be the last token"],

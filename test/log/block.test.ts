@@ -77,7 +77,7 @@ describe('a record', () => {
   })
 })
 
-it('the header of a file is read as it was written', () => {
+it('the header of a file is read as it was written', { tags: 'slow' }, () => {
   const groups = fc.string({ minLength: 1, maxLength: 60, unit: 'grapheme' })
   fc.assert(
     fc.property(groups, NUMBERS, SALTS, fc.nat({ max: 4095 }), (group, first, salt, bit) => {

@@ -24,7 +24,7 @@ async function append(): Promise<number> {
   return log.last
 }
 
-test('a log continues through a link', async () => {
+test('a log continues through a link', { tags: 'slow' }, async () => {
   await append()
   fs.renameSync(`${dir}/${SEGMENT}`, `${root}/moved`)
   fs.symlinkSync(`${root}/moved`, `${dir}/${SEGMENT}`)
@@ -37,7 +37,7 @@ test('a link without a target does not count as an empty log', async () => {
   expect(fs.readdirSync(root)).toEqual(['log'])
 })
 
-test('the files of others stay as they are', async () => {
+test('the files of others stay as they are', { tags: 'slow' }, async () => {
   fs.writeFileSync(`${dir}/notes.tmp`, 'mine')
   fs.symlinkSync(`${dir}/notes.tmp`, `${dir}/reserve`)
   await append()

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { channelMessages } from '../../src/log/channel-messages.js'
 import { withHeader } from '../../src/log/checkpoint-state.js'
@@ -9,13 +11,12 @@ import { SeededRandom } from '../../src/sim/random.js'
 import { fromHex } from '../../src/wire/bytes.js'
 import { encodeView } from '../../src/wire/view-codec.js'
 import { incarnationOf, viewOf } from '../protocol/membership/views.js'
-import { byTier } from '../tier.js'
 import { simHost } from './hosts.js'
 
 const HOST = { progressed() {}, full() {}, stalled() {}, failed() {} }
 const MESSAGE_BYTES = 200
 
-test.each(Array.from({ length: byTier(10, 100) }, (_, seed) => seed))(
+test.each(Array.from({ length: 100 }, (_, seed) => seed))(
   'a log has the messages of a plain array (seed %i)',
   async seed => {
     const [random, host] = [new SeededRandom(seed), simHost()]

@@ -1,11 +1,13 @@
+// @module-tag slow
+
 import { expect, it } from 'vitest'
 import type { LogPort } from '../../src/base/ports.js'
 import { SeededRandom } from '../../src/sim/random.js'
-import { byTier } from '../tier.js'
+import { SOAK } from '../tier.js'
 import { type SimHost, simHost } from './hosts.js'
 import { chunksIn, chunksOf, entry, Progress, readAll, textsOf } from './log-suite.js'
 
-const SEEDS = byTier(60, 200, 3_000)
+const SEEDS = SOAK ? 3_000 : 200
 const LIVES = 8
 const SEGMENT_BYTES = 3_000
 

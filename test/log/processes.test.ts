@@ -5,7 +5,6 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { openFileLog } from '../../src/node/file-log.js'
-import { byTier } from '../tier.js'
 import { fileHost } from './hosts.js'
 import { readAll, textsOf } from './log-suite.js'
 
@@ -20,10 +19,10 @@ it('a directory may have a longer path than a socket', async () => {
   await host.close()
 })
 
-it('the end of a process loses no written record, and unlocks the log', async () => {
+it('the end of a process loses no written record, and unlocks the log', { tags: 'slow' }, async () => {
   const host = await fileHost()
   let last = 0
-  for (let life = 1; life <= byTier(2, 3); life++) {
+  for (let life = 1; life <= 3; life++) {
     const writer = spawn(process.execPath, [WRITER, host.dir], { stdio: ['ignore', 'pipe', 'inherit'] })
     const lines = createInterface(writer.stdout)
     const ended = once(lines, 'close')

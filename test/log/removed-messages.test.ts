@@ -75,7 +75,7 @@ test('the file can be restored', { tags: 'slow' }, async () => {
   expect((await inspectLog(out)).index).toBe(5)
 })
 
-test('a file with only the newest messages says so, and cannot be restored', async () => {
+test('a file with only the newest messages says so, and cannot be restored', { tags: 'slow' }, async () => {
   const file = await keep(3)
   const { stdout, stderr } = await runHere('log', host.dir, '--removed')
   expect(stdout).toMatch(/^5 .*\n$/)

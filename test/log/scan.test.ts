@@ -76,8 +76,8 @@ function blocksOf(bytes: Uint8Array): number[] {
   return offsets
 }
 
-describe('a torn log', () => {
-  it('opens after a cut at every byte of its last block', { tags: 'slow' }, async () => {
+describe('a torn log', { tags: 'slow' }, () => {
+  it('opens after a cut at every byte of its last block', async () => {
     await write(['one', 'two', 'the last one'])
     const path = join(host.dir, FIRST)
     const bytes = await readFile(path)
@@ -127,13 +127,13 @@ describe('a torn log', () => {
   })
 })
 
-describe('a corrupt log', () => {
+describe('a corrupt log', { tags: 'slow' }, () => {
   const refusal = (file: string, offset: number) => ({
     code: 'ERR_TUTTI_LOG_CORRUPT',
     message: expect.stringContaining(`${file} is damaged or incomplete at offset ${offset},`),
   })
 
-  it('is refused with its file and offset if a bit below the synced mark is flipped', { tags: 'slow' }, async () => {
+  it('is refused with its file and offset if a bit below the synced mark is flipped', async () => {
     await write(['one', 'two'.repeat(100), 'three'])
     const path = join(host.dir, FIRST)
     const bytes = await readFile(path)

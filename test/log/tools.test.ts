@@ -48,7 +48,7 @@ async function write(): Promise<void> {
 }
 
 describe('tutti log', () => {
-  it('lists views, messages by sender, checkpoints and sizes', async () => {
+  it('lists views, messages by sender, checkpoints and sizes', { tags: 'slow' }, async () => {
     await write()
     const { views, checkpoints, last, group, records, fault } = await inspectLog(host.dir)
     expect({ group, last, records, fault }).toEqual({ group: 'orders', last: 5, records: { view: 2, messages: 3 } })
@@ -79,7 +79,7 @@ describe('tutti log', () => {
     await log.close()
   })
 
-  it('--verify finds damage, and --salvage saves the rest under the old numbers', async () => {
+  it('--verify finds damage, and --salvage saves the rest under the old numbers', { tags: 'slow' }, async () => {
     const out = join(host.dir, 'saved')
     const log = await host.open({ segmentBytes: 1200 })
     const progress = new Progress()

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 // Real ports, because the simulator runs all turns in one context.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { join } from 'tutti'
 import { expect, test } from 'vitest'
 import { loopback } from '../compat/loopback.js'

@@ -17,26 +17,30 @@ afterEach(() => {
   rmSync(dir, { recursive: true })
 })
 
-test.each([true, false])('long writes and reads that overlap keep their bytes (thread: %s)', async wantsThread => {
-  const disk = await openDirectory(dir, wantsThread)
-  expect(disk.isSerial).toBe(wantsThread)
-  const roundTrip = async (name: string) => {
-    const pieces = [7, 2_500_000, 0, 900_000].map(bytes => randomBytes(bytes))
-    const file = await disk.open(name, 0)
-    await file.write(pieces, 3)
-    await file.close()
-    return Buffer.concat(pieces).equals(await disk.read(name, 3, 4_000_000))
-  }
-  expect(await Promise.all(['a', 'b', 'c'].map(roundTrip))).toEqual([true, true, true])
-  await expect(disk.read('absent', 0, 1)).rejects.toMatchObject({ code: 'ENOENT', syscall: 'open' })
-  writeFileSync(join(dir, 'large'), '')
-  truncateSync(join(dir, 'large'), 20 << 20)
-  for (const name of ['a', 'large']) await disk.remove(name)
-  await disk.release()
-  expect(readdirSync(dir)).toEqual(['b', 'c'])
-})
+test.each([true, false])(
+  'long writes and reads that overlap keep their bytes (thread: %s)',
+  { tags: 'slow' },
+  async wantsThread => {
+    const disk = await openDirectory(dir, wantsThread)
+    expect(disk.isSerial).toBe(wantsThread)
+    const roundTrip = async (name: string) => {
+      const pieces = [7, 2_500_000, 0, 900_000].map(bytes => randomBytes(bytes))
+      const file = await disk.open(name, 0)
+      await file.write(pieces, 3)
+      await file.close()
+      return Buffer.concat(pieces).equals(await disk.read(name, 3, 4_000_000))
+    }
+    expect(await Promise.all(['a', 'b', 'c'].map(roundTrip))).toEqual([true, true, true])
+    await expect(disk.read('absent', 0, 1)).rejects.toMatchObject({ code: 'ENOENT', syscall: 'open' })
+    writeFileSync(join(dir, 'large'), '')
+    truncateSync(join(dir, 'large'), 20 << 20)
+    for (const name of ['a', 'large']) await disk.remove(name)
+    await disk.release()
+    expect(readdirSync(dir)).toEqual(['b', 'c'])
+  },
+)
 
-test('an append and a request for a sync in the same turn take one trip', async () => {
+test('an append and a request for a sync in the same turn take one trip', { tags: 'slow' }, async () => {
   const log = await openFileLog({ dir, group: 'shop', sync: 'never' })
   const call = vi.spyOn(FileThread.prototype, 'call')
   await new Promise((synced, failed) => {

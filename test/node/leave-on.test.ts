@@ -42,7 +42,7 @@ posix('a member leaves on a signal, which then ends the process', async () => {
   })
 })
 
-posix('the signal ends the process beside a listener like that of signal-exit', async () => {
+posix('the signal ends the process beside a listener like that of signal-exit', { tags: 'slow' }, async () => {
   const hook = `
     globalThis[Symbol.for('signal-exit emitter')] = { count: 1 }
     process.on('SIGTERM', function listener() {
@@ -57,7 +57,7 @@ posix('the signal ends the process beside a listener like that of signal-exit', 
   })
 })
 
-posix('a listener that the application added with `once` finishes its shutdown', async () => {
+posix('a listener that the application added with `once` finishes its shutdown', { tags: 'slow' }, async () => {
   const handler = `process.once('SIGTERM', () => group.on('left', () => setTimeout(() => process.exit(7), 50)))`
   expect(await run(handler + program, process.execPath)).toMatchObject({ code: 7 })
 })
@@ -67,7 +67,7 @@ test.concurrent('on Windows, the process exits with the number of the signal', {
   expect(await run(program.replace(/process\.kill.*/, emit), process.execPath)).toMatchObject({ code: 143 })
 })
 
-posix('a member that is still joining leaves too', async () => {
+posix('a member that is still joining leaves too', { tags: 'slow' }, async () => {
   const joining = `
     import { join } from 'tutti'
     const stop = () => process.kill(process.pid, 'SIGTERM')
@@ -92,7 +92,11 @@ test.concurrent('join warns in a worker thread, which receives no signals', { ta
   expect((await run(main, process.execPath)).output).toMatch(/^join ignores the option leaveOn: a worker thread/m)
 })
 
-test.concurrent.skipIf(process.getuid?.() !== 0)('the same for the first process of a container (root)', async () => {
-  const ended = await run(program, 'unshare', '--pid', '--fork', '--kill-child', process.execPath)
-  expect(ended).toEqual({ output: 'left as process 1\n', code: 143, signal: null })
-})
+test.concurrent.skipIf(process.getuid?.() !== 0)(
+  'the same for the first process of a container (root)',
+  { tags: 'slow' },
+  async () => {
+    const ended = await run(program, 'unshare', '--pid', '--fork', '--kill-child', process.execPath)
+    expect(ended).toEqual({ output: 'left as process 1\n', code: 143, signal: null })
+  },
+)

@@ -12,7 +12,7 @@ import { PollPolicy } from '../../src/node/poll-policy.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
 import { HEADER_BYTES, lengthOf, writeU16 } from '../../src/wire/header.js'
 import { freePort } from '../ports.js'
-import { byTier } from '../tier.js'
+import { SOAK } from '../tier.js'
 import { sockets } from './loopback.js'
 
 const libc = await loadNative()
@@ -64,58 +64,62 @@ describe.runIf(libc)('batched reading', () => {
     ...(HAS_IPV6 ? [['::1', 1_400, true] as const, ['::1', 1_232, false] as const] : []),
   ] as const
 
-  test.each(shapes)('gets what dgram gets: %s, packets of %i bytes, GRO %s', async (address, packetBytes, trains) => {
-    const got: { port: number; bytes: Uint8Array }[] = []
-    const expected: string[] = []
-    let joined = 0
-    const receiver = await open({ interface: address, packetBytes, trains }, (bytes, from, _, slab) => {
-      // The bytes are compared later, so the port must not have written to them again.
-      slab!.hold()
-      expect(from.address).toBe(address)
-      got.push(...cut(bytes).map(bytes => ({ port: from.port, bytes })))
-      if (cut(bytes).length > 1) joined++
-    })
-    const plain = await openDgram(address)
-    plain.on('message', (bytes, from) => expected.push(textOf(from.port, bytes)))
-    const senders = await Promise.all([0, 1, 2].map(() => open({ interface: address, packetBytes })))
-    const targets = [receiver.endpoint, { address, port: plain.address().port }]
+  test.each(shapes)(
+    'gets what dgram gets: %s, packets of %i bytes, GRO %s',
+    { tags: 'slow' },
+    async (address, packetBytes, trains) => {
+      const got: { port: number; bytes: Uint8Array }[] = []
+      const expected: string[] = []
+      let joined = 0
+      const receiver = await open({ interface: address, packetBytes, trains }, (bytes, from, _, slab) => {
+        // The bytes are compared later, so the port must not have written to them again.
+        slab!.hold()
+        expect(from.address).toBe(address)
+        got.push(...cut(bytes).map(bytes => ({ port: from.port, bytes })))
+        if (cut(bytes).length > 1) joined++
+      })
+      const plain = await openDgram(address)
+      plain.on('message', (bytes, from) => expected.push(textOf(from.port, bytes)))
+      const senders = await Promise.all([0, 1, 2].map(() => open({ interface: address, packetBytes })))
+      const targets = [receiver.endpoint, { address, port: plain.address().port }]
 
-    const length = fc.oneof(
-      { arbitrary: fc.constant(packetBytes), weight: 6 },
-      { arbitrary: fc.integer({ min: 1, max: packetBytes + 1 }), weight: 3 },
-      { arbitrary: fc.constantFrom(HEADER_BYTES, 16_384, 16_385, 65_507), weight: 1 },
-      { arbitrary: fc.integer({ min: 1, max: 65_507 }), weight: 1 },
-    )
-    const isPacket = fc.nat(9).map(Boolean)
-    const burst = fc.record({
-      sender: fc.nat(2),
-      length,
-      isPacket,
-      count: fc.integer({ min: 1, max: 12 }),
-      isTrain: fc.boolean(),
-    })
-    let mark = 0
-    const property = fc.asyncProperty(fc.array(burst, { minLength: 1, maxLength: 12, size: 'max' }), async bursts => {
-      let sent = 0
-      // No more than an unprivileged socket holds.
-      let room = 300_000
-      for (const { sender, length, isPacket, count, isTrain } of bursts) {
-        const cost = 2 * length + 1_024
-        const all = Array.from({ length: Math.min(count, room / cost) }, () => bytesOf(length, isPacket, mark++))
-        room -= all.length * cost
-        const isOneCall =
-          isTrain && isPacket && length === packetBytes && all.length > 0 && all.length * length < 65_000
-        for (const bytes of isOneCall ? [Buffer.concat(all)] : all)
-          for (const to of targets) senders[sender].unicast(to, bytes, 0, bytes.length, length)
-        sent += all.length
-      }
-      await expect.poll(() => Math.min(got.length, expected.length), { interval: 1 }).toBeGreaterThanOrEqual(sent)
-      expect(got.splice(0).map(({ port, bytes }) => textOf(port, bytes))).toEqual(expected.splice(0))
-    })
-    await fc.assert(property, { seed: 48, numRuns: byTier(15, 150, 3_000) })
-    expect(joined).toBeGreaterThan(0)
-    expect(receiver.readPath).not.toBe('datagrams')
-  })
+      const length = fc.oneof(
+        { arbitrary: fc.constant(packetBytes), weight: 6 },
+        { arbitrary: fc.integer({ min: 1, max: packetBytes + 1 }), weight: 3 },
+        { arbitrary: fc.constantFrom(HEADER_BYTES, 16_384, 16_385, 65_507), weight: 1 },
+        { arbitrary: fc.integer({ min: 1, max: 65_507 }), weight: 1 },
+      )
+      const isPacket = fc.nat(9).map(Boolean)
+      const burst = fc.record({
+        sender: fc.nat(2),
+        length,
+        isPacket,
+        count: fc.integer({ min: 1, max: 12 }),
+        isTrain: fc.boolean(),
+      })
+      let mark = 0
+      const property = fc.asyncProperty(fc.array(burst, { minLength: 1, maxLength: 12, size: 'max' }), async bursts => {
+        let sent = 0
+        // No more than an unprivileged socket holds.
+        let room = 300_000
+        for (const { sender, length, isPacket, count, isTrain } of bursts) {
+          const cost = 2 * length + 1_024
+          const all = Array.from({ length: Math.min(count, room / cost) }, () => bytesOf(length, isPacket, mark++))
+          room -= all.length * cost
+          const isOneCall =
+            isTrain && isPacket && length === packetBytes && all.length > 0 && all.length * length < 65_000
+          for (const bytes of isOneCall ? [Buffer.concat(all)] : all)
+            for (const to of targets) senders[sender].unicast(to, bytes, 0, bytes.length, length)
+          sent += all.length
+        }
+        await expect.poll(() => Math.min(got.length, expected.length), { interval: 1 }).toBeGreaterThanOrEqual(sent)
+        expect(got.splice(0).map(({ port, bytes }) => textOf(port, bytes))).toEqual(expected.splice(0))
+      })
+      await fc.assert(property, { seed: 48, numRuns: SOAK ? 3_000 : 150 })
+      expect(joined).toBeGreaterThan(0)
+      expect(receiver.readPath).not.toBe('datagrams')
+    },
+  )
 
   test('delivers an empty datagram, and tells which datagram is the last one that waits', async () => {
     const got: [number, boolean | undefined][] = []
@@ -125,7 +129,7 @@ describe.runIf(libc)('batched reading', () => {
     await expect.poll(() => got.map(String)).toEqual(['40,false', '0,false', '50,true'])
   })
 
-  test('knows how long each packet of a train has waited', async () => {
+  test('knows how long each packet of a train has waited', { tags: 'slow' }, async () => {
     let waits: number[] = []
     const receiver: UdpNetwork = await open({}, bytes => {
       waits = cut(bytes).map((_, packet) => receiver.waitedMs(packet))

@@ -1,10 +1,11 @@
+// @module-tag slow
+
 import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type Group, type JoinOptions, join, openObserver } from 'tutti'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { freeRange } from '../ports.js'
-import { casesByTier } from '../tier.js'
 import { fakeDns } from './fake-dns.js'
 
 const groups: Group[] = []
@@ -18,9 +19,7 @@ async function start(port: number, peers: JoinOptions['peers'], options: JoinOpt
 
 const at = (...ports: number[]): string[] => ports.map(port => `127.0.0.1:${port}`)
 
-test('`join` waits for an unknown name and says so, until the name appears or the signal aborts', {
-  tags: 'slow',
-}, async () => {
+test('`join` waits for an unknown name and says so, until the name appears or the signal aborts', async () => {
   const { records } = fakeDns({})
   const warnings = vi.fn()
   process.on('warning', warnings)
@@ -43,7 +42,7 @@ test('`join` waits for an unknown name and says so, until the name appears or th
   expect((await late).view.members).toHaveLength(1)
 })
 
-test('two pairs merge when their lists grow, and an observer follows its list', { tags: 'slow' }, async () => {
+test('two pairs merge when their lists grow, and an observer follows its list', async () => {
   const ports = [freeRange(), freeRange()]
   const lists = ports.map(port => at(port))
   const pair = async (i: number) => [await start(ports[i], () => lists[i]), await start(ports[i], async () => lists[i])]
@@ -59,15 +58,10 @@ test('two pairs merge when their lists grow, and an observer follows its list', 
   await expect.poll(() => observer.survey() ?? reports.mock.calls.length).toBeGreaterThan(0)
 })
 
-test.each(
-  casesByTier<[string, JoinOptions]>(
-    [
-      ['plain', {}],
-      ['sealed', { secret: randomBytes(32), faults: 'loss=0' }],
-    ],
-    [1],
-  ),
-)('a peer outside the view gets heartbeats, but no %s messages', async (_, options) => {
+test.each([
+  ['plain', {}],
+  ['sealed', { secret: randomBytes(32), faults: 'loss=0' }],
+])('a peer outside the view gets heartbeats, but no %s messages', async (_, options) => {
   const outsider = createSocket('udp4').bind(0, '127.0.0.1')
   onTestFinished(() => void outsider.close())
   await once(outsider, 'listening')

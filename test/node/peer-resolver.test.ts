@@ -111,7 +111,7 @@ describe('a name', () => {
     slow.resolve([])
   })
 
-  test('keeps its addresses while DNS fails, with one warning for each long outage', async () => {
+  test('keeps its addresses while DNS fails, with one warning for each long outage', { tags: 'slow' }, async () => {
     const { records } = fakeDns({ a: ['10.0.0.2'] })
     const member = start('a')
     for (const outages of [1, 2]) {

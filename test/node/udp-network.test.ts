@@ -191,6 +191,7 @@ describe('opening a port', () => {
 
   it.runIf(process.platform === 'linux')(
     'counts the datagrams that a full receive buffer dropped, but not the filtered own ones',
+    { tags: 'slow' },
     async () => {
       const port = freePort()
       const [small, sender] = await Promise.all([open({ port, receiveBufferBytes: 65536 }), open({ port })])

@@ -12,7 +12,7 @@ async function open() {
   return { sim, groups, a: groups[0] }
 }
 
-test('the first calls give up by their signal, and leave other calls waiting', async () => {
+test('the first calls give up by their signal, and leave other calls waiting', { tags: 'slow' }, async () => {
   const { sim, a } = await open()
   sim.partition(['a'])
   await sim.run(2_000)
@@ -29,7 +29,7 @@ test('the first calls give up by their signal, and leave other calls waiting', a
   expect(work).not.toHaveBeenCalled()
 })
 
-test('finished calls leave no listeners, and their leases follow no signal', async () => {
+test('finished calls leave no listeners, and their leases follow no signal', { tags: 'slow' }, async () => {
   const { sim, a } = await open()
   const stop = new AbortController()
   const [lease] = await sim.until(Promise.all([lock(a, 'k', lease => lease, stop), runOnce(a, 'k', stop)]))
@@ -45,7 +45,9 @@ test('objects as names are refused', async () => {
     await expect(call()).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
 })
 
-test('a number and its text name one lock, even after the crash of a member that claimed both', async () => {
+test('a number and its text name one lock, even after the crash of a member that claimed both', {
+  tags: 'slow',
+}, async () => {
   const { sim, groups } = await open()
   const names = [42, '42', 42n] as string[]
   for (const name of names) void lock(groups[2], name, () => new Promise(() => {}))
@@ -68,6 +70,7 @@ test('a number and its text name one lock, even after the crash of a member that
 
 test.each([200, 600, 1_000, 1_500, 5_000])(
   'a member whose turn comes during a pause of %i ms starts only with a quorum',
+  { tags: 'slow' },
   async ms => {
     const { sim, a, groups } = await open()
     const first = lock(a, 'k', () => sim.sleep(150))

@@ -30,7 +30,7 @@ test('the function gets null while the lock is held, also at the holder, and a l
   for (let i = 0; i < 3; i++) expect(await sim.until(attempt(groups[1]))).toBe(true)
 })
 
-test('of simultaneous calls one gets the lock, and the others do not wait for it', async () => {
+test('of simultaneous calls one gets the lock, and the others do not wait for it', { tags: 'slow' }, async () => {
   const { sim, groups, attempt } = await world()
   const results: boolean[] = []
   for (const group of [...groups, ...groups]) void attempt(group, 1_000).then(result => results.push(result))
@@ -39,7 +39,7 @@ test('of simultaneous calls one gets the lock, and the others do not wait for it
   expect(await sim.until(attempt(groups[2]))).toBe(true)
 })
 
-test('steady calls do not keep each other from a lock that has become free', async () => {
+test('steady calls do not keep each other from a lock that has become free', { tags: 'slow' }, async () => {
   const { sim, groups, attempt, hold } = await world()
   const release = await hold(groups[0])
   let wins = 0
@@ -67,7 +67,7 @@ test('42 and "42" are one lock', async () => {
   expect((await sim.until(results)).sort()).toEqual([false, true])
 })
 
-test('without a quorum the call waits until its signal aborts', async () => {
+test('without a quorum the call waits until its signal aborts', { tags: 'slow' }, async () => {
   const { sim, groups, hold } = await world()
   await hold(groups[0])
   sim.partition(['c'])

@@ -24,7 +24,7 @@ async function candidates(...names: string[]) {
   return { sim, groups, leading, log, tokens, work }
 }
 
-test('one member leads, and the next one follows when it is gone, also after a return', async () => {
+test('one member leads, and the next one follows when it is gone, also after a return', { tags: 'slow' }, async () => {
   const { sim, groups, leading, log, tokens, work } = await candidates('a', 'b', 'c')
   const terms: Promise<void>[] = []
   for (const group of groups) {
@@ -47,7 +47,7 @@ test('one member leads, and the next one follows when it is gone, also after a r
   expect(new Set(tokens).size).toBe(4)
 })
 
-test('a member that resigns hands over when its work has settled', async () => {
+test('a member that resigns hands over when its work has settled', { tags: 'slow' }, async () => {
   const { sim, groups, leading, log, work } = await candidates('a', 'b')
   const resignation = new AbortController()
   const end = async ({ signal }: Lease) => {
@@ -68,7 +68,7 @@ test('a member that resigns hands over when its work has settled', async () => {
   await sim.until(Promise.all([groups[1].leave(), next]))
 })
 
-test('if the work fails, the caller gets the error, and the next member leads', async () => {
+test('if the work fails, the caller gets the error, and the next member leads', { tags: 'slow' }, async () => {
   const { sim, groups, leading, log, work } = await candidates('a', 'b')
   const term = leader(groups[0], 'invoices', async () => {
     log.push('a fails')

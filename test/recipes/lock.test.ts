@@ -51,10 +51,8 @@ async function open(...names: string[]) {
   return { sim, groups, holders: new Holders(sim) }
 }
 
-describe('a lock', () => {
-  test('has one holder at a time, in the order of the calls, and returns the result of the function', {
-    tags: 'slow',
-  }, async () => {
+describe('a lock', { tags: 'slow' }, () => {
+  test('has one holder at a time, in the order of the calls, and returns the result of the function', async () => {
     const { sim, groups, holders } = await open('a', 'b', 'c')
     // The first call of each member waits for the state of the others.
     await sim.until(Promise.all(groups.map(group => lock(group, 'another', () => {}))))
@@ -111,9 +109,7 @@ describe('a lock', () => {
     expect(holders.areTokensRising).toBe(true)
   })
 
-  test('is granted by the majority alone after a cut, once the former holder has stopped', {
-    tags: 'slow',
-  }, async () => {
+  test('is granted by the majority alone after a cut, once the former holder has stopped', async () => {
     const { sim, groups, holders } = await open('a', 'b', 'c', 'd', 'e')
     const first = holders.hold(groups[0], FOREVER)
     await sim.runUntil(() => holders.names.length === 1)
@@ -178,7 +174,7 @@ describe('a lock', () => {
 })
 
 describe('a call that waits for a lock', () => {
-  test('ends with its signal, and gives up its place', async () => {
+  test('ends with its signal, and gives up its place', { tags: 'slow' }, async () => {
     const { sim, groups, holders } = await open('a', 'b', 'c')
     const first = new AbortController()
     const held = holders.hold(groups[0], FOREVER, first)
@@ -212,7 +208,7 @@ describe('a call that waits for a lock', () => {
     expect(warnings).not.toContain('MaxListenersExceededWarning')
   })
 
-  test('fails if its member leaves', async () => {
+  test('fails if its member leaves', { tags: 'slow' }, async () => {
     const { sim, groups, holders } = await open('a', 'b')
     const held = holders.hold(groups[0], FOREVER)
     await sim.runUntil(() => holders.names.length === 1)

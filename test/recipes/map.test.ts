@@ -15,43 +15,39 @@ async function open<V>() {
 
 const increment = (count = 0) => count + 1
 
-describe('a value', () => {
-  test.each([1, 2, 3])(
-    'is refused, or equal after set, transfer, restart and checkpoint (seed %i)',
-    { tags: 'slow' },
-    async seed => {
-      const sim = new Simulation({ seed })
-      const start = async (name: string) => {
-        const group = await sim.join('shop', { name, log: name === 'a' ? { dir: name } : undefined })
-        return { group, map: await sim.until(ReplicatedMap.open(group, 'data')) }
-      }
-      let a = await start('a')
-      const inputs = [
-        ...fc.sample(values(undefined, /a/, Symbol()), { seed, numRuns: 150 }),
-        undefined,
-        nested(499),
-        nested(999),
-      ]
-      const stored = new Map<string, unknown>()
-      const store = (value: unknown, i: number) =>
-        a.map.set(`${i}`, value).then(
-          () => stored.set(`${i}`, value),
-          error => expect(error.message).toMatch(/^cannot encode value.*(RegExp|symbol|nested)/),
-        )
-      await sim.until(Promise.all(inputs.map(store)))
-      expect(stored.size).toBeGreaterThan(100)
+describe('a value', { tags: 'slow' }, () => {
+  test.each([1, 2, 3])('is refused, or equal after set, transfer, restart and checkpoint (seed %i)', async seed => {
+    const sim = new Simulation({ seed })
+    const start = async (name: string) => {
+      const group = await sim.join('shop', { name, log: name === 'a' ? { dir: name } : undefined })
+      return { group, map: await sim.until(ReplicatedMap.open(group, 'data')) }
+    }
+    let a = await start('a')
+    const inputs = [
+      ...fc.sample(values(undefined, /a/, Symbol()), { seed, numRuns: 150 }),
+      undefined,
+      nested(499),
+      nested(999),
+    ]
+    const stored = new Map<string, unknown>()
+    const store = (value: unknown, i: number) =>
+      a.map.set(`${i}`, value).then(
+        () => stored.set(`${i}`, value),
+        error => expect(error.message).toMatch(/^cannot encode value.*(RegExp|symbol|nested)/),
+      )
+    await sim.until(Promise.all(inputs.map(store)))
+    expect(stored.size).toBeGreaterThan(100)
+    deepStrictEqual(new Map(a.map), stored)
+    const b = await start('b')
+    deepStrictEqual(new Map(b.map), stored)
+    await sim.until(b.group.leave())
+    for (const hasCheckpoint of [false, true]) {
+      if (hasCheckpoint) await sim.until(a.group.checkpoint())
+      sim.crash('a')
+      a = await start('a')
       deepStrictEqual(new Map(a.map), stored)
-      const b = await start('b')
-      deepStrictEqual(new Map(b.map), stored)
-      await sim.until(b.group.leave())
-      for (const hasCheckpoint of [false, true]) {
-        if (hasCheckpoint) await sim.until(a.group.checkpoint())
-        sim.crash('a')
-        a = await start('a')
-        deepStrictEqual(new Map(a.map), stored)
-      }
-    },
-  )
+    }
+  })
 
   test('is read at the call', async () => {
     const {
@@ -90,7 +86,7 @@ describe('update', () => {
     expect(attempts).toBeLessThan(300)
   })
 
-  test('gives a slow member its turn while another one updates without a break', async () => {
+  test('gives a slow member its turn while another one updates without a break', { tags: 'slow' }, async () => {
     const {
       sim,
       maps: [a, b],
@@ -127,7 +123,7 @@ describe('update', () => {
   })
 })
 
-test('every call of a map gives up when its signal aborts', async () => {
+test('every call of a map gives up when its signal aborts', { tags: 'slow' }, async () => {
   const {
     sim,
     groups,
@@ -149,7 +145,7 @@ test('every call of a map gives up when its signal aborts', async () => {
   expect(await sim.until(Promise.all(calls), 1_000)).toEqual(calls.map(() => 'ERR_TUTTI_ABORTED'))
 })
 
-test('numeric keys work, and objects as keys are refused', async () => {
+test('numeric keys work, and objects as keys are refused', { tags: 'slow' }, async () => {
   const {
     sim,
     maps: [a],
@@ -161,7 +157,7 @@ test('numeric keys work, and objects as keys are refused', async () => {
       await expect(call()).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
 })
 
-test('a merge hands the losing entries to the listeners', async () => {
+test('a merge hands the losing entries to the listeners', { tags: 'slow' }, async () => {
   const sim = newWorld()
   sim.partition(['a'])
   const maps: ReplicatedMap<number>[] = []

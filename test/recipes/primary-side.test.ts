@@ -28,18 +28,22 @@ test.for([
   ['continue', true, []],
   ['continue', false, []],
   ['majority', undefined, []],
-] as const)('partition %s with primaryOnly %s warns of %j', async ([partition, primaryOnly, calls]) => {
-  const { sim, groups, warned } = await open(partition)
-  const [a] = groups
-  for (const key of ['first', 'second']) {
-    await sim.until(runCoordinator(a, { primaryOnly }).shouldRun(key, 30_000))
-    await sim.until(runOnce(a, key, { primaryOnly }))
-    await sim.until(lock(a, key, nothing, { primaryOnly }))
-    const stop = new AbortController()
-    await sim.until(leader(a, key, () => stop.abort(), { primaryOnly, signal: stop.signal }))
-  }
-  expect(warned('TUTTI_BOTH_SIDES').map(text => /(\w+) succeeds/.exec(text)![1])).toEqual(calls)
-})
+] as const)(
+  'partition %s with primaryOnly %s warns of %j',
+  { tags: 'slow' },
+  async ([partition, primaryOnly, calls]) => {
+    const { sim, groups, warned } = await open(partition)
+    const [a] = groups
+    for (const key of ['first', 'second']) {
+      await sim.until(runCoordinator(a, { primaryOnly }).shouldRun(key, 30_000))
+      await sim.until(runOnce(a, key, { primaryOnly }))
+      await sim.until(lock(a, key, nothing, { primaryOnly }))
+      const stop = new AbortController()
+      await sim.until(leader(a, key, () => stop.abort(), { primaryOnly, signal: stop.signal }))
+    }
+    expect(warned('TUTTI_BOTH_SIDES').map(text => /(\w+) succeeds/.exec(text)![1])).toEqual(calls)
+  },
+)
 
 test('runOnce waits for the primary side, even if the partition begins during the call', { tags: 'slow' }, async () => {
   const { sim, groups, split, warned } = await open()
@@ -55,7 +59,7 @@ test('runOnce waits for the primary side, even if the partition begins during th
   expect(warned('TUTTI_NOT_PRIMARY')).toHaveLength(1)
 })
 
-test('a leader steps down for the whole partition, and a lock waits for its end', async () => {
+test('a leader steps down for the whole partition, and a lock waits for its end', { tags: 'slow' }, async () => {
   const { sim, groups, split } = await open()
   const [a, , c] = groups
   const log: string[] = []
@@ -77,7 +81,7 @@ test('a leader steps down for the whole partition, and a lock waits for its end'
   expect(log).toEqual(['c leads', 'c stops', 'a leads', 'a stops', 'c leads'])
 })
 
-test('the wait ends with its signal, or when the member leaves', async () => {
+test('the wait ends with its signal, or when the member leaves', { tags: 'slow' }, async () => {
   const { sim, groups, split } = await open()
   const c = groups[2]
   await split()

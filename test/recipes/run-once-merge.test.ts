@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'

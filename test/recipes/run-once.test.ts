@@ -3,7 +3,7 @@ import { runCoordinator, runOnce } from 'tutti/run-once'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 
-test('each key is for one member', async () => {
+test('each key is for one member', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'])
   for (let key = 0; key < 20; key++) {
@@ -12,7 +12,7 @@ test('each key is for one member', async () => {
   }
 })
 
-test('a member that joins between two claims knows the first one', async () => {
+test('a member that joins between two claims knows the first one', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const [a, b] = await membersOf(sim, ['a', 'b'])
   // From here on b remembers the claims of the others.
@@ -26,7 +26,7 @@ test('a member that joins between two claims knows the first one', async () => {
   expect(await sim.until(Promise.resolve(coordinator.shouldRun('report', 30_000)))).toBe(false)
 })
 
-test('a member that was excluded or merged during its claim learns the result', async () => {
+test('a member that was excluded or merged during its claim learns the result', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'])
   await sim.until(Promise.all(groups.map(group => runOnce(group, 'first'))))
@@ -40,7 +40,7 @@ test('a member that was excluded or merged during its claim learns the result', 
   expect(await sim.until(runOnce(groups[0], 'alone'))).toBe(false)
 })
 
-test('a call without a quorum ends with its signal', async () => {
+test('a call without a quorum ends with its signal', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   await sim.until(runOnce(a, 'first'))

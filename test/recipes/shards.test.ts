@@ -26,7 +26,9 @@ async function world(options: JoinOptions = {}, cleanupMs = 200) {
   return { sim, groups, owners, starts, work, spread }
 }
 
-test('only the shards that must move are started again, each after its old owner has stopped', async () => {
+test('only the shards that must move are started again, each after its old owner has stopped', {
+  tags: 'slow',
+}, async () => {
   const { sim, groups, starts, work, spread } = await world()
   const [a, b, c] = groups
   const resignation = new AbortController()
@@ -189,7 +191,7 @@ test('with primaryOnly, a side without a quorum owns nothing', { tags: 'slow' },
   await sim.until(Promise.all([...groups.map(group => group.leave()), ...calls]))
 })
 
-test('a call ends at once if its signal has aborted or its member has left', async () => {
+test('a call ends at once if its signal has aborted or its member has left', { tags: 'slow' }, async () => {
   const { sim, groups, starts, work } = await world()
   await sim.until(shards(groups[0], 'jobs', 2, work(groups[0]), { signal: AbortSignal.abort() }))
   await sim.until(groups[1].leave())

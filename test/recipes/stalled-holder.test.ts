@@ -63,7 +63,7 @@ describe.each<[string, string, JoinOptions]>([
     expect(held.untilMs).toBeDefined()
   })
 
-  test('stops within a second after a stall in which it was cut off', async () => {
+  test('stops within a second after a stall in which it was cut off', { tags: 'slow' }, async () => {
     const { sim, name, held, cutOff } = await start(3, names, options)
     cutOff()
     sim.pause(name, 4_000)
@@ -72,7 +72,7 @@ describe.each<[string, string, JoinOptions]>([
   })
 })
 
-test('a holder keeps its lock through a stall that delays a view change', async () => {
+test('a holder keeps its lock through a stall that delays a view change', { tags: 'slow' }, async () => {
   const { sim, name, held } = await start(4, 'abc', { ...PATIENT, quorumMin: 2 })
   sim.pause(name, 3_000)
   await sim.join('orders', { name: 'd', packetBytes: 512, ...PATIENT })
@@ -99,7 +99,7 @@ test('a holder that is cut off and keeps stalling stops before the next one begi
   expect(held.untilMs).toBeLessThan(next.fromMs)
 })
 
-test('a member has no quorum after a stall until it has renewed its lease', async () => {
+test('a member has no quorum after a stall until it has renewed its lease', { tags: 'slow' }, async () => {
   const { sim, name, holder, held } = await start(7)
   const quorums: boolean[] = []
   holder.on('quorum', hasQuorum => quorums.push(hasQuorum))
@@ -111,7 +111,7 @@ test('a member has no quorum after a stall until it has renewed its lease', asyn
 test.each([
   ['the default timeout', { waiting() {} }, 1_200],
   ['a raised one', PATIENT, TIMEOUT_MS + 200],
-])('a stall beyond %s ends the lock at once', async (_, options, ms) => {
+])('a stall beyond %s ends the lock at once', { tags: 'slow' }, async (_, options, ms) => {
   const { sim, name, held, cutOff } = await start(8, 'abc', options)
   cutOff()
   sim.pause(name, ms)
@@ -119,7 +119,9 @@ test.each([
   expect(held.untilMs).toBeDefined()
 })
 
-test('a holder that is cut off stops before restarted servers with a shorter timeout grant its lock', async () => {
+test('a holder that is cut off stops before restarted servers with a shorter timeout grant its lock', {
+  tags: 'slow',
+}, async () => {
   const { sim, held, cutOff } = await start(9, 'abc', { ...PATIENT, quorumMin: 2 })
   cutOff()
   for (const name of 'ab') sim.crash(name)

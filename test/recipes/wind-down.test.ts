@@ -11,7 +11,7 @@ type Work = (lease: Lease) => Promise<void>
 describe.each([
   ['a leader', (group: Group, work: Work) => leader(group, 'jobs', work)],
   ['a shard', (group: Group, work: Work) => shards(group, 'jobs', 1, (_, lease) => work(lease))],
-])('the work of %s whose member leaves', (_, run) => {
+])('the work of %s whose member leaves', { tags: 'slow' }, (_, run) => {
   /** Lets the first owner leave, whose work saves its position after `cleanupMs`. */
   async function handOver(cleanupMs: number) {
     const sim = newWorld()

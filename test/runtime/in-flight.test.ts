@@ -172,7 +172,7 @@ describe('a delivery inspects few sends', () => {
     expect(sending.fate).toBe('sent in x 1')
   })
 
-  test.each([1, 100, 10_000])('with %i safe sends in flight', count => {
+  test.each([1, 100, 10_000])('with %i safe sends in flight', { tags: 'slow' }, count => {
     const { settle, take } = member()
     const first = view(1)
     settle(first)

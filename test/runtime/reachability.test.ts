@@ -16,7 +16,7 @@ test('a quorum is reachable from the start, long before the lease begins', async
   }
 })
 
-test('no quorum is reachable behind a partition, or after the others have left', async () => {
+test('no quorum is reachable behind a partition, or after the others have left', { tags: 'slow' }, async () => {
   const { sim, groups } = await start()
   const heal = sim.partition(['c'])
   await sim.run(2_000)
@@ -28,7 +28,7 @@ test('no quorum is reachable behind a partition, or after the others have left',
   expect(groups.map(group => group.reachesQuorum)).toEqual([false, false, false])
 })
 
-test('a quorum is reachable as soon as `join` resolves after a restart from the logs', async () => {
+test('a quorum is reachable as soon as `join` resolves after a restart from the logs', { tags: 'slow' }, async () => {
   const sim = new Simulation({ seed: 1 })
   const join = (name: string) => sim.join('app', { name, servers: 3, log: { dir: 'log' } })
   await Promise.all([...'abc'].map(join))

@@ -92,7 +92,7 @@ test('a member that is alone can await a send for each message that it reads', a
   await sim.runUntil(() => reader.read.length === 600)
 })
 
-test('a loop can await drain after a refused offer', async () => {
+test('a loop can await drain after a refused offer', { tags: 'slow' }, async () => {
   const members = await membersOf(sim, ['a', 'b'], WINDOWS)
   const readers = members.map(member =>
     answer(member, async (group, text) => {
@@ -126,7 +126,7 @@ test('two loops can await the direct messages that they send to each other', { t
   for (const read of await sim.until(loops)) expect(read.toSorted()).toEqual(expected.toSorted())
 })
 
-test('an async listener can await its sends too', async () => {
+test('an async listener can await its sends too', { tags: 'slow' }, async () => {
   const members = await membersOf(sim, ['a', 'b', 'c'])
   let replies = 0
   let received = 0
@@ -143,7 +143,7 @@ test('an async listener can await its sends too', async () => {
   expect(replies).toBe(720)
 })
 
-describe('a loop that sends more than it reads', () => {
+describe('a loop that sends more than it reads', { tags: 'slow' }, () => {
   const limits = { windowBytesMax: 16_384 }
 
   test('receives an error that names the remedy', async () => {
@@ -193,7 +193,7 @@ test('a slow reader still limits the other senders while its own member sends', 
   expect((sent - read) * 400).toBeLessThan(12 * 16_384)
 })
 
-test('a loop can read its backlog while its member has no view', async () => {
+test('a loop can read its backlog while its member has no view', { tags: 'slow' }, async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   for (const member of [a, b]) listen(member)
   const loop = c[Symbol.asyncIterator]()

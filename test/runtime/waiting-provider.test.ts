@@ -1,10 +1,11 @@
+// @module-tag slow
+
 import type { JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
 import { loadRelease, Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { THIS_RELEASE } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_2, V0_3 } from '../compat/release.js'
-import { casesByTier } from '../tier.js'
 
 const OPTIONS: JoinOptions = {
   waiting() {},
@@ -51,16 +52,11 @@ async function play(commit: string | undefined, call: 'lock' | 'send', messages:
   return result
 }
 
-describe.each(
-  casesByTier(
-    [
-      ['this release', undefined],
-      ['0.3', V0_3],
-      ['0.2', V0_2],
-    ],
-    [0],
-  ),
-)('a joiner of %s waits for the snapshot of a loop', (_, commit) => {
+describe.each([
+  ['this release', undefined],
+  ['0.3', V0_3],
+  ['0.2', V0_2],
+])('a joiner of %s waits for the snapshot of a loop', (_, commit) => {
   test.runIf(commit === undefined || hasRelease(commit)).each([
     ['lock', 3, 'resolved'],
     ['lock', 500, 'ERR_TUTTI_UNREAD'],

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'

@@ -65,7 +65,7 @@ describe('a vote', () => {
     expect([code, answers.map(({ data }) => String(data))]).toEqual(['ERR_TUTTI_NO_MAJORITY', ['x', 'y']])
   })
 
-  test('`first` skips errors, `all` lists them, and a majority of them fails the call', async () => {
+  test('`first` skips errors, `all` lists them, and a majority of them fails the call', { tags: 'slow' }, async () => {
     const [a] = await replicas([throws, async () => 7 as never, says('', 5)])
     expect((await sim.until(a.call('', { answer: 'first', safe: false }))).from.name).toBe('c')
     expect((await sim.until(a.call('', { answer: 'all' }))).map(({ data, error }) => error?.message ?? data)).toEqual([
@@ -119,7 +119,7 @@ describe('the electorate', () => {
     expect(names((await sim.until(c.call('?'))).electorate)).toBe('abc')
   })
 
-  test('is separate for each channel, and ends with a signal or with the channel', async () => {
+  test('is separate for each channel, and ends with a signal or with the channel', { tags: 'slow' }, async () => {
     const [a, b] = await replicas([null, null])
     const stop = new AbortController()
     const handler = vi.fn(hangs)
@@ -242,7 +242,7 @@ describe('a call', () => {
     expect(await call).toBe('ERR_TUTTI_ABORTED')
   })
 
-  test('waits in a bounded queue, and ends when its member leaves', async () => {
+  test('waits in a bounded queue, and ends when its member leaves', { tags: 'slow' }, async () => {
     const [a] = await replicas([null, hangs], { limits: { waitingSendsMax: 2 } })
     const calls = Array.from({ length: 259 }, () => outcome(a.call('?')))
     await sim.until(a.leave())

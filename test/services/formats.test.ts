@@ -28,7 +28,7 @@ test.each([
   expect(format.read(pack(message))).toBeNull()
 })
 
-test('no bytes cause an error', () => {
+test('no bytes cause an error', { tags: 'slow' }, () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), data => void format.read(data)),
     { numRuns: 5_000 },

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import type { JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
@@ -58,7 +60,7 @@ describe('a member that is loading', () => {
   test.each([
     ['process', false, 300],
     ['host', true, 1_100],
-  ])('is excluded if its %s dies', { tags: 'slow' }, async (_, isSilent, withinMs) => {
+  ])('is excluded if its %s dies', async (_, isSilent, withinMs) => {
     const { sim, left } = await transfer('ab', {})
     sim.crash('joiner', { isSilent })
     await sim.run(withinMs)

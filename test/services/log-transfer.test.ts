@@ -29,7 +29,9 @@ test('a joiner refuses a log that ends before its first view', async () => {
   await expect(transfer).rejects.toThrow('a could not send the log: it ends at message 0 instead of 30')
 })
 
-test('a provider that restarts the group with a joiner sends it the log up to the new view', async () => {
+test('a provider that restarts the group with a joiner sends it the log up to the new view', {
+  tags: 'slow',
+}, async () => {
   const world = new World(1, { log: { dir: 'log' }, servers: 3, confirm: 'majority' })
   for (const name of 'abc') await world.add(name)
   const { a } = world.groups

@@ -27,7 +27,7 @@ async function open(name: string, options: JoinOptions = {}): Promise<Opened> {
 
 const messages = ({ log }: Opened) => log.filter(line => /^(old )?\d/.test(line)).map(line => line.replace('old ', ''))
 
-describe('a restarted member', () => {
+describe('a restarted member', { tags: 'slow' }, () => {
   test('receives the messages of its own log, and those that it has missed', async () => {
     const [a, b, c] = [await open('a'), await open('b'), await open('c')]
     await sim.until(a.group.send('one'))
@@ -92,7 +92,9 @@ test.each(SOAK ? [500, 1_500] : [500])(
   },
 )
 
-test('a joiner votes, also if the others admit the next one before they learn that it has the log', async () => {
+test('a joiner votes, also if the others admit the next one before they learn that it has the log', {
+  tags: 'slow',
+}, async () => {
   // So the decision that admits c arrives after the end of the log.
   sim.impair({ delayMs: [50, 50] }, { from: 'a', to: 'b' })
   const a = await open('a')
@@ -151,7 +153,7 @@ describe('after a crash of all members', () => {
     },
   )
 
-  test('a quorum continues, and the last member joins it', async () => {
+  test('a quorum continues, and the last member joins it', { tags: 'slow' }, async () => {
     const members = [await open('a'), await open('b'), await open('c')]
     await sim.until(members[0].group.send('one'))
     await sim.run(1_000)
@@ -206,7 +208,9 @@ test.each([1, 2, 3, 4])(
   },
 )
 
-test('a member that founds the group anew continues its log, and the others take over its history', async () => {
+test('a member that founds the group anew continues its log, and the others take over its history', {
+  tags: 'slow',
+}, async () => {
   const a = await open('a')
   await Promise.all(['b', 'c'].map(name => open(name)))
   await sim.until(a.group.send('one', { durable: true }))
@@ -307,7 +311,7 @@ describe('a checkpoint', () => {
     expect(state.restored).toEqual([3])
   })
 
-  test('replaces the messages that a joiner would need, once they are gone', async () => {
+  test('replaces the messages that a joiner would need, once they are gone', { tags: 'slow' }, async () => {
     const a = await counting('a')
     const b = await counting('b')
     await sim.until(a.group.send('first'))
@@ -325,7 +329,7 @@ describe('a checkpoint', () => {
   })
 })
 
-describe('an application with a state', () => {
+describe('an application with a state', { tags: 'slow' }, () => {
   async function open(name: string, sync: 'interval' | 'never' = 'interval') {
     const texts: string[] = []
     const state = {
@@ -360,7 +364,7 @@ describe('an application with a state', () => {
     expect(joiner.texts).toEqual([...sent, 'last'])
   })
 
-  test('joins while the member that sends its log writes a checkpoint', { tags: 'slow' }, async () => {
+  test('joins while the member that sends its log writes a checkpoint', async () => {
     // The log takes much longer on its way than the checkpoint.
     sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536, bytesPerMs: 400 })
     const { group, texts } = await open('a')
@@ -376,7 +380,7 @@ describe('an application with a state', () => {
     expect(joiner.texts).toEqual(texts)
   })
 
-  test('does not get a checkpoint with messages that the group has lost', { tags: 'slow' }, async () => {
+  test('does not get a checkpoint with messages that the group has lost', async () => {
     const members = [await open('a', 'never'), await open('b', 'never'), await open('c', 'never')]
     const [a] = members
     await sim.until(a.group.send('one', { durable: true }))
@@ -402,7 +406,7 @@ describe('an application with a state', () => {
   })
 })
 
-test('a replicated state survives a crash of all members', async () => {
+test('a replicated state survives a crash of all members', { tags: 'slow' }, async () => {
   const counter = { initial: () => 0, apply: (state: number, change: number) => state + change }
   const names = ['a', 'b', 'c']
   const replicas = (members: Opened[]) =>

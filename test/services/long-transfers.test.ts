@@ -1,9 +1,10 @@
+// @module-tag slow
+
 import type { Group } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldRecords } from '../../src/runtime/held-records.js'
 import { SMALL_WINDOW } from '../setup/world.js'
-import { casesByTier } from '../tier.js'
 
 const HELD_BYTES_MAX = 2_000
 
@@ -34,44 +35,39 @@ describe('a joiner that receives a long log while the others send', () => {
     ['and another member crashes', () => sim.crash('b')],
     ['and crashes, and returns', () => sim.crash('c')],
   ]
-  test.each(casesByTier(disturbances, [2]))(
-    'keeps few of their messages, and has all in the end %s',
-    async (_, disturb) => {
-      const [a, b] = [await open('a'), await open('b')]
-      for (let i = 0; i < 200; i++) await sim.until(a.group.send(`${i}`.padEnd(2_000)))
-      const add = vi.spyOn(HeldRecords.prototype, 'add')
-      onTestFinished(() => add.mockRestore())
-      let c: Opened | undefined
-      const join = () =>
-        open('c').then(
-          opened => (c = opened),
-          () => {},
-        )
-      void join()
-      await sim.runUntil(() => a.group.view.members.length === 3)
-      let sent = 0
-      for (let i = 0; c === undefined; i++) {
-        if (a.group.offer(`new ${i}`.padEnd(200))) sent++
-        if (i === 30) {
-          await disturb()
-          if (disturb === disturbances[3][1]) void join()
-        }
-        await sim.run(2)
+  test.each(disturbances)('keeps few of their messages, and has all in the end %s', async (_, disturb) => {
+    const [a, b] = [await open('a'), await open('b')]
+    for (let i = 0; i < 200; i++) await sim.until(a.group.send(`${i}`.padEnd(2_000)))
+    const add = vi.spyOn(HeldRecords.prototype, 'add')
+    onTestFinished(() => add.mockRestore())
+    let c: Opened | undefined
+    const join = () =>
+      open('c').then(
+        opened => (c = opened),
+        () => {},
+      )
+    void join()
+    await sim.runUntil(() => a.group.view.members.length === 3)
+    let sent = 0
+    for (let i = 0; c === undefined; i++) {
+      if (a.group.offer(`new ${i}`.padEnd(200))) sent++
+      if (i === 30) {
+        await disturb()
+        if (disturb === disturbances[3][1]) void join()
       }
-      expect(200 * sent).toBeGreaterThan(2 * HELD_BYTES_MAX)
-      // The joiner has dropped what it held.
-      expect(add).toHaveReturnedWith(true)
-      await sim.until(a.group.send('last'))
-      await sim.runUntil(() => c!.lines.at(-1)?.endsWith('last') ?? false)
-      expect(c!.lines).toEqual(a.lines)
-      expect(b.lines).toEqual(a.lines.slice(0, b.lines.length))
-    },
-  )
+      await sim.run(2)
+    }
+    expect(200 * sent).toBeGreaterThan(2 * HELD_BYTES_MAX)
+    // The joiner has dropped what it held.
+    expect(add).toHaveReturnedWith(true)
+    await sim.until(a.group.send('last'))
+    await sim.runUntil(() => c!.lines.at(-1)?.endsWith('last') ?? false)
+    expect(c!.lines).toEqual(a.lines)
+    expect(b.lines).toEqual(a.lines.slice(0, b.lines.length))
+  })
 })
 
-test('an application that reads the log catches up with a faster sender, and holds no window closed before it reads', {
-  tags: 'slow',
-}, async () => {
+test('an application that reads the log catches up with a faster sender, and holds no window closed before it reads', async () => {
   sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536 })
   const a = await open('a')
   const b = await sim.join('orders', { packetBytes: 512, name: 'b', log: { dir: 'log' } })

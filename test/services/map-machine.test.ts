@@ -22,6 +22,7 @@ function decode(bytes: Uint8Array, partBytes: number): Map<string, MapEntry> {
 
 test.each([0, 1, 16, 8_000])(
   'the snapshot of %i entries is the map at the call, in small parts, as release 0.1 encodes it',
+  { tags: 'slow' },
   size => {
     const map = MAP_MACHINE.initial()
     for (const [key, entry] of mapOf(size)) map.write(key, entry)
@@ -37,7 +38,7 @@ test.each([1, 2, 7, 100, 100_000])('a snapshot is decoded from parts of %i bytes
   for (const size of [0, 1, 120]) deepStrictEqual(decode(oldPack(mapOf(size)), partBytes), mapOf(size))
 })
 
-test('incomplete snapshots, and snapshots and changes of another state, are refused', () => {
+test('incomplete snapshots, and snapshots and changes of another state, are refused', { tags: 'slow' }, () => {
   const bytes = oldPack(mapOf(3))
   for (let size = 0; size < bytes.length; size++) expect(() => decode(bytes.subarray(0, size), 5)).toThrow('wrong size')
   expect(() => decode(Uint8Array.of(...bytes, 0), 5)).toThrow('wrong size')
@@ -80,7 +81,7 @@ test('a snapshot with lifetimes has format 2, and carries the time that is left'
   expect(() => decode(Buffer.from(FORMAT_2, 'hex'), 5)).toThrow('not the snapshot')
 })
 
-test('the timers that are due are those of a plain list', () => {
+test('the timers that are due are those of a plain list', { tags: 'slow' }, () => {
   const steps = fc.array(fc.tuple(fc.nat(30), fc.option(fc.nat(100))), { size: 'large' })
   const property = fc.property(steps, fc.nat(100), (changes, nowMs) => {
     const [timers, list] = [new Timers(), new Map<number, number>()]

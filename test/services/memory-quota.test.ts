@@ -59,7 +59,7 @@ test.each([{}, LOGGED])(
   },
 )
 
-test('only what enlarges a map or the retained values is refused', async () => {
+test('only what enlarges a map or the retained values is refused', { tags: 'slow' }, async () => {
   const { sim, a, reach, outcome } = await quotaWorld()
   const { map, group } = a
   const bus = new TopicBus(group)
@@ -117,7 +117,7 @@ test('an excluded member restores its ephemeral entries, and learns what it has 
   }
 })
 
-test('the refusal and the measuring end when the full member leaves', async () => {
+test('the refusal and the measuring end when the full member leaves', { tags: 'slow' }, async () => {
   const { sim, memory, reach, grow } = await quotaWorld()
   await reach(0.8)
   await sim.leave('d')
@@ -125,7 +125,7 @@ test('the refusal and the measuring end when the full member leaves', async () =
   expect([await grow(), memory.collected]).toEqual(['done', undefined])
 })
 
-test('garbage causes no refusal, and growth is found without a major collection', async () => {
+test('garbage causes no refusal, and growth is found without a major collection', { tags: 'slow' }, async () => {
   const { sim, memory, reach, grow } = await quotaWorld()
   memory.garbage = 0.7
   await reach(0.1)
@@ -140,13 +140,13 @@ test.each<[string, JoinOptions, number]>([
   ['a non-voter', { voter: false }, 1],
   ['a higher quota', { limits: { memoryShareMax: 0.9 } }, 1],
   ['no quota', { limits: { memoryShareMax: 1 } }, 0],
-])('%s causes neither a refusal nor a collection', async (_, options, count) => {
+])('%s causes neither a refusal nor a collection', { tags: 'slow' }, async (_, options, count) => {
   const { memory, reach, grow, warnings } = await quotaWorld(options)
   await reach(0.85)
   expect([await grow(), memory.requests, warnings().length]).toEqual(['done', 0, count])
 })
 
-test('a voter with only a custom state only warns', async () => {
+test('a voter with only a custom state only warns', { tags: 'slow' }, async () => {
   const { sim, d, reach, grow, warnings } = await quotaWorld()
   d.map.close()
   await sim.until(d.group.replicate('custom', { initial: () => 0, apply() {} }))
@@ -162,7 +162,7 @@ test('a member that cannot measure says so, and ends its refusal', async () => {
   expect([await grow(), warnings().at(-1)]).toEqual(['done', expect.stringContaining('not implemented')])
 })
 
-test('reads keep no further copies while the memory is high', async () => {
+test('reads keep no further copies while the memory is high', { tags: 'slow' }, async () => {
   const { sim, d, reach } = await quotaWorld()
   await sim.until(Promise.all([d.map.set('read', {}), d.map.set('unread', {})]))
   const read = d.map.get('read')
@@ -174,7 +174,7 @@ test('reads keep no further copies while the memory is high', async () => {
 test.each([
   [65, 'high', 'The memory of d is filling up'],
   [80, 'full', 'Maps and retained values cannot grow'],
-])('the metrics and tutti top show %i percent as %s', async (percent, level, notice) => {
+])('the metrics and tutti top show %i percent as %s', { tags: 'slow' }, async (percent, level, notice) => {
   const { sim, a, d, reach } = await quotaWorld()
   await reach(percent / 100)
   expect(metricsText(d.group)).toContain(`tutti_memory_used_ratio{group="orders"} ${percent / 100}\n`)

@@ -29,7 +29,7 @@ class Money {
 }
 
 describe('a packed value', () => {
-  test('comes back as it went in', () => {
+  test('comes back as it went in', { tags: 'slow' }, () => {
     forAll(values(undefined), value => deepStrictEqual(unpackState(Buffer.from(packState(value))), value))
     expect(copyValue(new Date(Number.NaN)).getTime()).toBeNaN()
   })
@@ -91,7 +91,7 @@ describe('a packed value', () => {
     for (const { buffer } of parts) expect([...new Uint8Array(buffer)]).toEqual([1, 2])
   })
 
-  test('is not decoded from malformed bytes', () => {
+  test('is not decoded from malformed bytes', { tags: 'slow' }, () => {
     forAll(values(), value => expect(() => unpack(pack(value).subarray(0, -1))).toThrow('incomplete'))
     for (const hex of ['c1', '0000', 'ddffffffff', '81c000', '81d4040fc400', 'd50190', `${'91'.repeat(9_999)}00`])
       expect(() => unpack(Buffer.from(hex, 'hex'))).toThrow('cannot decode')
@@ -99,7 +99,7 @@ describe('a packed value', () => {
 })
 
 describe('release 0.1', () => {
-  test('wrote bytes that keep their meaning, or stay undecodable', () => {
+  test('wrote bytes that keep their meaning, or stay undecodable', { tags: 'slow' }, () => {
     forAll(values(undefined).map(oldPack), bytes =>
       deepStrictEqual(
         outcome(() => unpackState(bytes)),
@@ -108,7 +108,7 @@ describe('release 0.1', () => {
     )
   })
 
-  test('decodes a value exactly or fails, and in its presence the latter are refused', () => {
+  test('decodes a value exactly or fails, and in its presence the latter are refused', { tags: 'slow' }, () => {
     forAll(values(), value => {
       const isRefused = outcome(() => packChange(value, { forOldMembers: true })) === 'fails'
       deepStrictEqual(

@@ -2,7 +2,6 @@ import type { Group, Request } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { casesByTier } from '../tier.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -104,7 +103,7 @@ describe('a request rejects', () => {
     await expect(sim.until(a.ask('b', 'number'))).rejects.toThrow(/must be a string/)
   })
 
-  test('if it is aborted, and makes room for the next one', async () => {
+  test('if it is aborted, and makes room for the next one', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const held: Request[] = []
     b.on('request', request => void held.push(request))
@@ -125,7 +124,7 @@ describe('a request rejects', () => {
   test.each([
     ['crashes', (b: Group) => sim.crash(b.self.name)],
     ['leaves', (b: Group) => void b.leave()],
-  ])('if the other member %s', async (_, end) => {
+  ])('if the other member %s', { tags: 'slow' }, async (_, end) => {
     const [a, b] = await membersOf(sim, ['a', 'b', 'c'])
     b.on('request', () => {})
     const replies = Array.from({ length: 257 }, () => outcomeOf(a.ask('b', '')))
@@ -145,7 +144,7 @@ describe('a request rejects', () => {
     expect(await sim.until(Promise.all(replies))).toEqual(replies.map(() => 'ERR_TUTTI_FATE_UNKNOWN'))
   })
 
-  test('if the group excludes this member, which can ask again then', async () => {
+  test('if the group excludes this member, which can ask again then', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     for (const group of [a, b, c]) group.on('request', echo)
     const heal = sim.partition(['a', 'b'], ['c'])
@@ -158,7 +157,7 @@ describe('a request rejects', () => {
   })
 })
 
-test('a request waits for a quorum', async () => {
+test('a request waits for a quorum', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b', 'c'])
   b.on('request', echo)
   const heal = sim.partition(['a'], ['b'], ['c'])
@@ -200,15 +199,10 @@ test('a member can ask a joiner as soon as it sees it', async () => {
   expect(await sim.until(Promise.all(replies))).toEqual(['a asks welcome'])
 })
 
-test.each(
-  casesByTier(
-    [
-      [3_000, 10],
-      [1_000, 4_000],
-    ],
-    [0],
-  ),
-)('a fast member waits for a slow one: %i requests of %i bytes', async (requests, bytes) => {
+test.each([
+  [3_000, 10],
+  [1_000, 4_000],
+])('a fast member waits for a slow one: %i requests of %i bytes', { tags: 'slow' }, async (requests, bytes) => {
   // Neither requests nor replies count as sends of the application.
   const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { waitingSendsMax: 10 } })
   let underWay = 0
@@ -230,7 +224,7 @@ function controllerOf(): { signal: AbortSignal; abort: () => void } {
   return { signal: controller.signal, abort: () => controller.abort() }
 }
 
-test('replies that wait behind tells do not count towards `waitingSendsMax`', async () => {
+test('replies that wait behind tells do not count towards `waitingSendsMax`', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { waitingSendsMax: 3 } })
   a.on('request', request => request.reply('pong'))
   await sim.until(a.tell('b', Buffer.alloc(300_000)))

@@ -59,7 +59,7 @@ describe('a joiner receives the state of the application', () => {
     expect(log.slice(0, 2)).toEqual(['snapshot', 'view of 2'])
   })
 
-  test('while the others send in every order', async () => {
+  test('while the others send in every order', { tags: 'slow' }, async () => {
     const a = await open('a')
     const b = await open('b')
     let sent = 0
@@ -100,7 +100,7 @@ describe('a joiner receives the state of the application', () => {
     expect(d.lines).toHaveLength(100)
   })
 
-  test('after the group has excluded it', async () => {
+  test('after the group has excluded it', { tags: 'slow' }, async () => {
     const members = [await open('a'), await open('b'), await open('c')]
     const [a, b, c] = members
     await a.group.send('one')
@@ -116,7 +116,7 @@ describe('a joiner receives the state of the application', () => {
     expect(log).toEqual(['excluded with 1', 'view of 3 with 2'])
   })
 
-  test('after each exclusion, also if it has not voted in between', async () => {
+  test('after each exclusion, also if it has not voted in between', { tags: 'slow' }, async () => {
     const [a, b, c] = [await open('a'), await open('b'), await open('c')]
     await sim.run(100)
     const log: string[] = []
@@ -221,7 +221,9 @@ test('messages that wait for the state hold no window closed up to the limit (C1
   await sim.runUntil(() => b.lines.length === sent)
 })
 
-test("a joiner without room for messages does not deadlock with a provider's loop that awaits its sends", async () => {
+test("a joiner without room for messages does not deadlock with a provider's loop that awaits its sends", {
+  tags: 'slow',
+}, async () => {
   const state = { snapshot: () => 'state', restore: async chunks => void (await chunks.next()) }
   const limits = { ...SMALL_WINDOW, heldBytesMax: 0 }
   const a = await sim.join('orders', { name: 'a', state, limits })
@@ -273,7 +275,9 @@ describe('a joiner gets the state in spite of changes of the view', () => {
     expect(e.restored.at(-1)).toMatch(/ 1$/)
   })
 
-  test('if it has the state, and the others admit the next joiner before they learn of it', async () => {
+  test('if it has the state, and the others admit the next joiner before they learn of it', {
+    tags: 'slow',
+  }, async () => {
     const a = await open('a')
     await a.group.send('one')
     const late = new Journal()
@@ -288,7 +292,7 @@ describe('a joiner gets the state in spite of changes of the view', () => {
     expect(a.group.view.members.every(({ voter }) => voter)).toBe(true)
   })
 
-  test('if the next sender begins before the joiner learns that the first one is gone', async () => {
+  test('if the next sender begins before the joiner learns that the first one is gone', { tags: 'slow' }, async () => {
     const [a, b, c] = [await open('a'), await open('b'), await open('c')]
     await a.group.send('one')
     await sim.runUntil(() => b.lines.length === 1 && c.lines.length === 1)
@@ -302,7 +306,7 @@ describe('a joiner gets the state in spite of changes of the view', () => {
     expect((await joining).lines).toEqual(['one'])
   })
 
-  test('from a joiner that begins with its own, because nobody else has one', async () => {
+  test('from a joiner that begins with its own, because nobody else has one', { tags: 'slow' }, async () => {
     const a = await open('a')
     a.snapshot = () => new Promise<string>(() => {}) as never
     // They vote, and have no state.

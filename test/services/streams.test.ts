@@ -32,7 +32,7 @@ const statesOf = ({ receivers }: GroupWriteStream): string[] =>
   receivers.map(({ member, state, reason }) => `${member.name}: ${state}${reason ? `, ${reason}` : ''}`)
 
 describe('a stream', () => {
-  test('carries its bytes and its meta to the other members', async () => {
+  test('carries its bytes and its meta to the other members', { tags: 'slow' }, async () => {
     const [sim, a, b, c] = await setUp()
     const [own, atB] = [collect(a), collect(b)]
     const contents = Promise.all([contentAt(b), contentAt(c)])
@@ -58,7 +58,7 @@ describe('a stream', () => {
     expect(writer.receivers).toEqual([])
   })
 
-  test('stays on its channel, and is discarded without a listener', async () => {
+  test('stays on its channel, and is discarded without a listener', { tags: 'slow' }, async () => {
     const [sim, a, b, c] = await setUp()
     const [onGroup, content] = [collect(c), contentAt(b.channel('files'))]
     const writer = a.channel('files').createWriteStream().end(CONTENT)
@@ -68,14 +68,14 @@ describe('a stream', () => {
     expect(statesOf(writer)).toEqual(['b: done', 'c: discarded'])
   })
 
-  test('is not sent any further once nobody reads it', async () => {
+  test('is not sent any further once nobody reads it', { tags: 'slow' }, async () => {
     const [sim, a] = await setUp()
     const before = a.stats().bytesOut
     await sim.until(finished(a.createWriteStream().end(CONTENT)))
     expect(a.stats().bytesOut - before).toBeLessThan(2 * WINDOW)
   })
 
-  test('does not reach a later joiner', async () => {
+  test('does not reach a later joiner', { tags: 'slow' }, async () => {
     const [sim, a, b] = await setUp('ab')
     const atB = collect(b)
     const writer = a.createWriteStream().end(CONTENT)
@@ -98,7 +98,7 @@ describe('a stream', () => {
     await sim.until(finished(writer))
   })
 
-  test('is in no log', async () => {
+  test('is in no log', { tags: 'slow' }, async () => {
     const [sim, a, b] = await setUp('ab', { log: { dir: 'log' } })
     const indexes: unknown[] = []
     b.on('message', ({ index }) => indexes.push(index))
@@ -124,7 +124,9 @@ describe('a stream', () => {
 })
 
 describe('a reader that does not read', () => {
-  test('stops the writer after one window, is named, and holds up no message or other stream', async () => {
+  test('stops the writer after one window, is named, and holds up no message or other stream', {
+    tags: 'slow',
+  }, async () => {
     const [sim, a, b, c] = await setUp()
     const waits: Waiting[] = []
     const messages: string[] = []
@@ -144,7 +146,7 @@ describe('a reader that does not read', () => {
     await sim.until(finished(writer))
   })
 
-  test('is named although the writer has first waited for the network', async () => {
+  test('is named although the writer has first waited for the network', { tags: 'slow' }, async () => {
     const [sim, a, b, c] = await setUp('abc', { failureTimeoutMs: 5_000 })
     const waits: Waiting[] = []
     a.on('waiting', waiting => waits.push(waiting))
@@ -159,7 +161,7 @@ describe('a reader that does not read', () => {
     expect(waits).toMatchObject([{ call: 'send', reason: 'window', members: ['b', 'c'] }])
   })
 
-  test('keeps the writer from finishing, although it holds every byte', async () => {
+  test('keeps the writer from finishing, although it holds every byte', { tags: 'slow' }, async () => {
     const [sim, a, b] = await setUp('ab')
     const atB = collect(b)
     const writer = a.createWriteStream().end('short')
@@ -169,7 +171,7 @@ describe('a reader that does not read', () => {
     await sim.until(finished(writer))
   })
 
-  test('keeps tiny writes in few chunks', async () => {
+  test('keeps tiny writes in few chunks', { tags: 'slow' }, async () => {
     const [sim, a, b] = await setUp('ab')
     const atB = collect(b)
     const writer = a.createWriteStream()
@@ -247,7 +249,7 @@ describe('a reader fails', () => {
     ['is cancelled', (_, __, ___, stop) => stop.abort(), 'a has aborted its stream: cancelled by its AbortSignal'],
     ['leaves', (_, a) => a.leave(), 'a has aborted its stream: this member has left orders, or is leaving'],
     ['crashes', sim => sim.crash('a'), 'a has left the view before the end of its stream'],
-  ])('if the writer %s', async (_, strike, message) => {
+  ])('if the writer %s', { tags: 'slow' }, async (_, strike, message) => {
     const [sim, a, b] = await setUp()
     const failure = contentAt(b).catch(error => error)
     const stop = new AbortController()

@@ -23,7 +23,7 @@ function clusterOf(options: ClusterOptions = {}, hosts = 'abc') {
   return { cluster, ends }
 }
 
-test('settling starts a new process on each host whose process was killed or has left', async () => {
+test('settling starts a new process on each host whose process was killed or has left', { tags: 'slow' }, async () => {
   const { cluster, ends } = clusterOf({}, 'abcd')
   await cluster.mustSettle()
   await cluster.sim.until(cluster.process('a')!.leave())
@@ -45,7 +45,7 @@ test('a cluster that does not settle says what each host waits for', async () =>
   expect(cluster.unsettled.map(({ what }) => what)).toEqual([stale, stale, 'does not run'])
 })
 
-test('the members get the options of the deployment', async () => {
+test('the members get the options of the deployment', { tags: 'slow' }, async () => {
   const { cluster } = clusterOf({ logs: true, sealed: true, votersMax: 3, servers: 3 }, 'abcd')
   await cluster.mustSettle()
   const group = cluster.process('d')!.group!
@@ -54,7 +54,7 @@ test('the members get the options of the deployment', async () => {
 })
 
 describe('with an older release', () => {
-  test('some hosts begin with it, and restarts upgrade them for good', () => {
+  test('some hosts begin with it, and restarts upgrade them for good', { tags: 'slow' }, () => {
     const { cluster } = clusterOf({ release: older() }, 'abcde')
     const counts = Array.from({ length: 12 }, () => {
       cluster.crash(cluster.hosts)

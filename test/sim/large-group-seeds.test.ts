@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import {
   LARGE_GROUP_FAULT_KINDS,
   messageWorkload,
@@ -7,16 +9,16 @@ import {
   stateWorkload,
 } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier, SOAK } from '../tier.js'
+import { SOAK } from '../tier.js'
 
 const votersMax = 3
-const MESSAGES = byTier({ members: 6, seconds: 10, messages: 20 }, { seconds: 20 })
+const MESSAGES = { seconds: 20 }
 
 test.each([
   ['messages', messageWorkload({ votersMax, ...MESSAGES }), SOAK ? 6 : 3],
   ['state', stateWorkload({ votersMax }), SOAK ? 15 : 6],
   ['recovery', recoveryWorkload({ votersMax }), SOAK ? 15 : 6],
-])('groups with followers keep every guarantee: %s', { tags: 'slow' }, async (_, workload, seeds) => {
+])('groups with followers keep every guarantee: %s', async (_, workload, seeds) => {
   expect((await runWorkload(workload, 1, seeds)).failed).toEqual([])
 })
 

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { checkTrace } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { LoggedWorld } from '../setup/logged-world.js'
@@ -20,13 +22,11 @@ async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
   return world
 }
 
-test.each([false, true])('replays and orphans are not violations (with a map: %s)', { tags: 'slow' }, async hasMap => {
+test.each([false, true])('replays and orphans are not violations (with a map: %s)', async hasMap => {
   expect((await restartWithOrphan(hasMap)).check()).toEqual([])
 })
 
-test('messages of its first view that a member restores from a checkpoint are not missing', {
-  tags: 'slow',
-}, async () => {
+test('messages of its first view that a member restores from a checkpoint are not missing', async () => {
   const world = new LoggedWorld()
   const [a, b, c] = await world.startThree()
   const checkpoint = () => world.until(Promise.all([a, b].map(({ group }) => group.checkpoint())))
@@ -62,7 +62,7 @@ test('a wrong index after a restart is a violation', async () => {
   expect(checkTrace(broken).map(({ checker }) => checker)).toContain('total-order')
 })
 
-test('the trace says how far the checkpoint of a witness reaches', { tags: 'slow' }, async () => {
+test('the trace says how far the checkpoint of a witness reaches', async () => {
   const world = new LoggedWorld()
   const members = await world.startThree()
   for (let i = 0; i < 2; i++) {

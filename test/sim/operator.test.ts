@@ -18,7 +18,9 @@ test('a survivor whose senior has rebooted needs no operator', async () => {
   expect([violations, figures.reforms]).toEqual([[], 0])
 })
 
-test('the operator re-forms a survivor whose senior has left for good behind a partition', async () => {
+test('the operator re-forms a survivor whose senior has left for good behind a partition', {
+  tags: 'slow',
+}, async () => {
   const partition: Fault = { kind: 'partition', ...during, sides: [['a'], ['b']] }
   const { violations, figures } = await runSchedule(scheduleWith(partition, 4_500))
   expect([violations, figures.reforms]).toEqual([[], 1])

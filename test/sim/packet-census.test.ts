@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { PacketCensus } from '../../src/sim/packet-census.js'

@@ -24,7 +24,7 @@ test.each([
 test.each([
   ['a minority', ['c'], []],
   ['a majority', ['b', 'c'], ['progress']],
-])('the watch of a real group while %s is paused', async (_, paused, broken) => {
+])('the watch of a real group while %s is paused', { tags: 'slow' }, async (_, paused, broken) => {
   const cluster = new SimCluster(
     1,
     { servers: 3, congested: false },

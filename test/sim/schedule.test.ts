@@ -13,7 +13,7 @@ it('equal seeds give equal schedules', () => {
   expect(scheduleOf(5)).not.toEqual(scheduleOf(6))
 })
 
-it('has two members or more, a minute, 200 messages and three faults or more', () => {
+it('has two members or more, a minute, 200 messages and three faults or more', { tags: 'slow' }, () => {
   for (const { members, durationMs, messages, faults } of schedules.filter(each => !isCongested(each))) {
     expect(members.length).toBeGreaterThanOrEqual(2)
     expect(members.length).toBeLessThanOrEqual(12)
@@ -23,7 +23,7 @@ it('has two members or more, a minute, 200 messages and three faults or more', (
   }
 })
 
-it('has no faults in the last fifth', () => {
+it('has no faults in the last fifth', { tags: 'slow' }, () => {
   for (const { faults } of schedules) {
     for (const { atMs, untilMs } of faults) {
       expect(atMs).toBeLessThan(untilMs)

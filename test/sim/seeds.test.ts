@@ -1,17 +1,19 @@
+// @module-tag slow
+
 import { expect, it } from 'vitest'
 import { replayOf, runCampaign } from '../../src/sim/workloads/messages/campaign.js'
 import type { Run } from '../../src/sim/workloads/messages/run.js'
 import type { ScheduleOptions } from '../../src/sim/workloads/messages/schedule.js'
-import { byTier, FULL } from '../tier.js'
+import { FULL, SOAK } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */
-const SEEDS = byTier(1, 8, 12)
-const SMALL_SEEDS = byTier(1, 2, 100)
+const SEEDS = SOAK ? 12 : 8
+const SMALL_SEEDS = SOAK ? 100 : 2
 /** The full tier continues up to this number until it has met all events below. */
 const SEEDS_MAX = 120
 /** Seeds 0 and 1 are long runs. */
 const FIRST = FULL ? 0 : 2
-const SHAPE = byTier<ScheduleOptions>({ members: 4, seconds: 10, messages: 30 }, {})
+const SHAPE = {}
 
 /** Events that the full tier must include at least MET_MIN times, so that it tests them. */
 const MET = [
@@ -59,7 +61,7 @@ it(`at least ${SEEDS} seeds keep every promise`, async () => {
 })
 
 /** Small groups lose their quorum through faults that a larger group survives. */
-it.each([2, 3, 4])('groups of %j keep every promise, too', { tags: 'slow' }, async members => {
+it.each([2, 3, 4])('groups of %j keep every promise, too', async members => {
   const shape = { members, faults: 6 }
   const { failed } = await runCampaign(members * 1_000, SMALL_SEEDS, shape)
   expect(failed.map(run => report(run, shape))).toEqual([])

@@ -28,7 +28,7 @@ it('members find each other and deliver what each of them sends', async () => {
   expect(sim.check()).toEqual([])
 })
 
-it('the first example of the documentation works', async () => {
+it('the first example of the documentation works', { tags: 'slow' }, async () => {
   const sim = new Simulation({ seed: 7, loss: 0.01 })
   const [a, b, c] = await trio(sim)
   const [, , ofC] = [a, b, c].map(heard)
@@ -42,7 +42,7 @@ it('the first example of the documentation works', async () => {
   expect(sim.check()).toEqual([])
 })
 
-it('messages that a listener takes in batches count as delivered', async () => {
+it('messages that a listener takes in batches count as delivered', { tags: 'slow' }, async () => {
   const sim = new Simulation({ seed: 1 })
   const groups = await trio(sim)
   let count = 0
@@ -92,7 +92,7 @@ it('the trace has the commands and events of `tutti pipe`', async () => {
   ])
 })
 
-it('a short partition delays messages until it heals', async () => {
+it('a short partition delays messages until it heals', { tags: 'slow' }, async () => {
   const sim = new Simulation({ seed: 2 })
   const groups = await trio(sim)
   const lists = groups.map(heard)
@@ -105,7 +105,7 @@ it('a short partition delays messages until it heals', async () => {
   expect(lists).toEqual([['a: cut off'], ['a: cut off'], ['a: cut off']])
 })
 
-it('lost packets are repaired', async () => {
+it('lost packets are repaired', { tags: 'slow' }, async () => {
   const sim = new Simulation({ seed: 3, loss: 0.2, duplicate: 0.1, reorder: 0.1 })
   const groups = await trio(sim)
   const lists = groups.map(heard)
@@ -138,7 +138,7 @@ it('a member that crashes delivers nothing more, and its trace ends with `crashe
   expect(() => sim.pause('b', 1)).toThrow('no live member is named b')
 })
 
-it('a member can crash in the middle of a turn', async () => {
+it('a member can crash in the middle of a turn', { tags: 'slow' }, async () => {
   const sim = new Simulation({ seed: 5 })
   const groups = await trio(sim)
   for (const group of groups) heard(group)
@@ -182,11 +182,15 @@ it('a join that is refused rejects, and leaves no process behind', async () => {
   expect(() => sim.crash('a')).toThrow('no live member is named a')
 })
 
-it.for(['trains', 'datagrams'] as const)('the option path gives every member the path %s', async path => {
-  const sim = new Simulation({ path })
-  for (const name of 'abcdef') expect((await sim.join('orders', { name })).stats().path).toBe(path)
-  expect(() => new Simulation({ path: 'train' as never })).toThrow("path must be 'trains' or 'datagrams', not train")
-})
+it.for(['trains', 'datagrams'] as const)(
+  'the option path gives every member the path %s',
+  { tags: 'slow' },
+  async path => {
+    const sim = new Simulation({ path })
+    for (const name of 'abcdef') expect((await sim.join('orders', { name })).stats().path).toBe(path)
+    expect(() => new Simulation({ path: 'train' as never })).toThrow("path must be 'trains' or 'datagrams', not train")
+  },
+)
 
 it.for([true, false])('a restarted member has its old endpoint only with reusesPorts: %s', async reusesPorts => {
   const sim = new Simulation({ reusesPorts })
@@ -249,7 +253,7 @@ it('a wait that reaches its limit rejects with the limit and the seed', async ()
   expect(sim.nowMs).toBe(100)
 })
 
-it('a predicate that throws ends only its own wait', async () => {
+it('a predicate that throws ends only its own wait', { tags: 'slow' }, async () => {
   const sim = new Simulation()
   const [a, b] = await trio(sim)
   const other = sim.runUntil(() => sim.nowMs > 5_000)
@@ -283,7 +287,7 @@ it('refuses an invalid seed', () => {
   expect(() => new Simulation({ seed: -1 })).toThrow('seed must be an integer')
 })
 
-it('equal seeds give equal runs, different seeds different ones', async () => {
+it('equal seeds give equal runs, different seeds different ones', { tags: 'slow' }, async () => {
   const hashOf = async (seed: number) => {
     const sim = new Simulation({ seed, loss: 0.1 })
     const [a, b] = await trio(sim)

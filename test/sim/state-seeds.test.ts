@@ -1,9 +1,11 @@
+// @module-tag slow
+
 import { loadRelease, runWorkload, stateWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease } from '../compat/release.js'
-import { byTier, FULL, SOAK } from '../tier.js'
+import { FULL, SOAK } from '../tier.js'
 
-const SEEDS = byTier(1, 64)
+const SEEDS = 64
 
 test(`shared state keeps its guarantees in ${SEEDS} seeds`, async () => {
   const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)
@@ -15,13 +17,13 @@ test(`shared state keeps its guarantees in ${SEEDS} seeds`, async () => {
   expect(excused.reduce((sum, name) => sum + figures[name], 0)).toBeLessThan(figures['confirmed writes'] / 3)
 })
 
-test('equal seeds give equal histories', { tags: 'slow' }, async () => {
+test('equal seeds give equal histories', async () => {
   const [first, second] = [await stateWorkload().run(3), await stateWorkload().run(3)]
   expect(second.hash).toBe(first.hash)
   expect(second.lines()).toEqual(first.lines())
 })
 
-describe.runIf(hasRelease())('with the previous release', { tags: 'slow' }, () => {
+describe.runIf(hasRelease())('with the previous release', () => {
   test('a rolling upgrade keeps the guarantees', async () => {
     const seeds = SOAK ? 200 : 5
     const release = await loadRelease(buildRelease())

@@ -33,7 +33,7 @@ it('a packet takes its time with headers on both links, and a multicast leaves i
   expect(bench.network.traffic).toMatchObject({ wireBytes: 100_000, packetsLost: 0 })
 })
 
-it('a port drops what exceeds its rate and queue, and favours no sender', async () => {
+it('a port drops what exceeds its rate and queue, and favours no sender', { tags: 'slow' }, async () => {
   const { bench, hosts } = lan({ links: { ...SLOW, queueBytes: 32_000 } })
   const [to, ...senders] = hosts
   for (const from of senders) send(from, 2_000, to)
@@ -160,7 +160,7 @@ it('after heal the queues drain at the permanent rate, in order, and then there 
   expect(b.arrivals).toHaveLength(3_055)
 })
 
-it('a TCP flow fills a port and its queue, yields to other traffic, and ends', async () => {
+it('a TCP flow fills a port and its queue, yields to other traffic, and ends', { tags: 'slow' }, async () => {
   const { bench, hosts } = lan({ links: { ...SLOW, queueBytes: 32_000 } })
   const [a, b] = hosts
   const { traffic } = bench.network

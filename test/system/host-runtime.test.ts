@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -5,7 +7,7 @@ import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../ports.js'
 
-test("receiving leaves the application's V8 flags and its collector alone", { tags: 'slow' }, async () => {
+test("receiving leaves the application's V8 flags and its collector alone", async () => {
   const program = `
     import { setFlagsFromString } from 'node:v8'
     import { runInNewContext } from 'node:vm'
@@ -39,7 +41,7 @@ async function run(program: string, ...flags: string[]): Promise<string> {
   return (await promisify(execFile)(process.execPath, args, { env, ...limits })).stdout.trim()
 }
 
-test('a listener may close an HTTP/2 stream in an asynchronous context', { tags: 'slow' }, async () => {
+test('a listener may close an HTTP/2 stream in an asynchronous context', async () => {
   const program = `
     import { AsyncLocalStorage } from 'node:async_hooks'
     import { once } from 'node:events'
@@ -76,7 +78,7 @@ test.runIf(isLinux)('a member in a worker thread loads no koffi, and may keep a 
   expect(await run(program)).toBe('done false')
 })
 
-test('members and the simulator run under fake timers', { tags: 'slow' }, async () => {
+test('members and the simulator run under fake timers', async () => {
   const program = `
     import timers from 'node:timers'
     import { ReplicatedMap } from 'tutti/map'
@@ -116,7 +118,7 @@ test.runIf(isLinux)('a log writes, changes segments and takes checkpoints while 
   expect(await run(program)).toBe('3')
 })
 
-test("a log works under Node's permission model, which refuses threads", { tags: 'slow' }, async () => {
+test("a log works under Node's permission model, which refuses threads", async () => {
   const known = (...flags: string[]) => flags.filter(flag => process.allowedNodeEnvironmentFlags.has(flag))
   const [model] = known('--permission', '--experimental-permission')
   const program = `
@@ -127,7 +129,7 @@ test("a log works under Node's permission model, which refuses threads", { tags:
   expect(await run(program, model, '--allow-fs-read=*', '--allow-fs-write=*', ...known('--allow-net'))).toBe('false')
 })
 
-test('only a log asks for a thread, and works if that fails to start', { tags: 'slow' }, async () => {
+test('only a log asks for a thread, and works if that fails to start', async () => {
   const program = `
     import { syncBuiltinESMExports } from 'node:module'
     import threads from 'node:worker_threads'

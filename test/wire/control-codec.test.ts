@@ -28,7 +28,9 @@ function fragment(index: number, count: number, body: Uint8Array, number = 1): U
   return bytes
 }
 
-test('a message of any size is complete after its fragments arrive, in any order and any number of times', () => {
+test('a message of any size is complete after its fragments arrive, in any order and any number of times', {
+  tags: 'slow',
+}, () => {
   fc.assert(
     fc.property(fc.string({ maxLength: 6000, size: 'max' }), fc.infiniteStream(fc.nat()), (reason, draws) => {
       const packets = encode(refuse(reason))
@@ -77,7 +79,9 @@ test('fragments of two messages with the same number do not make a third message
   expect(reader.read(other, 0, A)).toBeNull()
 })
 
-test('the view of the largest group with the longest names needs fewer fragments than the maximum', () => {
+test('the view of the largest group with the longest names needs fewer fragments than the maximum', {
+  tags: 'slow',
+}, () => {
   const members = Array.from({ length: MEMBERS_MAX }, () => ({
     name: 'x'.repeat(NAME_BYTES_MAX),
     incarnation: 'ffffffffffffffff',

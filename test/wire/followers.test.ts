@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { type ControlBody, encodeControl } from '../../src/wire/control-codec.js'
 import { FEATURES } from '../../src/wire/features.js'

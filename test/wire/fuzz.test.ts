@@ -471,7 +471,7 @@ describe(`${LIES} forged datagrams in the name of a member`, { tags: 'slow' }, (
   })
 })
 
-test('a packet larger than the packet size of the group is dropped and never resent', () => {
+test('a packet larger than the packet size of the group is dropped and never resent', { tags: 'slow' }, () => {
   const net = new Harness({ config: { group: GROUP } })
   const { members, view } = liveGroup(net)
   const [, b, c] = members
@@ -520,7 +520,7 @@ test('a member reads the packets after a corrupt packet of a train', () => {
   expect(b.log).toEqual([`a: ${message.length} bytes`])
 })
 
-test('a member ignores a NACK with more ranges than a member ever requests', () => {
+test('a member ignores a NACK with more ranges than a member ever requests', { tags: 'slow' }, () => {
   const net = new Harness({ config: { group: GROUP } })
   const { members, view } = liveGroup(net)
   const [a, b] = members
@@ -641,7 +641,7 @@ describe('an almost valid control packet', () => {
     ['decide: a view without members', 'malformed', { decide: { value: { cut: received, next: { id: 1, tag: 1 } } } }],
   ]
 
-  test.each(frames)('%s', (_, cause, body, rank = 0) => {
+  test.each(frames)('%s', { tags: 'slow' }, (_, cause, body, rank = 0) => {
     const net = new Harness({ config: { group: GROUP } })
     const { members, view } = liveGroup(net)
     const [a, b] = members
@@ -688,7 +688,7 @@ describe('an almost valid control packet', () => {
   })
 })
 
-describe('an almost valid data packet with an order', () => {
+describe('an almost valid data packet with an order', { tags: 'slow' }, () => {
   const NEXT = FIRST + 1
   const message = [0, 0, 0, 1, 120]
   const vector = (...entries: [number, number][]) => [...vectorOf(entries), ...message]
@@ -760,7 +760,7 @@ describe('an almost valid data packet with an order', () => {
     for (const { log } of members) expect(log.filter(line => line.startsWith('b'))).toEqual(expected)
   })
 
-  test('order runs for packets that never arrive take no memory', { tags: 'slow' }, () => {
+  test('order runs for packets that never arrive take no memory', () => {
     const net = new Harness({ config: { group: GROUP } })
     const { members, view } = liveGroup(net)
     const [a, b] = members

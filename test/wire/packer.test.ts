@@ -112,7 +112,7 @@ describe('packing and reading', () => {
     )
   })
 
-  test('the packets are those that the document specifies', () => {
+  test('the packets are those that the document specifies', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(fc.array(size, { maxLength: 20 }), packetBytes, (sizes, packetBytes) => {
         const sent = sizes.map(message)

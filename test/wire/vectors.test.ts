@@ -17,7 +17,7 @@ if (process.env.VECTORS === 'write') writeGolden()
 const { data, order, tell, channels, control, dropped } = readGolden()
 const from = { address: '192.0.2.7', port: 40_001 }
 
-test('the files of vectors are those that the reference writes', () => {
+test('the files of vectors are those that the reference writes', { tags: 'slow' }, () => {
   expect({ data, order, tell, channels, control, dropped }).toEqual(golden())
 })
 

@@ -101,7 +101,7 @@ describe('the server', () => {
       expect(await ask('POST', path, body)).toEqual([status, expect.stringContaining(error)])
   })
 
-  test('ends the playground that has been idle for longest', async () => {
+  test('ends the playground that has been idle for longest', { tags: 'slow' }, async () => {
     const open = async (replaces?: string) =>
       JSON.parse((await ask('POST', '/open', { seed: 1, members: 1, replaces }))[1])
     const advance = async (id: string, toMs: number) => (await ask('POST', '/advance', { id, toMs, acts: [] }))[0]

@@ -73,7 +73,7 @@ class Desk {
 const haveAll = (desks: readonly Desk[], xs: readonly number[]) =>
   sim.runUntil(() => desks.every(({ drawn }) => drawn.toSorted((a, b) => a - b).join() === xs.join()))
 
-test('a late member has the drawing and knows the people, also after a crash', async () => {
+test('a late member has the drawing and knows the people, also after a crash', { tags: 'slow' }, async () => {
   const [ann, ben] = [await Desk.open('ann'), await Desk.open('ben')]
   await ann.draw(1, 2)
   await ben.draw(3)
@@ -119,7 +119,7 @@ test('both sides of a cut network draw on, and what each has removed stays remov
   await haveAll(desks, [1, 2, 4, 5, 6, 7])
 })
 
-test('strokes under way reach the other pages, and malformed messages change nothing', async () => {
+test('strokes under way reach the other pages, and malformed messages change nothing', { tags: 'slow' }, async () => {
   const [ann, ben] = [await Desk.open('ann'), await Desk.open('ben')]
   await ann.draw(1)
   const errors: unknown[] = []

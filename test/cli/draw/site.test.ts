@@ -67,7 +67,7 @@ describe('a request is refused', () => {
     expect((await send(sent)).statusCode).toBe(status)
   })
 
-  test('with a body that is too long', async () => {
+  test('with a body that is too long', { tags: 'slow' }, async () => {
     await expect(send({ body: 'x'.repeat(8_000_000) })).rejects.toThrow()
   })
 })

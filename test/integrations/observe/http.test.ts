@@ -28,7 +28,7 @@ async function serve(handler: RequestListener) {
   return (path: string, options?: RequestInit) => fetch(`http://127.0.0.1:${port}${path}`, options)
 }
 
-test('the view and the counters are those of the group', async () => {
+test('the view and the counters are those of the group', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a', 'b'])
   await sim.run(1_000)
   const get = await serve(observe(a))
@@ -39,7 +39,7 @@ test('the view and the counters are those of the group', async () => {
   expect(await (await get('/metrics')).text()).toContain('tutti_members{group="orders"} 2\n')
 })
 
-test('/healthz is 503 without a quorum, and 200 with one', async () => {
+test('/healthz is 503 without a quorum, and 200 with one', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a', 'b', 'c'])
   const get = await serve(observe(a))
   const status = async () => (await get('/healthz')).status

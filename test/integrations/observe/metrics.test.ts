@@ -119,7 +119,7 @@ test('OpenTelemetry has the same counters as the group', async () => {
   await provider.shutdown()
 })
 
-test('a group that blocks is reported as blocked', async () => {
+test('a group that blocks is reported as blocked', { tags: 'slow' }, async () => {
   const registry = new Registry()
   registerPrometheus(registry, group)
   const blocked = async () =>

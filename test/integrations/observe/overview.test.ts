@@ -25,7 +25,7 @@ function observer(group: Group) {
 const namesIn = ({ views }: ReportCollector['overview']) =>
   views.map(({ members }) => members.map(({ name }) => name).join(' '))
 
-test('every member has its rank, its part in the group, and its rates', async () => {
+test('every member has its rank, its part in the group, and its rates', { tags: 'slow' }, async () => {
   const [a, b] = await membersOf(sim, ['a', 'b', 'c'])
   await sim.run(1_000)
   const look = observer(b)
@@ -48,7 +48,7 @@ test('every member has its rank, its part in the group, and its rates', async ()
   expect(counters).toEqual([counters[0], counters[0], counters[0]])
 })
 
-test('a member that does not read is the one for which the group waits', async () => {
+test('a member that does not read is the one for which the group waits', { tags: 'slow' }, async () => {
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   for (const group of [a, c]) group.on('message', () => {})
   const reading = b[Symbol.asyncIterator]()
@@ -73,7 +73,7 @@ test('a crashed member is gone after the next survey', async () => {
   expect(overview.outside).toEqual([])
 })
 
-test('without a quorum the missing members stay, as those for which the group waits', async () => {
+test('without a quorum the missing members stay, as those for which the group waits', { tags: 'slow' }, async () => {
   const [a] = await membersOf(sim, ['a', 'b', 'c'])
   await sim.run(1_000)
   const look = observer(a)

@@ -62,13 +62,13 @@ test('a joiner does not report that the others have joined', async () => {
   expect(texts()).toEqual(['1 (1): a founded the group', '2 (2): b joined'])
 })
 
-test('a member with a log joins, and then becomes a voter', async () => {
+test('a member with a log joins, and then becomes a voter', { tags: 'slow' }, async () => {
   await join('a', { log: { dir: 'log' } })
   await survey(await join('b', { log: { dir: 'log' } }))
   expect(texts().slice(1)).toEqual(['2 (2): b joined', '3 (2): b became a voter'])
 })
 
-test('a re-formed group continues the history in a new lineage', async () => {
+test('a re-formed group continues the history in a new lineage', { tags: 'slow' }, async () => {
   const groups = await membersOf(sim, ['a', 'b', 'c'])
   const [a] = groups
   history.add(a.survey(), sim.nowMs)

@@ -60,7 +60,9 @@ test('every client receives the same values, whichever server it uses', async ()
   expect(() => servers[1].emit('x', 1n)).toThrow()
 })
 
-test('events arrive on both sides of the sizes at which the header of a WebSocket frame grows', async () => {
+test('events arrive on both sides of the sizes at which the header of a WebSocket frame grows', {
+  tags: 'slow',
+}, async () => {
   const overhead = Buffer.byteLength('42["x","🎻"]')
   const texts = [125, 126, 65_535, 65_536].map(size => `🎻${'x'.repeat(size - overhead)}`)
   await receiversOf(servers[0], () => {
@@ -98,7 +100,7 @@ test('all clients acknowledge a broadcast, and all other servers an event', asyn
   expect((await settled(sim, servers[0].serverSideEmitWithAck('ask'))).toSorted()).toEqual([1, 2])
 })
 
-test('a namespace can exist at some of the servers', async () => {
+test('a namespace can exist at some of the servers', { tags: 'slow' }, async () => {
   for (const server of servers) server.of(/^\/room-/)
   const first = client(ports[0], '/room-1')
   const second = client(ports[1], '/room-1')
@@ -116,7 +118,7 @@ test('a namespace can exist at some of the servers', async () => {
   await until(sim, () => again.log.length === 1)
 })
 
-test('a server that closes or crashes is not awaited', async () => {
+test('a server that closes or crashes is not awaited', { tags: 'slow' }, async () => {
   const [a, b, c] = servers
   const countOf = () => settled(sim, a.of('/').adapter.serverCount())
   b.removeAllListeners('ask')

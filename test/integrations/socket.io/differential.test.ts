@@ -1,3 +1,5 @@
+// @module-tag slow
+
 // Runs each random program twice: on one server with Socket.IO's own adapter, and on three servers with tutti's.
 // A step is a burst of calls in one turn at one server. The group settles between steps.
 import { createHash } from 'node:crypto'
@@ -7,7 +9,7 @@ import { Simulation } from 'tutti/sim'
 import { type AdapterOptions, createAdapter } from 'tutti/socket.io'
 import { expect, test } from 'vitest'
 import { membersOf } from '../../setup/world.js'
-import { byTier } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { MemoryClient } from './memory-client.js'
 import { settle } from './world.js'
 
@@ -98,7 +100,7 @@ async function run(seed: number, servers: readonly Server[], settled: () => Prom
   return { logs: clients.map(({ log }) => log.map(entry => JSON.stringify(entry))), results }
 }
 
-test.for(Array.from({ length: byTier(3, 60, 500) }, (_, i) => i + 1))(
+test.for(Array.from({ length: SOAK ? 500 : 60 }, (_, i) => i + 1))(
   'clients see the same as with the default adapter: seed %i',
   async seed => {
     const options = () => (seed % 2 === 0 ? { connectionStateRecovery: {} } : {})

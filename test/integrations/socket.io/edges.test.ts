@@ -64,7 +64,7 @@ test.for(Array.from({ length: 10 }, (_, i) => i + 1))(
   },
 )
 
-test('a client that reaches a closing server keeps its session', async () => {
+test('a client that reaches a closing server keeps its session', { tags: 'slow' }, async () => {
   const { sim, servers, clients } = await open()
   void servers[0].close()
   servers[1].emit('missed')
@@ -76,7 +76,7 @@ test('a client that reaches a closing server keeps its session', async () => {
   expect(clients[0].log).toEqual(['closed', ['missed'], 'recovered'])
 })
 
-test('a client recovers after ten quiet minutes', async () => {
+test('a client recovers after ten quiet minutes', { tags: 'slow' }, async () => {
   const { sim, servers, clients } = await open()
   const now = performance.now.bind(performance)
   clients[0].socket!.emit('direct')
@@ -113,7 +113,7 @@ test.for([false, true])(
   },
 )
 
-test("whenBlocked: 'local' releases the events that were on their way, once", async () => {
+test("whenBlocked: 'local' releases the events that were on their way, once", { tags: 'slow' }, async () => {
   const { sim, servers, clients } = await open({ whenBlocked: 'local' })
   sim.partition(['a', 'b'], ['c'])
   servers[2].emit('on its way')
@@ -124,7 +124,7 @@ test("whenBlocked: 'local' releases the events that were on their way, once", as
   for (const client of clients) expect(eventsOf(client)).toEqual(['on its way'])
 })
 
-test("whenBlocked: 'local' does not take the wait for the first lease for an outage", async () => {
+test("whenBlocked: 'local' does not take the wait for the first lease for an outage", { tags: 'slow' }, async () => {
   const { sim, groups, servers, clients } = await open({ whenBlocked: 'local', quorumMin: 2 })
   servers[0].emit('early')
   await sim.run(100)
@@ -170,7 +170,7 @@ test('a local broadcast needs only the acknowledgements of local clients', async
   expect(await settled(sim, servers[1].local.timeout(5_000).emitWithAck('poll'))).toEqual(['client 1'])
 })
 
-test('a server that has closed does not wait for answers', async () => {
+test('a server that has closed does not wait for answers', { tags: 'slow' }, async () => {
   const { sim, servers } = await open()
   await settled(sim, servers[0].close())
   expect(await servers[0].fetchSockets()).toEqual([])

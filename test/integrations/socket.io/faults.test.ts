@@ -89,7 +89,9 @@ describe('a server that was separated from the others', { tags: 'slow' }, () => 
   })
 })
 
-test('two groups that were founded apart merge, and all clients have the events of both', async () => {
+test('two groups that were founded apart merge, and all clients have the events of both', {
+  tags: 'slow',
+}, async () => {
   const heal = sim.partition(['a', 'b'], ['c'])
   const groups: Group[] = []
   for (const name of ['a', 'b', 'c']) groups.push(await sim.join('orders', { name, packetBytes: 512 }))
@@ -148,7 +150,7 @@ describe('without a majority', { tags: 'slow' }, () => {
   })
 })
 
-describe('a client that returns', () => {
+describe('a client that returns', { tags: 'slow' }, () => {
   const recovery = { connectionStateRecovery: { maxDisconnectionDuration: 60_000 } }
 
   /** A client behind a load balancer, in a room of the first server, that has received one event. */
@@ -167,7 +169,7 @@ describe('a client that returns', () => {
     return { ...world, balancer, moving, id: moving.id }
   }
 
-  test('to another server gets the missed events, also if the first server has crashed', { tags: 'slow' }, async () => {
+  test('to another server gets the missed events, also if the first server has crashed', async () => {
     const { servers, balancer, moving, id } = await openRecoverable()
     sim.crash('a')
     servers[1].io.emit('x', 'to all')
@@ -183,7 +185,7 @@ describe('a client that returns', () => {
     expect(servers[2].io.sockets.sockets.get(id!)?.data).toEqual({ name: 'ann' })
   })
 
-  test('to a server that has started meanwhile gets them too', { tags: 'slow' }, async () => {
+  test('to a server that has started meanwhile gets them too', async () => {
     const { servers, balancer, moving } = await openRecoverable()
     balancer.move(0)
     servers[1].io.emit('x', 'missed')

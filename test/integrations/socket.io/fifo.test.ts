@@ -22,7 +22,7 @@ async function open(orders: AdapterOptions['order'][] = ['fifo', 'fifo', 'fifo']
   return { sim, groups, servers, clients, errors }
 }
 
-test('a broadcast does not wait for the sequencer', async () => {
+test('a broadcast does not wait for the sequencer', { tags: 'slow' }, async () => {
   const { sim, servers, clients } = await open()
   sim.partition(['a'], ['b', 'c'])
   servers[1].emit('x')
@@ -36,17 +36,21 @@ test('a broadcast does not wait for the sequencer', async () => {
 test.for([
   ['fifo', 0],
   ['total', 1],
-] as const)("beside a server with order: '%s', a broadcast has %i copies in total order", async ([order, copies]) => {
-  const { sim, servers, clients } = await open([order, 'fifo', 'fifo'])
-  const observer = await sim.join('orders', { name: 'd', packetBytes: 512 })
-  const changes = await sim.until(
-    observer.replicate('socket.io main', { initial: () => 0, restore: () => 0, apply: count => count + 1 }),
-  )
-  servers[1].emit('x')
-  await settle(sim)
-  expect(changes.state).toBe(copies)
-  expect(clients.map(eventsOf)).toEqual([['x'], ['x'], ['x']])
-})
+] as const)(
+  "beside a server with order: '%s', a broadcast has %i copies in total order",
+  { tags: 'slow' },
+  async ([order, copies]) => {
+    const { sim, servers, clients } = await open([order, 'fifo', 'fifo'])
+    const observer = await sim.join('orders', { name: 'd', packetBytes: 512 })
+    const changes = await sim.until(
+      observer.replicate('socket.io main', { initial: () => 0, restore: () => 0, apply: count => count + 1 }),
+    )
+    servers[1].emit('x')
+    await settle(sim)
+    expect(changes.state).toBe(copies)
+    expect(clients.map(eventsOf)).toEqual([['x'], ['x'], ['x']])
+  },
+)
 
 test('a burst beyond the limits of the group arrives in order, although its server closes', {
   tags: 'slow',
@@ -59,7 +63,7 @@ test('a burst beyond the limits of the group arrives in order, although its serv
   expect(errors).toEqual([])
 })
 
-test('calls made before the server has joined arrive once and in order', async () => {
+test('calls made before the server has joined arrive once and in order', { tags: 'slow' }, async () => {
   const { sim, clients } = await open(['total', 'fifo', 'fifo'])
   const group = await sim.join('orders', { name: 'd', packetBytes: 512 })
   const late = new Server({ adapter: createAdapter(group, { order: 'fifo' }) })
@@ -96,7 +100,7 @@ test.for(['majority', 'continue'] as const)(
   },
 )
 
-test('a malformed message is counted', async () => {
+test('a malformed message is counted', { tags: 'slow' }, async () => {
   const { sim, groups, servers } = await open()
   await groups[0].channel('socket.io/main').send('text')
   await settle(sim)

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { SOAK } from '../../tier.js'
 import { faultsOf, killing, play, type Scenario, sample } from './explore.js'

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { byTier } from '../../tier.js'
 import { faultsOf, harming, harms, play, RETRIES_MS, sample } from './explore.js'
 import { stories } from './stories.js'
 
@@ -22,10 +21,10 @@ describe.each(Object.entries(stories))('%s', (_, story) => {
   })
 })
 
-test('the coordinator leaves, with any two packets lost', () => {
+test('the coordinator leaves, with any two packets lost', { tags: 'slow' }, () => {
   const story = stories['the coordinator leaves']
   const { ms, packets } = play(story)
-  const controls = [...packets.keys()].filter(i => !packets[i].includes('data')).slice(0, byTier(7, 14))
+  const controls = [...packets.keys()].filter(i => !packets[i].includes('data')).slice(0, 14)
   const pairs = controls.flatMap(one => controls.filter(other => other > one).map(other => [one, other]))
   const found = pairs.flatMap(pair =>
     faultsOf(pair.map(at => packets[at]).join('; '), play(story, harming(pair, [])), ms + 2 * RETRIES_MS),

@@ -55,7 +55,7 @@ test('a joiner that gives up while the coordinator stands still is not admitted'
   expect([a.view, b.view]).toEqual(['a b', 'a b'])
 })
 
-test('a joiner that receives nothing is not admitted, and delays nobody', () => {
+test('a joiner that receives nothing is not admitted, and delays nobody', { tags: 'slow' }, () => {
   const story = new Story()
   const [a, b] = story.group('a', 'b')
   story.losing(({ to }) => to === 'deaf')
@@ -65,7 +65,7 @@ test('a joiner that receives nothing is not admitted, and delays nobody', () => 
   expect([a.viewKey, b.view]).toEqual([c.viewKey, 'a b c'])
 })
 
-test('requests that were repeated while the view changed do not change it again', () => {
+test('requests that were repeated while the view changed do not change it again', { tags: 'slow' }, () => {
   const story = new Story()
   const [a, b, c] = story.group('a', 'b', 'c')
   const viewId = viewIdOf(a)
@@ -77,7 +77,9 @@ test('requests that were repeated while the view changed do not change it again'
   expect([viewIdOf(a), b.view, b.voters]).toEqual([viewId + 1, 'a b d', 3])
 })
 
-test('a leaver that missed the decision repeats its request, and the next change does not wait for it', () => {
+test('a leaver that missed the decision repeats its request, and the next change does not wait for it', {
+  tags: 'slow',
+}, () => {
   const story = new Story()
   const [a, , c] = story.group('a', 'b', 'c')
   losingFirst(story, isWay('decide', 'a', 'c'))
@@ -112,7 +114,9 @@ test('the others do not wait for ever for a leaver that falls silent once the vi
   story.untilOne('a', 'b', 'd')
 })
 
-test('a joiner founds no group while the coordinator of one stands still in the middle of a view change', () => {
+test('a joiner founds no group while the coordinator of one stands still in the middle of a view change', {
+  tags: 'slow',
+}, () => {
   const story = new Story()
   const [a, b, c] = story.group('a', 'b', 'c')
   const end = story.losing(({ is }) => {
@@ -149,13 +153,17 @@ test.each([1, 2, 3, 4])(
   },
 )
 
-test.each([1, 2, 3, 4])('ten members that start at once are together after at most three views (seed %i)', seed => {
-  const story = new Story({ seed })
-  const members = story.start(...TEN)
-  story.until(() => members.every(({ view }) => view.split(' ').length === 10))
-  expect(viewIdOf(members[0])).toBeLessThanOrEqual(3)
-  expect(story.faults).toEqual([])
-})
+test.each([1, 2, 3, 4])(
+  'ten members that start at once are together after at most three views (seed %i)',
+  { tags: 'slow' },
+  seed => {
+    const story = new Story({ seed })
+    const members = story.start(...TEN)
+    story.until(() => members.every(({ view }) => view.split(' ').length === 10))
+    expect(viewIdOf(members[0])).toBeLessThanOrEqual(3)
+    expect(story.faults).toEqual([])
+  },
+)
 
 test('a leaver that stands still for ten seconds in the middle still leaves in order', { tags: 'slow' }, () => {
   for (const afterMs of [1, 2, 4, 6, 8]) {
@@ -172,7 +180,7 @@ test('a leaver that stands still for ten seconds in the middle still leaves in o
   }
 })
 
-test('a blocked member probes a dead one at a bounded rate, though the host refuses at once', () => {
+test('a blocked member probes a dead one at a bounded rate, though the host refuses at once', { tags: 'slow' }, () => {
   const story = new Story()
   const [, b] = story.group('a', 'b')
   // b has promised a next view, and cannot know whether a decided it: so b must not continue alone.
@@ -227,7 +235,9 @@ test('a packet of a dead member that only one member holds is filled, though tha
   }
 })
 
-test('a member that nobody receives learns which of its messages are lost, and comes back without them', () => {
+test('a member that nobody receives learns which of its messages are lost, and comes back without them', {
+  tags: 'slow',
+}, () => {
   const story = new Story()
   const [a, b] = story.group('a', 'b', 'c')
   b.post(2)

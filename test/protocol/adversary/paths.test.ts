@@ -23,6 +23,7 @@ test.each([4, 12])('other members repair what a sender cannot get across to one 
 
 test.each(['to', 'from'] as const)(
   'a member cut off %s the coordinator for long is excluded, and comes back afterwards',
+  { tags: 'slow' },
   way => {
     const story = new Story()
     const [a, b] = story.group('a', 'b', 'c')
@@ -70,7 +71,9 @@ test('a straggler receives the end of the old view, and what the others send in 
   expect(story.check(true)).toEqual([])
 })
 
-test('messages to one member get through changes of the view, and to a leaver as long as it is there', () => {
+test('messages to one member get through changes of the view, and to a leaver as long as it is there', {
+  tags: 'slow',
+}, () => {
   const story = new Story()
   const [a, b, c] = story.group('a', 'b', 'c')
   let count = 0

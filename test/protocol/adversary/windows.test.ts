@@ -6,7 +6,7 @@ import { Story } from '../scenarios/story.js'
 
 const messages = ({ log }: Member): string[] => log.filter(line => /^\w: /.test(line))
 
-test('a window that is closed by the number of its packets is not tried again and again', () => {
+test('a window that is closed by the number of its packets is not tried again and again', { tags: 'slow' }, () => {
   const story = new Story()
   const [a, b] = story.group('a', 'b')
   b.isReading = false
@@ -21,7 +21,7 @@ test('a window that is closed by the number of its packets is not tried again an
   expect(story.check(true)).toEqual([])
 })
 
-test.each(['a', 'b'])('members may choose windows of different sizes, and %s sends', sender => {
+test.each(['a', 'b'])('members may choose windows of different sizes, and %s sends', { tags: 'slow' }, sender => {
   const story = new Story({ config: { receiveBufferBytes: 4_194_304 } })
   const [a] = story.startWith({ windowBytesMax: 1_048_576 }, 'a')
   story.until(() => a.view === 'a')
@@ -62,7 +62,7 @@ test('a slow reader holds a window of each sender, and loses nothing', { tags: '
   expect(story.check(true)).toEqual([])
 })
 
-test('a message of no bytes arrives, in windows that wrap', () => {
+test('a message of no bytes arrives, in windows that wrap', { tags: 'slow' }, () => {
   const story = new Story()
   const members = story.group('a', 'b')
   const [a, b] = members
@@ -75,7 +75,7 @@ test('a message of no bytes arrives, in windows that wrap', () => {
   expect(story.check(true)).toEqual([])
 })
 
-test('a leaver waits for the messages that a closed window holds back, but not for ever', () => {
+test('a leaver waits for the messages that a closed window holds back, but not for ever', { tags: 'slow' }, () => {
   const story = new Story()
   const [a, b, c] = story.group('a', 'b', 'c')
   c.isReading = false
@@ -91,7 +91,9 @@ test('a leaver waits for the messages that a closed window holds back, but not f
   expect(story.check(true)).toEqual([])
 })
 
-test('a message that waits behind one larger than the window is sent before its sender leaves', () => {
+test('a message that waits behind one larger than the window is sent before its sender leaves', {
+  tags: 'slow',
+}, () => {
   const story = new Story()
   const [a, b] = story.group('a', 'b')
   b.post(12, 70_000)

@@ -42,7 +42,7 @@ describe('B18: a second process with a key', () => {
     await world.until(a.group.send('undisturbed'), 20)
   })
 
-  test('does not wait for one that has left', async () => {
+  test('does not wait for one that has left', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a] = await world.startAll()
     await world.until(a.group.leave())
@@ -57,7 +57,7 @@ describe('primaries', () => {
     expect(skippedPrimaries([1, 2], [], 1)).toEqual([])
   })
 
-  test('one that has long been silent costs no timeout', async () => {
+  test('one that has long been silent costs no timeout', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [, b] = await world.startAll()
     world.crash('a')
@@ -110,7 +110,7 @@ describe('B19: empty logs', () => {
   })
 })
 
-describe('B20: firstStart', () => {
+describe('B20: firstStart', { tags: 'slow' }, () => {
   test('lets a member vote that too few others are left to admit', async () => {
     const world = new ByzantineWorld(LOGGED)
     const [a] = await world.startAll('abc')
@@ -121,7 +121,7 @@ describe('B20: firstStart', () => {
     expect([d.texts, d.warnings, world.check()]).toEqual([a.texts, [], []])
   })
 
-  test('is void for a member that has run before, which is told to remove it', { tags: 'slow' }, async () => {
+  test('is void for a member that has run before, which is told to remove it', async () => {
     const world = new ByzantineWorld(LOGGED)
     await world.startAll()
     for (const name of 'cd') world.crash(name)

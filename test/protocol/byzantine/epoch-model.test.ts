@@ -1,11 +1,13 @@
+// @module-tag slow
+
 // A model of the change of epochs. It takes one height of consensus as given (exploration.test.ts): a quorum that attends
 // a height decides one batch, unless more than k of its keys are twins. A twin signs anything, or nothing. The key of a
 // removed member becomes a twin once no honest member is left in an epoch that lists it.
 import { SeededRandom } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
-const SCHEDULES = byTier(150, 2_000, 50_000)
+const SCHEDULES = SOAK ? 50_000 : 2_000
 
 const RULES = {
   /** Nobody votes in an epoch after its last batch. */

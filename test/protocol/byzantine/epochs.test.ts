@@ -133,10 +133,8 @@ describe.each([
   })
 })
 
-describe('a restart with logs', () => {
-  test('a list that is not decided yet has no effect, and one that was decided meanwhile has', {
-    tags: 'slow',
-  }, async () => {
+describe('a restart with logs', { tags: 'slow' }, () => {
+  test('a list that is not decided yet has no effect, and one that was decided meanwhile has', async () => {
     const world = new ByzantineWorld(LOGGED)
     const [a, b, c, d] = await world.startAll()
     await world.talk(a, 20)
@@ -154,7 +152,6 @@ describe('a restart with logs', () => {
 
   test.each(SOAK ? [...Array(40).keys()] : [0, 1, 2, 3, 4, 6, 9, 14])(
     'all lose power %i ms into a change to seven',
-    { tags: 'slow' },
     async ms => {
       const world = new ByzantineWorld(LOGGED)
       const before = await world.startAll()
@@ -252,7 +249,7 @@ describe('the call', () => {
     expect(d.errors).toEqual([])
   })
 
-  test('it rejects a list that cannot follow, and ends with the member', async () => {
+  test('it rejects a list that cannot follow, and ends with the member', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [{ group }] = await world.startAll()
     const ten = { ...SEVEN, h: 'h', i: 'i', j: 'j' }
@@ -323,7 +320,9 @@ test('B17: a member that stays and restarts without a log does not vote again at
   expect([fresh.texts.at(-1), world.check()]).toEqual([again.texts.at(-1), []])
 })
 
-test('a convicted primary cannot keep its place, and its conviction ends with the epoch', async () => {
+test('a convicted primary cannot keep its place, and its conviction ends with the epoch', {
+  tags: 'slow',
+}, async () => {
   const world = new ByzantineWorld()
   const [a, ...apps] = await world.startAll()
   await world.talk(a, 3)

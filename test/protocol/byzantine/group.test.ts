@@ -9,7 +9,9 @@ const code = (name: string) => ({ code: `ERR_TUTTI_${name}` })
 const LOGGED = { log: { dir: 'log' }, hasState: true, checkpointBytes: 65_536 }
 
 describe('order', () => {
-  test('empty, small and oversized messages and channels arrive in one order despite loss and corruption', async () => {
+  test('empty, small and oversized messages and channels arrive in one order despite loss and corruption', {
+    tags: 'slow',
+  }, async () => {
     const world = new ByzantineWorld({}, { loss: 0.05, corrupt: 0.002, duplicate: 0.02, reorder: 0.05 })
     const apps = await world.startAll('abcd', { b: { packetBytes: 512 } })
     const side: number[] = []
@@ -35,7 +37,7 @@ describe('order', () => {
     expect(d.texts).toEqual(['x'.repeat(5_000)])
   })
 
-  test('a crashed primary costs less than a second, once', async () => {
+  test('a crashed primary costs less than a second, once', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [, b] = await world.startAll()
     world.crash('a')
@@ -53,7 +55,7 @@ describe('order', () => {
     expect(b.texts.indexOf('censored')).toBeGreaterThan(5)
   })
 
-  test('a claim that the primary has missed is passed on before the round ends', async () => {
+  test('a claim that the primary has missed is passed on before the round ends', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a, , , d] = await world.startAll()
     world.cut('d', 'a')
@@ -62,7 +64,7 @@ describe('order', () => {
     expect(a.texts).toEqual(['relayed'])
   })
 
-  test('twins are masked and convicted, and a later process learns the proof', async () => {
+  test('twins are masked and convicted, and a later process learns the proof', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a, ...honest] = await world.startAll()
     const twin = await world.twin('a')
@@ -85,7 +87,7 @@ describe('order', () => {
     expect(b.group.stats().dropped.source).toBeGreaterThan(0)
   })
 
-  test('leave delivers what was offered, and times out without a quorum', async () => {
+  test('leave delivers what was offered, and times out without a quorum', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a, b, c] = await world.startAll('abc')
     a.group.offer('last')
@@ -97,7 +99,7 @@ describe('order', () => {
   })
 })
 
-describe('waits', () => {
+describe('waits', { tags: 'slow' }, () => {
   test('without a quorum, a send reports whom it waits for, and continues later', async () => {
     const world = new ByzantineWorld()
     const [a] = await world.startAll()
@@ -115,7 +117,7 @@ describe('waits', () => {
     await world.until(sent)
   })
 
-  test('k members that do not read are left behind; k + 1 stop the senders', { tags: 'slow' }, async () => {
+  test('k members that do not read are left behind; k + 1 stop the senders', async () => {
     const world = new ByzantineWorld({ limits: { windowBytesMax: 16_384 } })
     const [a, , c, d] = await world.startAll('abcd', { c: { reads: false }, d: { reads: false } })
     const sent = Promise.all(Array.from({ length: 20 }, (_, i) => a.group.send(String(i).padEnd(8_000))))
@@ -202,7 +204,7 @@ describe('restarts', () => {
     await expect(world.startAll('a')).rejects.toThrow('belongs to a crash-tolerant group')
   })
 
-  test('a survivor of another history stops with an error', async () => {
+  test('a survivor of another history stops with an error', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [, , , d] = await world.startAll()
     world.partition(['d'])
@@ -233,7 +235,7 @@ describe('errors', () => {
     await expect(joining).rejects.toMatchObject({ ...code(name), message: expect.stringContaining(text) })
   })
 
-  test('a member with another list is refused, and the others continue', async () => {
+  test('a member with another list is refused, and the others continue', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [b] = await world.startAll('bcd')
     const a = { byzantine: { key: 'new', members: { ...members, a: 'new' } } }
@@ -269,7 +271,7 @@ describe('errors', () => {
     },
   )
 
-  test('whatever would trust a single member is refused', async () => {
+  test('whatever would trust a single member is refused', { tags: 'slow' }, async () => {
     const [{ group }] = await new ByzantineWorld().startAll()
     const calls = [
       () => group.tell('b', 'x'),

@@ -14,7 +14,9 @@ function healthz({ group }: App): [number, string] {
   return [response.writeHead.mock.calls[0][0], String(response.end.mock.calls[0][0]).trim()]
 }
 
-test('a member that dies shows in the event, the stats, /healthz and one warning, until it is back', async () => {
+test('a member that dies shows in the event, the stats, /healthz and one warning, until it is back', {
+  tags: 'slow',
+}, async () => {
   const world = new ByzantineWorld()
   const [, b] = await world.startAll()
   const events: number[] = []
@@ -33,7 +35,7 @@ test('a member that dies shows in the event, the stats, /healthz and one warning
   expect(events.at(-1)).toBe(1)
 })
 
-test('members that run but cannot vote make /healthz fail', async () => {
+test('members that run but cannot vote make /healthz fail', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld()
   const [a] = await world.startAll()
   for (const name of 'cd') {
@@ -44,7 +46,9 @@ test('members that run but cannot vote make /healthz fail', async () => {
   expect(healthz(a)).toEqual([503, expect.stringContaining('too few members vote: c is joining, d is joining')])
 })
 
-test('a member that misses batches is behind, and a false height makes nobody else look so', async () => {
+test('a member that misses batches is behind, and a false height makes nobody else look so', {
+  tags: 'slow',
+}, async () => {
   const world = new ByzantineWorld()
   const [a, , c] = await world.startAll()
   c.liar.lies = ['false-status']
@@ -59,7 +63,9 @@ test('a member that misses batches is behind, and a false height makes nobody el
   expect(textAt(a)).toBe('d is behind; one more fault would stop the group')
 })
 
-test('a survey shows the convicted member and the primary in tutti top, and causes no warning', async () => {
+test('a survey shows the convicted member and the primary in tutti top, and causes no warning', {
+  tags: 'slow',
+}, async () => {
   const world = new ByzantineWorld()
   const [a, b, c] = await world.startAll()
   const twin = await world.twin('a')

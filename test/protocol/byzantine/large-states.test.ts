@@ -158,7 +158,7 @@ describe('a large snapshot', () => {
     expect(await inspect(world, e)).toEqual([`aa${LARGE}`, 0])
   })
 
-  test('one that is due before the upgrade is fetched after it', async () => {
+  test('one that is due before the upgrade is fetched after it', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll('abc')
     const [replica] = await begin(world, [a])
@@ -172,7 +172,7 @@ describe('a large snapshot', () => {
     expect(await inspect(world, d)).toEqual([`aa${LARGE}a`, 1])
   })
 
-  test('all members can leave while they announce it', async () => {
+  test('all members can leave while they announce it', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const apps = await world.startAll()
     const [replica] = await begin(world, apps)
@@ -229,7 +229,7 @@ describe('a large map', { tags: 'slow' }, () => {
   })
 })
 
-describe('work in steps', () => {
+describe('work in steps', { tags: 'slow' }, () => {
   /** An empty part stands for a slice of work. */
   function* slowly(text: string, pulled: () => void) {
     for (let i = 0; i < 16_000; i++, pulled()) yield new Uint8Array()
@@ -269,7 +269,7 @@ describe('work in steps', () => {
     expect((await world.until(d.group.replicate('texts', machine))).state).toEqual([LARGE, 'later'])
   })
 
-  test('a state that is opened while the log is replayed has all of its changes', { tags: 'slow' }, async () => {
+  test('a state that is opened while the log is replayed has all of its changes', async () => {
     const world = new ByzantineWorld({ log: { dir: 'log' } })
     const [a] = await world.startAll()
     const [replica] = await begin(world, [a])
@@ -282,9 +282,7 @@ describe('work in steps', () => {
     expect(await world.until(opening.then(({ state }) => state.length))).toBe(replica.state.length)
   })
 
-  test('a load ends with its signal or with a failing decoder, and the name is free again', {
-    tags: 'slow',
-  }, async () => {
+  test('a load ends with its signal or with a failing decoder, and the name is free again', async () => {
     const world = new ByzantineWorld()
     const [a, b, , d] = await world.startAll()
     const [replica] = await begin(world, [a, b])

@@ -130,7 +130,7 @@ describe('a snapshot that fails', () => {
     expect(hasJoined).toBe(false)
   })
 
-  test('at another checkpoint holds back nothing', async () => {
+  test('at another checkpoint holds back nothing', { tags: 'slow' }, async () => {
     const { world, apps } = await failingWorld(65_536)
     await world.talk(apps[0], 8)
     expect([apps[0].errors.length > 0, apps[0].texts.length]).toEqual([true, 8])

@@ -65,7 +65,9 @@ test('two operators and a call replace a key while a member is down', { tags: 's
   expect(a.group.view.id).toBe(2)
 })
 
-test('one operator with 2k + 1 keys changes a group with a secret to a list of several packets', async () => {
+test('one operator with 2k + 1 keys changes a group with a secret to a list of several packets', {
+  tags: 'slow',
+}, async () => {
   const world = new ByzantineWorld()
   const start = (name: string) => world.launch(name, 'g', { name, secret: SECRET, byzantine: { key: name, members } })
   const [a] = await world.until(Promise.all([...'abcd'].map(start)))

@@ -261,7 +261,7 @@ describe('an altered backup', () => {
     return { batch, certificate: { round: 0, votes } }
   }
 
-  test('B44: is refused for any change of its decisions', async () => {
+  test('B44: is refused for any change of its decisions', { tags: 'slow' }, async () => {
     const { decisions, blocks, header, ledger } = archive
     const last = decisions.at(-1)!
     const { batch, certificate } = last

@@ -8,7 +8,7 @@ async function open(machine) {
   return { sim: world, copies: await Promise.all(apps.map(({ group }) => group.replicate('shop', machine))) }
 }
 
-test('each caller gets its reply, and an id is refused', async () => {
+test('each caller gets its reply, and an id is refused', { tags: 'slow' }, async () => {
   const { sim, copies } = await open(SHOP)
   const results = await sim.until(Promise.all([copies[0].send(1), copies[0].send(2), copies[1].send(101)]))
   expect(results).toEqual([{ free: 99 }, { free: 97 }, { error: 'sold out' }])

@@ -49,7 +49,7 @@ describe('checkpoints', () => {
     expect(b.errors).toEqual([])
   })
 
-  test('a failing snapshot is reported, and a failing restore rejects join', async () => {
+  test('a failing snapshot is reported, and a failing restore rejects join', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld(SMALL)
     const fail = () => Promise.reject(new Error('broken'))
     const broken = { state: { snapshot: fail, restore: fail } }
@@ -77,7 +77,7 @@ describe('replicated states', () => {
       expect(Object.fromEntries(await open(app))).toEqual({ first: new Date(5), large: 'x'.repeat(70_000), n: 4 })
   })
 
-  test('a map takes the same keys as in an ordinary group', async () => {
+  test('a map takes the same keys as in an ordinary group', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a, b, c] = await world.startAll()
     const [map] = await Promise.all([a, b].map(open))
@@ -104,7 +104,9 @@ describe('replicated states', () => {
     expect([a.errors.length, b.errors.length]).toEqual([1, 0])
   })
 
-  test('malformed changes and service messages leave the others running, with one warning', async () => {
+  test('malformed changes and service messages leave the others running, with one warning', {
+    tags: 'slow',
+  }, async () => {
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll()
     const map = await open(b)
@@ -124,7 +126,7 @@ describe('replicated states', () => {
     expect(b.group.stats().dropped.message).toBeGreaterThan(0)
   })
 
-  test('a flood of messages does not stall members that only use states', async () => {
+  test('a flood of messages does not stall members that only use states', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld({
       receive: false,
       reads: false,
@@ -138,7 +140,7 @@ describe('replicated states', () => {
     expect([map.get('k'), world.reports]).toEqual([1, []])
   })
 
-  test('a flood on a channel that nobody reads does not stall them either', async () => {
+  test('a flood on a channel that nobody reads does not stall them either', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld({
       receive: false,
       reads: false,
@@ -153,7 +155,7 @@ describe('replicated states', () => {
     expect([map.get('k'), world.reports]).toEqual([1, []])
   })
 
-  test('contended updates all succeed, and the members take turns', async () => {
+  test('contended updates all succeed, and the members take turns', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const apps = await world.startAll()
     const maps = await Promise.all(apps.map(open))
@@ -202,7 +204,7 @@ describe('replicated states', () => {
     expect(values).toEqual([1, 2, 3])
   })
 
-  test('a member that loses a race and never tries again delays an update only once', async () => {
+  test('a member that loses a race and never tries again delays an update only once', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll()
     const map = await open(b)
@@ -215,7 +217,7 @@ describe('replicated states', () => {
     expect(map.get('n')).toBe(5)
   })
 
-  test('B21: the new rules start with the signatures of all members, and with no fewer', async () => {
+  test('B21: the new rules start with the signatures of all members, and with no fewer', { tags: 'slow' }, async () => {
     const upgrade = vi.spyOn(StateTable.prototype, 'upgrade')
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll('abc')
@@ -255,7 +257,9 @@ describe('replicated states', () => {
     expect(upgrades).toBe(0)
   })
 
-  test('small states get snapshots before they fill a quota, and after the upgrade if they have filled it', () => {
+  test('small states get snapshots before they fill a quota, and after the upgrade if they have filled it', {
+    tags: 'slow',
+  }, () => {
     const change = new Uint8Array(60_000)
     const base = Uint8Array.of(1)
     const compact = (table: StateTable) => {

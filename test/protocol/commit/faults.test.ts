@@ -5,7 +5,7 @@ import { PROTOCOLS, type Protocol } from '../../../src/protocol/commit/decision.
 import { Bank } from '../../../src/sim/workloads/transactions/bank.js'
 import { checkTransactions } from '../../../src/sim/workloads/transactions/checkers.js'
 import type { Event } from '../../../src/sim/workloads/transactions/history.js'
-import { byTier, SOAK } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 const LOGS: JoinOptions = { log: { dir: 'log', sync: 'never' } }
 
@@ -37,8 +37,8 @@ async function bank(protocol: Protocol = 'group', join: JoinOptions = {}, sides:
   return { sim, cluster, history, hosts, a, b, c, who, until, violated, recover }
 }
 
-test('a participant does not act on a vote that only it has (T1)', async () => {
-  for (let i = 0; i < byTier(1, 3); i++) {
+test('a participant does not act on a vote that only it has (T1)', { tags: 'slow' }, async () => {
+  for (let i = 0; i < 3; i++) {
     const { sim, cluster, a, who, recover } = await bank()
     // The first one is the sequencer, which can order its own vote.
     const { name } = cluster.process('a')!.group!.view.members[i]
@@ -50,13 +50,17 @@ test('a participant does not act on a vote that only it has (T1)', async () => {
   }
 })
 
-test.each(PROTOCOLS)('%s: an outcome that one member has acted on survives a power cut of all (T1)', async protocol => {
-  const { hosts, a, who, until, recover } = await bank(protocol, LOGS)
-  a.call({ a: {}, b: { finishMs: 50 }, c: { prepareMs: 50, finishMs: 50 } })
-  await until('committed', 'a')
-  for (const host of hosts) host.crash({ losesPower: true })
-  expect([await recover(), who('committed')]).toEqual([[], 'abc'])
-})
+test.each(PROTOCOLS)(
+  '%s: an outcome that one member has acted on survives a power cut of all (T1)',
+  { tags: 'slow' },
+  async protocol => {
+    const { hosts, a, who, until, recover } = await bank(protocol, LOGS)
+    a.call({ a: {}, b: { finishMs: 50 }, c: { prepareMs: 50, finishMs: 50 } })
+    await until('committed', 'a')
+    for (const host of hosts) host.crash({ losesPower: true })
+    expect([await recover(), who('committed')]).toEqual([[], 'abc'])
+  },
+)
 
 test.each(PROTOCOLS)(
   '%s: an undecided transaction aborts after a power cut of all',
@@ -116,19 +120,23 @@ test.each([
 test.each([
   ['continue', 'bc', ['atomic-commit', 'no-errors']],
   ['majority', 'abc', []],
-] as const)('three-phase, cut off after precommit with partition %s: %s commit', async (partition, names, expected) => {
-  const { sim, history, a, who, until, recover } = await bank('three-phase', { partition })
-  a.call({ a: { prepareMs: 40 }, b: {}, c: {} })
-  await until('yes', 'abc')
-  await sim.run(0.5)
-  sim.partition(['a'])
-  await sim.run(partition === 'continue' ? 3_500 : byTier(1_000, 3_500))
-  expect([await recover(), who('committed')]).toEqual([expected, names])
-  for (const event of history)
-    if (event.type === 'error') expect(event.text).toContain('decided transactions differently')
-})
+] as const)(
+  'three-phase, cut off after precommit with partition %s: %s commit',
+  { tags: 'slow' },
+  async (partition, names, expected) => {
+    const { sim, history, a, who, until, recover } = await bank('three-phase', { partition })
+    a.call({ a: { prepareMs: 40 }, b: {}, c: {} })
+    await until('yes', 'abc')
+    await sim.run(0.5)
+    sim.partition(['a'])
+    await sim.run(partition === 'continue' ? 3_500 : 3_500)
+    expect([await recover(), who('committed')]).toEqual([expected, names])
+    for (const event of history)
+      if (event.type === 'error') expect(event.text).toContain('decided transactions differently')
+  },
+)
 
-test('a merge finishes the transactions of the table that it discards', async () => {
+test('a merge finishes the transactions of the table that it discards', { tags: 'slow' }, async () => {
   const { sim, hosts, who, recover } = await bank('group', { expect: 1 }, [['c']])
   for (const host of hosts) host.call({ [host.name]: { prepareMs: 2_000 } })
   await sim.run(20)

@@ -68,12 +68,12 @@ function explore(Machine: typeof TwoPhaseCommit, isPartitioned: boolean): string
   return [...found].sort()
 }
 
-test('with crashes, two-phase commit blocks and three-phase commit does not', () => {
+test('with crashes, two-phase commit blocks and three-phase commit does not', { tags: 'slow' }, () => {
   expect(explore(TwoPhaseCommit, false)).toEqual(['aborted', 'blocked', 'committed'])
   expect(explore(ThreePhaseCommit, false)).toEqual(['aborted', 'committed'])
 })
 
-test('with partitions, three-phase commit splits and two-phase commit does not', () => {
+test('with partitions, three-phase commit splits and two-phase commit does not', { tags: 'slow' }, () => {
   expect(explore(TwoPhaseCommit, true)).toEqual(['aborted', 'blocked', 'committed'])
   expect(explore(ThreePhaseCommit, true)).toEqual(['aborted', 'committed', 'split'])
 })

@@ -42,7 +42,7 @@ test('reports a recover that hangs, and leave ends the wait', async () => {
   expect(await failure).toBe('ERR_TUTTI_LEFT')
 })
 
-test.each(PROTOCOLS)('%s: a member whose prepare hangs names itself', async protocol => {
+test.each(PROTOCOLS)('%s: a member whose prepare hangs names itself', { tags: 'slow' }, async protocol => {
   const { sim, group, reports } = await member()
   await sim.until(transactions(group, 'orders', { ...IDLE, prepare: never }))
   const caller = await sim.join('shop', { name: 'b', waiting() {} })

@@ -89,7 +89,9 @@ test.each(PROTOCOLS)('%s: the same id runs once, whoever calls it and when (T14)
     expect((await settled(a.transaction({ b: 0 }, { id: id as string }))).code).toBe('ERR_TUTTI_OPTION')
 })
 
-test('a caller that has crashed repeats its call, and long ids fit the smallest messages', async () => {
+test('a caller that has crashed repeats its call, and long ids fit the smallest messages', {
+  tags: 'slow',
+}, async () => {
   const { sim, log, startAll } = bank({ expect: 3, limits: { messageBytesMax: 2_048 } })
   const [a] = await startAll('a', 'b', 'c')
   await sim.until(a.transfers.waitFor(['b']))
@@ -109,27 +111,31 @@ const lose = (): never => {
   throw new HeuristicError('the part is gone')
 }
 
-test.each([undefined, { dir: 'log' }])('log %j: a heuristic outcome stays until it is dismissed (T15)', async log => {
-  const { sim, errors, held, startAll, settled } = bank({ expect: 3, log })
-  const [a, b] = await startAll('a', 'b', 'c')
-  await sim.until(a.transfers.waitFor(['b']))
-  b.participant.commit = lose
-  await sim.until(a.transfers.transaction({ a: 0, b: 0 }, { id: 'x' }))
-  await sim.run(200)
-  expect(errors.toSorted()).toEqual([...'abc'].map(name => `${name} ERR_TUTTI_HEURISTIC`))
-  held.get('b')!.clear()
-  await sim.until(b.group.leave())
-  const [{ transfers }] = await startAll('b')
-  await sim.until(transfers.transaction({ b: 0 }))
-  await sim.run(200)
-  const heuristic = { outcome: 'committed', deviations: [{ by: 'b', detail: 'the part is gone' }] }
-  expect(transfers.pending()).toMatchObject([{ id: 'x', status: 'heuristic', waitsFor: ['b'], heuristic }])
-  for (const call of [transfers.outcome('x'), transfers.transaction({ b: 0 }, { id: 'x' })])
-    expect(await settled(call)).toMatchObject({ code: 'ERR_TUTTI_HEURISTIC', id: 'x', by: 'b' })
-  await sim.until(a.transfers.dismiss('x'))
-  expect([a.transfers.pending(), await settled(a.transfers.outcome('x'))]).toEqual([[], 'committed'])
-  expect((await settled(a.transfers.dismiss('x'))).code).toBe('ERR_TUTTI_OPTION')
-})
+test.each([undefined, { dir: 'log' }])(
+  'log %j: a heuristic outcome stays until it is dismissed (T15)',
+  { tags: 'slow' },
+  async log => {
+    const { sim, errors, held, startAll, settled } = bank({ expect: 3, log })
+    const [a, b] = await startAll('a', 'b', 'c')
+    await sim.until(a.transfers.waitFor(['b']))
+    b.participant.commit = lose
+    await sim.until(a.transfers.transaction({ a: 0, b: 0 }, { id: 'x' }))
+    await sim.run(200)
+    expect(errors.toSorted()).toEqual([...'abc'].map(name => `${name} ERR_TUTTI_HEURISTIC`))
+    held.get('b')!.clear()
+    await sim.until(b.group.leave())
+    const [{ transfers }] = await startAll('b')
+    await sim.until(transfers.transaction({ b: 0 }))
+    await sim.run(200)
+    const heuristic = { outcome: 'committed', deviations: [{ by: 'b', detail: 'the part is gone' }] }
+    expect(transfers.pending()).toMatchObject([{ id: 'x', status: 'heuristic', waitsFor: ['b'], heuristic }])
+    for (const call of [transfers.outcome('x'), transfers.transaction({ b: 0 }, { id: 'x' })])
+      expect(await settled(call)).toMatchObject({ code: 'ERR_TUTTI_HEURISTIC', id: 'x', by: 'b' })
+    await sim.until(a.transfers.dismiss('x'))
+    expect([a.transfers.pending(), await settled(a.transfers.outcome('x'))]).toEqual([[], 'committed'])
+    expect((await settled(a.transfers.dismiss('x'))).code).toBe('ERR_TUTTI_OPTION')
+  },
+)
 
 test.runIf(hasRelease(V0_2))(
   'beside 0.2, ids are refused and a heuristic outcome waits',
@@ -205,18 +211,22 @@ test.each([
   expect([held.get('west'), [...new Set(errors)]]).toEqual([new Set('x'), ['west ERR_TUTTI_FATE_UNKNOWN']])
 })
 
-test.each([undefined, { dir: 'log' }])('log %j: a table that voters only keep can be dropped', async log => {
-  const { sim, member, startAll, settled } = bank({ expect: 2, log })
-  const [[{ group, transfers }]] = await Promise.all([startAll('a'), member('b')])
-  await sim.until(transfers.transaction({ a: 0 }, { id: 'x' }))
-  expect((await settled(group.dropState('tutti/tx transfers'))).message).toContain('is open at a:')
-  await sim.until(transfers.close())
-  await sim.until(group.dropState('tutti/tx transfers'))
-  const reopened = await sim.until(transactions(group, 'transfers'))
-  expect((await settled(reopened.outcome('x'))).code).toBe('ERR_TUTTI_FATE_UNKNOWN')
-})
+test.each([undefined, { dir: 'log' }])(
+  'log %j: a table that voters only keep can be dropped',
+  { tags: 'slow' },
+  async log => {
+    const { sim, member, startAll, settled } = bank({ expect: 2, log })
+    const [[{ group, transfers }]] = await Promise.all([startAll('a'), member('b')])
+    await sim.until(transfers.transaction({ a: 0 }, { id: 'x' }))
+    expect((await settled(group.dropState('tutti/tx transfers'))).message).toContain('is open at a:')
+    await sim.until(transfers.close())
+    await sim.until(group.dropState('tutti/tx transfers'))
+    const reopened = await sim.until(transactions(group, 'transfers'))
+    expect((await settled(reopened.outcome('x'))).code).toBe('ERR_TUTTI_FATE_UNKNOWN')
+  },
+)
 
-test('without a quorum, a signal ends a call, and close ends too', async () => {
+test('without a quorum, a signal ends a call, and close ends too', { tags: 'slow' }, async () => {
   const { sim, startAll, settled } = bank({ expect: 3 }, { prepareMsMax: 500 })
   const [, , c] = await startAll('a', 'b', 'c')
   sim.partition(['c'])
@@ -229,7 +239,7 @@ test('without a quorum, a signal ends a call, and close ends too', async () => {
   expect((await settled(transactions(c.group, 'transfers'))).name).toBe('transfers')
 })
 
-test('an opening that was cancelled can be repeated at once', async () => {
+test('an opening that was cancelled can be repeated at once', { tags: 'slow' }, async () => {
   const { sim, member } = bank({ expect: 2 })
   const [group] = await Promise.all([member('a'), member('b')])
   for (let ms = 0; ms < 6; ms += 0.5) {

@@ -40,7 +40,7 @@ async function shop(options: TransactionsOptions = {}, join: JoinOptions = {}, s
   return { sim, log, a, b, c, open, failure }
 }
 
-test.each(PROTOCOLS)('%s: commits, or tells who refused, cancelled or left (T7)', async protocol => {
+test.each(PROTOCOLS)('%s: commits, or tells who refused, cancelled or left (T7)', { tags: 'slow' }, async protocol => {
   const { sim, log, a, b, failure } = await shop({ protocol })
   const { id, token } = await sim.until(a.orders.transaction({ a: {}, b: {}, c: {} }))
   expect(await sim.until(b.orders.outcome(id))).toBe('committed')
@@ -74,7 +74,7 @@ test('abort waits for a running prepare (T10), but not beyond its limit (T11)', 
   expect(log).toEqual(['abort', 'prepare, signalled', 'abort'])
 })
 
-test('a commit that throws is reported once, and repeated until it succeeds', async () => {
+test('a commit that throws is reported once, and repeated until it succeeds', { tags: 'slow' }, async () => {
   const { sim, a, b } = await shop()
   const errors: string[] = []
   let attempts = 0
@@ -85,7 +85,9 @@ test('a commit that throws is reported once, and repeated until it succeeds', as
   expect([attempts, errors]).toEqual([3, [expect.stringMatching(/commit of .* threw.*disk full/)]])
 })
 
-test('bad input gets a clear error and runs no handler, and large parts are not batched beyond the limit', async () => {
+test('bad input gets a clear error and runs no handler, and large parts are not batched beyond the limit', {
+  tags: 'slow',
+}, async () => {
   const { sim, log, a, failure } = await shop({}, { limits: { messageBytesMax: 2_048 } })
   const open = (...args: unknown[]) => Reflect.apply(transactions, null, args)
   for (const call of [
@@ -115,7 +117,7 @@ test('bad input gets a clear error and runs no handler, and large parts are not 
   expect(new Set(results.map(({ id }) => id)).size).toBe(150)
 })
 
-test('a blocked transaction names its coordinator until an operator forgets that', async () => {
+test('a blocked transaction names its coordinator until an operator forgets that', { tags: 'slow' }, async () => {
   const { sim, log, a, b, c } = await shop({ protocol: 'two-phase' })
   const events: string[] = []
   b.group.on('blocked', (reason, names) => events.push(`blocked ${reason} ${names}`))
@@ -132,7 +134,7 @@ test('a blocked transaction names its coordinator until an operator forgets that
   expect([log, c.orders.pending()]).toEqual([['prepare', 'abort'], []])
 })
 
-test.each(['close', 'leave'])('%s finishes the running transactions first', async how => {
+test.each(['close', 'leave'])('%s finishes the running transactions first', { tags: 'slow' }, async how => {
   const { sim, log, a, b, failure } = await shop()
   const running = failure(b.orders.transaction({ b: {}, c: { ms: 100 } }))
   await sim.until(how === 'close' ? b.orders.close() : b.group.leave())
@@ -142,7 +144,7 @@ test.each(['close', 'leave'])('%s finishes the running transactions first', asyn
   expect([a.orders.participants, a.orders.pending()]).toEqual([['a', 'c'], []])
 })
 
-test('a witness keeps the outcomes, and what `recover` lists is resolved or reported', async () => {
+test('a witness keeps the outcomes, and what `recover` lists is resolved or reported', { tags: 'slow' }, async () => {
   const { sim, log, a, b, c, failure } = await shop()
   await sim.join('shop', { name: 'witness', witness: true })
   const { id } = await failure(a.orders.transaction({ b: { error: 'no' } }))
@@ -180,7 +182,7 @@ test.runIf(hasRelease()).each(
   expect(handlers).toEqual(['prepare', 'commit', 'prepare', 'commit'])
 })
 
-test('a Byzantine group refuses transactions', async () => {
+test('a Byzantine group refuses transactions', { tags: 'slow' }, async () => {
   const sim = new Simulation()
   const members = { a: 'a', b: 'b', c: 'c', d: 'd' }
   const [group] = await Promise.all(
@@ -189,7 +191,7 @@ test('a Byzantine group refuses transactions', async () => {
   await expect(transactions(group, 'orders')).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
 })
 
-test('a checkpoint covers a table that no member has open', async () => {
+test('a checkpoint covers a table that no member has open', { tags: 'slow' }, async () => {
   const warnings: string[] = []
   const logger = pino({ level: 'warn' }, { write: line => warnings.push(line) })
   const { sim, a, b, c } = await shop({}, { log: { dir: 'log' }, logger })

@@ -295,6 +295,7 @@ describe('the congestion window', () => {
 
   test.each([{ bytesPerMs: 1_000_000 }, { bytesPerMs: 50_000, isCpuBound: true }])(
     'opens fully and leaves the padding on where processors are the limit: %o',
+    { tags: 'slow' },
     changes => {
       const link = new Link({ ...changes, queueBytes: 8_388_608 })
       link.settled()

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test, vi } from 'vitest'
 import { SOAK } from '../../tier.js'
 import { BareView } from './bare-view.js'
@@ -20,7 +22,7 @@ const MORE: typeof FEW = [...FEW, [30, 0.05], [100, 0.02], [100, 0.05]]
 describe.each([
   ['with followers', 7],
   ['without followers', undefined],
-])('in a large view %s', { tags: 'slow' }, (_, votersMax) => {
+])('in a large view %s', (_, votersMax) => {
   test.each(SOAK ? [...MORE, [300, 0.02]] : MORE)(
     'the sender does not take lost reports for a queue when %i members lose %f of all packets',
     (members, loss) => {
@@ -60,7 +62,7 @@ test.each([
 test.each([
   [100, true],
   [300, false],
-])('whether a view of %i members repairs by parity: %s', { tags: 'slow' }, (members, hasParity) => {
+])('whether a view of %i members repairs by parity: %s', (members, hasParity) => {
   const view = warmView(members, 7)
   const onParity = vi.spyOn(view.hosts[0].streams, 'onParity')
   for (const host of view.hosts) host.loss = 0.01
@@ -68,7 +70,7 @@ test.each([
   expect(onParity.mock.calls.length > 0).toBe(hasParity)
 })
 
-test('loss in a view of 500 members causes no implosion of reports at the sender', { tags: 'slow' }, () => {
+test('loss in a view of 500 members causes no implosion of reports at the sender', () => {
   const view = warmView(500, 7)
   const onControl = vi.spyOn(view.hosts[SENDER].streams, 'onControl')
   for (const host of view.hosts) host.loss = 0.01

@@ -39,7 +39,7 @@ describe('a member that dies', () => {
     expect(a.log).toContain('blocked view-change: b c d')
   })
 
-  test('the others agree on a view without two members of five that die at once', () => {
+  test('the others agree on a view without two members of five that die at once', { tags: 'slow' }, () => {
     const net = new Harness()
     const [a, , c, d] = net.group('a', 'b', 'c', 'd', 'e')
     net.crash('b')
@@ -65,7 +65,7 @@ describe('a member that dies', () => {
     expect(b.log).toEqual(['blocked no-quorum: a'])
   })
 
-  test('a member that slept is excluded, and comes back as a new incarnation', () => {
+  test('a member that slept is excluded, and comes back as a new incarnation', { tags: 'slow' }, () => {
     const net = new Harness()
     const [a, b, c] = net.group('a', 'b', 'c')
     const before = b.engine.self.incarnation
@@ -95,7 +95,7 @@ describe('a member that dies', () => {
     expect(a.log).toEqual(['blocked no-quorum: b c'])
   })
 
-  test('a coordinator that slept is excluded, and comes back', () => {
+  test('a coordinator that slept is excluded, and comes back', { tags: 'slow' }, () => {
     const net = new Harness()
     const [a, b, c] = net.group('a', 'b', 'c')
     a.pausedUntilMs = net.nowMs + 30_000
@@ -132,7 +132,7 @@ describe('lineages', () => {
     expect(members.flatMap(({ log }) => log.filter(line => line === 'merged lost'))).toHaveLength(2)
   })
 
-  test('the minority of a split group blocks, is excluded, and comes back', () => {
+  test('the minority of a split group blocks, is excluded, and comes back', { tags: 'slow' }, () => {
     const net = new Harness()
     const members = net.group('a', 'b', 'c', 'd', 'e')
     net.loses = ({ from, to }) => from < 'c' !== to < 'c'

@@ -88,7 +88,7 @@ describe('if the path from the sender to one member is dead, another member repa
     expect(c.engine.counters.repairsForOthers).toBeGreaterThan(0)
   })
 
-  test('a whole stream, with loss on all other paths', () => {
+  test('a whole stream, with loss on all other paths', { tags: 'slow' }, () => {
     const net = new Harness({ seed: 13 })
     const [a, b] = net.group('a', 'b', 'c', 'd')
     net.loses = ({ from, to, is }) => (from === 'a' && to === 'b' && is === 'data') || net.random() < 0.1 * 2 ** 32
@@ -128,7 +128,7 @@ test('packets that arrive in another order are delivered in the order in which t
   expect(b.log).toEqual(['a: 0', 'a: 1', 'a: 2', 'a: 3', 'a: 4'])
 })
 
-describe.each([0.05, 0.2, 0.4])('with a loss of %d of all packets', loss => {
+describe.each([0.05, 0.2, 0.4])('with a loss of %d of all packets', { tags: 'slow' }, loss => {
   test('every member delivers every message once, in order', () => {
     const net = new Harness({ seed: 11 })
     const members = net.group('a', 'b', 'c', 'd')

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Delivery } from '../../../src/base/delivery.js'
 import { type Slab, SlabPool } from '../../../src/base/slab.js'
@@ -5,7 +7,6 @@ import type { EngineConfig } from '../../../src/protocol/contract/config.js'
 import { Engine, REFUSED, SAFE_CLASS } from '../../../src/protocol/engine/engine.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { randomId } from '../../../src/wire/bytes.js'
-import { byTier } from '../../tier.js'
 
 /**
  * Tests of reused memory. All pools overwrite a slab as soon as it is released: those for sent packets, for received
@@ -119,7 +120,7 @@ const messageOf = (of: number, from: number, n: number, length: number): string 
   return head.padEnd(length, head.at(-1)).replace(head, `${head}:`).slice(0, length)
 }
 
-test.each(byTier([1, 2], [1, 2, 3, 4, 5, 6, 7, 8]))(
+test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   'no member reads memory that was released, under loss and with slow readers (seed %i)',
   seed => {
     const random = new SeededRandom(seed)

@@ -108,7 +108,7 @@ const packet: fc.Arbitrary<Packet> = fc.record({
   isBroken: fc.constantFrom(false, false, false, false, false, false, false, true),
 })
 
-test('packets of one datagram are passed on in order, and corrupt ones are counted', () => {
+test('packets of one datagram are passed on in order, and corrupt ones are counted', { tags: 'slow' }, () => {
   fc.assert(
     fc.property(
       fc.array(packet, { minLength: 1, maxLength: 2 * TRAIN_PACKETS_MAX }),

@@ -62,17 +62,21 @@ function besideOlderMember(config: Partial<EngineConfig> = {}) {
   return { net, a, b }
 }
 
-test.each(['group', 'member'])('beside an older member, a stream to the %s has its limits too', kind => {
-  const limitWith = (limit: SendLimit) => {
-    const { net, a, b } = besideOlderMember({ bytesPerSecondMax: limit === 'cap' ? 50_000 : undefined })
-    b.isReading = limit !== 'reader'
-    let packets = 0
-    if (limit === 'network') net.copies = ({ from }) => (from === 'a' && ++packets % 50 === 0 ? [] : [100])
-    a.post(1_000, 3_000, kind === 'group' ? null : b)
-    net.run(1_500)
-    return a.engine.sending(net.nowMs)
-  }
-  for (const limitedBy of ['network', 'reader', 'cap'] as const) {
-    expect(limitWith(limitedBy)).toMatchObject({ limitedBy, roundTripMs: expect.any(Number) })
-  }
-})
+test.each(['group', 'member'])(
+  'beside an older member, a stream to the %s has its limits too',
+  { tags: 'slow' },
+  kind => {
+    const limitWith = (limit: SendLimit) => {
+      const { net, a, b } = besideOlderMember({ bytesPerSecondMax: limit === 'cap' ? 50_000 : undefined })
+      b.isReading = limit !== 'reader'
+      let packets = 0
+      if (limit === 'network') net.copies = ({ from }) => (from === 'a' && ++packets % 50 === 0 ? [] : [100])
+      a.post(1_000, 3_000, kind === 'group' ? null : b)
+      net.run(1_500)
+      return a.engine.sending(net.nowMs)
+    }
+    for (const limitedBy of ['network', 'reader', 'cap'] as const) {
+      expect(limitWith(limitedBy)).toMatchObject({ limitedBy, roundTripMs: expect.any(Number) })
+    }
+  },
+)

@@ -122,7 +122,9 @@ describe('a long turn finds nothing to do after a short one', { tags: 'slow' }, 
   )
 })
 
-test('a steady feed takes the short path at its sender and its receivers, and needs no tail probes', async () => {
+test('a steady feed takes the short path at its sender and its receivers, and needs no tail probes', {
+  tags: 'slow',
+}, async () => {
   const sim = new Simulation({ seed: 1 })
   const [a] = await groupsOf(sim, 'abc')
   const send = async (messages: number) => {

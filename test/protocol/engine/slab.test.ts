@@ -4,7 +4,7 @@ import { NOT_REUSED, Slab, SlabPool } from '../../../src/base/slab.js'
 import { Assembly } from '../../../src/wire/fragments.js'
 
 describe('a pool', () => {
-  test('never gives out a slab that is held', () => {
+  test('never gives out a slab that is held', { tags: 'slow' }, () => {
     const act = fc.record({
       does: fc.constantFrom('take', 'take', 'hold', 'release', 'release'),
       which: fc.nat(20),

@@ -53,7 +53,7 @@ test('every member answers an outsider with its state and its counters', () => {
   ])
 })
 
-test('a member without a quorum names the members for which it waits', () => {
+test('a member without a quorum names the members for which it waits', { tags: 'slow' }, () => {
   const { net, members, ask } = observed()
   net.loses = ({ from, to }) => from === 'a' || to === 'a'
   net.run(3_000)
@@ -62,7 +62,7 @@ test('a member without a quorum names the members for which it waits', () => {
   expect(Object.hasOwn(answer, 'leader')).toBe(false)
 })
 
-test('a member answers an address at most once a second, and few addresses in that time', () => {
+test('a member answers an address at most once a second, and few addresses in that time', { tags: 'slow' }, () => {
   const { net, members, ask, newAddress } = observed()
   const from = newAddress()
   expect(ask(survey(), from)).toHaveLength(3)
@@ -89,7 +89,7 @@ test.each([512, 1_400])(
   },
 )
 
-test('malformed requests have no effect', () => {
+test('malformed requests have no effect', { tags: 'slow' }, () => {
   const { net, members, ask } = observed()
   const bytes = [
     control(GROUP, { survey: {} })[0],

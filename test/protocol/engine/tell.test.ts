@@ -43,7 +43,7 @@ test('the window also closes on a member that sends to itself and does not read'
   net.until(() => a.log.includes('drain'))
 })
 
-test('two members that send to each other under loss deliver everything once, in order', () => {
+test('two members that send to each other under loss deliver everything once, in order', { tags: 'slow' }, () => {
   const net = new Harness({ seed: 6 })
   const [a, b] = net.group('a', 'b')
   net.loses = () => net.random() < 0.3 * 2 ** 32
@@ -59,7 +59,7 @@ test('two members that send to each other under loss deliver everything once, in
   expect(a.log).toEqual(Array.from({ length: count }, (_, i) => `b to me: ${i}`))
 })
 
-test('a stream to one member continues through view changes', () => {
+test('a stream to one member continues through view changes', { tags: 'slow' }, () => {
   const net = new Harness({ seed: 7 })
   const [a, b] = net.group('a', 'b')
   net.loses = () => net.random() < 0.2 * 2 ** 32
@@ -106,7 +106,7 @@ describe('the window of a stream to one member', () => {
     expect(a.send('taken', b)).toBe(TAKEN)
   })
 
-  test('opens though the only report of it was lost', () => {
+  test('opens though the only report of it was lost', { tags: 'slow' }, () => {
     const net = new Harness()
     const [a, b] = net.group('a', 'b')
     b.isReading = false
@@ -139,7 +139,7 @@ describe('the window of a stream to one member', () => {
     net.until(() => a.log.includes('drain'))
   })
 
-  test('lets a larger message through in parts', () => {
+  test('lets a larger message through in parts', { tags: 'slow' }, () => {
     const net = new Harness()
     const [a, b] = net.group('a', 'b')
     expect(a.send(new Uint8Array(1_000_000), b)).toBe(PENDING)

@@ -177,7 +177,7 @@ describe('leaving', () => {
 })
 
 describe('a change of views', () => {
-  test('separates the same messages at all members', () => {
+  test('separates the same messages at all members', { tags: 'slow' }, () => {
     const net = new Harness({ seed: 2 })
     const members = net.group('a', 'b', 'c')
     net.loses = () => net.random() < 0.1 * 2 ** 32

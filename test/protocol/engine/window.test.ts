@@ -24,7 +24,7 @@ describe('a closed window', () => {
     expect(b.log).not.toContain('a: refused')
   })
 
-  test('bounds the memory of a member that does not read, however long that lasts', () => {
+  test('bounds the memory of a member that does not read, however long that lasts', { tags: 'slow' }, () => {
     const net = new Harness()
     const [a, b, c] = net.group('a', 'b', 'c')
     b.isReading = false
@@ -102,7 +102,7 @@ describe('a closed window', () => {
     net.until(() => a.log.includes('unblocked window'))
   })
 
-  test('reports them also for a message that was taken in part and cannot be finished', () => {
+  test('reports them also for a message that was taken in part and cannot be finished', { tags: 'slow' }, () => {
     const net = new Harness()
     const [a, b] = net.group('a', 'b')
     b.isReading = false
@@ -121,7 +121,7 @@ describe('a closed window', () => {
 })
 
 describe('a message larger than the window', () => {
-  test.each([['a'], ['a b'], ['a b c']])('arrives whole in the view %s, after "packed"', view => {
+  test.each([['a'], ['a b'], ['a b c']])('arrives whole in the view %s, after "packed"', { tags: 'slow' }, view => {
     const net = new Harness()
     const members = net.group(...view.split(' '))
     const [a] = members
@@ -146,7 +146,7 @@ describe('a message larger than the window', () => {
     expect(b.engine.messageBytesMax).toBe(100_000)
   })
 
-  test('is reassembled though fragments were lost', () => {
+  test('is reassembled though fragments were lost', { tags: 'slow' }, () => {
     const net = new Harness({ seed: 8 })
     const [a, b] = net.group('a', 'b')
     net.loses = ({ is }) => is === 'data' && net.random() < 0.1 * 2 ** 32
@@ -156,7 +156,7 @@ describe('a message larger than the window', () => {
     expect(b.engine.counters.fragmentsRepaired).toBe(1)
   })
 
-  test('does not mix with large messages of other senders', () => {
+  test('does not mix with large messages of other senders', { tags: 'slow' }, () => {
     const net = new Harness()
     const members = net.group('a', 'b', 'c')
     for (const [i, member] of members.entries()) member.send(new Uint8Array(100_000 + i))

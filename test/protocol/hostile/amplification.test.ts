@@ -25,7 +25,7 @@ function returnOf(story: Story, victims: Member[], bodyOf: (member: object) => o
 describe.each([1_400, 8_972])('with long names and packets of %i bytes, an outsider gains little', packetBytes => {
   const join = (member: object) => ({ join: { member, padding: new Uint8Array(64) } })
 
-  test.each([1, 3, 8])('from %i joiners together, by beacons', count => {
+  test.each([1, 3, 8])('from %i joiners together, by beacons', { tags: 'slow' }, count => {
     const story = new Story({ config: { packetBytes } })
     const joiners = story.start(...NAMES.slice(0, count))
     story.run(50)

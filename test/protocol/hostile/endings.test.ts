@@ -18,7 +18,7 @@ function otherVersion(): Uint8Array {
   return refinished(packet)
 }
 
-describe('members that an invented lineage has lured away found their group again', () => {
+describe('members that an invented lineage has lured away found their group again', { tags: 'slow' }, () => {
   test.each([
     ['a refusal', refusal],
     ['a packet of another version', otherVersion],

@@ -49,7 +49,7 @@ test('answers to probes from an address that no member has raise no suspicion', 
   for (const { log } of members) expect(log).toEqual([])
 })
 
-test('a forged decision with the tag of the proposed view has no effect', () => {
+test('a forged decision with the tag of the proposed view has no effect', { tags: 'slow' }, () => {
   const { net, members } = liveGroup()
   const [, b, c] = members
   let forged = 0

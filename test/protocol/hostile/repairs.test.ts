@@ -25,7 +25,7 @@ test('a member that requests a whole window again and again receives a few windo
   expect(request(1, 100, 2_000)).toBe(WINDOW)
 })
 
-test('a member that loses every packet of a fast stream twice receives all repairs', () => {
+test('a member that loses every packet of a fast stream twice receives all repairs', { tags: 'slow' }, () => {
   const { source, request } = sender()
   for (let nowMs = 0; nowMs < 20; nowMs++) {
     for (const round of [0, 1]) expect(request(1, round, nowMs)).toBe(WINDOW)

@@ -15,7 +15,7 @@ test('the code of a refusal is printed without control characters', () => {
   expect(line).toBe('tutti: refused (]0;title)\n')
 })
 
-test('the warning about a call that waits has no control characters of a name', async () => {
+test('the warning about a call that waits has no control characters of a name', { tags: 'slow' }, async () => {
   const sim = newWorld()
   await membersOf(sim, [TITLE, 'b'])
   const warned = once(process, 'warning')

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 
 /**
@@ -101,7 +103,7 @@ function explore(fault?: Fault): string | null {
   return null
 }
 
-test('every change is shown in the end, and none is undone afterwards (R22, R23)', { tags: 'slow' }, () => {
+test('every change is shown in the end, and none is undone afterwards (R22, R23)', () => {
   expect(explore()).toBeNull()
 })
 
@@ -111,7 +113,7 @@ test.each<Fault>([
   'shows the tail of a restart at once',
   'counts disks that lack the view',
   'opens the gate when it is excluded',
-])('a member that %s shows a change that is undone', { tags: 'slow' }, fault => {
+])('a member that %s shows a change that is undone', fault => {
   expect(explore(fault)).toBe('a change that was shown is undone')
 })
 

@@ -110,7 +110,7 @@ describe('a member that keeps the window closed (M4)', () => {
   })
 })
 
-describe('the lag', () => {
+describe('the lag', { tags: 'slow' }, () => {
   test('of a distant member is its round trip, at every member, in the metrics and in `tutti top`', async () => {
     const members = await world.found()
     const [a, b] = members

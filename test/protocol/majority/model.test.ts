@@ -145,9 +145,13 @@ const SHRINKING = {
 const FIVE = { members: 4, seats: [[0, 1, 2, 3, 4]] }
 const SETUPS = byTier({ THREE, SHRINKING }, { THREE, SHRINKING, GUEST, GUEST_SEQUENCER, CHANGE, FIVE })
 
-test.each(Object.entries(SETUPS))('no message that is delivered or confirmed by the rules is lost: %s', (_, setup) => {
-  expect(explore(setup)).toBeNull()
-})
+test.each(Object.entries(SETUPS))(
+  'no message that is delivered or confirmed by the rules is lost: %s',
+  { tags: 'slow' },
+  (_, setup) => {
+    expect(explore(setup)).toBeNull()
+  },
+)
 
 test.each<[Fault, Setup]>([
   ['commits below a majority', THREE],
@@ -157,7 +161,7 @@ test.each<[Fault, Setup]>([
   ['leaves the leavers out of the cut', THREE],
   ['acknowledges after a promise', THREE],
   ['stays on without seats', { members: 3, seats: [[0]] }],
-])('a group that %s loses a delivered message', (fault, setup) => {
+])('a group that %s loses a delivered message', { tags: 'slow' }, (fault, setup) => {
   expect(explore(setup, fault)).toBe('a view change loses or moves a delivered message')
 })
 

@@ -55,7 +55,7 @@ test.each(['majority', undefined])('after a power cut, a laggard and one more re
   for (const { texts, group } of members) expect([texts, group.view.confirm]).toEqual([['x'], confirm])
 })
 
-test('a single server has it, and does not wait for its guest', async () => {
+test('a single server has it, and does not wait for its guest', { tags: 'slow' }, async () => {
   const [a] = await world.found(['a'])
   await world.spawn('guest', GUEST)
   await world.run(200)

@@ -87,7 +87,7 @@ test('an early answer does not count after another stall, and the joiner learns 
   expect(world.waits.new).toMatchObject({ reason: 'view-change', members: ['y'] })
 })
 
-test('a distant member does not keep a joiner waiting (M7)', async () => {
+test('a distant member does not keep a joiner waiting (M7)', { tags: 'slow' }, async () => {
   const world = await Deployment.start()
   world.distance('x', 100)
   expect(await world.timeOf(world.spawn('new', GUEST))).toBeLessThan(1_000)
@@ -106,7 +106,7 @@ test('a leave ends well, however long the failure timeout is (M7)', { tags: 'slo
   expect(world.apps.z.errors).toEqual([])
 })
 
-test('an exclusion does not wait (M7)', async () => {
+test('an exclusion does not wait (M7)', { tags: 'slow' }, async () => {
   const world = await Deployment.start()
   world.stallInTurn()
   world.crash('z')

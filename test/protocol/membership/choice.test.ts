@@ -39,7 +39,7 @@ function enumerate<Rule extends readonly unknown[]>(
   check: (rules: readonly Rule[]) => void,
 ): void {
   describe(title, () => {
-    test('the rules have all properties', () => expect(() => check(rules)).not.toThrow())
+    test('the rules have all properties', { tags: 'slow' }, () => expect(() => check(rules)).not.toThrow())
     for (const rule of rules)
       test(`one fails without "${rule[0]}: ${rule[1]}"`, () => {
         expect(() => check(rules.filter(each => each !== rule))).toThrow(/broken|the last rule/)

@@ -16,7 +16,7 @@ function departuresAt(group: Group): string[] {
   return log
 }
 
-test.each([{}, { votersMax: 3 }])('all members learn why each one has left: %o', async options => {
+test.each([{}, { votersMax: 3 }])('all members learn why each one has left: %o', { tags: 'slow' }, async options => {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c', 'd', 'e', 'f', 'g'], options)
   const logs = [groups[1], groups[6]].map(departuresAt)
@@ -43,7 +43,7 @@ test('a member that crashes after its request to leave is excluded', async () =>
   expect(log).toEqual(['c excluded'])
 })
 
-test('a side that continues without a quorum does not know what became of the others', async () => {
+test('a side that continues without a quorum does not know what became of the others', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const logs = (await membersOf(sim, ['a', 'b', 'c'], { partition: 'continue' })).map(departuresAt)
   sim.partition(['c'])

@@ -53,7 +53,7 @@ const messageOf = (life: string, fields: Revive): Revive => ({
   ...fields,
 })
 
-test('a vote for a smaller view does not replace the quorum of the last view in the log (R2)', () => {
+test('a vote for a smaller view does not replace the quorum of the last view in the log (R2)', { tags: 'slow' }, () => {
   const a2 = [installed('a1', THREE), voted('a1', viewOf(4, 'a1', 'b1'))]
   expect(restart({ a2 })).toBe(null)
   expect(restart({ a2, c2: [installed('c1', THREE)] })).not.toBe(null)
@@ -72,7 +72,7 @@ test('a member answers for an incarnation that only its vote names (R6)', () => 
   expect(restart({ a3, b3: [installed('b1', THREE), voted('b2', attempt)] })).not.toBe(null)
 })
 
-test('a restart needs a quorum of a view that may have been decided (R7)', () => {
+test('a restart needs a quorum of a view that may have been decided (R7)', { tags: 'slow' }, () => {
   const next = viewOf(4, 'a1', 'b1', 'c1', 'd1', 'e1')
   const logs = { a2: [installed('a1', THREE)], b2: [installed('b1', THREE), voted('b1', next)] }
   expect(restart(logs)).toBe(null)

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Leadership, unknownLeases } from '../../../src/protocol/membership/leases/leadership.js'
 import { electorateOfVoters } from '../../../src/protocol/paxos/quorum.js'
-import { byTier } from '../../tier.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 import { viewOf } from './views.js'
@@ -11,14 +10,14 @@ const TOTAL = 2
 const leaderOf = (story: Story, { engine, isClosed }: Member): string | undefined =>
   isClosed ? undefined : engine.status.leader(story.nowMs)?.name
 
-describe('at any time at most one member leads', () => {
+describe('at any time at most one member leads', { tags: 'slow' }, () => {
   test.each([
     ['is cut off', (story: Story) => story.split('a')],
     ['cannot send', (story: Story) => story.losing(({ from }) => from === 'a')],
     ['cannot receive', (story: Story) => story.losing(({ to }) => to === 'a')],
     ['stands still', (story: Story) => story.sleeps('a', 5_000)],
   ])('while the leader %s', (_, fault) => {
-    for (let seed = 1; seed <= byTier(1, 5); seed++) {
+    for (let seed = 1; seed <= 5; seed++) {
       const story = new Story({ seed })
       const members = story.group('a', 'b', 'c', 'd', 'e')
       story.run(500 + 37 * seed)
@@ -98,7 +97,7 @@ test('a member that stood still delivers nothing in total order before it has re
   }
 })
 
-test('the lease of a former leader counts also after a further change of the view', () => {
+test('the lease of a former leader counts also after a further change of the view', { tags: 'slow' }, () => {
   for (let seed = 1; seed <= 5; seed++) {
     const story = new Story({ seed })
     const [a, b] = story.group('a', 'b', 'c')

@@ -1,20 +1,19 @@
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
-import { byTier } from '../../tier.js'
 
 /** The time for which a member can act for the group: `hasQuorum`, the event 'quorum', `signal` and `gone`. */
 
 const NAMES = ['a', 'b', 'c', 'd', 'e']
 
-describe('a member has lost its quorum before the others learn that it is gone', () => {
+describe('a member has lost its quorum before the others learn that it is gone', { tags: 'slow' }, () => {
   const cuts: [string, (sim: Simulation, name: string) => void][] = [
     ['is cut off', (sim, name) => void sim.partition([name])],
     ['cannot send', (sim, name) => NAMES.forEach(other => void (other !== name && sim.cut(name, other)))],
     ['cannot receive', (sim, name) => NAMES.forEach(other => void (other !== name && sim.cut(other, name)))],
   ]
   test.each(cuts)('if it %s', async (_, cut) => {
-    for (const [seed, name] of byTier(['a', 'e'], [...NAMES, ...NAMES]).entries()) {
+    for (const [seed, name] of [...NAMES, ...NAMES].entries()) {
       const sim = new Simulation({ seed })
       const groups = await membersOf(sim, NAMES)
       await sim.run(700 + 31 * seed)

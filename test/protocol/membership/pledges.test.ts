@@ -57,7 +57,7 @@ describe('a lock in a bare majority of the seats', () => {
     ['the senior', 'a', { holder: 'b' }],
     ['the other one of two servers', 'b', { names: 'ab', absent: '' }],
     ['one of three, with five seats', 'b', { names: 'abcde', absent: 'de' }],
-  ])('outlasts stalls of %s', async (_, stalled, shape) => {
+  ])('outlasts stalls of %s', { tags: 'slow' }, async (_, stalled, shape) => {
     const { held } = await start(shape)
     for (const ms of [1_500, 0.9 * TIMEOUT_MS - 500]) {
       world.pause(stalled, ms)
@@ -66,13 +66,17 @@ describe('a lock in a bare majority of the seats', () => {
     expect(held.untilMs).toBeUndefined()
   })
 
-  test.each(['ab', 'ba'])('outlasts a stall during which the third server returns: %s', async ([holder, stalled]) => {
-    const { members, held } = await start({ holder })
-    world.pause(stalled, 3_000)
-    await world.spawn('c')
-    await world.run(2_000)
-    expect([namesIn(members[0]), held.untilMs]).toEqual([['a', 'b', 'c'], undefined])
-  })
+  test.each(['ab', 'ba'])(
+    'outlasts a stall during which the third server returns: %s',
+    { tags: 'slow' },
+    async ([holder, stalled]) => {
+      const { members, held } = await start({ holder })
+      world.pause(stalled, 3_000)
+      await world.spawn('c')
+      await world.run(2_000)
+      expect([namesIn(members[0]), held.untilMs]).toEqual([['a', 'b', 'c'], undefined])
+    },
+  )
 
   test('ends before the others grant it after a restart with a shorter timeout', { tags: 'slow' }, async () => {
     const { held } = await start()

@@ -28,7 +28,7 @@ describe('a provisional lineage', () => {
     await world.untilOne('a', 'b', 'c')
   })
 
-  test('attracts it once that voter is dead, but not for a process with its name', () => {
+  test('attracts it once that voter is dead, but not for a process with its name', { tags: 'slow' }, () => {
     const story = new Story()
     const [, b] = story.group('a', 'b')
     story.vanishes('a')
@@ -76,7 +76,7 @@ describe.each(SEEDS)('of two established lineages (%i)', seed => {
     expect(losers(story => story.member('a').send('a#0:'))).toBe('bc')
   })
 
-  test('changes of a state outweigh messages', () => {
+  test('changes of a state outweigh messages', { tags: 'slow' }, () => {
     expect(
       losers(
         story => story.member('b').send('b#0:'),
@@ -85,7 +85,7 @@ describe.each(SEEDS)('of two established lineages (%i)', seed => {
     ).toBe('bc')
   })
 
-  test('one survives if the weaker gains history after its request to join', () => {
+  test('one survives if the weaker gains history after its request to join', { tags: 'slow' }, () => {
     let hasChanges = false
     const changeOnInvitation = (story: Story) =>
       story.losing(({ is, to }) => {
@@ -96,7 +96,7 @@ describe.each(SEEDS)('of two established lineages (%i)', seed => {
   })
 })
 
-test('history outlasts the members that made it, and a state transfer is not history', async () => {
+test('history outlasts the members that made it, and a state transfer is not history', { tags: 'slow' }, async () => {
   const world = new World({}, { state: { snapshot: () => new Uint8Array(1), restore() {} } })
   world.partition(['x', 'a'])
   await world.add('x')

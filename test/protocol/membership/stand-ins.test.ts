@@ -46,7 +46,7 @@ describe('a flush that excludes a sender', () => {
     expectDelivered(story, 'abcd')
   })
 
-  test('gets them from a follower', () => {
+  test('gets them from a follower', { tags: 'slow' }, () => {
     const story = new Story({ config: { profile: { features: FEATURES, votersMax: 3 } } })
     const members = [...'abcdef'].map(name => {
       const [member] = story.start(name)
@@ -62,7 +62,9 @@ describe('a flush that excludes a sender', () => {
     expectDelivered(story, 'abcdf')
   })
 
-  test('gets them with the first request if the stand-in does not know its part, like one of an older release', () => {
+  test('gets them with the first request if the stand-in does not know its part, like one of an older release', {
+    tags: 'slow',
+  }, () => {
     const story = fiveVoters()
     story.losing(({ is, to }) => is === 'fill' && to === 'c')
     untilFill(story, 'c')
@@ -74,7 +76,7 @@ describe('a flush that excludes a sender', () => {
     expectDelivered(story, 'abcd')
   })
 
-  test('gets them from another holder if the stand-in dies too', () => {
+  test('gets them from another holder if the stand-in dies too', { tags: 'slow' }, () => {
     const story = fiveVoters()
     untilFill(story, 'cd')
     story.crash('c')
@@ -84,7 +86,7 @@ describe('a flush that excludes a sender', () => {
     expectDelivered(story, 'abd')
   })
 
-  test('does without them if their only holder dies too', () => {
+  test('does without them if their only holder dies too', { tags: 'slow' }, () => {
     const story = fiveVoters()
     untilFill(story, 'c')
     story.crash('c')

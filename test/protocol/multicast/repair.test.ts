@@ -170,7 +170,7 @@ test('a request with any numbers makes the member look at no more packets than t
   expect(due(200)).toEqual([])
 })
 
-test('a turn resends a bounded number of packets', () => {
+test('a turn resends a bounded number of packets', { tags: 'slow' }, () => {
   const large = source(1, 100_000)
   repair.onNack(SELF, large, B, 0, [1, 100_000], 100)
   expect(due(100)).toHaveLength(2048)

@@ -53,7 +53,9 @@ test('the lowest mark is the minimum of all marks, and each rise is reported, al
   )
 })
 
-test('a member learns who holds a stream from its sender and, in a small group, from each member', () => {
+test('a member learns who holds a stream from its sender and, in a small group, from each member', {
+  tags: 'slow',
+}, () => {
   const SIZE = 4
   const act = fc.record({ member: fc.nat(SIZE - 1), origin: fc.nat(SIZE - 1), upTo: fc.nat(20), isWord: fc.boolean() })
   const property = fc.property(

@@ -24,7 +24,9 @@ const SIZES: [receivers: number, roundTrips: number][] = [
 ]
 
 describe.each(SIZES.slice(0, byTier(2, 3)))('%i receivers', (receivers, roundTrips) => {
-  test('that all lose one packet send the expected NACKs, and usually wait for one round trip', () => {
+  test('that all lose one packet send the expected NACKs, and usually wait for one round trip', {
+    tags: 'slow',
+  }, () => {
     const { nacks, medianRecovery } = summary(new SuppressionExperiment(receivers, 1), TRIALS, () => receivers)
     expect(Math.abs(nacks / expectedNacks(receivers) - 1)).toBeLessThan(0.2)
     expect(medianRecovery).toBe(1)

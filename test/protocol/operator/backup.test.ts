@@ -103,24 +103,28 @@ test('the commands tell a restore on one server from a restore on two', async ()
   await expectBoth(/x and y run separate groups.*--adopt/, /x and y run separate groups/)
 })
 
-test.each(['open', 'closed'])('a custom state survives that the source has never opened, %s elsewhere', async state => {
-  const world = new OperatedWorld()
-  const [a, b] = await world.startAll('ab', CHECKPOINTS)
-  let sum: Replica<number, number> | undefined
-  for (const n of [1, 2]) {
-    if (sum === undefined || state === 'closed') sum = await world.until(a.group.replicate('sum', SUM))
-    await world.until(sum.send(n))
-    // The checkpoint can then borrow no snapshot, and lacks the change.
-    if (state === 'closed') await world.until(Promise.resolve(sum.close()))
-    await world.confirm(a, `${n}`)
-    await world.until(b.group.checkpoint())
-  }
-  const bytes = await takeBackup(world, 'b')
-  world.cutPower('a', 'b')
-  await restoreAt(world, 'x', bytes)
-  const [x] = await world.startAll('x')
-  expect([x.texts, (await world.until(x.group.replicate('sum', SUM))).state]).toEqual([['1', '2'], 3])
-})
+test.each(['open', 'closed'])(
+  'a custom state survives that the source has never opened, %s elsewhere',
+  { tags: 'slow' },
+  async state => {
+    const world = new OperatedWorld()
+    const [a, b] = await world.startAll('ab', CHECKPOINTS)
+    let sum: Replica<number, number> | undefined
+    for (const n of [1, 2]) {
+      if (sum === undefined || state === 'closed') sum = await world.until(a.group.replicate('sum', SUM))
+      await world.until(sum.send(n))
+      // The checkpoint can then borrow no snapshot, and lacks the change.
+      if (state === 'closed') await world.until(Promise.resolve(sum.close()))
+      await world.confirm(a, `${n}`)
+      await world.until(b.group.checkpoint())
+    }
+    const bytes = await takeBackup(world, 'b')
+    world.cutPower('a', 'b')
+    await restoreAt(world, 'x', bytes)
+    const [x] = await world.startAll('x')
+    expect([x.texts, (await world.until(x.group.replicate('sum', SUM))).state]).toEqual([['1', '2'], 3])
+  },
+)
 
 test('a restored group has its new options, frees old locks with higher tokens, and restarts', {
   tags: 'slow',
@@ -162,7 +166,7 @@ test('a group with `servers` is restored to one server, and the others join it',
   expect(z.texts).toEqual(['old', 'new'])
 })
 
-test('a restored group never merges with the old one', async () => {
+test('a restored group never merges with the old one', { tags: 'slow' }, async () => {
   const world = new OperatedWorld()
   const [a] = await world.startAll('ab')
   await world.confirm(a, 'both')
@@ -195,7 +199,7 @@ test('a tool that stalls or dies takes no vote and holds up no write, and its so
   await world.confirm(b, 'after')
 })
 
-test('the source of a backup is a junior with a log, in a group that has a quorum', async () => {
+test('the source of a backup is a junior with a log, in a group that has a quorum', { tags: 'slow' }, async () => {
   const world = new OperatedWorld()
   await world.startAll('abc')
   const operator = await world.operator()

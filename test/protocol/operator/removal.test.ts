@@ -10,7 +10,7 @@ test.each([
   ['the senior', 'a', {}],
   ['a member of a closed group', 'b', { secret }],
   ['a member without a log', 'c', NO_LOG],
-])('%s leaves when it is removed, learns why, and stays away', async (_, name, options) => {
+])('%s leaves when it is removed, learns why, and stays away', { tags: 'slow' }, async (_, name, options) => {
   const world = new OperatedWorld({ loss: 0.05 })
   const members = await world.startAll('abc', options)
   const operator = await world.operator(options)
@@ -22,15 +22,19 @@ test.each([
   await world.until(members[0].group.send('on', { safe: true }))
 })
 
-test.each(['a', 'c'])('the silent member %s is excluded long before the failure timeout', async name => {
-  const world = new OperatedWorld()
-  const [, b] = await world.startAll('abc', PATIENT)
-  world.crash(name, { isSilent: true })
-  const removed = await world.until(removeMember(await world.operator(), name, 30_000), 10_000)
-  expect(removed).toEqual({ removed: name, how: 'excluded' })
-  expect(namesIn(b)).toEqual([...'abc'.replace(name, '')])
-  await world.until(b.group.send('on', { safe: true }), 1_000)
-})
+test.each(['a', 'c'])(
+  'the silent member %s is excluded long before the failure timeout',
+  { tags: 'slow' },
+  async name => {
+    const world = new OperatedWorld()
+    const [, b] = await world.startAll('abc', PATIENT)
+    world.crash(name, { isSilent: true })
+    const removed = await world.until(removeMember(await world.operator(), name, 30_000), 10_000)
+    expect(removed).toEqual({ removed: name, how: 'excluded' })
+    expect(namesIn(b)).toEqual([...'abc'.replace(name, '')])
+    await world.until(b.group.send('on', { safe: true }), 1_000)
+  },
+)
 
 test('a removal names another silent member that holds it up, and ends with the removal of that one', {
   tags: 'slow',
@@ -55,7 +59,9 @@ test('a member is not removed if the group could not write without it', async ()
   expect(namesIn(a)).toEqual(['a', 'b'])
 })
 
-test('a removal refuses an unknown name, a group without a quorum, and one that does not answer', async () => {
+test('a removal refuses an unknown name, a group without a quorum, and one that does not answer', {
+  tags: 'slow',
+}, async () => {
   const world = new OperatedWorld()
   await world.startAll('abc')
   const operator = await world.operator()

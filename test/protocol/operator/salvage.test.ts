@@ -32,7 +32,9 @@ test('a salvaged map applies new writes although the records of its last ones ar
   expect((await world.openMap(await world.spawn('b'))).get('apples')).toBe(20)
 })
 
-test('a history that was salvaged without its first messages is not taken for damaged, also at a joiner', async () => {
+test('a history that was salvaged without its first messages is not taken for damaged, also at a joiner', {
+  tags: 'slow',
+}, async () => {
   const world = new LoggedWorld()
   const before = await world.spawn('a')
   for (let i = 0; i < 40; i++) await world.confirm(before, `${i}`.padEnd(200))

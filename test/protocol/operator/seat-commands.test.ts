@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { seatsIn } from '../../../src/base/reports.js'
 import type { Operator } from '../../../src/cli/operator/operator.js'
@@ -37,23 +39,19 @@ test('seats are listed with a quorum, without one, and without any view', async 
   expect(await statesOf(world, operator)).toEqual({ a: 'absent', b: 'waiting', c: 'absent' })
 })
 
-test.each(['runs', 'is absent'])(
-  'the log of a member that %s counts no more when its seat is removed',
-  { tags: 'slow' },
-  async how => {
-    const { world, operator } = await three()
-    if (how === 'is absent') world.cutPower('c')
-    await world.run(2_000)
-    expect(await world.until(removeSeat(operator, 'c', 30_000))).toMatchObject({ name: 'c' })
-    expect(await statesOf(world, operator)).toEqual({ a: 'voting', b: 'voting' })
-    await expect(world.until(removeSeat(operator, 'b', 30_000))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
-    await expect(world.until(removeSeat(operator, 'c', 30_000))).rejects.toThrow("has no seat 'c'")
-    world.cutPower('a', 'b')
-    expect(await world.isPending(Promise.race(['b', 'c'].map(name => launch(world, name))))).toBe(true)
-  },
-)
+test.each(['runs', 'is absent'])('the log of a member that %s counts no more when its seat is removed', async how => {
+  const { world, operator } = await three()
+  if (how === 'is absent') world.cutPower('c')
+  await world.run(2_000)
+  expect(await world.until(removeSeat(operator, 'c', 30_000))).toMatchObject({ name: 'c' })
+  expect(await statesOf(world, operator)).toEqual({ a: 'voting', b: 'voting' })
+  await expect(world.until(removeSeat(operator, 'b', 30_000))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
+  await expect(world.until(removeSeat(operator, 'c', 30_000))).rejects.toThrow("has no seat 'c'")
+  world.cutPower('a', 'b')
+  expect(await world.isPending(Promise.race(['b', 'c'].map(name => launch(world, name))))).toBe(true)
+})
 
-test('a group that is re-formed from one seat gives new ones to new servers', { tags: 'slow' }, async () => {
+test('a group that is re-formed from one seat gives new ones to new servers', async () => {
   const { world, members, operator } = await three()
   const [a] = members
   await world.confirm(a, 'one')

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
 import { removeMember } from '../../../src/cli/operator/removal.js'
@@ -16,7 +18,6 @@ async function seated() {
 
 test.each(['fail', 'leave', 'fail, and the third restarts'])(
   'a group of three seats is re-formed after two servers %s, and writes with one replacement',
-  { tags: 'slow' },
   async how => {
     const { world, members, operator } = await seated()
     if (how === 'leave') for (const { group } of members.slice(0, 2)) await world.until(group.leave())

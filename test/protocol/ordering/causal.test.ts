@@ -2,7 +2,6 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { CausalOrder } from '../../../src/protocol/ordering/causal.js'
 import { distance, plus } from '../../../src/wire/seqno.js'
-import { byTier } from '../../tier.js'
 
 const BEFORE = -5
 const SIZE = 4
@@ -92,7 +91,9 @@ const act = fc.record({
 })
 
 describe('causal order, for any packets that arrive in any order', () => {
-  test('delivers every packet after those that it depends on, and a safe one once all members hold these', () => {
+  test('delivers every packet after those that it depends on, and a safe one once all members hold these', {
+    tags: 'slow',
+  }, () => {
     fc.assert(
       fc.property(fc.array(act, { maxLength: 80, size: 'max' }), acts => {
         const world = new World()
@@ -113,7 +114,7 @@ describe('causal order, for any packets that arrive in any order', () => {
           expect([delivered.length, order.waiting]).toEqual([all, 0])
         }
       }),
-      { numRuns: byTier(100, 400) },
+      { numRuns: 400 },
     )
   })
 

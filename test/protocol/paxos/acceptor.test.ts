@@ -78,7 +78,9 @@ test('an acceptor promises and accepts nothing for ballot 0, which is before eve
   expect(acceptor.accepted).toBe(null)
 })
 
-test('promises and votes never fall, and no vote is ahead of the promise, for any requests in any order', () => {
+test('promises and votes never fall, and no vote is ahead of the promise, for any requests in any order', {
+  tags: 'slow',
+}, () => {
   const request = fc.record({ kind: fc.constantFrom('prepare', 'accept'), ballot: fc.integer({ min: 1, max: 12 }) })
   fc.assert(
     fc.property(fc.array(request, { maxLength: 40 }), requests => {

@@ -15,7 +15,7 @@ describe.each([1, 2, 3, 4, 5, 6, 7])('of %i voters', count => {
   const subsets = subsetsOf(voters)
   const quorums = subsets.filter(isQuorumOf(voters))
 
-  test('B2: any two quorums share a voter', () => {
+  test('B2: any two quorums share a voter', { tags: 'slow' }, () => {
     for (const one of quorums) for (const other of quorums) expect([...one].some(id => other.has(id))).toBe(true)
   })
 

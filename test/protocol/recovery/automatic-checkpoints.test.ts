@@ -87,7 +87,9 @@ test('a large state is written again only when the log has grown by its size, al
   expect(calls).toEqual([1, 1, 2])
 })
 
-test('a program that has passed its own state is not asked for a snapshot, also after a restart', async () => {
+test('a program that has passed its own state is not asked for a snapshot, also after a restart', {
+  tags: 'slow',
+}, async () => {
   const world = new SmallLogs()
   const state = { snapshot: vi.fn(() => ''), restore: () => {} }
   const a = await world.spawn('a', { state })
@@ -104,7 +106,7 @@ test.each([
   ['returns nothing', { snapshot: () => undefined as never }, /^\w TUTTI_CHECKPOINT_FAILED.*undefined/],
   ['never returns', { snapshot: () => new Promise<string>(() => {}) }, /^\w TUTTI_LOG_LARGE/],
   ['is for manual use', { snapshot: () => '[]', manualCheckpoints: true }, /^\w TUTTI_LOG_LARGE/],
-])('a snapshot that %s costs no message, and causes one warning', async (_, state, warning) => {
+])('a snapshot that %s costs no message, and causes one warning', { tags: 'slow' }, async (_, state, warning) => {
   const world = new SmallLogs()
   const a = await world.spawn('a', { state: { ...state, restore: () => {} } })
   await world.fill(a)
@@ -113,7 +115,7 @@ test.each([
   expect((await world.spawn('a')).texts).toHaveLength(150)
 })
 
-test('a checkpoint waits for a reader that begins late and applies each message slowly', async () => {
+test('a checkpoint waits for a reader that begins late and applies each message slowly', { tags: 'slow' }, async () => {
   const world = new SmallLogs()
   const a = await world.spawn('a', { log: { ...log, checkpointBytes: Number.POSITIVE_INFINITY } })
   await world.fill(a, 40)

@@ -16,6 +16,7 @@ async function withoutC(links: readonly string[], options = {}) {
 
 test.each([[['bc', 'cb']], [['bc']], [['cb']]])(
   'a member stays out while its link is broken, says which one, and returns once it works: %j',
+  { tags: 'slow' },
   async links => {
     const { a, c } = await withoutC(links)
     const { id } = a.group.view
@@ -33,7 +34,7 @@ test.each([[['bc', 'cb']], [['bc']], [['cb']]])(
   },
 )
 
-test('it returns when the other end has been replaced', async () => {
+test('it returns when the other end has been replaced', { tags: 'slow' }, async () => {
   const { a, b } = await withoutC(['bc', 'cb'])
   await world.spawn('d')
   await world.until(b.group.leave())
@@ -49,6 +50,7 @@ test('it returns at once to a group that lacks voters without it', async () => {
 
 test.each(['ba', 'ca', 'ab', 'ac'])(
   'a link of the coordinator that breaks during a view change stalls it for about two seconds: %j',
+  { tags: 'slow' },
   async ([from, to]) => {
     const [a] = await world.found()
     world.onStep('prepare', () => world.cut(from, to))

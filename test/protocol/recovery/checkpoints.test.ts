@@ -59,7 +59,7 @@ test('a joiner writes a checkpoint to its disk while the rest arrives', { tags: 
   await world.runUntil(() => b.texts[0] === a.texts[0])
 })
 
-test('a member ends with a clear error if `restore` throws', async () => {
+test('a member ends with a clear error if `restore` throws', { tags: 'slow' }, async () => {
   const world = new LoggedWorld()
   const a = await world.spawn('a')
   await world.confirm(a, 'one')
@@ -99,7 +99,9 @@ test('a checkpoint that is under way when the member leaves is written', async (
   await expect(world.until(a.group.checkpoint())).rejects.toMatchObject({ code: 'ERR_TUTTI_LEFT' })
 })
 
-test('a member that cannot read its checkpoint for a joiner ends, and another one sends it', async () => {
+test('a member that cannot read its checkpoint for a joiner ends, and another one sends it', {
+  tags: 'slow',
+}, async () => {
   const world = new LoggedWorld()
   const members = await world.startThree()
   const [a] = members

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test, vi } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'

@@ -237,7 +237,9 @@ describe('in a running server', { tags: 'slow' }, () => {
   })
 })
 
-test('a damaged log is replaced although its server knows the address of only one other', async () => {
+test('a damaged log is replaced although its server knows the address of only one other', {
+  tags: 'slow',
+}, async () => {
   const world = worldWith([{ name: 'a', file: lastCheckpointOf('a'), how: 'corrupted' }])
   await Promise.all([...'bc'].map(name => world.spawn(name)))
   const mend = world.cut('a', 'c', { multicastOnly: true })
@@ -290,7 +292,7 @@ describe('a copy of a log', () => {
     expect((await world.restart('c'))[0].texts).toEqual(['one', 'two'])
   })
 
-  test('takes the seat under another name if the original has stopped', async () => {
+  test('takes the seat under another name if the original has stopped', { tags: 'slow' }, async () => {
     const { world, a } = await copied()
     world.crash('b')
     await world.spawn('copy')

@@ -52,7 +52,7 @@ describe('a confirmed message that shares its record with an orphan (R20)', () =
   })
 })
 
-test('a map that is loaded from such a record has the confirmed write (R20)', async () => {
+test('a map that is loaded from such a record has the confirmed write (R20)', { tags: 'slow' }, async () => {
   const map = await world.openMap(a)
   await loseSecondWrite(key => map.set(key, 1))
   expect([...(await world.openMap(c)).keys()]).toEqual(['confirmed'])

@@ -5,7 +5,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 
-test('a durable send reports the disks for which it waits', async () => {
+test('a durable send reports the disks for which it waits', { tags: 'slow' }, async () => {
   const world = new LoggedWorld()
   const [a] = await world.startThree()
   world.stall('sync', 'b', 'c')
@@ -44,7 +44,7 @@ test('a member that still receives the log confirms its message only when a quor
   await world.runUntil(() => isConfirmed)
 })
 
-describe('a sender of durable messages in a row', () => {
+describe('a sender of durable messages in a row', { tags: 'slow' }, () => {
   async function subscribed(seed = 1) {
     const world = new LoggedWorld({ seed })
     const [a, b, c] = await world.startThree()
@@ -61,9 +61,7 @@ describe('a sender of durable messages in a row', () => {
     return members.map(({ group }, i) => group.stats().messagesOut - before[i])
   }
 
-  test('gets one answer from each voter without asking, also after a change of the view', {
-    tags: 'slow',
-  }, async () => {
+  test('gets one answer from each voter without asking, also after a change of the view', async () => {
     const { world, a, b, c } = await subscribed()
     const guest = await world.spawn('guest', { log: undefined, state: undefined })
     await world.run(1_000)
@@ -84,22 +82,18 @@ describe('a sender of durable messages in a row', () => {
     expect(await world.isPending(b.group.send('four', { durable: true }))).toBe(true)
   })
 
-  test.each([1, 2, 3, 4])(
-    'loses nothing among plain messages, packet loss and a power cut (seed %i)',
-    { tags: 'slow' },
-    async seed => {
-      const { world, b } = await subscribed(seed)
-      world.impair({ loss: 0.15, delayMs: [0, 4] })
-      for (let i = 0; i < 12; i++) {
-        await world.fill(b, i % 6)
-        for (let k = 0; k < 3; k++) await world.confirm(b, `${i}.${k}`)
-      }
-      world.cutPower('a', 'b', 'c')
-      world.impair({ loss: 0 })
-      const [a] = await world.restart('a', 'c')
-      expect(a.texts.at(-1)).toBe('11.2')
-    },
-  )
+  test.each([1, 2, 3, 4])('loses nothing among plain messages, packet loss and a power cut (seed %i)', async seed => {
+    const { world, b } = await subscribed(seed)
+    world.impair({ loss: 0.15, delayMs: [0, 4] })
+    for (let i = 0; i < 12; i++) {
+      await world.fill(b, i % 6)
+      for (let k = 0; k < 3; k++) await world.confirm(b, `${i}.${k}`)
+    }
+    world.cutPower('a', 'b', 'c')
+    world.impair({ loss: 0 })
+    const [a] = await world.restart('a', 'c')
+    expect(a.texts.at(-1)).toBe('11.2')
+  })
 })
 
 describe('a member without a log in a group with logs', () => {
@@ -124,7 +118,7 @@ describe('a member without a log in a group with logs', () => {
     expect(group.view.id).toBe(2)
   })
 
-  test('waits for the last member with a log to return', async () => {
+  test('waits for the last member with a log to return', { tags: 'slow' }, async () => {
     const world = new LoggedWorld()
     const a = await world.spawn('a')
     const guest = await world.spawn('guest', GUEST)
@@ -164,7 +158,7 @@ describe('a member without a log in a group with logs', () => {
   test.each([
     ['a log without messages, once it has a group of its own', {}, 'a'],
     ['a new log, even while it waits', { expect: 2 }, 'd'],
-  ])('refuses %s', async (_, options, name) => {
+  ])('refuses %s', { tags: 'slow' }, async (_, options, name) => {
     const world = new LoggedWorld()
     await world.startThree()
     world.cutPower('a', 'b', 'c')
@@ -184,7 +178,7 @@ describe('a member without a log in a group with logs', () => {
     expect((await world.restart('d'))[0].texts).toEqual(['one', 'two'])
   })
 
-  test('does not begin a map anew that the logs have', async () => {
+  test('does not begin a map anew that the logs have', { tags: 'slow' }, async () => {
     const world = new LoggedWorld()
     await world.until((await world.openMap(await world.spawn('a'))).set('apples', 3))
     world.cutPower('a')

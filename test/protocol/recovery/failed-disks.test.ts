@@ -3,7 +3,6 @@ import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
 import { SMALL_WINDOW } from '../../setup/world.js'
-import { byTier, casesByTier } from '../../tier.js'
 
 type Fault = 'hung' | 'hung in its syncs' | 'full'
 
@@ -76,7 +75,7 @@ class Servers extends LoggedWorld {
   }
 }
 
-describe.each(casesByTier(['quorumMin', 'servers'] as const, [1]))('three servers with %s', option => {
+describe.each(['quorumMin', 'servers'] as const)('three servers with %s', { tags: 'slow' }, option => {
   const three = () => new Servers().open('abc', OPTIONS[option])
 
   test.each([
@@ -113,7 +112,7 @@ describe.each(casesByTier(['quorumMin', 'servers'] as const, [1]))('three server
     world.break('c', fault)
     const written = world.write('a')
     // Longer than a log that nobody watches waits for room.
-    await world.run(fault === 'full' ? byTier(8_000, 35_000) : 8_000)
+    await world.run(fault === 'full' ? 35_000 : 8_000)
     expect(world.members('a')).toBe('abc')
     for (const name of 'abc') expect(world.groups[name].stats().awaitedDisks).toEqual(['b', 'c'])
     expect(world.remedies.a.at(-1)).toBe('log b,c')
@@ -291,7 +290,7 @@ test.each([0, 999, 1.5, '5000'])('`log.timeoutMs: %j` is refused', async timeout
   await expect(joining).rejects.toThrow('log.timeoutMs must be a whole number from 1000 to 3600000')
 })
 
-test('`leave` ends although the disk hangs', async () => {
+test('`leave` ends although the disk hangs', { tags: 'slow' }, async () => {
   const world = await new Servers().open('abc')
   world.break('c', 'hung')
   await expect(world.until(world.groups.c.leave(), 8_000)).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG' })

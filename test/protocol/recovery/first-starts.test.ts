@@ -17,15 +17,21 @@ async function halfStarted(seed = 1) {
   return { world, joins }
 }
 
-test.each([1, 2, 3])('a first start follows one that was given up, with a new disk at one server (%i)', async seed => {
-  const { world } = await halfStarted(seed)
-  for (const name of 'ab') world.crash(name)
-  const [b] = await world.until(Promise.all([world.spawn('b'), world.replace('a'), world.spawn('c')]), 5_000)
-  await world.write(b, 'one')
-  expect(votersIn(b)).toEqual(['a', 'b', 'c'])
-})
+test.each([1, 2, 3])(
+  'a first start follows one that was given up, with a new disk at one server (%i)',
+  { tags: 'slow' },
+  async seed => {
+    const { world } = await halfStarted(seed)
+    for (const name of 'ab') world.crash(name)
+    const [b] = await world.until(Promise.all([world.spawn('b'), world.replace('a'), world.spawn('c')]), 5_000)
+    await world.write(b, 'one')
+    expect(votersIn(b)).toEqual(['a', 'b', 'c'])
+  },
+)
 
-test('a server that still waits for its first start does not insist on the lost disk of another', async () => {
+test('a server that still waits for its first start does not insist on the lost disk of another', {
+  tags: 'slow',
+}, async () => {
   const { world, joins } = await halfStarted()
   world.crash('a')
   const [b] = await world.until(Promise.all([joins[1], world.replace('a'), world.spawn('c')]), 10_000)

@@ -123,7 +123,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     expect(a.group.channel('any').messaging.context.journal!.persisted.checkpointIndex).toBe(index)
   })
 
-  test('members ask if the announcements of the disks are lost', async () => {
+  test('members ask if the announcements of the disks are lost', { tags: 'slow' }, async () => {
     const { world, a, b } = await start()
     const maps = await Promise.all([a, b].map(each => world.openMap(each)))
     world.drop(({ control }) => control?.stored != null)
@@ -132,7 +132,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     expect(maps.map(map => map.get('k'))).toEqual([1, 1])
   })
 
-  test('a joiner gets the log through a closed gate, and its disk then opens it', async () => {
+  test('a joiner gets the log through a closed gate, and its disk then opens it', { tags: 'slow' }, async () => {
     const { world, a, c } = await start()
     const map = await world.openMap(a)
     await world.until(c.group.leave())

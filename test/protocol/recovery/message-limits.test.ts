@@ -3,6 +3,7 @@ import { LoggedWorld } from '../../setup/logged-world.js'
 
 test.each([64, 300, 16_384])(
   'a joiner receives a checkpoint and the largest messages with a limit of %d',
+  { tags: 'slow' },
   async bytes => {
     const world = new LoggedWorld()
     const a = await world.spawn('a', { limits: { messageBytesMax: bytes } })

@@ -90,7 +90,7 @@ describe.each([
     expect(await world.keptText()).toMatch(/yesterday.*today 1.*today 2/s)
   })
 
-  test('does so after more views, whose ids the restored group uses again', async () => {
+  test('does so after more views, whose ids the restored group uses again', { tags: 'slow' }, async () => {
     const world = new Copied(options)
     const b = await world.restoreTwo(async a => {
       for (let i = 0; i < views; i++) {
@@ -115,7 +115,7 @@ describe.each([
     expect(await world.keptText()).toContain('today')
   })
 
-  test('keeps those that only its checkpoint has', async () => {
+  test('keeps those that only its checkpoint has', { tags: 'slow' }, async () => {
     const world = new Copied(options)
     await world.restoreTwo(async a => {
       await world.confirm(a, 'today')
@@ -138,7 +138,7 @@ test('a member whose disk has no room for them says so, and joins', { tags: 'slo
   expect(world.kept('a')).toEqual([])
 })
 
-test('a log that is only old is replaced without a report', async () => {
+test('a log that is only old is replaced without a report', { tags: 'slow' }, async () => {
   const world = new Copied({ log: { dir: 'log', checkpointBytes: 3_000 } })
   const [a] = await world.startThree()
   await world.confirm(a, 'old')

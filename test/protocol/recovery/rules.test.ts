@@ -6,7 +6,7 @@ beforeEach(() => {
   world = new LoggedWorld()
 })
 
-test('no member delivers a message that may lie beyond the cut (R1, R17)', async () => {
+test('no member delivers a message that may lie beyond the cut (R1, R17)', { tags: 'slow' }, async () => {
   const [a, b] = await world.startThree()
   world.partition(['a'])
   a.group.send('lost', { durable: true }).catch(() => {})
@@ -40,7 +40,7 @@ test.each([1, 2, 3, 4])(
   },
 )
 
-test('a joiner votes only when the log is on its disk (R13)', async () => {
+test('a joiner votes only when the log is on its disk (R13)', { tags: 'slow' }, async () => {
   const a = await world.spawn('a')
   await world.confirm(a, 'one')
   const joining = world.spawn('b')

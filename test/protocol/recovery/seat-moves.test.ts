@@ -122,7 +122,7 @@ test('servers that return together over a slow link do not crowd out the running
   expect(a.group.stats().exclusions).toBe(0)
 })
 
-describe('failureTimeoutMs', () => {
+describe('failureTimeoutMs', { tags: 'slow' }, () => {
   /** Whether the others exclude a member that is silent for two seconds. */
   async function isExcluded(name: string, witness: Application): Promise<boolean> {
     world.partition([name])
@@ -133,9 +133,7 @@ describe('failureTimeoutMs', () => {
     return isOut
   }
 
-  test('rises with the first restart that states more, and falls with the last that states less', {
-    tags: 'slow',
-  }, async () => {
+  test('rises with the first restart that states more, and falls with the last that states less', async () => {
     const [a, b, c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
     const raised = await restart(c, { failureTimeoutMs: 5_000 })
     await restart(b, { failureTimeoutMs: 600 })
@@ -153,7 +151,7 @@ describe('failureTimeoutMs', () => {
 })
 
 describe('a joiner', () => {
-  test('has no probation of its own, so a fast rolling restart leaves a leader', async () => {
+  test('has no probation of its own, so a fast rolling restart leaves a leader', { tags: 'slow' }, async () => {
     const old = await world.found()
     await world.runUntil(() => old[0].group.hasQuorum)
     const members: Application[] = []

@@ -36,7 +36,7 @@ describe('the first founding', () => {
 })
 
 describe('a majority of the seats', () => {
-  test('continues although the senior of the last view is lost (S3)', async () => {
+  test('continues although the senior of the last view is lost (S3)', { tags: 'slow' }, async () => {
     const [, b, c] = await world.found()
     await world.until(c.group.leave())
     await world.write(b, 'one')
@@ -68,7 +68,7 @@ describe('a majority of the seats', () => {
     ])
   })
 
-  test('is needed for a durable message, also by the senior (S2)', async () => {
+  test('is needed for a durable message, also by the senior (S2)', { tags: 'slow' }, async () => {
     const [a, , c] = await world.found()
     await world.until(c.group.leave())
     world.stall('sync', 'b')
@@ -96,7 +96,7 @@ describe('a majority of the seats', () => {
     await world.until(b.group.leave(), 100)
   })
 
-  test('finds itself from two views', async () => {
+  test('finds itself from two views', { tags: 'slow' }, async () => {
     const [, b, c] = await world.found()
     world.partition(['c'])
     await world.write(b, 'one')
@@ -110,7 +110,7 @@ describe('a majority of the seats', () => {
   })
 })
 
-describe('a seat', () => {
+describe('a seat', { tags: 'slow' }, () => {
   test('belongs to a log, not to a name (S1)', async () => {
     const [a, , c] = await world.found()
     await world.until(c.group.leave())
@@ -136,7 +136,7 @@ describe('a seat', () => {
     expect(b.view.members.map(({ name }) => name).sort()).toEqual(['new-b', 'new-c'])
   })
 
-  test('goes to a new server, which counts once its join has resolved (S4)', { tags: 'slow' }, async () => {
+  test('goes to a new server, which counts once its join has resolved (S4)', async () => {
     const [a] = await world.found()
     await world.write(a, 'one')
     world.cutPower('c')
@@ -147,7 +147,7 @@ describe('a seat', () => {
     expect(b.texts).toEqual(['one', 'two'])
   })
 
-  test('is not given to a further member until one is free', { tags: 'slow' }, async () => {
+  test('is not given to a further member until one is free', async () => {
     const [a, b] = await world.found()
     const d = await world.spawn('d')
     await world.write(d, 'one')
@@ -161,7 +161,7 @@ describe('a seat', () => {
     expect(votersIn(d)).toEqual(['c', 'd'])
   })
 
-  test('passes through a rolling deployment with new names and disks', { tags: 'slow' }, async () => {
+  test('passes through a rolling deployment with new names and disks', async () => {
     let members = await world.found()
     for (const name of ['d', 'e', 'f']) {
       const fresh = await world.spawn(name)
@@ -174,7 +174,7 @@ describe('a seat', () => {
     expect((await world.restart('e', 'f'))[1].texts).toEqual(['d', 'e', 'f'])
   })
 
-  test('is added when the group grows, and removed when it shrinks', { tags: 'slow' }, async () => {
+  test('is added when the group grows, and removed when it shrinks', async () => {
     const members = await world.found()
     world.servers = 5
     members.push(await world.spawn('d'), await world.spawn('e'))

@@ -38,7 +38,7 @@ class ServedWorld extends OperatedWorld {
   }
 }
 
-test('witnesses found a group only once they fill all seats', async () => {
+test('witnesses found a group only once they fill all seats', { tags: 'slow' }, async () => {
   const world = new ServedWorld()
   const early = [world.serve('ab'), world.client('x')]
   await world.run(4_000)
@@ -141,7 +141,7 @@ test('a custom state and an export are refused at once, also while a server is a
   await expect(world.until(ready, 1)).rejects.toMatchObject(REFUSAL)
 })
 
-test('an operator can remove one server of three, but not a second', async () => {
+test('an operator can remove one server of three, but not a second', { tags: 'slow' }, async () => {
   const world = new ServedWorld()
   await world.serve()
   await world.client('x')

@@ -1,10 +1,12 @@
+// @module-tag slow
+
 import type { Waiting } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
 
 const NAMES = ['a', 'b', 'c']
 
-describe.each(['with', 'without'])('a restart %s seats', { tags: 'slow' }, kind => {
+describe.each(['with', 'without'])('a restart %s seats', kind => {
   /** All three have confirmed a message, and only the log of a has a later one. */
   async function afterPowerCut(): Promise<LoggedWorld> {
     const world = kind === 'with' ? new SeatedWorld() : new LoggedWorld()

@@ -17,7 +17,7 @@ function afterOutages(outagesMs: number[], betweenMs: number) {
 }
 
 describe.each([[[5_000]], [[30_000]], [[3_000, 3_000, 3_000]]])('after outages of %j ms', outagesMs => {
-  test('a dead host is excluded promptly', () => {
+  test('a dead host is excluded promptly', { tags: 'slow' }, () => {
     const { story, members } = afterOutages(outagesMs, 700)
     story.losing(({ from, to }) => from === 'c' || to === 'c')
     story.run(1_500)
@@ -36,7 +36,7 @@ describe.each([[[5_000]], [[30_000]], [[3_000, 3_000, 3_000]]])('after outages o
 test.each([
   ['frequent silences raise the timeout', Array(8).fill(900), 'a b c'],
   ['without them, the same silence is a failure', [], 'a b'],
-])('%s', (_, outagesMs, view) => {
+])('%s', { tags: 'slow' }, (_, outagesMs, view) => {
   const { story, members } = afterOutages(outagesMs, 250)
   story.losing(({ from, to }) => from === 'c' || to === 'c')
   story.run(900)

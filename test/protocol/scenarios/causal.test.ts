@@ -19,7 +19,7 @@ describe('the causal past of a message', { tags: 'slow' }, () => {
   })
 })
 
-describe('at the cut of a view', () => {
+describe('at the cut of a view', { tags: 'slow' }, () => {
   test('all members drop a message whose causal past is lost, and the messages that depend on it (C9)', () => {
     // 1. a's question reaches b alone. 2. c, d and e hold b's answer, and its next message, which depends on it.
     // 3. c, which has delivered neither, sends a message that depends on nothing. 4. a and b die.
@@ -58,7 +58,7 @@ describe('at the cut of a view', () => {
 })
 
 describe('a causal vector', () => {
-  test('counts causal packets alone, whatever else its sender has sent and delivered (C21)', () => {
+  test('counts causal packets alone, whatever else its sender has sent and delivered (C21)', { tags: 'slow' }, () => {
     const story = new Story()
     const [a, b, c] = story.group('a', 'b', 'c')
     // c has nothing of a but for its causal message, whose number comes first.
@@ -75,7 +75,7 @@ describe('a causal vector', () => {
     expect(deliveriesOf(c)).toHaveLength(5)
   })
 
-  test('waits for the packets of other orders before it: numbers span all orders (C21)', () => {
+  test('waits for the packets of other orders before it: numbers span all orders (C21)', { tags: 'slow' }, () => {
     const story = new Story()
     const [a, , c] = story.group('a', 'b', 'c')
     const lost = story.losing(({ to, is, rank }) => is === 'data' && rank === 0 && to === 'c')

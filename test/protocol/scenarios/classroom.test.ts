@@ -138,18 +138,22 @@ test('less jitter does not put a larger feed behind', { tags: 'slow' }, async ()
   expect(p99Of([delaysMs[2].slice(300)], 200)).toBeLessThan(100)
 })
 
-test.each([0, 1])('a lone durable write at rank %i of three takes 12 datagrams without multicast', async rank => {
-  const { sim, groups, sentOf } = await room(
-    3,
-    {},
-    { expect: undefined, servers: 3, confirm: 'majority', log: { dir: 'log' } },
-  )
-  const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open(group, 'data'))))
-  const copies = { data: 2, stored: 2, announce: 2, ack: 1, report: 1, lag: 1, tell: 1 }
-  const datagrams = () => Object.entries(copies).reduce((sum, [kind, each]) => sum + each * sentOf(kind).length, 0)
-  await sim.run(2_000)
-  const before = datagrams()
-  await sim.until(maps[groups.findIndex(({ self, view }) => self.name === view.members[rank].name)].set('key', 1))
-  await sim.run(1_000)
-  expect(datagrams() - before).toBe(12)
-})
+test.each([0, 1])(
+  'a lone durable write at rank %i of three takes 12 datagrams without multicast',
+  { tags: 'slow' },
+  async rank => {
+    const { sim, groups, sentOf } = await room(
+      3,
+      {},
+      { expect: undefined, servers: 3, confirm: 'majority', log: { dir: 'log' } },
+    )
+    const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open(group, 'data'))))
+    const copies = { data: 2, stored: 2, announce: 2, ack: 1, report: 1, lag: 1, tell: 1 }
+    const datagrams = () => Object.entries(copies).reduce((sum, [kind, each]) => sum + each * sentOf(kind).length, 0)
+    await sim.run(2_000)
+    const before = datagrams()
+    await sim.until(maps[groups.findIndex(({ self, view }) => self.name === view.members[rank].name)].set('key', 1))
+    await sim.run(1_000)
+    expect(datagrams() - before).toBe(12)
+  },
+)

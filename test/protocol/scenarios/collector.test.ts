@@ -15,7 +15,7 @@ describe.each([
   ['total', total, 4],
   ['FIFO', fifo, 3],
 ])('a safe message in %s order among five', (_, order, hops) => {
-  test('costs one report of each member, and one result', () => {
+  test('costs one report of each member, and one result', { tags: 'slow' }, () => {
     const { story, members, delivered } = five()
     members[1].send('x', null, safe(order))
     story.run(1 + hops)
@@ -36,7 +36,7 @@ describe.each([
     story.until(() => delivered() === 5, 500)
   })
 
-  test('is delivered soon although all that the sequencer collects is lost', () => {
+  test('is delivered soon although all that the sequencer collects is lost', { tags: 'slow' }, () => {
     const { story, members, delivered } = five()
     story.losing(({ is }) => is === 'ack' || is === 'beat')
     members[1].send('x', null, safe(order))

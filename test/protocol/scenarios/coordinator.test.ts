@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest'
 import { Story, viewsOf } from './story.js'
 
@@ -43,7 +45,7 @@ describe('the coordinator dies in the middle of a change', () => {
       for (const name of ['b', 'c', 'd', 'f']) expect(story.member(name).log).toContain('g: g#0:')
     })
 
-    test(`${at}, and then its successor, and the successor of that one`, { tags: 'slow' }, () => {
+    test(`${at}, and then its successor, and the successor of that one`, () => {
       const story = sevenWithSomethingToFill(/[Ff]ill/.test(at) ? 'c' : undefined)
       for (const name of ['a', 'b', 'c']) strike(story, name)
       story.start('h')
@@ -54,7 +56,7 @@ describe('the coordinator dies in the middle of a change', () => {
       for (const name of ['d', 'e', 'f', 'g']) expect(viewsOf(story.member(name)).length).toBeLessThanOrEqual(6)
     })
 
-    test(`${at}, together with its host`, { tags: 'slow' }, () => {
+    test(`${at}, together with its host`, () => {
       const story = sevenWithSomethingToFill()
       strike(story, 'a')
       // A host that is gone does not even refuse.

@@ -12,6 +12,7 @@ async function started(names: string, options = {}) {
 
 test.each(['ab', 'ba'])(
   'a server restarts the group with a returning one while its partner is deaf (%s)',
+  { tags: 'slow' },
   async names => {
     const [deaf, healthy] = names
     const world = await started('abc', PRODUCTION)
@@ -36,7 +37,7 @@ test('a member names its deaf partner, and both continue when that hears again',
   expect([world.logs.a, world.logs.b]).toEqual([[], []])
 })
 
-test('a deaf senior is excluded although only the junior hears it', async () => {
+test('a deaf senior is excluded although only the junior hears it', { tags: 'slow' }, async () => {
   const world = await started('abc')
   for (const [from, to] of ['ba', 'ca', 'ab']) world.cut(from, to)
   await world.untilOne('b', 'c')

@@ -33,7 +33,7 @@ describe('a promise', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('all survivors hold the same packets of a member that died after it (C1)', () => {
+  test('all survivors hold the same packets of a member that died after it (C1)', { tags: 'slow' }, () => {
     const story = new Story()
     story.group('a', 'b', 'c', 'd', 'e', 'f')
     story.losing(({ is, to }) => is === 'prepare' && to === 'e')
@@ -69,7 +69,7 @@ describe('a promise', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('the cut excludes packets that only a dead promiser held', () => {
+  test('the cut excludes packets that only a dead promiser held', { tags: 'slow' }, () => {
     // 1. No other member receives e's message. 2. a prepares; e promises, and holds the message. 3. e dies. 4. b promises
     // last. If the cut counted e's promise, it would need a packet that no live member holds.
     const story = new Story()
@@ -89,7 +89,7 @@ describe('a promise', () => {
 })
 
 describe('a value that may have been decided', () => {
-  test('is proposed again unchanged, without an answer of the dead (C3)', () => {
+  test('is proposed again unchanged, without an answer of the dead (C3)', { tags: 'slow' }, () => {
     const story = new Story()
     const [, b, c, d] = story.group('a', 'b', 'c', 'd', 'e')
     story.crash('e')
@@ -190,7 +190,7 @@ describe('a value that may have been decided', () => {
 })
 
 describe('the next view', () => {
-  test('has all live members, not only the first to answer (C13)', () => {
+  test('has all live members, not only the first to answer (C13)', { tags: 'slow' }, () => {
     const story = new Story()
     story.group('a', 'b', 'c', 'd', 'e')
     let count = 0
@@ -254,7 +254,7 @@ describe('the next view', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('a fill that takes two seconds starts no other ballot (C14)', () => {
+  test('a fill that takes two seconds starts no other ballot (C14)', { tags: 'slow' }, () => {
     const story = new Story()
     story.group('a', 'b', 'c', 'd', 'e')
     const lost = story.losing(({ is, to }) => is === 'data' && to === 'e')
@@ -269,7 +269,9 @@ describe('the next view', () => {
     expect(story.member('e').log[0]).toBe('b: b#0:')
   })
 
-  test('all members fetch the packets of a dead sender from the only member that holds them (C15)', () => {
+  test('all members fetch the packets of a dead sender from the only member that holds them (C15)', {
+    tags: 'slow',
+  }, () => {
     const story = new Story()
     story.group('a', 'b', 'c', 'd', 'e')
     const lost = story.losing(({ is, to, from }) => is === 'data' && from === 'e' && to !== 'd')
@@ -287,7 +289,7 @@ describe('the next view', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('no member delivers half a message of a dead sender (C9)', () => {
+  test('no member delivers half a message of a dead sender (C9)', { tags: 'slow' }, () => {
     const story = new Story()
     story.group('a', 'b', 'c', 'd')
     let count = 0
@@ -301,7 +303,7 @@ describe('the next view', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('a message that a live sender sent in part is sent whole in the next view, once (C9)', () => {
+  test('a message that a live sender sent in part is sent whole in the next view, once (C9)', { tags: 'slow' }, () => {
     const story = new Story()
     const [a, b, c] = story.group('a', 'b', 'c', 'd')
     b.send('b#0:'.padEnd(300_000, '.'))

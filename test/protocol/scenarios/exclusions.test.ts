@@ -22,7 +22,7 @@ describe('a member whose application does not read', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('stops them for ever by default', () => {
+  test('stops them for ever by default', { tags: 'slow' }, () => {
     const story = new Story()
     const [a, , c] = story.group('a', 'b', 'c')
     c.isReading = false
@@ -33,7 +33,7 @@ describe('a member whose application does not read', () => {
     story.until(() => c.log.filter(line => line.startsWith('a:')).length === 3_000)
   })
 
-  test('is not excluded if no quorum would remain', () => {
+  test('is not excluded if no quorum would remain', { tags: 'slow' }, () => {
     const story = new Story({ config: { rules: { ...RULES, slowMs: 1_000 } } })
     const [a, b, c] = story.group('a', 'b', 'c')
     b.isReading = false
@@ -70,7 +70,7 @@ describe('a member whose application does not read', () => {
     expect(c.exclusions).toEqual([])
   })
 
-  test('is excluded although it reads a little', () => {
+  test('is excluded although it reads a little', { tags: 'slow' }, () => {
     const story = new Story({ config: { rules: { ...RULES, slowMs: 1_000 } } })
     const [a, , c] = story.group('a', 'b', 'c')
     c.isReading = false
@@ -85,7 +85,7 @@ describe('a member whose application does not read', () => {
   })
 })
 
-describe('a member that stands still for 100 ms again and again', () => {
+describe('a member that stands still for 100 ms again and again', { tags: 'slow' }, () => {
   test.each([
     ['is slow if its application reads meanwhile', true, ['slow']],
     ['is no slow reader otherwise', false, []],
@@ -107,7 +107,7 @@ describe('a member that stands still for 100 ms again and again', () => {
   })
 })
 
-describe('a process that stands still for 1.5 s', () => {
+describe('a process that stands still for 1.5 s', { tags: 'slow' }, () => {
   test('is excluded by default, and learns the reason', () => {
     const story = new Story()
     const [, , c] = story.group('a', 'b', 'c')
@@ -131,7 +131,7 @@ describe('a process that stands still for 1.5 s', () => {
   })
 })
 
-test('a member learns that it was excluded because full-size packets do not reach it', () => {
+test('a member learns that it was excluded because full-size packets do not reach it', { tags: 'slow' }, () => {
   const story = new Story()
   const [a, , , d] = story.group('a', 'b', 'c', 'd')
   story.losing(({ to, bytes }) => to === 'd' && bytes.length > 480)
@@ -140,7 +140,7 @@ test('a member learns that it was excluded because full-size packets do not reac
   expect(d.exclusions).toEqual(['no-progress'])
 })
 
-test('a member learns that it was excluded because the others did not receive it', () => {
+test('a member learns that it was excluded because the others did not receive it', { tags: 'slow' }, () => {
   const story = new Story()
   const [, , c] = story.group('a', 'b', 'c')
   story.split('c')

@@ -1,10 +1,12 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
-import { byTier } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { play } from './play.js'
 import { plotOf, shrink } from './plot.js'
 
-const SEEDS = byTier(6, 150, 2_000)
-const SHARDS = byTier(1, 3, 20)
+const SEEDS = SOAK ? 2_000 : 150
+const SHARDS = SOAK ? 20 : 3
 
 /** For each fault the seed, and the smallest plot that leads to one. */
 function explore(first: number, count: number): string[] {

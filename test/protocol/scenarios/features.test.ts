@@ -104,14 +104,18 @@ describe.runIf(hasRelease())('with members of the last release', { tags: 'slow' 
   })
 })
 
-test.each([1, 2, 3, 4])('a group that relies on quorumMin does not give way to a release without it (%i)', seed => {
-  const story = new Story({ seed })
-  const connect = story.split('old')
-  story.startWith({ profile: { features: 0 } }, 'old')
-  const members = story.startWith({ profile: { features: FEATURES, quorumMin: 2 } }, 'a', 'b')
-  story.untilOne('a', 'b')
-  connect()
-  story.run(3_000)
-  expect(story.isOne('a', 'b')).toBe(true)
-  expect(members.flatMap(({ record }) => record.map(({ event }) => event.type))).toContain('outdated')
-})
+test.each([1, 2, 3, 4])(
+  'a group that relies on quorumMin does not give way to a release without it (%i)',
+  { tags: 'slow' },
+  seed => {
+    const story = new Story({ seed })
+    const connect = story.split('old')
+    story.startWith({ profile: { features: 0 } }, 'old')
+    const members = story.startWith({ profile: { features: FEATURES, quorumMin: 2 } }, 'a', 'b')
+    story.untilOne('a', 'b')
+    connect()
+    story.run(3_000)
+    expect(story.isOne('a', 'b')).toBe(true)
+    expect(members.flatMap(({ record }) => record.map(({ event }) => event.type))).toContain('outdated')
+  },
+)

@@ -15,7 +15,9 @@ function sendFor(ms: number, story: Story, sender: Member): number {
 }
 
 describe('acknowledgements', () => {
-  test('a receiver acknowledges consumed packets only, so one that does not read closes the window (C16)', () => {
+  test('a receiver acknowledges consumed packets only, so one that does not read closes the window (C16)', {
+    tags: 'slow',
+  }, () => {
     const story = new Story()
     const [a, b] = story.group('a', 'b')
     const window = a.fill()
@@ -28,7 +30,9 @@ describe('acknowledgements', () => {
     story.until(() => a.log.includes('drain'))
   })
 
-  test('a receiver acknowledges several times in a window, so the sender does not wait for the periodic status (C22)', () => {
+  test('a receiver acknowledges several times in a window, so the sender does not wait for the periodic status (C22)', {
+    tags: 'slow',
+  }, () => {
     const story = new Story()
     const [a] = story.group('a', 'b', 'c')
     const window = a.fill()

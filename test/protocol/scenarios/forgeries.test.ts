@@ -17,7 +17,7 @@ function forge(members: readonly Member[], body: ControlBody, rank: number, from
   }
 }
 
-describe('an outsider that cannot forge its source address', () => {
+describe('an outsider that cannot forge its source address', { tags: 'slow' }, () => {
   const cut = [0, 0, 0]
   const forgeries: [name: string, body: ControlBody][] = [
     ['ends the lineage', { decide: { value: { cut, into: new Uint8Array(8) }, settled: true } }],
@@ -44,7 +44,7 @@ describe('an outsider that cannot forge its source address', () => {
   })
 })
 
-test('a group that an invented lineage has lured away founds itself again', () => {
+test('a group that an invented lineage has lured away founds itself again', { tags: 'slow' }, () => {
   const story = new Story()
   const members = story.group('a', 'b', 'c')
   const lineage = new Uint8Array(8)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Story, viewsOf } from './story.js'
 
-test('ten processes that join one after the other enter in one view (C25)', () => {
+test('ten processes that join one after the other enter in one view (C25)', { tags: 'slow' }, () => {
   const story = new Story()
   const [a] = story.group('a', 'b', 'c')
   const joiners = [...'defghijklm']
@@ -14,7 +14,9 @@ test('ten processes that join one after the other enter in one view (C25)', () =
   expect(story.faults).toEqual([])
 })
 
-test('the coordinator alone answers a member that still uses a closed view, and not each of its packets (C25)', () => {
+test('the coordinator alone answers a member that still uses a closed view, and not each of its packets (C25)', {
+  tags: 'slow',
+}, () => {
   const story = new Story()
   const [, , , , e] = story.group('a', 'b', 'c', 'd', 'e')
   story.losing(({ is, to }) => to === 'e' && ['prepare', 'accept', 'decide'].includes(is))

@@ -16,7 +16,7 @@ function apart(seed: number, ...names: string[]): { readonly story: Story; reado
 const lineageOf = ({ viewKey }: Member): string => viewKey.split(' ')[1]
 
 describe('founding a lineage', () => {
-  test('a process that receives nothing is not admitted, and delays nobody (C6 i)', () => {
+  test('a process that receives nothing is not admitted, and delays nobody (C6 i)', { tags: 'slow' }, () => {
     const story = new Story()
     story.losing(({ to }) => to === 'j' || to === 'k')
     const [a] = story.start('a')
@@ -61,7 +61,9 @@ describe('founding a lineage', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('a process that two separate groups invite joins one of them, and the other does not wait for it', () => {
+  test('a process that two separate groups invite joins one of them, and the other does not wait for it', {
+    tags: 'slow',
+  }, () => {
     const story = new Story({ seed: 3 })
     story.losing(({ from, to }) => from + to === 'ab' || from + to === 'ba')
     const [a, b] = story.start('a', 'b')
@@ -73,7 +75,7 @@ describe('founding a lineage', () => {
   })
 })
 
-describe('returning to a lineage', () => {
+describe('returning to a lineage', { tags: 'slow' }, () => {
   for (const seed of [1, 2, 3, 4, 5])
     test(`a member never re-enters a view that it was in before (${seed})`, () => {
       const story = new Story({ seed })
@@ -110,7 +112,7 @@ describe('returning to a lineage', () => {
       expect(story.faults).toEqual([])
     })
 
-  test('a process that may not found does not keep others from founding', { tags: 'slow' }, () => {
+  test('a process that may not found does not keep others from founding', () => {
     for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
       const story = new Story({ seed })
       const [a, , c] = story.group('a', 'b', 'c')
@@ -127,10 +129,8 @@ describe('returning to a lineage', () => {
   })
 })
 
-describe('two lineages', () => {
-  test('a member never takes packets of the other lineage, though view, rank and number are equal (C5)', {
-    tags: 'slow',
-  }, () => {
+describe('two lineages', { tags: 'slow' }, () => {
+  test('a member never takes packets of the other lineage, though view, rank and number are equal (C5)', () => {
     for (let seed = 1; seed <= 5; seed++) {
       const { story, join } = apart(seed, 'a', 'b', 'c', 'd')
       const ids = [...story.members.values()].map(({ viewKey }) => viewKey.split(' ')[0])

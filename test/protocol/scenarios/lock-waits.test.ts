@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { lock } from 'tutti/lock'
 import { expect, test } from 'vitest'
 import { World } from '../../setup/world.js'

@@ -21,7 +21,9 @@ describe('one dead link, one way (C12)', () => {
     expect(c.log.filter(line => line.startsWith('blocked'))).toEqual([])
   })
 
-  test('of a pair without a link for long the junior is excluded, and comes back when the link recovers', () => {
+  test('of a pair without a link for long the junior is excluded, and comes back when the link recovers', {
+    tags: 'slow',
+  }, () => {
     const story = new Story()
     const [a, b] = story.group('a', 'b', 'c')
     const end = story.cut('c', 'a')
@@ -31,7 +33,7 @@ describe('one dead link, one way (C12)', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('the junior is excluded also if it is the one that receives nothing', () => {
+  test('the junior is excluded also if it is the one that receives nothing', { tags: 'slow' }, () => {
     const story = new Story()
     const [a, b] = story.group('a', 'b', 'c')
     story.cut('a', 'c')
@@ -91,7 +93,7 @@ describe('one dead link, one way (C12)', () => {
   }
 })
 
-describe('a member that receives nothing, or that nobody receives', () => {
+describe('a member that receives nothing, or that nobody receives', { tags: 'slow' }, () => {
   test('a proposer that receives nothing and prepares again and again does not delay the others (C14)', () => {
     const story = new Story()
     const [, b, c, d] = story.group('a', 'b', 'c', 'd', 'e')
@@ -162,7 +164,7 @@ describe('one path of two (C26)', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('if multicast fails for all members, all block, and continue when it recovers', () => {
+  test('if multicast fails for all members, all block, and continue when it recovers', { tags: 'slow' }, () => {
     const story = new Story()
     const members = story.group('a', 'b', 'c')
     story.losing(({ isMulticast }) => isMulticast)
@@ -175,7 +177,9 @@ describe('one path of two (C26)', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('if multicast fails from one member to another, the third repairs, and no member is excluded within a second', () => {
+  test('if multicast fails from one member to another, the third repairs, and no member is excluded within a second', {
+    tags: 'slow',
+  }, () => {
     const story = new Story()
     const [a, b] = story.group('a', 'b', 'c')
     const end = story.losing(({ from, to, isMulticast }) => from + to === 'ab' && isMulticast)
@@ -191,7 +195,7 @@ describe('one path of two (C26)', () => {
   })
 })
 
-describe('several dead links', () => {
+describe('several dead links', { tags: 'slow' }, () => {
   /** Whether a quorum of them still delivers messages after 20 s; then the links recover. */
   function goesOn(names: string, links: readonly string[]): boolean {
     const story = new Story()
@@ -208,7 +212,7 @@ describe('several dead links', () => {
     return delivering.length > names.length / 2
   }
 
-  test('of three members: two that reach each other continue', { tags: 'slow' }, () => {
+  test('of three members: two that reach each other continue', () => {
     const ways = ['ab', 'ba', 'ac', 'ca', 'bc', 'cb']
     const stuck: string[] = []
     for (let dead = 1; dead < 2 ** ways.length; dead += 1) {

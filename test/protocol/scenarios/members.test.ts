@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { plus } from '../../../src/wire/seqno.js'
 import { Story, viewsOf } from './story.js'
 
-describe('a process that sleeps', () => {
+describe('a process that sleeps', { tags: 'slow' }, () => {
   test('for thirty seconds as coordinator of a view change learns its result', () => {
     for (const step of ['prepare', 'fill', 'accept']) {
       const story = new Story()
@@ -82,7 +82,7 @@ describe('an excluded member', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('comes back at once the first time, and waits longer each time after', () => {
+  test('comes back at once the first time, and waits longer each time after', { tags: 'slow' }, () => {
     const story = new Story()
     const [a, , c] = story.group('a', 'b', 'c')
     const waits: number[] = []
@@ -155,7 +155,7 @@ describe('a joiner', () => {
 })
 
 describe('one name (C26)', () => {
-  test('a process that restarts before it is suspected replaces its old incarnation', () => {
+  test('a process that restarts before it is suspected replaces its old incarnation', { tags: 'slow' }, () => {
     for (const name of ['a', 'b', 'c']) {
       const story = new Story()
       story.group('a', 'b', 'c')
@@ -190,7 +190,7 @@ describe('one name (C26)', () => {
     }
   })
 
-  test('a member that slept while another process took its name is refused when it wakes', () => {
+  test('a member that slept while another process took its name is refused when it wakes', { tags: 'slow' }, () => {
     const story = new Story()
     const [, b] = story.group('a', 'b', 'c')
     story.sleeps('b', 5_000)
@@ -215,7 +215,7 @@ describe('many processes at once', () => {
     }
   })
 
-  test('many processes join while the coordinators die', () => {
+  test('many processes join while the coordinators die', { tags: 'slow' }, () => {
     const story = new Story()
     story.group('a', 'b', 'c', 'd', 'e')
     for (const name of ['f', 'g', 'h', 'i']) {

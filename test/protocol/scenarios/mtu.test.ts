@@ -40,22 +40,26 @@ test.each([
   ['another voter', 'c', {}],
   ['a follower', 'd', { votersMax: 3 }],
   ['a member with a secret', 'b', { secret: 'the secret of this test' }],
-])('the view follows the MTU of %s, and nobody is excluded', async (_, name, options: JoinOptions) => {
-  const hosts = new Hosts(1, options)
-  await hosts.addAll('abcd')
-  const log = hosts.logs[name]
-  const { id } = hosts.groups.a.view
-  for (const packetBytes of [1252, 1400]) {
-    hosts.resize(name, packetBytes)
-    await hosts.run(500)
-    expect(hosts.packetBytesOf('a')).toBe(packetBytes - (options.secret ? SEAL_BYTES : 0))
-    await hosts.until(hosts.groups[name === 'a' ? 'b' : 'a'].send(LONG))
-  }
-  await hosts.run(1_000)
-  expect(hosts.groups.a.view.id).toBe(id + 2)
-  expect(log.filter(line => line.endsWith(LONG))).toHaveLength(2)
-  expect(log).not.toContain('excluded')
-})
+])(
+  'the view follows the MTU of %s, and nobody is excluded',
+  { tags: 'slow' },
+  async (_, name, options: JoinOptions) => {
+    const hosts = new Hosts(1, options)
+    await hosts.addAll('abcd')
+    const log = hosts.logs[name]
+    const { id } = hosts.groups.a.view
+    for (const packetBytes of [1252, 1400]) {
+      hosts.resize(name, packetBytes)
+      await hosts.run(500)
+      expect(hosts.packetBytesOf('a')).toBe(packetBytes - (options.secret ? SEAL_BYTES : 0))
+      await hosts.until(hosts.groups[name === 'a' ? 'b' : 'a'].send(LONG))
+    }
+    await hosts.run(1_000)
+    expect(hosts.groups.a.view.id).toBe(id + 2)
+    expect(log.filter(line => line.endsWith(LONG))).toHaveLength(2)
+    expect(log).not.toContain('excluded')
+  },
+)
 
 test('a member that is alone admits a joiner after its MTU has fallen', async () => {
   const hosts = new Hosts(1)
@@ -82,18 +86,22 @@ test.each([
   ['ab', 'b', 'a'],
   ['abc', 'a', 'b'],
   ['abc', 'c', 'b'],
-])('%s recover if %s can no longer receive packets that %s has sent', async (names, small, sender) => {
-  const hosts = new Hosts(1)
-  await hosts.addAll(names)
-  const log = hosts.logs[small]
-  hosts.groups[sender].offer(LONG)
-  hosts.resize(small, 1252)
-  await hosts.run(5_000)
-  await hosts.untilOne(...names)
-  await hosts.until(hosts.groups[sender].send(`${LONG}!`))
-  await hosts.run(100)
-  expect(log).toContain(`${sender}: ${LONG}!`)
-})
+])(
+  '%s recover if %s can no longer receive packets that %s has sent',
+  { tags: 'slow' },
+  async (names, small, sender) => {
+    const hosts = new Hosts(1)
+    await hosts.addAll(names)
+    const log = hosts.logs[small]
+    hosts.groups[sender].offer(LONG)
+    hosts.resize(small, 1252)
+    await hosts.run(5_000)
+    await hosts.untilOne(...names)
+    await hosts.until(hosts.groups[sender].send(`${LONG}!`))
+    await hosts.run(100)
+    expect(log).toContain(`${sender}: ${LONG}!`)
+  },
+)
 
 test('a member rejoins if a direct stream from before its MTU fell no longer reaches it', async () => {
   const hosts = new Hosts(1)
@@ -113,7 +121,7 @@ test('a member rejoins if a direct stream from before its MTU fell no longer rea
   expect(log).toContain(`a to me: ${LONG}!`)
 })
 
-test('Byzantine members send smaller packets after the MTU of one has fallen', async () => {
+test('Byzantine members send smaller packets after the MTU of one has fallen', { tags: 'slow' }, async () => {
   const world = new ByzantineWorld()
   const [a, , , d] = await world.startAll()
   world.impair({ bytesMax: 1252 }, { to: 'd' })

@@ -51,7 +51,7 @@ async function stocked(names: string, common: JoinOptions = {}): Promise<Shop> {
 }
 
 describe('if the dead voters cannot have decided anything', () => {
-  test.each(byTier([1], [1, 2, 3]))('all survivors continue, and deliver the same messages (%i)', seed => {
+  test.each([1, 2, 3])('all survivors continue, and deliver the same messages (%i)', { tags: 'slow' }, seed => {
     const story = new Story({ seed })
     const [a, b] = story.group('a', 'b', 'c', 'd', 'e')
     story.run(1_000)
@@ -69,7 +69,9 @@ describe('if the dead voters cannot have decided anything', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('survivors that have exchanged direct messages before still get the map from each other', async () => {
+  test('survivors that have exchanged direct messages before still get the map from each other', {
+    tags: 'slow',
+  }, async () => {
     const shop = await stocked('ab')
     await shop.open('c', { voter: false })
     const { a, b, c } = shop.groups
@@ -94,7 +96,7 @@ describe('if the dead voters cannot have decided anything', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('they do not wait for a joiner that was invited to the old lineage', () => {
+  test('they do not wait for a joiner that was invited to the old lineage', { tags: 'slow' }, () => {
     const story = new Story()
     const [a] = story.group('a', 'b', 'c')
     story.run(1_000)
@@ -212,7 +214,7 @@ describe('if the dead voters may have gone on', () => {
     },
   )
 
-  test('the group waits for a silent host, and names it', async () => {
+  test('the group waits for a silent host, and names it', { tags: 'slow' }, async () => {
     const shop = await stocked('abc', { servers: 3 })
     await shop.powerOff('bc')
     await shop.open('bd')
@@ -272,7 +274,7 @@ describe('if the dead voters may have gone on', () => {
     expect(viewsOf(b)[0]).toMatch(/^c /)
   })
 
-  test('servers that have founded a lighter lineage count, and get the state', async () => {
+  test('servers that have founded a lighter lineage count, and get the state', { tags: 'slow' }, async () => {
     const shop = await stocked('abc')
     await shop.powerOff('bc')
     const connect = shop.partition(['a'])
@@ -298,7 +300,9 @@ describe('if the dead voters may have gone on', () => {
     expect(shop.check()).toEqual([])
   })
 
-  test('a witness continues for the first server, even one that has moved to another host', async () => {
+  test('a witness continues for the first server, even one that has moved to another host', {
+    tags: 'slow',
+  }, async () => {
     const shop = await stocked('abw')
     await shop.leave('b')
     await shop.powerOff('a')
@@ -308,7 +312,7 @@ describe('if the dead voters may have gone on', () => {
     expect((await shop.until(moved)).get('apples')).toBe(3)
   })
 
-  test('a witness does not wait for the second server', async () => {
+  test('a witness does not wait for the second server', { tags: 'slow' }, async () => {
     const shop = await stocked('abw')
     await shop.powerOff('ab')
     await shop.open('b', { voter: false })
@@ -349,7 +353,7 @@ describe('a server that restarts beside an excluded member, with no stated size,
     for (const copy of [map, shop.maps.c]) expect(Object.fromEntries(copy)).toEqual({ apples: 3, pears: 4 })
   })
 
-  test('goes on alone if that member stops meanwhile', async () => {
+  test('goes on alone if that member stops meanwhile', { tags: 'slow' }, async () => {
     const shop = await orphaned(1)
     const joining = shop.spawn('a')
     await shop.run(250)
@@ -358,7 +362,7 @@ describe('a server that restarts beside an excluded member, with no stated size,
   })
 })
 
-test('a client among the followers lets the servers begin anew, and gives them its map', async () => {
+test('a client among the followers lets the servers begin anew, and gives them its map', { tags: 'slow' }, async () => {
   const options = { servers: 3, votersMax: 3 }
   const shop = await stocked('abc', options)
   await shop.open('d', { voter: false })
@@ -411,23 +415,27 @@ describe('a provisional lineage', () => {
     expect(shop.groups.d.view.members.map(({ name }) => name)).toEqual(['d'])
   })
 
-  test.each<JoinOptions>([{ voter: false }, {}])('of an empty log keeps out a client with %j', async client => {
-    const shop = new Shop(1)
-    const server = (dir: string) => ({ expect: 2, quorumMin: 2, log: { dir } })
-    await shop.open('abc', server('old'))
-    await shop.until(shop.maps.a.set('apples', 3))
-    await shop.powerOff('c')
-    const connect = shop.partition(['c', 't'])
-    await shop.open('c', server('new'))
-    await shop.open('t', client)
-    await shop.run(2_000)
-    expect(shop.waits.t).toMatchObject({
-      reason: 'members',
-      remedy: expect.stringContaining('start the other servers'),
-    })
-    connect()
-    await shop.untilStocked('ct')
-  })
+  test.each<JoinOptions>([{ voter: false }, {}])(
+    'of an empty log keeps out a client with %j',
+    { tags: 'slow' },
+    async client => {
+      const shop = new Shop(1)
+      const server = (dir: string) => ({ expect: 2, quorumMin: 2, log: { dir } })
+      await shop.open('abc', server('old'))
+      await shop.until(shop.maps.a.set('apples', 3))
+      await shop.powerOff('c')
+      const connect = shop.partition(['c', 't'])
+      await shop.open('c', server('new'))
+      await shop.open('t', client)
+      await shop.run(2_000)
+      expect(shop.waits.t).toMatchObject({
+        reason: 'members',
+        remedy: expect.stringContaining('start the other servers'),
+      })
+      connect()
+      await shop.untilStocked('ct')
+    },
+  )
 
   test.runIf(hasRelease(V0_2))('of an older empty log does not let a client begin', { tags: 'slow' }, async () => {
     const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
@@ -454,7 +462,9 @@ describe('a provisional lineage', () => {
   })
 })
 
-test('a client that has heard the group does not blame the firewall when all servers have stopped since', async () => {
+test('a client that has heard the group does not blame the firewall when all servers have stopped since', {
+  tags: 'slow',
+}, async () => {
   const shop = await stocked('ab', { servers: 2 })
   await shop.powerOff('a')
   await shop.open('t', { voter: false })
@@ -472,7 +482,7 @@ describe('in a merge', () => {
     return connect
   }
 
-  test('members without a quorum stay away from a lighter lineage', async () => {
+  test('members without a quorum stay away from a lighter lineage', { tags: 'slow' }, async () => {
     const shop = await stocked('abc')
     const connectB = shop.partition(['b'])
     await shop.powerOff('c')
@@ -492,7 +502,7 @@ describe('in a merge', () => {
     await shop.untilStocked('abc')
   })
 
-  test('weight outranks forks', async () => {
+  test('weight outranks forks', { tags: 'slow' }, async () => {
     const shop = await stocked('abc', { partition: 'continue' })
     shop.partition(['a'], ['b'], ['c'])
     await shop.run(4_000)
@@ -531,7 +541,7 @@ describe('in a merge', () => {
     await shop.runUntil(() => shop.maps.a.get('pears') === 4, 5_000)
   })
 
-  test('a re-formed group has the weight that the other survivors ask for', async () => {
+  test('a re-formed group has the weight that the other survivors ask for', { tags: 'slow' }, async () => {
     const shop = await stocked('abcde')
     await shop.powerOff('cde')
     shop.groups.b.reform()

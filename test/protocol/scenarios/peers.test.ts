@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { SOAK } from '../../tier.js'
 import { Story } from './story.js'
@@ -17,7 +19,7 @@ function withSparseLists(seed: number): Story {
   return story
 }
 
-test('members with incomplete lists of peers become one group, in any order of their starts', { tags: 'slow' }, () => {
+test('members with incomplete lists of peers become one group, in any order of their starts', () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const story = withSparseLists(seed)
     for (const name of NAMES) story.in(story.random() % 2_000, () => story.start(name))

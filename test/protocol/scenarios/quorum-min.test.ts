@@ -9,7 +9,7 @@ async function servers(names: string, seed = 1): Promise<World> {
   return world
 }
 
-test('a view with too few voters grants no lease, reports that, and still admits', async () => {
+test('a view with too few voters grants no lease, reports that, and still admits', { tags: 'slow' }, async () => {
   const world = await servers('ab')
   expect(world.leaders).toEqual(['a'])
   await world.leave('b')
@@ -30,7 +30,7 @@ test.each([1, 2, 3, 4])('a fresh lineage waits for the lease of a member that is
   expect(world.groups.a.hasQuorum).toBe(false)
 })
 
-test('a follower that gets a vote has served its probation already', async () => {
+test('a follower that gets a vote has served its probation already', { tags: 'slow' }, async () => {
   const world = new World({}, { quorumMin: 2, votersMax: 3 })
   for (const name of 'abcde') await world.add(name)
   await world.run(1_500)
@@ -40,7 +40,7 @@ test('a follower that gets a vote has served its probation already', async () =>
   expect(world.leaders).toEqual(['a'])
 })
 
-test.each([1, 2, 3])('a lease lasts while a third server comes and goes (%i)', async seed => {
+test.each([1, 2, 3])('a lease lasts while a third server comes and goes (%i)', { tags: 'slow' }, async seed => {
   const world = await servers('ab', seed)
   const changes: boolean[] = []
   for (const name of 'ab') world.groups[name].on('quorum', hasQuorum => changes.push(hasQuorum))
@@ -95,7 +95,7 @@ test.each([{}, { log: { dir: 'log' } }])(
   },
 )
 
-test('a logged group keeps it through a full shutdown', async () => {
+test('a logged group keeps it through a full shutdown', { tags: 'slow' }, async () => {
   const world = new World({}, { log: { dir: 'log' } })
   for (const name of 'ab') await world.add(name, { quorumMin: 2 })
   for (const name of 'ab') world.crash(name)

@@ -32,7 +32,7 @@ describe('a joiner', () => {
   })
 })
 
-test('a joiner without a vote looks for a group anew if all voters die with their hosts', () => {
+test('a joiner without a vote looks for a group anew if all voters die with their hosts', { tags: 'slow' }, () => {
   const story = new Story()
   const [a] = story.start('a')
   story.until(() => a.view === 'a')
@@ -126,7 +126,9 @@ describe('the junior of two', () => {
     expect(b.log.at(-1)).toBe('blocked no-quorum: a')
   })
 
-  test('waits for a second process if it has promised the senior a next view, which may have been decided', () => {
+  test('waits for a second process if it has promised the senior a next view, which may have been decided', {
+    tags: 'slow',
+  }, () => {
     const story = new Story()
     const [, b] = story.group('a', 'b')
     story.run(1_000)

@@ -20,7 +20,7 @@ describe('a witness', () => {
     await world.untilOne('a', 'w')
   })
 
-  test.each([...'awb'])('and two servers survive the loss of host %s', async victim => {
+  test.each([...'awb'])('and two servers survive the loss of host %s', { tags: 'slow' }, async victim => {
     const world = await started('awb', { quorumMin: 2 })
     world.crash(victim, { isSilent: true })
     await world.run(3_000)
@@ -38,14 +38,18 @@ describe('a witness', () => {
     expect(world.groups.a.view.lineage).toBe(lineage)
   })
 
-  test.each(['a', 'ab'])('admits the servers %s again after their hosts have rebooted', async names => {
-    const world = await started(`${names}w`)
-    for (const name of names) world.crash(name, { isSilent: true })
-    await world.run(5_000)
-    for (const name of names) await world.add(name)
-    await world.untilOne(...names, 'w')
-    expect(world.groups.a.view.members[0].name).toBe('w')
-  })
+  test.each(['a', 'ab'])(
+    'admits the servers %s again after their hosts have rebooted',
+    { tags: 'slow' },
+    async names => {
+      const world = await started(`${names}w`)
+      for (const name of names) world.crash(name, { isSilent: true })
+      await world.run(5_000)
+      for (const name of names) await world.add(name)
+      await world.untilOne(...names, 'w')
+      expect(world.groups.a.view.members[0].name).toBe('w')
+    },
+  )
 
   test('does not re-form the group while a server may be alive', async () => {
     const world = await started('abw')
@@ -92,16 +96,20 @@ describe('a member with voter: false', () => {
     expect(world.groups.a.view).toBe(view)
   })
 
-  test.each(['leave', 'crash'] as const)('joins the next group after the %s of the last voter', async end => {
-    const world = await started('a', { partition: 'continue' })
-    await world.add('t', { voter: false })
-    await world[end]('a')
-    await world.run(15_000)
-    expect(() => world.groups.t.reform()).toThrow('cannot re-form')
-    await world.add('b')
-    await world.run(1_000)
-    expect(world.groups.t.view.members.map(({ name }) => name)).toEqual(['b', 't'])
-  })
+  test.each(['leave', 'crash'] as const)(
+    'joins the next group after the %s of the last voter',
+    { tags: 'slow' },
+    async end => {
+      const world = await started('a', { partition: 'continue' })
+      await world.add('t', { voter: false })
+      await world[end]('a')
+      await world.run(15_000)
+      expect(() => world.groups.t.reform()).toThrow('cannot re-form')
+      await world.add('b')
+      await world.run(1_000)
+      expect(world.groups.t.view.members.map(({ name }) => name)).toEqual(['b', 't'])
+    },
+  )
 })
 
 test.each<[object, string]>([
@@ -130,7 +138,7 @@ test('a joiner gets its vote only when mayVote allows it, or no voter is left', 
   story.untilOne('c')
 })
 
-test('a view names the members that are certainly gone', async () => {
+test('a view names the members that are certainly gone', { tags: 'slow' }, async () => {
   const world = await started('abcde')
   const d = world.groups.d.self.incarnation
   const steps: [() => unknown, string[]][] = [

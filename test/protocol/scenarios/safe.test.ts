@@ -4,8 +4,8 @@ import { deliveriesOf, Story } from './story.js'
 
 const crowd = (count: number) => Array.from({ length: count }, (_, i) => `m${i}`)
 
-describe('in a group too large for every member to report to every other', () => {
-  test('the messages before a safe one are safe too, though their sender is idle', { tags: 'slow' }, () => {
+describe('in a group too large for every member to report to every other', { tags: 'slow' }, () => {
+  test('the messages before a safe one are safe too, though their sender is idle', () => {
     const story = new Story()
     const members = story.group(...crowd(18))
     members[5].send('plain', null, total)
@@ -79,7 +79,7 @@ describe('a message is safe only if all members hold', () => {
     story.until(() => deliveriesOf(b).includes('- a: safe!'), 2_000)
   })
 
-  test('its causal past, which may be lost if one member alone holds it (C8 i)', () => {
+  test('its causal past, which may be lost if one member alone holds it (C8 i)', { tags: 'slow' }, () => {
     // 1. a's question reaches b alone. 2. b answers, safe; all hold the answer. 3. a and b die.
     const story = new Story()
     const [a, b, c, d, e] = story.group('a', 'b', 'c', 'd', 'e')
@@ -113,7 +113,7 @@ describe('a message is safe only if all members hold', () => {
     for (const each of [a, b, c]) expect(deliveriesOf(each)).toEqual(['- a: first', '- b: second!'])
   })
 
-  test('every message with an earlier index in total order (C8 ii)', () => {
+  test('every message with an earlier index in total order (C8 ii)', { tags: 'slow' }, () => {
     // 1. e's message reaches a alone, which orders it before b's safe message. 2. All hold b's message, and the order.
     const story = new Story()
     const [a, b, c, d, e] = story.group('a', 'b', 'c', 'd', 'e')
@@ -131,7 +131,7 @@ describe('a message is safe only if all members hold', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('the packet that orders it (C8)', () => {
+  test('the packet that orders it (C8)', { tags: 'slow' }, () => {
     // 1. All hold both messages. 2. Only b receives a's order packet.
     const story = new Story()
     const [a, b, c, d] = story.group('a', 'b', 'c', 'd')
@@ -180,7 +180,7 @@ describe('at the close of a view', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('a member that has promised reports no more, so no later message becomes safe (C1)', () => {
+  test('a member that has promised reports no more, so no later message becomes safe (C1)', { tags: 'slow' }, () => {
     // 1. Prepare reaches all but e. 2. They promise: they hold nothing of e. 3. e's safe message reaches them, and they
     // must not report it: e would deliver it as safe, die, and be the only one that did.
     const story = new Story()

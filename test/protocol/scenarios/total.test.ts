@@ -47,7 +47,9 @@ describe('order packets', () => {
 })
 
 describe('at the cut of a view', () => {
-  test('an order run counts for the packets within the cut, and indices stay without gaps (C9)', () => {
+  test('an order run counts for the packets within the cut, and indices stay without gaps (C9)', {
+    tags: 'slow',
+  }, () => {
     // 1. c's three messages reach a, which orders them; the others receive the first of them, and the order run.
     const story = new Story()
     const [a, b, c, d, e] = story.group('a', 'b', 'c', 'd', 'e')
@@ -78,7 +80,7 @@ describe('at the cut of a view', () => {
     expect(story.faults).toEqual([])
   })
 
-  test('half a message of a dead sender has no index (C9)', () => {
+  test('half a message of a dead sender has no index (C9)', { tags: 'slow' }, () => {
     const story = new Story()
     const [a, b, , d] = story.group('a', 'b', 'c', 'd')
     let count = 0
@@ -204,18 +206,22 @@ describe('a joiner', () => {
     expect(story.faults).toEqual([])
   })
 
-  test.each([0, 1, 2, 3])('does so though the coordinator died after its decision reached %i members', reach => {
-    const story = new Story()
-    story.group('a', 'b', 'c')
-    send(story, 'a', 'b', 'c')
-    story.diesOf('a', 'decide', reach)
-    story.start('d')
-    story.untilOne('b', 'c', 'd')
-    send(story, 'd', 'b', 'c')
-    expect(deliveriesOf(story.member('d')).slice(-3)).toEqual(deliveriesOf(story.member('b')).slice(-3))
-    expect(deliveriesOf(story.member('b')).map(line => Number(line.split(' ')[0]))).toEqual([1, 2, 3, 4, 5, 6])
-    expect(story.faults).toEqual([])
-  })
+  test.each([0, 1, 2, 3])(
+    'does so though the coordinator died after its decision reached %i members',
+    { tags: 'slow' },
+    reach => {
+      const story = new Story()
+      story.group('a', 'b', 'c')
+      send(story, 'a', 'b', 'c')
+      story.diesOf('a', 'decide', reach)
+      story.start('d')
+      story.untilOne('b', 'c', 'd')
+      send(story, 'd', 'b', 'c')
+      expect(deliveriesOf(story.member('d')).slice(-3)).toEqual(deliveriesOf(story.member('b')).slice(-3))
+      expect(deliveriesOf(story.member('b')).map(line => Number(line.split(' ')[0]))).toEqual([1, 2, 3, 4, 5, 6])
+      expect(story.faults).toEqual([])
+    },
+  )
 
   test('waits for a decision that states the index', () => {
     const story = new Story()
@@ -235,7 +241,7 @@ describe('a joiner', () => {
     expect(deliveriesOf(story.member('d'))).toEqual(['4 d: of d'])
   })
 
-  test('continues the indices of the others after it was excluded', () => {
+  test('continues the indices of the others after it was excluded', { tags: 'slow' }, () => {
     const story = new Story()
     const [a, b, c] = story.group('a', 'b', 'c')
     send(story, 'a')

@@ -187,35 +187,39 @@ test.each(SEEDS)(
   },
 )
 
-test.each(SEEDS)('a message to a joiner outlasts the member that sends it the state (%i)', async seed => {
-  const sim = new Simulation({ seed })
-  const groups: Group[] = []
-  let provider: string | undefined
-  // The first snapshot for j never ends.
-  const stateOf = (name: string): GroupState => ({
-    snapshot() {
-      if (groups.length === 3 && provider === undefined) {
-        provider = name
-        return new Promise(() => {})
-      }
-      return Buffer.from('state')
-    },
-    restore: async parts => void (await text(parts)),
-  })
-  for (const name of ['a', 'b', 'c']) groups.push(await join(sim, name, { state: stateOf(name) }))
-  const joining = sim.launch('j', 'shop', { name: 'j', state: stateOf('j'), waiting() {} })
-  await sim.runUntil(() => provider !== undefined)
-  await sim.run(100)
-  await sim.until(groups.find(({ self }) => self.name !== provider)!.tell('j', 'hello'))
-  await sim.run(100)
-  sim.crash(provider!)
+test.each(SEEDS)(
+  'a message to a joiner outlasts the member that sends it the state (%i)',
+  { tags: 'slow' },
+  async seed => {
+    const sim = new Simulation({ seed })
+    const groups: Group[] = []
+    let provider: string | undefined
+    // The first snapshot for j never ends.
+    const stateOf = (name: string): GroupState => ({
+      snapshot() {
+        if (groups.length === 3 && provider === undefined) {
+          provider = name
+          return new Promise(() => {})
+        }
+        return Buffer.from('state')
+      },
+      restore: async parts => void (await text(parts)),
+    })
+    for (const name of ['a', 'b', 'c']) groups.push(await join(sim, name, { state: stateOf(name) }))
+    const joining = sim.launch('j', 'shop', { name: 'j', state: stateOf('j'), waiting() {} })
+    await sim.runUntil(() => provider !== undefined)
+    await sim.run(100)
+    await sim.until(groups.find(({ self }) => self.name !== provider)!.tell('j', 'hello'))
+    await sim.run(100)
+    sim.crash(provider!)
 
-  const events: string[] = []
-  ;(await sim.until(joining)).on('view', () => events.push('view')).on('told', told => events.push(told.text()))
-  await sim.run(100)
-  expect(events.slice(0, 2)).toEqual(['view', 'hello'])
-  expect(sim.check()).toEqual([])
-})
+    const events: string[] = []
+    ;(await sim.until(joining)).on('view', () => events.push('view')).on('told', told => events.push(told.text()))
+    await sim.run(100)
+    expect(events.slice(0, 2)).toEqual(['view', 'hello'])
+    expect(sim.check()).toEqual([])
+  },
+)
 
 test.each(SEEDS)(
   'a joiner gets its vote although a backlog waits behind a closed window (%i)',

@@ -57,7 +57,7 @@ test.each(Object.entries({ portable: portableCipher, native }))('the %s cipher m
   }
 })
 
-test('no key and nonce repeat across restarts, rotations and exhausted epochs', () => {
+test('no key and nonce repeat across restarts, rotations and exhausted epochs', { tags: 'slow' }, () => {
   const used: string[] = []
   const cipher: typeof native = {
     ...native,

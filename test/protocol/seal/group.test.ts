@@ -69,16 +69,20 @@ class TappedWorld extends World {
 
 const viewsOf = (groups: readonly Group[]) => groups.map(({ view }) => view.id)
 
-test.each([OLD, undefined])('a capture shows names and payloads only without a secret: %s', async secret => {
-  const world = new TappedWorld()
-  const groups = await world.assemble({ secret })
-  await world.talk(groups)
-  await world.until(groups[0].send('long'.repeat(1_000), { safe: true }))
-  const capture = Buffer.concat(world.captured.map(([bytes]) => bytes))
-  for (const text of [...NAMES, 'confidential', 'longlong']) expect(capture.includes(text)).toBe(!secret)
-  expect([groups[0].stats().sealed, groups[0].survey().sealed ?? false]).toEqual([!!secret, !!secret])
-  expect(inspect([groups, world.trace], { depth: 9, showHidden: true })).not.toContain(OLD)
-})
+test.each([OLD, undefined])(
+  'a capture shows names and payloads only without a secret: %s',
+  { tags: 'slow' },
+  async secret => {
+    const world = new TappedWorld()
+    const groups = await world.assemble({ secret })
+    await world.talk(groups)
+    await world.until(groups[0].send('long'.repeat(1_000), { safe: true }))
+    const capture = Buffer.concat(world.captured.map(([bytes]) => bytes))
+    for (const text of [...NAMES, 'confidential', 'longlong']) expect(capture.includes(text)).toBe(!secret)
+    expect([groups[0].stats().sealed, groups[0].survey().sealed ?? false]).toEqual([!!secret, !!secret])
+    expect(inspect([groups, world.trace], { depth: 9, showHidden: true })).not.toContain(OLD)
+  },
+)
 
 test('replays and forgeries change no view and cause no pause, even at a later member', { tags: 'slow' }, async () => {
   const world = new TappedWorld()
@@ -109,7 +113,7 @@ test('plain beacons and the recording of a dead group do not delay a join', asyn
   expect(world.nowMs - startMs).toBeLessThan(310)
 })
 
-test('a rotation drops no packet, and neither it nor a rejoin repeats a nonce', async () => {
+test('a rotation drops no packet, and neither it nor a rejoin repeats a nonce', { tags: 'slow' }, async () => {
   const world = new TappedWorld()
   const groups = await world.assemble()
   await world.run(500)
@@ -144,7 +148,9 @@ test.each([
   expect(world.logLines.join('')).not.toContain('secret of a test')
 })
 
-test('a member that skips a step of a rotation is told to compare the secrets, not to re-form', async () => {
+test('a member that skips a step of a rotation is told to compare the secrets, not to re-form', {
+  tags: 'slow',
+}, async () => {
   const world = new TappedWorld()
   const [hasty, ...others] = await world.assemble()
   await world.run(500)
@@ -192,7 +198,9 @@ test.each([undefined, { dir: 'log' }])(
   },
 )
 
-test('a Byzantine group continues after one member has sealed high counters in the sessions of all', async () => {
+test('a Byzantine group continues after one member has sealed high counters in the sessions of all', {
+  tags: 'slow',
+}, async () => {
   const world = new TappedWorld()
   const members = { a: 'a', b: 'b', c: 'c', d: 'd' }
   const groups = await Promise.all(
@@ -213,7 +221,7 @@ test('a Byzantine group continues after one member has sealed high counters in t
   expect(probes).toHaveLength(4)
 })
 
-test('a Byzantine group is closed by rekey', async () => {
+test('a Byzantine group is closed by rekey', { tags: 'slow' }, async () => {
   const world = new TappedWorld()
   const members = { a: 'a', b: 'b', c: 'c', d: 'd' }
   const groups = await Promise.all(

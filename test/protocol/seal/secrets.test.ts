@@ -30,7 +30,7 @@ test('binary bytes count exactly', () => {
   expect(secretsIn(bytes)).toEqual([bytes])
 })
 
-test('every usual encoding of random bytes is taken as it is', () => {
+test('every usual encoding of random bytes is taken as it is', { tags: 'slow' }, () => {
   const bytes = fc.nat().map(seed => createHash('sha256').update(`${seed}`).digest())
   const property = fc.property(bytes, fc.constantFrom('hex', 'base64', 'base64url'), (bytes, encoding) => {
     const text = bytes.toString(encoding)
@@ -191,7 +191,7 @@ test.each([
   for (const given of [phrase, Buffer.from(`${phrase}\n`)]) expect(textsIn(given)).toEqual([phrase])
 })
 
-test('random bytes of any length are taken as they are', () => {
+test('random bytes of any length are taken as they are', { tags: 'slow' }, () => {
   for (const [outputLength, count] of [
     [16, 1_000],
     [32, 1_000],

@@ -38,7 +38,7 @@ test.each([0, 2 ** 39 - 9_000])(
 describe.each([
   ['short', FEATURES],
   ['long', FEATURES & ~SHORT_PACKETS],
-])('with %s heartbeats', (form, features) => {
+])('with %s heartbeats', { tags: 'slow' }, (form, features) => {
   test('a lease lasts while the ring of stamps wraps, and late copies of old echoes do not extend it', () => {
     const net = new Harness({ config: { profile: { features } } })
     const [, , c] = net.group('a', 'b', 'c')

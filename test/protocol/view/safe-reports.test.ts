@@ -33,7 +33,9 @@ describe('a member says what it holds', () => {
     expect(answered).toEqual([60, 180])
   })
 
-  test('and again while something here waits, at growing intervals, each time asking for the others’ word', () => {
+  test('and again while something here waits, at growing intervals, each time asking for the others’ word', {
+    tags: 'slow',
+  }, () => {
     const watch = new SafeReports(BEFORE, roundTripOf(0.2))
     expect(watch.due(true, true, 100)).toBe(true)
     expect(watch.asks).toBe(false)

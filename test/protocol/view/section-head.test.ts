@@ -37,7 +37,7 @@ function reportedLosses(packets: number, loses: (member: number, packet: number)
   return reported
 }
 
-test('the random losses of the members do not add up', () => {
+test('the random losses of the members do not add up', { tags: 'slow' }, () => {
   const random = new SeededRandom(1)
   const rate = reportedLosses(10_000, () => random.below(100) === 0).at(-1)! / 10_000
   expect(rate).toBeGreaterThanOrEqual(0.01)

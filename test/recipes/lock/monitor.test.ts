@@ -21,7 +21,7 @@ async function lockWorld() {
   return { sim, a, b, c, waits, warnings, nest }
 }
 
-test('calls that wait long for a lock are reported once, with its holder', async () => {
+test('calls that wait long for a lock are reported once, with its holder', { tags: 'slow' }, async () => {
   const { sim, a, b, waits, warnings } = await lockWorld()
   for (const ms of [1_500, 6_000]) {
     void lock(a, 'report', () => sim.sleep(ms))
@@ -35,18 +35,22 @@ test('calls that wait long for a lock are reported once, with its holder', async
   expect(warnings).toEqual([])
 })
 
-test.each(['ab', 'abc', 'aa'])('a cycle through %s gets one warning for each of its calls', async names => {
-  const world = await lockWorld()
-  const members = [...names] as ('a' | 'b' | 'c')[]
-  const next = (i: number) => (i + 1) % members.length
-  for (const [i, name] of members.entries()) world.nest(world[name], `${i}`, `${next(i)}`)
-  await world.sim.run(8_000)
-  expect(world.warnings.map(text => text.split(' possible')[0]).sort()).toEqual(
-    members.map(name => `${name} TUTTI_LOCK_CYCLE`),
-  )
-  for (const [i, name] of members.entries())
-    expect(world.warnings[0]).toContain(`${name} holds "${i}" and waits for "${next(i)}"`)
-})
+test.each(['ab', 'abc', 'aa'])(
+  'a cycle through %s gets one warning for each of its calls',
+  { tags: 'slow' },
+  async names => {
+    const world = await lockWorld()
+    const members = [...names] as ('a' | 'b' | 'c')[]
+    const next = (i: number) => (i + 1) % members.length
+    for (const [i, name] of members.entries()) world.nest(world[name], `${i}`, `${next(i)}`)
+    await world.sim.run(8_000)
+    expect(world.warnings.map(text => text.split(' possible')[0]).sort()).toEqual(
+      members.map(name => `${name} TUTTI_LOCK_CYCLE`),
+    )
+    for (const [i, name] of members.entries())
+      expect(world.warnings[0]).toContain(`${name} holds "${i}" and waits for "${next(i)}"`)
+  },
+)
 
 test('a standby leader is not reported, and closes no cycle', async () => {
   const { sim, a, b, waits, warnings } = await lockWorld()
@@ -58,7 +62,7 @@ test('a standby leader is not reported, and closes no cycle', async () => {
   expect([waits, warnings]).toEqual([[expect.stringContaining('b holds the lock "report"')], []])
 })
 
-test('busy members that queue for two locks without nesting them get no warning', async () => {
+test('busy members that queue for two locks without nesting them get no warning', { tags: 'slow' }, async () => {
   const { sim, a, b, warnings } = await lockWorld()
   const work = async (group: Group, name: string) => {
     for (let i = 0; i < 3; i++) await lock(group, name, () => sim.sleep(900))

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
 
-describe('increment', () => {
+describe('increment', { tags: 'slow' }, () => {
   test('gives each call its own sum', async () => {
     const { sim, a, b, c } = await mapWorld<number>()
     const sums = await sim.until(Promise.all(Array.from({ length: 90 }, (_, i) => [a, b, c][i % 3].map.increment('k'))))
@@ -47,7 +47,7 @@ describe('a conditional delete', () => {
     expect([await sim.until(deleted), a.map.size]).toEqual([true, 0])
   })
 
-  test('tells a stored undefined from no entry, and needs a function', async () => {
+  test('tells a stored undefined from no entry, and needs a function', { tags: 'slow' }, async () => {
     const { sim, a } = await mapWorld()
     await sim.until(a.map.set('k', undefined))
     const remove = () => sim.until(a.map.delete('k', { if: value => value === undefined }))
@@ -56,7 +56,7 @@ describe('a conditional delete', () => {
   })
 })
 
-test('sync waits for the writes that a separated member has missed, and is no change', async () => {
+test('sync waits for the writes that a separated member has missed, and is no change', { tags: 'slow' }, async () => {
   const { sim, exclude, a, c } = await mapWorld()
   const events = follow(a.map.watch())
   const back = await exclude('c')
@@ -69,7 +69,7 @@ test('sync waits for the writes that a separated member has missed, and is no ch
 })
 
 describe('watch', () => {
-  test('reports the present entries and then the changes, under a prefix', async () => {
+  test('reports the present entries and then the changes, under a prefix', { tags: 'slow' }, async () => {
     const { sim, a, b } = await mapWorld()
     await sim.until(Promise.all([a.map.set('api/1', 1), a.map.set('web/1', 1)]))
     const events = follow(a.map.watch({ prefix: 'api/', initial: true }))
@@ -120,7 +120,7 @@ describe('watch', () => {
     expect(count).toBeLessThan(1_024 + 7)
   })
 
-  test('ends with its signal, its loop or its disposal, and refuses wrong options', async () => {
+  test('ends with its signal, its loop or its disposal, and refuses wrong options', { tags: 'slow' }, async () => {
     const { sim, a } = await mapWorld()
     const stop = new AbortController()
     const watchers = [a.map.watch({ signal: stop.signal }), a.map.watch(), a.map.watch()]
@@ -135,7 +135,7 @@ describe('watch', () => {
   })
 })
 
-test('released calls warn of options that they ignore, and still work', async () => {
+test('released calls warn of options that they ignore, and still work', { tags: 'slow' }, async () => {
   const { sim, a } = await mapWorld()
   const warnings: string[] = []
   const listener = ({ message }: Error) => warnings.push(message)

@@ -10,7 +10,7 @@ const DEPLOYMENTS = [
 ] as const
 
 describe('an entry with a ttl', () => {
-  test('expires at all members, on time', async () => {
+  test('expires at all members, on time', { tags: 'slow' }, async () => {
     const { sim, a, b, c } = await mapWorld()
     const events = follow(c.map.watch())
     const changes: unknown[] = []
@@ -53,7 +53,7 @@ describe('an entry with a ttl', () => {
     expect([...a.map.keys()]).toEqual(['set'])
   })
 
-  test('survives an expiry that its renewal has overtaken', async () => {
+  test('survives an expiry that its renewal has overtaken', { tags: 'slow' }, async () => {
     const { sim, a, b } = await mapWorld<number>()
     const keys = Array.from({ length: 60 }, (_, i) => `${i}`)
     const startMs = sim.nowMs
@@ -79,7 +79,7 @@ describe('an entry with a ttl', () => {
     },
   )
 
-  test('is timed by a witness, and is gone before the map opens again', async () => {
+  test('is timed by a witness, and is gone before the map opens again', { tags: 'slow' }, async () => {
     const { sim, start, a, b, c } = await mapWorld()
     await sim.join('orders', { name: 'w', witness: true })
     await sim.until(Promise.all([a.map.set('short', 1, { ttl: 1_000 }), a.map.set('long', 1, { ttl: 3_000 })]))
@@ -156,7 +156,7 @@ describe('an entry with a ttl', () => {
   })
 })
 
-describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
+describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', { tags: 'slow' }, (_, options) => {
   test('goes at the place of the view that removes its owner', async () => {
     const { sim, start, a, b, c } = await mapWorld(options)
     const [events, seen] = [follow(a.map.watch()), [] as string[]]
@@ -177,7 +177,7 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
     expect(seen.sort()).toEqual(['', '', 'b undefined b', 'c', 'c', 'c undefined c'])
   })
 
-  test('returns after an exclusion, unless it was taken, deleted or has run out', { tags: 'slow' }, async () => {
+  test('returns after an exclusion, unless it was taken, deleted or has run out', async () => {
     const { sim, exclude, a, c } = await mapWorld<number>(options)
     for (const key of ['back', 'count', 'taken', 'deleted']) await sim.until(c.map.set(key, 1, { ephemeral: true }))
     await sim.until(c.map.set('short', 1, { ephemeral: true, ttl: 500 }))
@@ -198,25 +198,21 @@ describe.each(DEPLOYMENTS)('an ephemeral entry, %s,', (_, options) => {
     expect([...a.map.keys()]).toEqual(['taken'])
   })
 
-  test.each(['leaves', 'crashes'])(
-    'is not revived by increments that began before its owner %s',
-    { tags: 'slow' },
-    async how => {
-      const { sim, a, b, c } = await mapWorld<number>(options)
-      await sim.until(Promise.all([c.map.set('k', 0, { ephemeral: true }), b.map.set('kept', 0, { ephemeral: true })]))
-      await sim.run(10)
-      sim.impair({ delayMs: [1, 3] })
-      if (how === 'leaves') void c.group.leave()
-      else sim.crash('c')
-      const calls: Promise<number>[] = []
-      while ([a, b].some(({ group }) => group.view.members.length === 3)) {
-        for (const { map } of [a, b]) if (map.has('k')) calls.push(map.increment('k'), map.increment('kept'))
-        await sim.run(how === 'leaves' ? 0.2 : 3)
-      }
-      await sim.until(Promise.all(calls).then(() => a.map.sync()))
-      expect([...a.map]).toEqual([['kept', calls.length / 2]])
-    },
-  )
+  test.each(['leaves', 'crashes'])('is not revived by increments that began before its owner %s', async how => {
+    const { sim, a, b, c } = await mapWorld<number>(options)
+    await sim.until(Promise.all([c.map.set('k', 0, { ephemeral: true }), b.map.set('kept', 0, { ephemeral: true })]))
+    await sim.run(10)
+    sim.impair({ delayMs: [1, 3] })
+    if (how === 'leaves') void c.group.leave()
+    else sim.crash('c')
+    const calls: Promise<number>[] = []
+    while ([a, b].some(({ group }) => group.view.members.length === 3)) {
+      for (const { map } of [a, b]) if (map.has('k')) calls.push(map.increment('k'), map.increment('kept'))
+      await sim.run(how === 'leaves' ? 0.2 : 3)
+    }
+    await sim.until(Promise.all(calls).then(() => a.map.sync()))
+    expect([...a.map]).toEqual([['kept', calls.length / 2]])
+  })
 
   test('outlives its owner if it was written again without the option', async () => {
     const { sim, a, c } = await mapWorld(options)
@@ -263,7 +259,7 @@ test('a replay of the log removes ephemeral entries at the same places', async (
   expect([...(await start('a')).map]).toEqual([['k', 2]])
 })
 
-test('wrong lifetimes are refused', async () => {
+test('wrong lifetimes are refused', { tags: 'slow' }, async () => {
   const { a } = await mapWorld()
   const wrong = [0, -1, Number.NaN, Number.POSITIVE_INFINITY, '5s', null].map(ttl => ({ ttl }))
   for (const options of [...wrong, { ephemeral: 1 }] as never[])
@@ -278,7 +274,7 @@ test('wrong lifetimes are refused', async () => {
       })
 })
 
-test('a witness that opens the map expires entries only if no server has it', async () => {
+test('a witness that opens the map expires entries only if no server has it', { tags: 'slow' }, async () => {
   const { sim, a, b, c } = await mapWorld()
   const witness = await sim.join('orders', { name: 'w', witness: true })
   const map = await sim.until(ReplicatedMap.open(witness, 'data'))

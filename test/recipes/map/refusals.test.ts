@@ -24,14 +24,14 @@ test.each(CLAIMS)('%s does not refuse a key that was deleted while its member wa
   expect(c.map.get('12A')).toBe('bob')
 })
 
-test.each(CLAIMS)('%s refuses a key that is still taken', async (_, call, refusal) => {
+test.each(CLAIMS)('%s refuses a key that is still taken', { tags: 'slow' }, async (_, call, refusal) => {
   const { sim, a, c } = await mapWorld<string>()
   await sim.until(a.map.set('12A', 'ann'))
   await sim.until(c.map.sync())
   expect([await sim.until(call(c.map)), c.map.get('12A')]).toEqual([refusal, 'ann'])
 })
 
-test('an update that keeps losing races on a slow network says so', async () => {
+test('an update that keeps losing races on a slow network says so', { tags: 'slow' }, async () => {
   const { sim, a, c } = await mapWorld<number>({ failureTimeoutMs: 5_000 })
   const reasons: string[] = []
   c.group.on('waiting', ({ reason }) => reasons.push(reason))

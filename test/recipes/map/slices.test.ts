@@ -90,7 +90,9 @@ test('clear ends the return of entries', { tags: 'slow' }, async () => {
   expect(a.map.size).toBe(0)
 })
 
-test('many watchers get the difference after a separation in slices, and each its own share in one turn', async () => {
+test('many watchers get the difference after a separation in slices, and each its own share in one turn', {
+  tags: 'slow',
+}, async () => {
   const { sim, exclude, a, c } = await mapWorld<number>()
   const prefixes = keysOf(100).slice(10)
   const copies = [...prefixes, ...prefixes].map(prefix => mirror(c.map, { prefix }))

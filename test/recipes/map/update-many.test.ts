@@ -85,7 +85,7 @@ test('neither fails nor skips a deletion because of a stale copy', async () => {
   expect([...c.map]).toEqual([['y', 1]])
 })
 
-test('keeps the lifetimes that its options do not replace', async () => {
+test('keeps the lifetimes that its options do not replace', { tags: 'slow' }, async () => {
   const { sim, a } = await mapWorld<number>()
   await sim.until(a.map.updateMany(['x', 'y'], () => [1, 1], { ttl: 100 }))
   await sim.until(transfer(a.map, 'y', 'z'))
@@ -101,7 +101,7 @@ test.each([
   ['its length is 1', ['x', 'y'], () => [1]],
   ['its type is undefined', ['x'], () => {}],
   ['function', ['x', 'y'], () => [1, () => {}]],
-])('refuses wrong arguments and results: %s', async (text, keys, change) => {
+])('refuses wrong arguments and results: %s', { tags: 'slow' }, async (text, keys, change) => {
   const { sim, a } = await mapWorld()
   await expect(sim.until(a.map.updateMany(keys as never, change as never))).rejects.toMatchObject({
     code: 'ERR_TUTTI_OPTION',
@@ -110,7 +110,9 @@ test.each([
   expect(a.map.size).toBe(0)
 })
 
-test('work that winds down gets no lock, but finishes an update that was waiting for one', async () => {
+test('work that winds down gets no lock, but finishes an update that was waiting for one', {
+  tags: 'slow',
+}, async () => {
   const { sim, a, c } = await mapWorld<number>()
   let results: unknown[] = []
   void leader(c.group, 'chief', async () => {

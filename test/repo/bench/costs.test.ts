@@ -44,7 +44,7 @@ describe('the costs of a link and of a feed', () => {
     })
   })
 
-  it('let TCP deliver whole messages, however the stream is cut', () => {
+  it('let TCP deliver whole messages, however the stream is cut', { tags: 'slow' }, () => {
     const anyMessages = fc.array(fc.uint8Array({ minLength: 1, maxLength: 12 }))
     const anySizes = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 })
     fc.assert(

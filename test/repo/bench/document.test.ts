@@ -21,7 +21,7 @@ const wire = {
 }
 
 describe('the published figures', () => {
-  it('match the results file (npm run bench:docs -- --render)', () => {
+  it('match the results file (npm run bench:docs -- --render)', { tags: 'slow' }, () => {
     const results = readResults()
     for (const [url, text, problems] of documents(results)) {
       expect(readFileSync(url, 'utf8')).toBe(text)
@@ -30,7 +30,7 @@ describe('the published figures', () => {
     expect([...SECTIONS.keys()]).toEqual(expect.arrayContaining(Object.keys(results)))
   })
 
-  it('differ in the page, the picture and the README once a result differs', () => {
+  it('differ in the page, the picture and the README once a result differs', { tags: 'slow' }, () => {
     const changed = [...documents({ ...readResults(), latency, wire })]
     expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, false, true, false])
   })

@@ -8,7 +8,6 @@ import { openGroup } from '../../../src/group/open-group.js'
 import { THIS_RELEASE } from '../../../src/sim/release.js'
 import { runHere } from '../../cli/run-here.js'
 import { buildRelease, hasRelease, V0_1 } from '../../compat/release.js'
-import { casesByTier } from '../../tier.js'
 
 const scenario = (name: string): LinkScenario => LINK_SCENARIOS.find(each => each.name === name)!
 const brief = (name: string): LinkScenario => ({ ...scenario(name), warmUpMs: 20, measureMs: 60 })
@@ -33,7 +32,7 @@ test('the meter of a feed times messages from when they were due, and missing on
   for (const from of ['after the end', 'silent']) expect(meter.read(from)).toEqual({ p99Ms: 990, maxMs: 1_000 })
 })
 
-test('the figures of a feed keep the straggler apart, and have a table of their own', () => {
+test('the figures of a feed keep the straggler apart, and have a table of their own', { tags: 'slow' }, () => {
   const readings = [1, 3, 2, 190].map((ms, receiver) => ({
     ...{ bytes: 2e6, p99Ms: {}, removed: [], leaderLosses: 0 },
     feeds: [{ receiver, p99Ms: ms, maxMs: ms + 10 }],
@@ -54,19 +53,14 @@ test('the figures of a feed keep the straggler apart, and have a table of their 
   ])
 })
 
-test.each(
-  casesByTier(
-    [
-      ['a pause', { pauseMs: 80 }, 80],
-      ['dozing', { dozeMs: 50 }, 45],
-      ['distance', { farMs: 60 }, 30],
-      ['distance of a replier', { farMs: 60, replyBytes: 100 }, 60],
-      ['a longer route', { farMs: 60, becomesFar: 'rerouted', warmUpMs: 350 }, 30],
-      ['distance of a joiner', { farMs: 60, becomesFar: 'joining', warmUpMs: 1_500 }, 30],
-    ] as const,
-    [0, 3],
-  ),
-)('%s delays a light feed only at the last member', async (_, changes, ms) => {
+test.each([
+  ['a pause', { pauseMs: 80 }, 80],
+  ['dozing', { dozeMs: 50 }, 45],
+  ['distance', { farMs: 60 }, 30],
+  ['distance of a replier', { farMs: 60, replyBytes: 100 }, 60],
+  ['a longer route', { farMs: 60, becomesFar: 'rerouted', warmUpMs: 350 }, 30],
+  ['distance of a joiner', { farMs: 60, becomesFar: 'joining', warmUpMs: 1_500 }, 30],
+] as const)('%s delays a light feed only at the last member', { tags: 'slow' }, async (_, changes, ms) => {
   const light = { ...scenario('feed/8M'), members: 3, messageBytes: 100, intervalMs: 1, warmUpMs: 0, measureMs: 200 }
   const { feed } = await simulateLinks({ ...light, ...changes })
   expect(feed!.maxMs).toBeLessThan(5)
@@ -90,8 +84,9 @@ test('the figures are those of the worst receiver, and count each copy with peer
   })
 })
 
-test.each(casesByTier(['one', 'peers', 'sealed', 'direct', 'byzantine'], [0, 4]))(
+test.each(['one', 'peers', 'sealed', 'direct', 'byzantine'])(
   '%s delivers, within its bottleneck',
+  { tags: 'slow' },
   async name => {
     const figures = await simulateLinks(brief(`${name}/208K`))
     expect(figures.goodput).toBeGreaterThan(0.1)
@@ -126,7 +121,7 @@ test('real processes refuse a scenario that needs delay', async () => {
   await expect(measureLinks(scenario('feed-doze/8M'))).rejects.toThrow('real links add no delay')
 })
 
-test('all members run the baseline, except a last one with another release', async () => {
+test('all members run the baseline, except a last one with another release', { tags: 'slow' }, async () => {
   const [baseline, release] = [0, 1].map(() => ({ openGroup: vi.fn(openGroup) }))
   await simulateLinks(brief('frames/8M'), { baseline })
   await simulateLinks(brief('frames/8M'), { baseline, release })

@@ -4,7 +4,7 @@ import { filesIn, textOf } from './files.js'
 
 const programs = filesIn('examples', /\.(m?js|ts)$/)
 
-test('a test runs every example', () => {
+test('a test runs every example', { tags: 'slow' }, () => {
   const tests = filesIn('test', /\.ts$/).map(textOf)
   // A file without a test of its own is imported by one that has it.
   const isRun = (path: string) => {

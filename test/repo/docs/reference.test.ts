@@ -34,7 +34,7 @@ describe.each(entries)('the reference page of $name', ({ name, path, exports }) 
     expect(exports.filter(name => !new RegExp(`(\`|<|^#+ )${name}\\b`, 'm').test(page()))).toEqual([])
   })
 
-  test('lists exactly the properties and methods of each type that has a section', () => {
+  test('lists exactly the properties and methods of each type that has a section', { tags: 'slow' }, () => {
     const sections = sectionsOf(page())
     if (name === 'tutti') expect([...sections.keys()]).toEqual(expect.arrayContaining(['Group', 'Message']))
     for (const type of exports) {

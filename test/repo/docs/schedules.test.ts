@@ -8,7 +8,7 @@ const citedIn = (text: string): string[] =>
 const known = [...textOf('docs/internals/schedules.md').matchAll(/^## (C\d+)\. /gm)].map(([, code]) => code)
 
 describe('docs/internals/schedules.md', () => {
-  test('has every schedule that is cited', () => {
+  test('has every schedule that is cited', { tags: 'slow' }, () => {
     const texts = ['src', 'test', 'bench', 'proto', 'docs'].flatMap(folder => filesIn(folder, /\.(ts|mjs|proto|md)$/))
     const unknown = texts.flatMap(path =>
       citedIn(textOf(path))

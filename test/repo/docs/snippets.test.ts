@@ -68,9 +68,13 @@ async function run(code: string, path = ''): Promise<string[]> {
   return lines
 }
 
-test.each(snippets.map(snippet => [snippet.place, snippet] as const))('%s runs', async (_, { code, path }) => {
-  await expect(run(code, path)).resolves.not.toContainEqual(expect.stringContaining('[object '))
-})
+test.each(snippets.map(snippet => [snippet.place, snippet] as const))(
+  '%s runs',
+  { tags: 'slow' },
+  async (_, { code, path }) => {
+    await expect(run(code, path)).resolves.not.toContainEqual(expect.stringContaining('[object '))
+  },
+)
 
 test("both members of the README's example print both greetings", async () => {
   expect((await run(snippets[0].code)).filter(line => line.endsWith(': hello'))).toHaveLength(4)
@@ -81,6 +85,6 @@ test.each([
   ["await join('orders', { quorum: 2 })", 'quorum'],
   ["group.on('message', message => message.body()); await group.send('hello')", 'not a function'],
   ['await new Promise(() => {})', 'simulated ms'],
-])('the broken snippet %s fails', async (code, problem) => {
+])('the broken snippet %s fails', { tags: 'slow' }, async (code, problem) => {
   await expect(run(code)).rejects.toThrow(problem)
 })

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { LOGS, PARTS, servers } from './shop.js'
@@ -52,7 +54,7 @@ describe('after an exclusion', () => {
     expect([c.state, counts.snapshots]).toEqual([a.state, 1])
   })
 
-  test('a copy stays if the trimmed records had no changes of it', { tags: 'slow' }, async () => {
+  test('a copy stays if the trimmed records had no changes of it', async () => {
     const { sim, a, c, groups, counts, exclude, checkpoint } = await running()
     const channel = groups.a.channel('news', { receive: false })
     for (const text of 'xyz')
@@ -89,24 +91,20 @@ describe('after a restart', () => {
     expect(reports).toEqual([expect.stringMatching(/^ERR_TUTTI_STATE .*fetched instead: too old/)])
   })
 
-  test.each(['a checkpoint', 'a record'])(
-    'a timer in %s keeps its time, whatever the clock says',
-    { tags: 'slow' },
-    async where => {
-      const { sim, restart, mapAt, checkpoint } = await running()
-      const a = await mapAt('a')
-      await sim.until(a.set('tea', 1, { ttl: 20_000 }))
-      const dueMs = sim.nowMs + 20_000
-      if (where === 'a checkpoint') await checkpoint()
-      await sim.run(5_000)
-      sim.setClock('c', 60_000)
-      await restart()
-      const c = await mapAt('c')
-      a.close()
-      await sim.runUntil(() => !c.has('tea'))
-      expect(Math.abs(sim.nowMs - dueMs)).toBeLessThan(500)
-    },
-  )
+  test.each(['a checkpoint', 'a record'])('a timer in %s keeps its time, whatever the clock says', async where => {
+    const { sim, restart, mapAt, checkpoint } = await running()
+    const a = await mapAt('a')
+    await sim.until(a.set('tea', 1, { ttl: 20_000 }))
+    const dueMs = sim.nowMs + 20_000
+    if (where === 'a checkpoint') await checkpoint()
+    await sim.run(5_000)
+    sim.setClock('c', 60_000)
+    await restart()
+    const c = await mapAt('c')
+    a.close()
+    await sim.runUntil(() => !c.has('tea'))
+    expect(Math.abs(sim.nowMs - dueMs)).toBeLessThan(500)
+  })
 
   test('a copy that differs stays so, until its member begins with an empty directory', async () => {
     const { sim, c, groups, restart, checkpoint, a } = await running()

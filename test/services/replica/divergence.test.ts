@@ -9,7 +9,7 @@ class Seat {
   isFree = true
 }
 
-test.each(['transfer', 'checkpoint'])('a %s keeps shared references', async way => {
+test.each(['transfer', 'checkpoint'])('a %s keeps shared references', { tags: 'slow' }, async way => {
   const { sim, start, startAll, checkpoint, cutPower, reports } = servers(LOGS)
   await sim.until((await startAll(BOOK))[0].send('first'))
   if (way === 'checkpoint') await checkpoint().then(() => cutPower())
@@ -18,7 +18,7 @@ test.each(['transfer', 'checkpoint'])('a %s keeps shared references', async way 
   expect([book.state.byId.get('first'), reports]).toEqual([{ left: 3 }, []])
 })
 
-test('a snapshot warns once of a class instance, with its path', async () => {
+test('a snapshot warns once of a class instance, with its path', { tags: 'slow' }, async () => {
   const { startAll, start, reports } = servers()
   const machine = { initial: () => ({ rows: [{ seat: new Seat() }] }), apply() {} }
   await startAll(machine)
@@ -26,7 +26,7 @@ test('a snapshot warns once of a class instance, with its path', async () => {
   expect(reports).toEqual([expect.stringMatching(/^TUTTI_LOSSY_SNAPSHOT.*state.rows\[0\].seat is an instance of Seat/)])
 })
 
-test('a replay gives apply the same origin as the delivery', async () => {
+test('a replay gives apply the same origin as the delivery', { tags: 'slow' }, async () => {
   const { sim, startAll, cutPower } = servers(LOGS)
   const machine = { initial: () => null, apply: (_state, _change, origin) => origin }
   const [a] = await startAll(machine)
@@ -44,7 +44,7 @@ describe('with logs, the initial state', () => {
     expect(await sim.until(groups.a.states())).toMatchObject([{ name: 'shop', version: 0 }])
   })
 
-  test('outlives a changed default, until the state is dropped', async () => {
+  test('outlives a changed default, until the state is dropped', { tags: 'slow' }, async () => {
     const { sim, startAll, cutPower, groups, open } = servers(LOGS)
     await sim.until((await startAll(shopWith(10)))[0].send(8))
     cutPower()
@@ -78,7 +78,7 @@ describe('with logs, the initial state', () => {
   })
 })
 
-test('a checkpoint borrows a state that only another server has open', async () => {
+test('a checkpoint borrows a state that only another server has open', { tags: 'slow' }, async () => {
   const { sim, join, open, cutPower, checkpoint, reports } = servers(LOGS)
   await Promise.all([...'abc'].map(name => join(name)))
   const a = await open('a', SHOP)
@@ -117,7 +117,7 @@ describe('apply', () => {
   })
 })
 
-describe('copies that differ', () => {
+describe('copies that differ', { tags: 'slow' }, () => {
   let calls = 0
   const UNSTEADY = { initial: () => ({ draws: [] }), apply: ({ draws }) => void draws.push(++calls) }
 

@@ -16,7 +16,7 @@ const counter = {
 const open = (group: Group) => sim.until(group.replicate('count', counter))
 
 describe('a replicated state', () => {
-  test('is the same at all members that open it, whenever they do', async () => {
+  test('is the same at all members that open it, whenever they do', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const first = await open(a)
     await sim.until(first.send(5))
@@ -28,7 +28,7 @@ describe('a replicated state', () => {
     expect((await open(d)).state).toBe(8)
   })
 
-  test('begins once if all open it at the same time', async () => {
+  test('begins once if all open it at the same time', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c', 'd'])
     let begun = 0
     const options = { ...counter, initial: () => ++begun * 100 }
@@ -39,7 +39,7 @@ describe('a replicated state', () => {
     await sim.runUntil(() => replicas.every(({ state }) => state === 104))
   })
 
-  test('comes from another member if the first one fails meanwhile', async () => {
+  test('comes from another member if the first one fails meanwhile', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c', 'd'])
     const large = { initial: () => 'x'.repeat(300_000), apply: (state: string, change: string) => state + change }
     const text = (group: Group) => group.replicate('text', large)
@@ -51,7 +51,7 @@ describe('a replicated state', () => {
     expect((await sim.until(late)).state).toHaveLength(300_001)
   })
 
-  test('survives an exclusion: the member gets the state of the others', async () => {
+  test('survives an exclusion: the member gets the state of the others', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const replicas = await sim.until(Promise.all(groups.map(group => group.replicate('count', counter))))
     await sim.until(replicas[0].send(1))
@@ -65,7 +65,7 @@ describe('a replicated state', () => {
     await sim.runUntil(() => replicas.every(({ state }) => state === 111))
   })
 
-  test('has the state of the others when a change of an excluded member is rejected', async () => {
+  test('has the state of the others when a change of an excluded member is rejected', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const replicas = await sim.until(Promise.all(groups.map(group => group.replicate('count', counter))))
     await sim.run(100)
@@ -76,7 +76,7 @@ describe('a replicated state', () => {
     expect(await sim.until(sent)).toEqual(['ERR_TUTTI_EXCLUDED', 10])
   })
 
-  test('keeps a change that waited for a quorum until the group was founded anew', async () => {
+  test('keeps a change that waited for a quorum until the group was founded anew', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b'])
     const [a, b] = await sim.until(Promise.all(groups.map(group => group.replicate('count', counter))))
     await sim.until(a.send(1))
@@ -90,7 +90,9 @@ describe('a replicated state', () => {
     expect(b.state).toBe(11)
   })
 
-  test('comes from a member that has received it meanwhile, if all that had it before are gone', async () => {
+  test('comes from a member that has received it meanwhile, if all that had it before are gone', {
+    tags: 'slow',
+  }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c', 'x', 'y'])
     await sim.until((await open(a)).send(5))
     sim.cut('x', 'b', { unicastOnly: true })
@@ -122,7 +124,9 @@ describe('a replicated state', () => {
     expect(log.join('')).toBe(replicas[2].state.slice(1_000_000))
   })
 
-  test('has the changes that have waited until this member continues without the others', async () => {
+  test('has the changes that have waited until this member continues without the others', {
+    tags: 'slow',
+  }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'], { partition: 'continue' })
     const replicas = await sim.until(Promise.all(groups.map(group => group.replicate('count', counter))))
     sim.partition(['a', 'b'], ['c'])
@@ -139,7 +143,7 @@ describe('a replicated state', () => {
     expect(log.filter(line => !line.startsWith('view'))).toEqual([])
   })
 
-  test('stays equal if code of the application throws, and the group reports the error', async () => {
+  test('stays equal if code of the application throws, and the group reports the error', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const log: string[] = []
     for (const group of groups)
@@ -162,7 +166,7 @@ describe('a replicated state', () => {
     expect(log.sort()).toEqual([...expected, `c ${why} no paper`].sort())
   })
 
-  test('is not opened if `initial` or `restore` throws, and can be opened again', async () => {
+  test('is not opened if `initial` or `restore` throws, and can be opened again', { tags: 'slow' }, async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const broken = () => {
       throw new Error('no memory')
@@ -185,7 +189,7 @@ describe('a replicated state', () => {
     expect(log).toEqual([expect.stringMatching(/function/i)])
   })
 
-  test('ends at a member that cannot restore it after an exclusion', async () => {
+  test('ends at a member that cannot restore it after an exclusion', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const restore = () => {
       throw new Error('no memory')
@@ -225,7 +229,7 @@ describe('a member that opens a replicated state', () => {
     await expect(b.replicate('count', counter)).rejects.toMatchObject({ code: 'ERR_TUTTI_LEFT' })
   })
 
-  test('gets it from another one if the first one closes its copy meanwhile', async () => {
+  test('gets it from another one if the first one closes its copy meanwhile', { tags: 'slow' }, async () => {
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     const first = await open(a)
     await sim.until(first.send(5))
@@ -257,7 +261,7 @@ describe('a member that opens a replicated state', () => {
   })
 })
 
-describe('a replicated map', () => {
+describe('a replicated map', { tags: 'slow' }, () => {
   test('has the same entries at all members, and reports changes', async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const [ma, mb] = await sim.until(Promise.all([a, b].map(group => ReplicatedMap.open<unknown>(group, 'cues'))))
@@ -301,7 +305,7 @@ describe('a replicated map', () => {
     ])
   })
 
-  test('counts each update once while members join and crash', { tags: 'slow' }, async () => {
+  test('counts each update once while members join and crash', async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c', 'd'])
     const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open<number>(group, 'numbers'))))
     let updates = 0

@@ -1,14 +1,16 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest'
 import { ResultTable } from '../../../src/services/replica/result-table.js'
 import { DROPPED } from '../../../src/services/replica/results.js'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { byTier } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 
 test.each([1, 7, 1_000])('it answers like a Map of the last %i results', sizeMax => {
   const random = new SeededRandom(sizeMax)
   const [table, model] = [new ResultTable(), new Map()]
   const wrong = []
-  for (let step = 0; step < byTier(5_000, 50_000, 1e6); step++) {
+  for (let step = 0; step < (SOAK ? 1e6 : 50_000); step++) {
     const id = `${random.below(3 * sizeMax)}`
     const found = table.get(Buffer.from(id))
     if ((found && Buffer.from(found).toString()) !== model.get(id)) wrong.push(step)
@@ -30,7 +32,7 @@ test('ids with the same hash stay apart, and records outlast later changes', () 
   const copy = first.slice()
   let found = 0
   // In the full tier, about ten pairs have the same 32 bits.
-  for (let i = 1; i < byTier(5_000, 300_000, 300_000); i++) {
+  for (let i = 1; i < 300_000; i++) {
     if (table.get(id(i)) !== undefined) found++
     table.add(id(i), id(i), 250_000)
   }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { LOGS, SHOP, servers } from './shop.js'
 
-describe('reply', () => {
+describe('reply', { tags: 'slow' }, () => {
   test('gives each caller the value as it was at that call', async () => {
     const { sim, startAll } = servers()
     const [a] = await startAll(SHOP)
@@ -29,7 +29,7 @@ describe('reply', () => {
 })
 
 describe.each([{}, LOGS])('a change with an id (%j)', options => {
-  test('is applied once, whoever sends it and whatever it says, also at a joiner', async () => {
+  test('is applied once, whoever sends it and whatever it says, also at a joiner', { tags: 'slow' }, async () => {
     const { sim, start, startAll } = servers(options)
     const [a, b] = await startAll(SHOP)
     const changes = []
@@ -66,12 +66,16 @@ describe.each([{}, LOGS])('a change with an id (%j)', options => {
     return { ...world, a, c, heal }
   }
 
-  test.each([true, false])('is repeated after an exclusion (the others have it: %s)', async isHeard => {
-    const { sim, a, c, heal } = await interrupted(isHeard)
-    await sim.until(a.send(10))
-    expect(await heal()).toEqual({ free: isHeard ? 98 : 88 })
-    expect(c.state).toEqual({ free: 88 })
-  })
+  test.each([true, false])(
+    'is repeated after an exclusion (the others have it: %s)',
+    { tags: 'slow' },
+    async isHeard => {
+      const { sim, a, c, heal } = await interrupted(isHeard)
+      await sim.until(a.send(10))
+      expect(await heal()).toEqual({ free: isHeard ? 98 : 88 })
+      expect(c.state).toEqual({ free: 88 })
+    },
+  )
 
   test('is not repeated if its result may be forgotten', async () => {
     const { sim, a, c, heal } = await interrupted(true, { ...SHOP, resultsMax: 2 })
@@ -80,7 +84,7 @@ describe.each([{}, LOGS])('a change with an id (%j)', options => {
     expect(c.state).toEqual({ free: 78 })
   })
 
-  test('is not repeated after an abort', async () => {
+  test('is not repeated after an abort', { tags: 'slow' }, async () => {
     const stop = new AbortController()
     const { sim, a, heal } = await interrupted(false, SHOP, { signal: stop.signal })
     stop.abort()
@@ -90,17 +94,21 @@ describe.each([{}, LOGS])('a change with an id (%j)', options => {
   })
 })
 
-test.each([false, true])('results survive a power cut (checkpoint: %s), beside a custom snapshot', async isSaved => {
-  const { sim, startAll, cutPower, checkpoint } = servers(LOGS)
-  const machine = { ...SHOP, snapshot: ({ free }) => [Uint8Array.of(free)], restore: ([[free]]) => ({ free }) }
-  await sim.until((await startAll(machine))[0].send(2, { id: 'x' }))
-  if (isSaved) await checkpoint()
-  cutPower()
-  const [, b] = await startAll(machine)
-  expect([await sim.until(b.send(2, { id: 'x' })), b.state]).toEqual([{ free: 98 }, { free: 98 }])
-})
+test.each([false, true])(
+  'results survive a power cut (checkpoint: %s), beside a custom snapshot',
+  { tags: 'slow' },
+  async isSaved => {
+    const { sim, startAll, cutPower, checkpoint } = servers(LOGS)
+    const machine = { ...SHOP, snapshot: ({ free }) => [Uint8Array.of(free)], restore: ([[free]]) => ({ free }) }
+    await sim.until((await startAll(machine))[0].send(2, { id: 'x' }))
+    if (isSaved) await checkpoint()
+    cutPower()
+    const [, b] = await startAll(machine)
+    expect([await sim.until(b.send(2, { id: 'x' })), b.state]).toEqual([{ free: 98 }, { free: 98 }])
+  },
+)
 
-test('a change that a restart from logs has removed is repeated', async () => {
+test('a change that a restart from logs has removed is repeated', { tags: 'slow' }, async () => {
   const { sim, start, startAll, cutPower } = servers(LOGS)
   const [, , c] = await startAll(SHOP)
   await sim.run(500)
@@ -127,7 +135,7 @@ test("all members forget the same results: the sender's resultsMax counts", asyn
   expect(sim.check()).toEqual([])
 })
 
-test('bad options are refused', async () => {
+test('bad options are refused', { tags: 'slow' }, async () => {
   const { startAll, groups } = servers()
   const [a] = await startAll(SHOP)
   for (const id of ['', 'x'.repeat(257), {}, ['x'], 1.5, true])

@@ -24,7 +24,7 @@ test.each([
   },
 )
 
-test('sim.check finds a decoder that expects whole parts', async () => {
+test('sim.check finds a decoder that expects whole parts', { tags: 'slow' }, async () => {
   const { sim, startAll } = servers()
   const decoder = (parts = []) => ({ write: part => parts.push(part), end: () => PARTS.restore(parts) })
   const [a] = await startAll({ ...PARTS, restore: undefined, decoder })

@@ -79,7 +79,7 @@ test('a restored graph behaves like the original under further changes', { tags:
   fc.assert(property, { seed: 1, numRuns: SOAK ? 20_000 : 1_000 })
 })
 
-test('a tree has the bytes that earlier releases read', () => {
+test('a tree has the bytes that earlier releases read', { tags: 'slow' }, () => {
   const property = fc.property(fc.json(), text => {
     const value = () => JSON.parse(text)
     const state = [value(), new Map([[1, value()]]), new Set([value()]), new Date(1), undefined]
@@ -122,7 +122,7 @@ test('a summary does not visit a large shared object again', () => {
   expect([...summarizeGraph(state, HashSummary, true)]).toHaveLength(0)
 })
 
-test('a chain may be longer than the stack', () => {
+test('a chain may be longer than the stack', { tags: 'slow' }, () => {
   const first = { at: 0 }
   for (let at = 1, previous = first; at <= 20_000; at++) {
     const node = { at, previous }
@@ -134,7 +134,7 @@ test('a chain may be longer than the stack', () => {
   expect(node.at).toBe(20_000)
 })
 
-test('results are restored in their order, however the parts are split', () => {
+test('results are restored in their order, however the parts are split', { tags: 'slow' }, () => {
   const results = new ResultTable()
   for (let i = 0; i < 3_000; i++) results.add(packState(`a long key, number ${i}`), packState(i), 2_500)
   const textOf = table => Buffer.concat(table.records).toString('hex')

@@ -36,7 +36,9 @@ async function absentHolder() {
   return { third, a, b, map }
 }
 
-test('a change that is delivered while the members rebuild the directory counts once, and in its order', async () => {
+test('a change that is delivered while the members rebuild the directory counts once, and in its order', {
+  tags: 'slow',
+}, async () => {
   const groups = [await start('a'), await start('b'), await start('c')]
   const lists = [await listAt(groups[0]), await listAt(groups[1])]
   // One of them is sent in part when the view changes, so the next view begins with it.
@@ -48,7 +50,7 @@ test('a change that is delivered while the members rebuild the directory counts 
   for (const { state } of lists) expect(state.map(change => (change as string).length)).toEqual(lengths)
 })
 
-describe('a state that the group has closed while a holder is outside', () => {
+describe('a state that the group has closed while a holder is outside', { tags: 'slow' }, () => {
   /** b goes on with the map after a was cut off. */
   async function outdatedHolder({ writes = true, others: count = 0 } = {}) {
     const [third, a, b] = [await start('third'), await start('a'), await start('b')]
@@ -69,7 +71,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     return members
   }
 
-  test('waits for an outdated holder for a minute, says so, and begins afresh', { tags: 'slow' }, async () => {
+  test('waits for an outdated holder for a minute, says so, and begins afresh', async () => {
     const { b, map } = await outdatedHolder()
     map.close()
     const opening = ReplicatedMap.open(b, 'prices')
@@ -78,7 +80,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect((await sim.until(opening, 2_000)).size).toBe(0)
   })
 
-  test('ends at once if that holder has been away for long', { tags: 'slow' }, async () => {
+  test('ends at once if that holder has been away for long', async () => {
     const { b, map } = await outdatedHolder()
     await sim.run(61_000)
     map.close()
@@ -86,7 +88,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await sim.until(b.states())).toEqual([])
   })
 
-  test('ends although the members that saw it close have left', { tags: 'slow' }, async () => {
+  test('ends although the members that saw it close have left', async () => {
     const { third, b, map } = await outdatedHolder()
     map.close()
     const c = await start('c')
@@ -95,7 +97,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await sim.until(c.states())).toEqual([])
   })
 
-  test('ends although it is closed and opened again at any time during a view change', { tags: 'slow' }, async () => {
+  test('ends although it is closed and opened again at any time during a view change', async () => {
     const { b, others } = await outdatedHolder({ others: 40 })
     await sim.run(61_000)
     const c = await start('c')
@@ -112,13 +114,13 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect((await sim.until(Promise.all(reopened), 1_000)).map(({ size }) => size)).toEqual(others.map(() => 0))
   })
 
-  test('still waits for a holder with the current copy', { tags: 'slow' }, async () => {
+  test('still waits for a holder with the current copy', async () => {
     const { b, map } = await outdatedHolder({ writes: false })
     map.close()
     expect(await isPending(ReplicatedMap.open(b, 'prices'), 65_000)).toBe(true)
   })
 
-  test('still waits for an outdated holder if the last current one has died', { tags: 'slow' }, async () => {
+  test('still waits for an outdated holder if the last current one has died', async () => {
     const { third, map } = await outdatedHolder()
     await start('c')
     const kept = await start('d')
@@ -129,9 +131,7 @@ describe('a state that the group has closed while a holder is outside', () => {
     expect(await isPending(ReplicatedMap.open(third, 'prices'), 65_000)).toBe(true)
   })
 
-  test('gives a holder that returns too late the new state, and its own copy in an event', {
-    tags: 'slow',
-  }, async () => {
+  test('gives a holder that returns too late the new state, and its own copy in an event', async () => {
     const { b, stale } = await givenUp()
     const discarded: unknown[] = []
     stale.on('discarded', copy => discarded.push(...copy))
@@ -150,7 +150,7 @@ describe('a state that the group has closed while a holder is outside', () => {
 })
 
 describe('a state whose only holder is outside the group', () => {
-  test('waits for it, names it, and continues with its copy', async () => {
+  test('waits for it, names it, and continues with its copy', { tags: 'slow' }, async () => {
     const { b } = await absentHolder()
     const opening = ReplicatedMap.open(b, 'prices')
     expect(await isPending(opening)).toBe(true)
@@ -170,7 +170,7 @@ describe('a state whose only holder is outside the group', () => {
     expect(await isPending(ReplicatedMap.open(c, 'prices'))).toBe(true)
   })
 
-  test('begins afresh, with a warning, once the host refuses the port of the holder', async () => {
+  test('begins afresh, with a warning, once the host refuses the port of the holder', { tags: 'slow' }, async () => {
     const { b } = await absentHolder()
     sim.crash('a')
     sim.heal()
@@ -178,7 +178,9 @@ describe('a state whose only holder is outside the group', () => {
     expect(warnings).toEqual(['b TUTTI_STATE_LOST'])
   })
 
-  test('begins afresh when the operator accepts the loss, and the holder gets its copy in an event', async () => {
+  test('begins afresh when the operator accepts the loss, and the holder gets its copy in an event', {
+    tags: 'slow',
+  }, async () => {
     const { b, map } = await absentHolder()
     const discarded: unknown[] = []
     map.on('discarded', copy => discarded.push(...copy))
@@ -198,7 +200,7 @@ describe('a state whose only holder is outside the group', () => {
     expect([...map]).toEqual([['tea', 3]])
   })
 
-  test('begins afresh at once if it is expendable', async () => {
+  test('begins afresh at once if it is expendable', { tags: 'slow' }, async () => {
     const [, a, b] = [await start('third'), await start('a'), await start('b')]
     await sim.until((await listAt(a)).send(1))
     sim.crash('a', { isSilent: true })
@@ -206,7 +208,7 @@ describe('a state whose only holder is outside the group', () => {
     expect([replica.state, warnings]).toEqual([[], []])
   })
 
-  test('lets a signal end the wait of open, and can be opened again', async () => {
+  test('lets a signal end the wait of open, and can be opened again', { tags: 'slow' }, async () => {
     const { b } = await absentHolder()
     const stop = new AbortController()
     sim.at(sim.nowMs + 1_000, () => stop.abort())
@@ -217,7 +219,9 @@ describe('a state whose only holder is outside the group', () => {
     expect((await mapAt(b)).size).toBe(1)
   })
 
-  test('does not continue from an older copy, and withdraws a write whose signal aborts', async () => {
+  test('does not continue from an older copy, and withdraws a write whose signal aborts', {
+    tags: 'slow',
+  }, async () => {
     const [, a, b] = [await start('third'), await start('a'), await start('b')]
     const [atA, atB] = [await listAt(a), await listAt(b)]
     sim.partition(['b'])
@@ -273,7 +277,7 @@ describe('a state whose last holder has gone', () => {
     expect([(await mapAt(c)).size, warnings]).toEqual([0, ['c TUTTI_STATE_LOST']])
   })
 
-  test('opens without a warning if that holder had closed it', async () => {
+  test('opens without a warning if that holder had closed it', { tags: 'slow' }, async () => {
     await mapAt(await abandoned((_, map) => map.close()))
     expect(warnings).toEqual([])
   })
@@ -325,7 +329,7 @@ describe('two groups that merge', () => {
     return sim.run(5_000)
   }
 
-  test('keep each state that only one of them has changed, and its version', async () => {
+  test('keep each state that only one of them has changed, and its version', { tags: 'slow' }, async () => {
     const { groups, maps } = await apart()
     const lists = [await listAt(groups[0]), await listAt(groups[1])]
     await sim.until(Promise.all([maps[0].set('tea', 3), lists[1].send(1), lists[1].send(2)]))
@@ -346,7 +350,7 @@ describe('two groups that merge', () => {
     expect(warnings).toEqual([`${maps[0].get('owner') === 'a' ? 'b' : 'a'} TUTTI_STATE_DISCARDED`])
   })
 
-  test('remember the run-once keys of both', async () => {
+  test('remember the run-once keys of both', { tags: 'slow' }, async () => {
     const { groups } = await apart()
     await sim.until(Promise.all(groups.map((group, i) => runOnce(group, `job ${i}`))))
     await merge()
@@ -358,7 +362,7 @@ describe('two groups that merge', () => {
 })
 
 describe('the tables of locks and run-once keys', () => {
-  test('are kept by members that never used them, so nobody waits for a dead host', async () => {
+  test('are kept by members that never used them, so nobody waits for a dead host', { tags: 'slow' }, async () => {
     const [a, b] = [await start('a'), await start('b'), await start('c')]
     expect(await sim.until(runOnce(a, 'invoices'))).toBe(true)
     await sim.until(new Promise(held => void lock(a, 'printer', () => new Promise(() => held(true)))))
@@ -467,7 +471,7 @@ describe('a copy', () => {
     expect(await sim.until(b.states())).toEqual([])
   })
 
-  test('is at the witness when its first write is confirmed', async () => {
+  test('is at the witness when its first write is confirmed', { tags: 'slow' }, async () => {
     const [, a, b] = await Promise.all([start('witness', { witness: true }), start('a'), start('b')])
     const write = async () => {
       await (await ReplicatedMap.open(a, 'prices')).set('tea', 3)
@@ -477,7 +481,7 @@ describe('a copy', () => {
     expect((await mapAt(b)).get('tea')).toBe(3)
   })
 
-  test('outlives all servers at a witness, until it is dropped', async () => {
+  test('outlives all servers at a witness, until it is dropped', { tags: 'slow' }, async () => {
     const [, a] = await Promise.all([start('witness', { witness: true }), start('a')])
     await sim.until((await mapAt(a)).set('tea', 3))
     await sim.until(a.leave())
@@ -527,7 +531,9 @@ describe('a state in a log', () => {
   })
 })
 
-test('after a restart of the servers, a lock does not wait for a host that a client knows to be outdated', async () => {
+test('after a restart of the servers, a lock does not wait for a host that a client knows to be outdated', {
+  tags: 'slow',
+}, async () => {
   const [b, c, a] = [await start('b'), await start('c'), await start('a')]
   const client = await start('client', { voter: false })
   await sim.until((await mapAt(client)).set('tea', 3))

@@ -23,14 +23,14 @@ describe('correct runs with members that crash and are excluded', () => {
     for (const kind of ['crashed', 'excluded', 'error', 'sent']) expect(kinds).toContain(kind)
   })
 
-  it('are accepted by every checker', () => {
+  it('are accepted by every checker', { tags: 'slow' }, () => {
     const faults = runs.flatMap((run, seed) =>
       checkTrace(run).map(({ checker, process, what }) => `${seed} ${checker}: ${process} ${what}`),
     )
     expect(faults.slice(0, 5)).toEqual([])
   })
 
-  it('keep the safety promises at every point', () => {
+  it('keep the safety promises at every point', { tags: 'slow' }, () => {
     const faults = runs.flatMap((run, seed) =>
       checkTrace(run.slice(0, Math.floor((run.length * (seed % 10)) / 10)), false).map(({ what }) => `${seed} ${what}`),
     )
@@ -71,7 +71,7 @@ function alarms(edit: (run: readonly TraceLine[], at: number) => readonly TraceL
 }
 
 describe('runs with one line changed', () => {
-  it('one index is changed: always found', () => {
+  it('one index is changed: always found', { tags: 'slow' }, () => {
     const edit = (run: readonly TraceLine[], at: number) => {
       const line = run[at] as Delivered
       return line.index === undefined ? undefined : run.with(at, { ...line, index: line.index + 1 })
@@ -81,7 +81,7 @@ describe('runs with one line changed', () => {
     expect(caught).toBe(edited)
   })
 
-  it('the safety of one message is changed: always found', () => {
+  it('the safety of one message is changed: always found', { tags: 'slow' }, () => {
     const edit = (run: readonly TraceLine[], at: number) => {
       const line = run[at] as Delivered
       return run.with(at, { ...line, safe: line.safe === undefined ? true : undefined } as Delivered)

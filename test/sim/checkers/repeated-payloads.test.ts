@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest'
 import { checkTrace } from '../../../src/sim/checkers/index.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
-import { casesByTier } from '../../tier.js'
 import { randomRun } from './random-run.js'
 import { transcript } from './transcript.js'
 
@@ -20,7 +19,7 @@ function repeating(trace: readonly TraceLine[], count: number): TraceLine[] {
   )
 }
 
-it.each(casesByTier([1, 2, 5], [0]))('a correct run has no finding if its payloads repeat after %i messages', count => {
+it.each([1, 2, 5])('a correct run has no finding if its payloads repeat after %i messages', { tags: 'slow' }, count => {
   const findings = Array.from({ length: 10 }, (_, seed) =>
     checkTrace(repeating(randomRun(seed), count)).map(({ what }) => `${seed} ${what}`),
   )

@@ -1,13 +1,12 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest'
 import { CHAPTERS, perform } from '../../../src/sim/diagram/chapters/index.js'
 import type { Mark } from '../../../src/sim/diagram/marks.js'
-import { byTier } from '../../tier.js'
+import { SOAK } from '../../tier.js'
 import { countersOf, factsOf, knownAt, observe, packetsOf, statesOf } from './facts.js'
 
-const SEEDS = [1, 0, Number.MAX_SAFE_INTEGER, ...Array.from({ length: 200 }, (_, i) => i + 2)].slice(
-  0,
-  byTier(1, 2, 200),
-)
+const SEEDS = [1, 0, Number.MAX_SAFE_INTEGER, ...Array.from({ length: 200 }, (_, i) => i + 2)].slice(0, SOAK ? 200 : 2)
 
 const labelsOf = (marks: readonly Mark[]): string[] =>
   marks.flatMap(mark => (mark.kind === 'packet' && mark.type !== 'status' ? [mark.label] : []))
@@ -119,14 +118,14 @@ describe.each(CHAPTERS)('the chapter $name', chapter => {
 })
 
 // The waits are random, so in a rare run every NACK leaves before the first one arrives.
-test('suppression saves most NACKs on average', { tags: 'slow' }, async () => {
+test('suppression saves most NACKs on average', async () => {
   const script = CHAPTERS.find(({ name }) => name === 'nacks')!.scripts['With suppression']
   let sent = 0
   for (const seed of SEEDS) sent += Number(countersOf((await script(seed)).take())[0])
   expect(sent / SEEDS.length).toBeLessThan(15 / 2)
 })
 
-test('a seed repeats a chapter, and another one gives another run', { tags: 'slow' }, async () => {
+test('a seed repeats a chapter, and another one gives another run', async () => {
   const flush = CHAPTERS.find(({ name }) => name === 'flush')!
   const first = await perform(flush, 7)
   expect(await perform(flush, 7)).toEqual(first)

@@ -108,7 +108,7 @@ test('the memory of a run with 16 members does not grow', { tags: 'slow' }, asyn
   expect((await mibAt(SOAK ? 120_000 : 15_000)) - early).toBeLessThan(8)
 })
 
-test('refuses bad acts, and goes on without them', async () => {
+test('refuses bad acts, and goes on without them', { tags: 'slow' }, async () => {
   await expect(Playground.open(1, 17)).rejects.toThrow('members must be a whole number from 1 to 16')
   const playground = await Playground.open(1, 2)
   await playground.advance(50, [])

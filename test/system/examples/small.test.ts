@@ -1,9 +1,11 @@
+// @module-tag slow
+
 import { afterEach, expect, test } from 'vitest'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
 
-test('chat: each terminal shows the lines of the others', { tags: 'slow' }, async () => {
+test('chat: each terminal shows the lines of the others', async () => {
   const run = examples()
   const [alice, bob] = [run('chat/chat.mjs', 'alice'), run('chat/chat.mjs', 'bob')]
   await Promise.all([alice, bob].map(chat => chat.shows(/here: (alice, bob|bob, alice)\)/)))
@@ -21,7 +23,7 @@ test('troubleshooting: the preloaded file prints the members', async () => {
   await run('chat/chat.mjs', 'alice').shows(/\[chat\] members: alice \(this one: alice, 127\.0\.0\.1:\d+\)/)
 })
 
-test('troubleshooting: it also prints the reason for which a program waits', { tags: 'slow' }, async () => {
+test('troubleshooting: it also prints the reason for which a program waits', async () => {
   const run = examples({ node: watch, env: { PORT: '0' } })
   const first = run('shared-map/settings.mjs')
   await first.shows(/\[settings\] members: .* 127\.0\.0\.1:\d+\)/)
@@ -33,7 +35,7 @@ test('troubleshooting: it also prints the reason for which a program waits', { t
   await first.shows(/\[settings\] members: [^,]+ \(.*\n$/)
 })
 
-test('testing: the tests of the application pass', { tags: 'slow' }, async () => {
+test('testing: the tests of the application pass', async () => {
   const run = examples({ node: ['--test', '--test-reporter', 'tap'] })
   const tests = run('testing/box-office.test.mjs')
   expect([await tests.ended, tests.output]).toEqual([0, expect.stringContaining('# pass 10')])

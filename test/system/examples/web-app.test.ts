@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { io } from 'socket.io-client'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { balance, closeAll } from '../../integrations/socket.io/world.js'

@@ -1,7 +1,8 @@
+// @module-tag slow
+
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { whyNoShapedLinks } from '../../../bench/harness/namespaces/availability.js'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
-import { casesByTier } from '../../tier.js'
 
 const GROUP = '239.1.1.1'
 const PACKETS = 200
@@ -23,14 +24,14 @@ function send(lan: Lan, address: string): void {
 const overflowed = (lan: Lan): number => JSON.parse(lan.switch.sh('tc -s -j qdisc show dev q-p2 root'))[0].drops
 
 describe.skipIf(whyNoShapedLinks() !== undefined)('a switch between network namespaces (root only)', () => {
-  it('drops what does not fit into the queue of a slow port', { tags: 'slow' }, () => {
+  it('drops what does not fit into the queue of a slow port', () => {
     const lan = twoHosts()
     lan.shape(lan.hosts[1], { bitsPerSecond: 10_000, queueBytes: 10_000 })
     send(lan, GROUP)
     expect(overflowed(lan)).toBeGreaterThan(PACKETS / 2)
   })
 
-  it('keeps slow multicast in a queue of its own', { tags: 'slow' }, () => {
+  it('keeps slow multicast in a queue of its own', () => {
     const lan = twoHosts()
     lan.shape(lan.hosts[1], { bitsPerSecond: 1e9, multicastBitsPerSecond: 10_000, queueBytes: 300_000 })
     send(lan, lan.address(1))
@@ -41,16 +42,11 @@ describe.skipIf(whyNoShapedLinks() !== undefined)('a switch between network name
     expect(overflowed(lan)).toBeGreaterThan(0)
   })
 
-  it.each(
-    casesByTier(
-      [
-        ['at random', { share: 0.5 }],
-        ['in bursts', { share: 0.5, burstPackets: 10 }],
-        ['of multicast alone', { share: 0, multicastShare: 0.5 }],
-      ],
-      [1],
-    ),
-  )('loses packets %s', (_, loss) => {
+  it.each([
+    ['at random', { share: 0.5 }],
+    ['in bursts', { share: 0.5, burstPackets: 10 }],
+    ['of multicast alone', { share: 0, multicastShare: 0.5 }],
+  ])('loses packets %s', (_, loss) => {
     const lan = twoHosts()
     lan.lose(loss)
     send(lan, GROUP)

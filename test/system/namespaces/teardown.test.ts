@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -5,7 +7,6 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { whyNoNamespaces } from '../../../bench/harness/namespaces/availability.js'
-import { casesByTier } from '../../tier.js'
 
 const OWNER = fileURLToPath(new URL('lan-owner.mjs', import.meta.url))
 
@@ -14,15 +15,10 @@ const namespacesOf = (pid: number) => readdirSync('/var/run/netns').filter(name 
 const isRunning = (pid: number) => existsSync(`/proc/${pid}`) && readFileSync(`/proc/${pid}/cmdline`, 'utf8') !== ''
 
 describe.skipIf(whyNoNamespaces() !== undefined)('network namespaces (root only)', () => {
-  it.each(
-    casesByTier(
-      [
-        ['their process', 1],
-        ['its whole process group, as from a terminal', -1],
-      ],
-      [1],
-    ),
-  )('are removed although further signals reach %s', async (_, sign) => {
+  it.each([
+    ['their process', 1],
+    ['its whole process group, as from a terminal', -1],
+  ])('are removed although further signals reach %s', async (_, sign) => {
     const owner = spawn(process.execPath, [OWNER], { detached: true, stdio: ['ignore', 'pipe', 'inherit'] })
     const pid = owner.pid!
     const [guest] = await once(owner.stdout, 'data')

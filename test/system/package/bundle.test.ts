@@ -50,7 +50,7 @@ test('an import of tutti leaves the standard input alone', { tags: 'slow' }, () 
   expect(run(program)).toBe('')
 })
 
-test.skipIf(process.platform === 'win32')('tutti can be imported with 32 file descriptors', () => {
+test.skipIf(process.platform === 'win32')('tutti can be imported with 32 file descriptors', { tags: 'slow' }, () => {
   const program = "console.log(typeof (await import('tutti')).join)"
   const args = ['-c', 'ulimit -n 32 && exec "$@"', 'sh', process.execPath, '--input-type=module', '-e', program]
   expect(execFileSync('sh', args, { cwd: root, encoding: 'utf8' })).toBe('function\n')
@@ -83,7 +83,7 @@ test('with source maps enabled, a stack trace names the sources', { tags: 'slow'
   expect(run(program, '--enable-source-maps')).toMatch(/src.runtime.options\.ts:\d+/)
 })
 
-test('the simulator runs a bundled release beside its own', async () => {
+test('the simulator runs a bundled release beside its own', { tags: 'slow' }, async () => {
   const release = await loadRelease(root)
   expect(release.lacks).toEqual(new Set())
   const sim = new Simulation()

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -52,7 +54,7 @@ test('tutti key writes a private file, and never overwrites a key', async () => 
   expect(writeKeyPairs(dir, ['b'])).toHaveLength(2)
 })
 
-describe('real processes', { tags: 'slow' }, () => {
+describe('real processes', () => {
   const cases = [4, 7].flatMap(size => ['silent', 'killed', 'equivocating'].map(fault => [size, fault] as const))
 
   test.each(cases.filter(([size, fault]) => SOAK || size === 4 || fault === 'equivocating'))(
@@ -120,7 +122,7 @@ describe('real processes', { tags: 'slow' }, () => {
   })
 })
 
-test('a pipe reports the health after its view, and when a member is down', { tags: 'slow' }, async () => {
+test('a pipe reports the health after its view, and when a member is down', async () => {
   const names = ['east', 'north', 'south', 'west']
   writeKeyPairs(dir, names)
   const args = [...ownGroup(), '--expect', '4']

@@ -47,7 +47,7 @@ describe.skipIf(!isInstalled(redis))('Redis', () => {
     ['ioredis 6 with RESP3 replies', url => new Redis6(url, { keyPrefix, replyMapping: 'resp3' })],
     ['node-redis with RESP2', url => createClient({ url, keyPrefix, RESP: 2 }).connect()],
     ['node-redis with RESP3', url => createClient({ url, keyPrefix, RESP: 3 }).connect()],
-  ])('%s', async (key, open) => {
+  ])('%s', { tags: 'slow' }, async (key, open) => {
     const client = await open(`redis://${host.url}`)
     onTestFinished(async () => void (await client.quit()))
     const stream = redisStream(client, key)
@@ -85,7 +85,7 @@ describe.skipIf(!isInstalled(redis))('Redis', () => {
   })
 })
 
-describe.skipIf(!isInstalled(nats))('JetStream', () => {
+describe.skipIf(!isInstalled(nats))('JetStream', { tags: 'slow' }, () => {
   let host: RunningServer
   let admin: NatsConnection
   beforeAll(async () => {
