@@ -34,8 +34,14 @@ const waitingChannel = channel('tutti:waiting')
 const lostChannel = channel('tutti:lost')
 const excludedChannel = channel('tutti:excluded')
 
+/** The reasons to wait of which a listener for 'blocked' learns nothing. */
+const NEVER_BLOCKED: readonly Waiting['reason'][] = ['callback', 'conflict', 'voters', 'members']
+
 const TOO_SLOW =
   'this member was excluded because it reads too slowly (see `slowMember`), and misses messages until it has rejoined: read faster, or in another process'
+
+const missedMessages = (reason: ExclusionReason): string =>
+  `this member was excluded (${reason}), and rejoins. It may have missed messages, and its own last ones may be lost: listen for 'excluded' and 'lost', or raise \`failureTimeoutMs\``
 
 const relisted = (names: readonly string[]): string =>
   `the names or keys in byzantine.members are not those that the group has (${names.join(', ')}), which apply: update the option, or change the members with reconfigure`
@@ -139,6 +145,10 @@ export class Diagnostics implements Reporter {
     for (const fault of faults) this.#faulty(fault)
   }
 
+  get #hasJoined(): boolean {
+    return this.#earlyFaults === null
+  }
+
   #faulty(fault: FaultyEvent): void {
     if (this.#earlyFaults !== null) this.#earlyFaults.push(fault)
     else if (this.#group.listenerCount('faulty') > 0) this.#emit('faulty', fault)
@@ -190,14 +200,18 @@ export class Diagnostics implements Reporter {
   excluded(incarnation: string, reason: ExclusionReason): void {
     excludedChannel.publish({ group: this.#group, incarnation, reason })
     this.#quorum(false)
-    this.#options.logger?.warn({ incarnation, reason }, 'excluded; rejoining')
-    const isHeard = this.#options.logger !== undefined || this.#group.listenerCount('rejoining') > 0
-    // A slow reader reaches the 'excluded' event late, or never.
-    if (reason === 'slow' && !isHeard && !excludedChannel.hasSubscribers) this.warn('TUTTI_SLOW_READER', TOO_SLOW)
     this.rejoining(incarnation, reason)
   }
 
+  /** This member has missed messages. If nobody listens, the process prints a warning. */
   rejoining(incarnation: string, reason: ExclusionReason): void {
+    const { logger } = this.#options
+    logger?.warn({ incarnation, reason }, 'excluded; rejoining')
+    const isHeard = logger !== undefined || this.#group.listenerCount('rejoining') > 0 || excludedChannel.hasSubscribers
+    // A slow reader reaches the 'excluded' event late, or never.
+    if (!isHeard && reason === 'slow') this.warn('TUTTI_SLOW_READER', TOO_SLOW)
+    else if (!isHeard && this.#hasJoined && this.#group.listenerCount('excluded') === 0)
+      this.warn('TUTTI_EXCLUDED', missedMessages(reason))
     this.#emit('rejoining', incarnation, reason)
   }
 
@@ -219,6 +233,16 @@ export class Diagnostics implements Reporter {
     this.warn('TUTTI_POSSIBLE_LOSS', `${problem}: ${loss}. Only logs rule that out`)
   }
 
+  /** The lineage of that view has given way after the application had relied on it. */
+  gaveWay({ servers }: AgreedView): void {
+    if (this.#group.listenerCount('merged') > 0) return
+    const problem =
+      "the group has run in two parts, and this member's has given way. The other may lack its messages, even safe ones, and replaces its state"
+    const remedy =
+      servers === undefined ? 'pass `servers`, so that only a quorum confirms' : 'use logs as well as `servers`'
+    this.warn('TUTTI_POSSIBLE_LOSS', `${problem}: ${remedy}, or listen for 'merged'`)
+  }
+
   #conflict(at: Endpoint): void {
     const remedy = 'stop the members of one, run `tutti log DIR --adopt` for their logs, and start them again'
     const problem = `another group named ${this.#group.name}, with a member at ${textOf(at)}, has a log of its own`
@@ -235,8 +259,7 @@ export class Diagnostics implements Reporter {
     if (listener !== undefined) this.#listeners.safely(() => listener(waiting))
     this.#emit('waiting', waiting)
     waitingChannel.publish({ group, waiting })
-    const isHeard =
-      call === 'send' && reason !== 'callback' && reason !== 'conflict' && group.listenerCount('blocked') > 0
+    const isHeard = call === 'send' && !NEVER_BLOCKED.includes(reason) && group.listenerCount('blocked') > 0
     if (isHeard || logger || listener || group.listenerCount('waiting') > 0 || waitingChannel.hasSubscribers) return
     this.warn('TUTTI_WAITING', text)
   }

@@ -49,12 +49,14 @@ import type { AnyResult, StateMachine } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
 import type { CommitService } from '../services/transactions/service.js'
 import { channelTag } from '../wire/channel-tags.js'
+import { mayConfirm } from '../wire/minority.js'
 import { awaitsSeat, isEnrolled } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel, type ChannelOptions } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
 import { Drains } from './drains.js'
 import type { GroupEvents } from './listeners.js'
+import { MergeLosses } from './merge-losses.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { type Mode, type ModeServices, trusted } from './mode.js'
 import { blamingDamage, blamingLink, blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
@@ -100,6 +102,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #gate: DurableGate | undefined
   readonly #messaging: Messaging
   readonly #meta: MetaSupport
+  readonly #mergeLosses: MergeLosses
   readonly #windDown = new WindDown()
   readonly #reachability = new Reachability()
   /** By tag: the open channels, and the event queues of these channels and of the group (tag 0). */
@@ -184,6 +187,9 @@ export class Group extends Messenger<GroupEvents> {
     const releases = new ReleaseSurvey(context)
     this.#meta = new MetaSupport(context, releases, error => this.#leaveBecause(error))
     this.#registry = registry
+    this.#mergeLosses = new MergeLosses(context, registry, view => {
+      if (this.#lifecycle.hasJoined) this.#diagnostics.gaveWay(view)
+    })
     this.#services = mode.start({
       context,
       registry,
@@ -352,6 +358,12 @@ export class Group extends Messenger<GroupEvents> {
   /** @internal For recipes: whether the group has `partition: 'continue'`, regardless of this member's own option. */
   get continuesApart(): boolean {
     return this.#continuesApart
+  }
+
+  /** @internal Whether the view is a quorum of `servers`, so that safe sends need not wait for more members. */
+  get mayConfirm(): boolean {
+    const view = this.#context.latestView
+    return view !== null && mayConfirm(view)
   }
 
   /** @internal For recipes: reports `remedy` if the result of the application's callback takes long. */
@@ -577,6 +589,7 @@ export class Group extends Messenger<GroupEvents> {
     if (hasView)
       for (const event of batch)
         if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason)
+    this.#mergeLosses.onBatch(batch)
     this.#dispatcher.push(batch)
     if (views !== undefined) for (const view of views) this.#installed(view)
     this.#begin()
@@ -614,7 +627,7 @@ export class Group extends Messenger<GroupEvents> {
   #installed({ view, change, agreed }: ViewEvent): void {
     this.#lacksMembers = headcount(agreed) < expectedBy(this.#context.options, agreed)
     this.#continuesApart = agreed.continues
-    if (lacksVoters(agreed) || agreed.expect > 0) this.#context.waits.begin()
+    if (lacksVoters(agreed) || agreed.expect > 0 || !this.mayConfirm) this.#context.waits.begin()
     this.#context.install(view)
     this.#reachability.onView(this.#ports.clock.now())
     const { rank } = this.#context
@@ -635,7 +648,9 @@ export class Group extends Messenger<GroupEvents> {
     if (event.type === 'stored') return this.#services.trusting!.durability.onStored(event.tag, event.rank, event.index)
     if (event.type === 'abandoned' || event.type === 'excluded') this.#gate?.end()
     if (event.type === 'quorum') this.#reachability.onLease(event.hasQuorum, this.#ports.clock.now())
-    this.#diagnostics.lost(this.#sends.handle(event), this.#ports.clock)
+    const lost = this.#sends.handle(event)
+    if (lost.length > 0) this.#mergeLosses.onLost()
+    this.#diagnostics.lost(lost, this.#ports.clock)
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()
     else if (event.type === 'mismatch') this.#mismatches.report(event.cause, event.at, event.name)

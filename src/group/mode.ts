@@ -3,7 +3,7 @@ import type { MemoryPort } from '../base/ports.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import type { EngineConfig } from '../protocol/contract/config.js'
 import type { MemberEngine } from '../protocol/engine/member-engine.js'
-import { untrusted } from '../runtime/byzantine-options.js'
+import { type Untrusted, untrusted } from '../runtime/byzantine-options.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { DiskWatch } from '../runtime/disk-watch.js'
 import type { EventQueue } from '../runtime/event-queue.js'
@@ -87,7 +87,7 @@ export interface TrustingServices {
 }
 
 /** @throws TuttiError  ERR_TUTTI_UNSUPPORTED in a Byzantine group, naming `what` */
-export function trusted({ trusting }: Pick<ModeServices, 'trusting'>, what: string): TrustingServices {
+export function trusted({ trusting }: Pick<ModeServices, 'trusting'>, what: Untrusted): TrustingServices {
   if (trusting === undefined) throw untrusted(what)
   return trusting
 }

@@ -6,6 +6,7 @@ import type { SendManager } from '../runtime/send-manager.js'
 import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer } from '../runtime/transfer.js'
 import type { Pending, Waiting } from '../runtime/wait-monitor.js'
+import { mayConfirm } from '../wire/minority.js'
 import { holdsSeat } from '../wire/seats.js'
 import { awaitsSeat } from '../wire/topology.js'
 import { type AgreedView, headcount, lacksVoters } from '../wire/view-codec.js'
@@ -70,9 +71,13 @@ const DAMAGED =
 export const blamingDamage = (pending: Pending | null): Pending | null =>
   pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
 
-/** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. */
+/** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. So may safe sends. */
 function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending | null {
   if (call !== 'send' || engine.view === null) return null
+  if (!mayConfirm(engine.view)) {
+    const remedy = `this member's group has only ${headcount(engine.view)} of ${engine.view.servers} \`servers\`, so it has no leader, and safe messages, locks and writes wait: start or reconnect the others`
+    return { call, reason: lacksVoters(engine.view) ? 'voters' : 'members', members: [], remedy }
+  }
   if (!lacksVoters(engine.view)) {
     const remedy = `this member is in a new group with fewer than ${engine.view.expect} members (\`expect\`), so it has no leader, and locks and writes wait: start or reconnect the others`
     return engine.view.expect > 0 ? { call, reason: 'members', members: [], remedy } : null

@@ -26,7 +26,8 @@ interface Probing {
  * Short-lived sockets that probe whether a process is alive, one for each endpoint. If the process has ended, its host
  * answers with ICMP "port unreachable". The system passes that answer on only to a connected socket.
  *
- * On Windows, libuv discards that answer. There, only a process on the same host is found dead: its port can be bound.
+ * A firewall can send that answer too, so on this host a process counts as dead only if its port can be bound. On
+ * Windows, libuv discards the answer, so only processes on this host are found dead.
  */
 export class ProbeSockets {
   readonly #host: Host
@@ -58,15 +59,23 @@ export class ProbeSockets {
     // The timer wakes the process even if it is cancelled. Where refusals arrive, a process that answers needs none.
     const isRoutine = probing.isAnswered && process.platform !== 'win32'
     probing.isAnswered = false
-    if (!isRoutine && hostOf(to.address) === this.#host.address)
-      probing.binding ??= setTimeout(() => this.#bind(probing, to), BIND_AFTER_MS).unref()
+    if (!isRoutine && this.#isLocal(to)) this.#bindAfter(BIND_AFTER_MS, probing, to)
     return true
+  }
+
+  #isLocal({ address }: Endpoint): boolean {
+    return hostOf(address) === this.#host.address
+  }
+
+  #bindAfter(ms: number, probing: Probing, to: Endpoint): void {
+    probing.binding ??= setTimeout(() => this.#bind(probing, to), ms).unref()
   }
 
   async #bind(probing: Probing, to: Endpoint): Promise<void> {
     const isGone = await isFree(this.#host.family, to.address, to.port)
-    if (isGone && probing.binding !== undefined) this.#onRefused(to)
+    const isWanted = probing.binding !== undefined
     cancelBinding(probing)
+    if (isGone && isWanted) this.#onRefused(to)
   }
 
   close(): void {
@@ -111,7 +120,8 @@ export class ProbeSockets {
     // Other errors, such as a missing route or a full buffer, do not mean that the process has ended.
     if ((error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') return
     cancelBinding(probing)
-    this.#onRefused(to)
+    if (this.#isLocal(to)) this.#bindAfter(0, probing, to)
+    else this.#onRefused(to)
   }
 
   #close(key: string): void {

@@ -439,7 +439,10 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   async #deleteIf(key: string, condition: DeleteOptions<V>['if'], signal: AbortSignal | undefined): Promise<boolean> {
     checkFunction(condition, 'the option `if` of delete')
     if (!this.#group.hasLocks)
-      throw new TuttiError('ERR_TUTTI_UNSUPPORTED', 'a Byzantine group does not support a conditional delete')
+      throw new TuttiError(
+        'ERR_TUTTI_UNSUPPORTED',
+        'a Byzantine group does not support a conditional delete: use group.replicate',
+      )
     let isDeleted = false
     let isSynced = false
     const attempt = async (): Promise<boolean> => {

@@ -74,7 +74,7 @@ export async function shards(
       if (!group.hasLocks)
         throw new TuttiError(
           'ERR_TUTTI_UNSUPPORTED',
-          'a Byzantine group does not support shards, which would trust a single member',
+          'a Byzantine group does not support shards, which would trust a single member: assign the work with `replicate`',
         )
       return abortable(shardTableOf(group), signal)
     })

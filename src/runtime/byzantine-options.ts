@@ -34,8 +34,36 @@ export type CheckedByzantineOptions = {
   readonly [Name in keyof ByzantineOptions]-?: NonNullable<ByzantineOptions[Name]>
 }
 
-export const untrusted = (what: string): TuttiError =>
+const BY_STATE = 'decide that in a state machine, with `replicate`'
+const BY_SEND = '`send` the data to all members'
+const BY_ORDER = 'omit it, since total order includes it'
+const BY_HOLDERS = 'open each state by its name, and read or clear it there'
+
+/** What a Byzantine group refuses because it would trust a single member, and what to do instead. */
+const ALTERNATIVES = {
+  tell: BY_SEND,
+  ask: BY_SEND,
+  createWriteStream: BY_SEND,
+  call: BY_STATE,
+  answer: BY_STATE,
+  'transactions()': BY_STATE,
+  'a lock, a leader or runOnce': BY_STATE,
+  "order: 'fifo'": BY_ORDER,
+  "order: 'causal'": BY_ORDER,
+  "partition: 'continue'": 'omit it',
+  meta: 'keep such data in a map',
+  gone: 'remove a member with `reconfigure`',
+  states: BY_HOLDERS,
+  acceptLoss: BY_HOLDERS,
+  dropState: BY_HOLDERS,
+  backups: "back up a member's log directory",
+  'a manual checkpoint': 'set byzantine.checkpointBytes',
+  reform: 'restore a backup',
+}
+export type Untrusted = keyof typeof ALTERNATIVES
+
+export const untrusted = (what: Untrusted): TuttiError =>
   new TuttiError(
     'ERR_TUTTI_UNSUPPORTED',
-    `a Byzantine group does not support ${what}, which would trust a single member`,
+    `a Byzantine group does not support ${what}, which would trust a single member: ${ALTERNATIVES[what]}`,
   )

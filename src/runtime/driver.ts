@@ -392,6 +392,8 @@ export class Driver {
   #deliver(outbox: Outbox): void {
     const { hasView, events, ends } = outbox
     const batch = outbox.takeDeliveries()
+    if (outbox.isUnconfirmed) this.#sink.onEvent({ type: 'unconfirmed' })
+    outbox.isUnconfirmed = false
     this.#isDelivering = this.#hasShortPath
     try {
       if (ends.length > 0) this.#deliverEnds(batch, outbox)

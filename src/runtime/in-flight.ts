@@ -7,6 +7,7 @@ import { distance, later, plus } from '../wire/seqno.js'
 import { Fifo } from './fifo.js'
 import { orderNameOf } from './send-options.js'
 import type { PendingSend, Sent } from './send-queue.js'
+import { MESSAGE, REQUEST } from './traffic.js'
 
 const PRUNE_MIN = 1_024
 /**
@@ -160,6 +161,15 @@ export class InFlight {
     })
   }
 
+  /** A minority has closed the view. Changes of a state are not rejected, because they wait for a quorum themselves. */
+  onUnconfirmed(): void {
+    this.#keepSafe(({ waiting }) => {
+      if (waiting.traffic !== MESSAGE && waiting.traffic !== REQUEST) return true
+      waiting.reject(unconfirmed())
+      return false
+    })
+  }
+
   /** A safe send waits for its delivery. */
   get isWaiting(): boolean {
     return this.#safe.size > 0
@@ -244,3 +254,9 @@ const unknown = (cause?: TuttiError) => {
   const why = cause === undefined ? 'this member or the receiver has left the group' : 'the send was given up'
   return new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `${why}; whether the message was delivered is unknown`, { cause })
 }
+
+export const unconfirmed = (): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    'the group has lost its quorum of `servers` before the safe message was confirmed; whether it lasts is unknown',
+  )

@@ -3,10 +3,11 @@ import type { TuttiError } from '../base/errors.js'
 import type { EngineEvent } from '../protocol/contract/events.js'
 import { PENDING, REFUSED } from '../protocol/engine/engine.js'
 import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../protocol/multicast/lane.js'
+import { mayConfirm } from '../wire/minority.js'
 import { isSafeClass, orderOfClass } from '../wire/order.js'
-import { lacksSeats } from '../wire/view-codec.js'
+import { type AgreedView, lacksSeats } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
-import { InFlight, type Lost, type ViewOutcome } from './in-flight.js'
+import { InFlight, type Lost, unconfirmed, type ViewOutcome } from './in-flight.js'
 import { tooLarge } from './send-options.js'
 import { notMember, type PendingSend, SendQueue, type Sent } from './send-queue.js'
 
@@ -38,6 +39,10 @@ export class SendManager {
   #isDrainDue = false
   /** Number of the messages of protocols that the engine has accepted. */
   #controlSent = 0
+  /** The latest view that is known to confirm, which spares each safe send a count of the members. */
+  #confirming: AgreedView | null = null
+  /** A safe offer was refused in a minority, so 'drain' is due in the next view that confirms. */
+  #isOfferHeld = false
 
   constructor(context: MemberContext, listener: SendListener) {
     this.#context = context
@@ -62,6 +67,10 @@ export class SendManager {
       return false
     }
     if (this.#context.lifecycle.isClosed) return false
+    if (isSafeClass(messageClass) && this.#isInMinority()) {
+      this.isOfferRefused = this.#isOfferHeld = true
+      return false
+    }
     const result = this.#context.driver.submit(data, null, messageClass, APPLICATION)
     if (result === PENDING) this.toGroup.onPartialOffer()
     if (result === REFUSED) this.isOfferRefused = true
@@ -82,11 +91,16 @@ export class SendManager {
         this.#queues.get(event.to ?? TO_GROUP)?.onPacked(event.progress)
         this.pump()
         return []
-      case 'unfit': {
-        const error = tooLarge(event.bytes, this.#context.engine.messageBytesMax)
-        if (!this.toGroup.onTooLarge(error)) this.#context.reporter.failed(error)
+      case 'unfit':
+      case 'withheld': {
+        const error =
+          event.type === 'unfit' ? tooLarge(event.bytes, this.#context.engine.messageBytesMax) : unconfirmed()
+        if (!this.toGroup.onPartialFailure(error)) this.#context.reporter.alert(error)
         return []
       }
+      case 'unconfirmed':
+        this.#inFlight.get(TO_GROUP)?.onUnconfirmed()
+        return []
       case 'abandoned':
         return this.#lost({ ...event, upTo: event.stable, isKnown: false, isCausalKnown: true })
       case 'excluded':
@@ -159,6 +173,10 @@ export class SendManager {
 
   /** Fails the sends to members that have left the view. */
   onView(): void {
+    if (this.#isOfferHeld && !this.#isInMinority()) {
+      this.#isOfferHeld = false
+      this.#isDrainDue = true
+    }
     for (const [to, queue] of this.#queues) {
       if (to === TO_GROUP || this.#context.member(to) !== undefined) continue
       queue.fail(notMember())
@@ -198,6 +216,8 @@ export class SendManager {
       // The message may have been accepted for another lineage, or for none.
       const { messageBytesMax } = this.#context.engine
       if (data.length > messageBytesMax) return tooLarge(data.length, messageBytesMax)
+      // A joiner, which can end the minority, needs the messages of protocols.
+      if (lane !== PROTOCOL && isSafeClass(messageClass) && this.#isInMinority()) return 'refused'
       const result =
         lane === SERVICE && to === null && this.#isViewUnseen ? REFUSED : driver.submit(data, to, messageClass, lane)
       if (result !== REFUSED && lane === PROTOCOL) this.#controlSent++
@@ -225,6 +245,13 @@ export class SendManager {
   get #isViewUnseen(): boolean {
     const { latestView, stint } = this.#context
     return latestView !== null && latestView.tag !== stint.view?.tag
+  }
+
+  #isInMinority(): boolean {
+    const { view } = this.#context.engine
+    if (view === this.#confirming || view === null) return false
+    if (mayConfirm(view)) this.#confirming = view
+    return view !== this.#confirming
   }
 
   #isUnreported(messageClass: number): boolean {

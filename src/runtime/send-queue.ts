@@ -157,7 +157,7 @@ export class SendQueue {
   }
 
   /** The first message that is sent in parts can never be completed. Returns whether a promise was rejected. */
-  onTooLarge(error: TuttiError): boolean {
+  onPartialFailure(error: TuttiError): boolean {
     const owner = this.#partial.shift()
     owner?.reject(error)
     this.pump()

@@ -16,7 +16,7 @@ export function fromHex(hex: string): Uint8Array {
 }
 
 /**
- * 64 random bits as hexadecimal text, for incarnations and lineages.
+ * 64 random bits as hexadecimal text.
  * @param random  returns 32 random bits as an unsigned integer
  */
 export function randomId(random: () => number): string {

@@ -115,6 +115,9 @@ export const SERVED = 1 << 29
 /** Members restore lost packets from parity (parity.ts). */
 export const PARITY_REPAIRS = 1 << 30
 
+/** A view records since when it is a minority of `servers`, which counts in merges (minority.ts). */
+export const MINORITIES = 1 << 10
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -144,6 +147,7 @@ export const FEATURES =
   MOVES |
   STORAGE |
   LARGE_STATES |
+  MINORITIES |
   MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>

@@ -73,6 +73,8 @@ export interface AgreedView extends View, GroupRules, Seating {
   readonly servers?: number | undefined
   /** The lineage is provisional until it has this many members; 0: it is established. */
   readonly expect: number
+  /** In a minority of `servers`: the id of the last view that was none. Known in views with the feature MINORITIES. */
+  readonly minoritySince?: number | undefined
   /** See `weightOf`; this view does not count yet. Known in views with the feature WEIGHT. */
   readonly weight?: number | undefined
   /** The number of re-forms that count; see `reformsOf`. */
@@ -195,6 +197,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     ...encodeSeating(view),
     majority: view.confirm && true,
     expect: view.expect || undefined,
+    minoritySince: view.minoritySince,
     weight: view.weight,
     reforms: view.reforms,
     reformedAt: view.reformedAt,
@@ -250,6 +253,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     ...seating,
     confirm: view?.majority && seating.seats ? 'majority' : undefined,
     expect: view?.expect ?? 0,
+    minoritySince: view?.minoritySince || undefined,
     weight: view?.weight || undefined,
     reforms: view?.reforms || undefined,
     reformedAt,

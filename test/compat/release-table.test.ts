@@ -10,7 +10,7 @@ test('a set of features needs the release that added the last of them', () => {
     '0.3',
     '0.4',
   ])
-  expect(supports(manifest.version, FEATURES)).toBe(true)
+  expect(manifest.version.startsWith(`${releaseOf(FEATURES)}.`)).toBe(true)
 })
 
 test('a later release has all features', () => {

@@ -11,26 +11,21 @@ import { casesByTier } from '../tier.js'
 
 type Members = Record<string, Group>
 
-/**
- * Members on two sides of a partition, each side with its own lineage. `isWanted` chooses seeds by the random numbers of the two
- * lineages; the result is the world of the `nth` such seed.
- */
+/** Members on two sides of a partition, each side with its own lineage. The older one wins a tie. */
 async function sides(
   left: readonly string[],
   right: readonly string[],
-  isWanted: (left: string, right: string) => boolean,
+  older: 'left' | 'right',
   nth: number,
 ): Promise<{ sim: Simulation; members: Members; heal: () => void }> {
-  for (let seed = 1, found = 0; ; seed++) {
-    const sim = new Simulation({ seed })
-    const heal = sim.partition(left, right)
-    const members: Members = {}
-    for (const name of [...left, ...right]) members[name] = await sim.join('orders', { name })
-    await sim.run(2_000)
-    if (!isWanted(members[left[0]].view.lineage, members[right[0]].view.lineage) || found++ < nth) continue
-    for (const group of Object.values(members)) listen(group)
-    return { sim, members, heal }
-  }
+  const sim = new Simulation({ seed: nth + 1 })
+  const heal = sim.partition(left, right)
+  const members: Members = {}
+  for (const name of older === 'left' ? [...left, ...right] : [...right, ...left])
+    members[name] = await sim.join('orders', { name })
+  await sim.run(2_000)
+  for (const group of Object.values(members)) listen(group)
+  return { sim, members, heal }
 }
 
 /** Waits until these members share a view, and until each has sent a safe message. */
@@ -55,7 +50,7 @@ describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
   }, async () => {
     // 1. a has no quorum, and requests to join m's lineage. 2. m pauses. 3. a's lineage regains its quorum, and is the one that
     // continues. 4. m resumes, requests to join a's lineage, and reads a's old request.
-    const { sim, members, heal } = await sides(['a', 'b', 'c'], ['m'], (left, right) => left < right, nth)
+    const { sim, members, heal } = await sides(['a', 'b', 'c'], ['m'], 'left', nth)
     const endRestart = sim.partition(['a'], ['b'], ['c'], ['m'])
     await sim.run(1_000)
     const reconnect = sim.partition(['a', 'm'], ['b'], ['c'])
@@ -75,7 +70,7 @@ describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
     'a lineage does not end for one that died while its only survivor paused, %i ms',
     { tags: 'slow' },
     async ms => {
-      const { sim, members, heal } = await sides(['a', 'b', 'c'], ['m', 'n', 'o'], (left, right) => right < left, nth)
+      const { sim, members, heal } = await sides(['a', 'b', 'c'], ['m', 'n', 'o'], 'right', nth)
       heal()
       let isAsleep = false
       atNext(sim, 'hail', 'm', () => {
@@ -95,7 +90,7 @@ describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
   test('a lineage does not end for an invitation that waited in a socket during a pause', {
     tags: 'slow',
   }, async () => {
-    const { sim, members, heal } = await sides(['a'], ['m', 'n'], (left, right) => left < right, nth)
+    const { sim, members, heal } = await sides(['a'], ['m', 'n'], 'left', nth)
     await sim.until(members.a.send('history, so that this lineage wins'))
     heal()
     let isAsleep = false
@@ -110,7 +105,7 @@ describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
   })
 
   test('a lineage does not end for an invitation that arrives long after its request', async () => {
-    const { sim, members, heal } = await sides(['a'], ['m', 'n'], (left, right) => left < right, nth)
+    const { sim, members, heal } = await sides(['a'], ['m', 'n'], 'left', nth)
     await sim.until(members.a.send('history, so that this lineage wins'))
     const { lineage } = members.m.view
     sim.impair({ delayMs: [2_000, 2_000] }, { from: 'm', to: 'a' })
@@ -125,7 +120,7 @@ describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
   })
 
   test('a member that wakes up invites no lineage before it knows that its own quorum lives', async () => {
-    const { sim, members, heal } = await sides(['a'], ['m', 'n', 'o'], (left, right) => right < left, nth)
+    const { sim, members, heal } = await sides(['a'], ['m', 'n', 'o'], 'right', nth)
     await sim.until(members.m.send('history, so that this lineage wins'))
     // The request of a reaches m during its pause.
     sim.impair({ delayMs: [700, 700] }, { from: 'a', to: 'm' })
@@ -142,7 +137,7 @@ describe.each(casesByTier([0, 1, 2], [0]))('in world %i', nth => {
   test('messages within a decided cut are delivered, though the proposer leaves as the lineage ends', {
     tags: 'slow',
   }, async () => {
-    const { sim, members, heal } = await sides(['a', 'b'], ['m', 'n'], (left, right) => left < right, nth)
+    const { sim, members, heal } = await sides(['a', 'b'], ['m', 'n'], 'left', nth)
     await sim.until(members.a.send('history, so that this lineage wins'))
     const received: string[] = []
     members.n.on('message', message => received.push(`${message.text()} ${message.safe}`))

@@ -101,3 +101,16 @@ it.runIf(process.platform === 'linux')(
     expect(refused).toEqual([])
   },
 )
+
+it('a refusal counts for a port of this host only if that can be bound', async () => {
+  const [walled, dead] = [freePort(), freePort()].map(port => ({ address: '127.0.0.1', port }))
+  const socket = createSocket('udp4').bind(walled)
+  onTestFinished(() => void socket.close())
+  await once(socket, 'listening')
+  // The system refuses all other senders on behalf of a connected socket, as a firewall would.
+  socket.connect(freePort(), '127.0.0.1')
+  await once(socket, 'connect')
+  for (const to of [walled, dead]) probes.probe(to, PROBE)
+  await once(refusals, 'refused')
+  expect(refused).toEqual([dead])
+})

@@ -21,13 +21,15 @@ export class RetainedConflicts {
   /** Notes what this member knows of the topic. Returns a function that finds the conflicting value, if any. */
   watch(topic: string): () => RetainedValue | undefined {
     const group = this.#group
-    const { view, self } = group
+    const { view, self, signal } = group
     const copy = this.#values()
     const known = copy?.get(topic)
     return () => {
       const { incarnation } = group.view === view ? self : group.self
       this.#incarnations.add(incarnation)
-      if (incarnation === self.incarnation && group.view.lineage === view.lineage) return undefined
+      // A survivor that a firewall has misled returns to its lineage as the same incarnation, but with a new signal.
+      const hasStayed = incarnation === self.incarnation && group.view.lineage === view.lineage
+      if (hasStayed && group.signal === signal) return undefined
       const current = this.#values()!.get(topic)
       if (current === undefined || this.#incarnations.has(current.from.incarnation)) return undefined
       // Without a copy, only the value of a member that has gone is taken to be old.

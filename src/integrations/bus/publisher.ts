@@ -157,9 +157,9 @@ export class TopicPublisher {
     if (reason === 'no-quorum') this.#endWaits()
   }
 
-  /** The group does not emit 'blocked' for messages that wait in this queue. */
+  /** The group does not emit 'blocked' for messages that wait in this queue, or for more servers. */
   readonly #outageBegan = (): void => {
-    if (this.#queue.size + this.#lastChanges.size > 0) this.#endWaits()
+    if (this.#queue.size + this.#lastChanges.size > 0 || !this.#receiver!.channel.group.mayConfirm) this.#endWaits()
   }
 
   #endWaits(): void {

@@ -208,7 +208,7 @@ export const HTML: string = `<!doctype html>
     const day = isToday ? '' : date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' }) + ', '
     const time = element('small', {}, (cause ? '' : 'by ') + day + date.toLocaleTimeString('en-GB'))
     const view = element('span', {}, element('b', {}, \`view \${id}\`), element('small', {}, \`\${size} member\${size === 1 ? '' : 's'}\`))
-    if (hasLineages) view.append(element('small', { className: 'identity' }, \`lineage \${lineage.slice(0, 6)}\`))
+    if (hasLineages) view.append(element('small', { className: 'identity' }, \`lineage \${lineage.slice(-6)}\`))
     const className = cause?.members.some(({ change }) => change === 'excluded' || change === 'unknown') ? 'excluded' : ''
     return element('li', { className }, time, view, element('span', { className: cause ? '' : 'zero' }, text))
   }

@@ -33,6 +33,10 @@ export type EngineEvent =
    * `bytes`.
    */
   | { readonly type: 'unfit'; readonly bytes: number }
+  /** The rest of such a message is not sent, because it is safe and the new view is a minority. */
+  | { readonly type: 'withheld' }
+  /** See `Outbox.isUnconfirmed`. Unlike the other events, it precedes the deliveries of its turn. */
+  | { readonly type: 'unconfirmed' }
   | { readonly type: 'blocked'; readonly reason: BlockReason; readonly waiting: readonly string[] }
   | { readonly type: 'unblocked'; readonly reason: BlockReason }
   /** Another member has answered a survey. */

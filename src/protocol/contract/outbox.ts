@@ -33,6 +33,8 @@ export class Outbox {
   logged = 0
   /** The deliveries contain a view. */
   hasView = false
+  /** A minority has closed the view, so neither these deliveries nor later ones confirm the sends in flight. */
+  isUnconfirmed = false
   readonly events: EngineEvent[] = []
   /** For each 'abandoned' among the events: the number of deliveries before it. The later ones wait for it. */
   readonly ends: number[] = []

@@ -187,6 +187,9 @@ export class Engine {
           outbox.deliveries.push({ type: 'merged', lineage, won })
         },
         warn: warning => outbox.events.push(warning),
+        unconfirmed: () => {
+          outbox.isUnconfirmed = true
+        },
         abandon: () => this.#abandon(),
         persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
         excluded: cut => this.#onExcluded(cut),

@@ -2,17 +2,18 @@ import { invariant } from '../../base/errors.js'
 import type { Endpoint, ExclusionReason } from '../../base/types.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { hasFeature, MOVES } from '../../wire/features.js'
+import { mayConfirm } from '../../wire/minority.js'
+import { isSafeClass } from '../../wire/order.js'
 import { distance } from '../../wire/seqno.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { Counters } from '../contract/counters.js'
 import type { Departures } from '../membership/agreement/departures.js'
 import type { MembershipHistory } from '../membership/effects.js'
-import { PROTOCOL } from '../multicast/lane.js'
 import type { Environment } from '../view/environment.js'
 import type { ParkedBytes } from '../view/parked-bytes.js'
 import { changeOf, viewEvent } from '../view/published.js'
 import { UNREAD_BYTES_MAX } from '../view/read-marks.js'
-import { type PendingMessage, TAKEN } from '../view/send-stream.js'
+import type { PendingMessage } from '../view/send-stream.js'
 import { ViewStreams } from '../view/view-streams.js'
 import type { ControlSender } from './control-sender.js'
 import type { DirectStreams } from './direct-streams.js'
@@ -123,15 +124,10 @@ export class Views {
     const { events } = this.#environment.outbox
     this.#pending = null
     if (pending === null) return
-    if (pending.data.length > view.messageBytesMax) {
-      events.push({ type: 'unfit', bytes: pending.data.length })
-      return
-    }
-    // The message was accepted before, so nobody would submit it again if the stream refused it.
-    out.throttle.allowance?.admitFirst()
-    if (out.submit(pending.data, pending.class, PROTOCOL) === TAKEN) {
-      events.push({ type: 'packed', progress: streams.progress, to: null })
-    }
+    if (pending.data.length > view.messageBytesMax) events.push({ type: 'unfit', bytes: pending.data.length })
+    else if (pending.isOfApplication && isSafeClass(pending.class) && !mayConfirm(view))
+      events.push({ type: 'withheld' })
+    else if (out.resume(pending)) events.push({ type: 'packed', progress: streams.progress, to: null })
   }
 
   /** This member has no view any longer, but looks for another one. */

@@ -2,11 +2,13 @@ import { invariant } from '../../base/errors.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { OWN_LINEAGE_MS, PRESENT_MS, SEARCH_MS } from '../../wire/timing.js'
 import type { AgreedView } from '../../wire/view-codec.js'
-import { compareWeight, type LineageClaim, PROVISIONAL_FORKS, precedes } from './quorum/precedence.js'
+import { compareWeight, isYounger, type LineageClaim, PROVISIONAL_FORKS, precedes } from './quorum/precedence.js'
 import type { Sightings } from './sightings.js'
 
 /** A member that has given up its lineage, or an excluded joiner, founds one after this time without a sign of any. */
 const GIVEN_UP_MS = 10_000
+/** How long an heir lets a newcomer search. A group that both can reach answers sooner. */
+const NEWCOMER_MS = SEARCH_MS / 4
 /** How long a joiner that has accepted an invitation refuses those of other lineages. */
 const INVITATION_MS = 1_000
 /** Any member that knows the decision on this one's view would have sent it much earlier. */
@@ -48,10 +50,19 @@ export interface Searcher {
   readonly mayStartOver: boolean
 }
 
+/** Only an heir notes newcomers (discovery/heir.ts). Its own group gets the time for a beacon first. */
+const isHeirDue: Condition<Searcher> = (s, seen, nowMs) =>
+  nowMs >= Math.max(s.fromMs + OWN_LINEAGE_MS, seen.untilMs('senior group'), seen.untilMs('own pause')) &&
+  (seen.has('junior group', nowMs) ||
+    (seen.has('newcomer', nowMs) &&
+      seen.hasLasted('newcomer', NEWCOMER_MS, nowMs) &&
+      nowMs >= seen.untilMs('group', OWN_LINEAGE_MS)))
+
 export const FOUNDING = [
   ['wait', 'role', s => !s.mayFound],
   // A lineage that was given up is over, but only a restart or a re-form can continue the messages in a log.
   ['wait', 'log', s => s.log === 'messages' || (s.log === 'views' && s.past !== 'given up')],
+  ['found', 'heir', isHeirDue],
   // Its lineage continues (C7).
   ['wait', 'excluded', s => s.past === 'excluded' && !s.mayStartOver],
   ['wait', 'search', s => s.fromMs + (s.past === 'new' ? SEARCH_MS : GIVEN_UP_MS)],
@@ -61,7 +72,19 @@ export const FOUNDING = [
   ['found', 'alone', () => true],
 ] as const satisfies Rules<Searcher>
 
-/** A member without a view has an invitation. `rejoinAtMs` is present if another lineage has excluded it. */
+/** A member without a view has an invitation. */
+interface Invited {
+  readonly into: string
+  readonly hasDiskFailed: boolean
+  readonly deafUntilMs: number
+  /** Present if another lineage has excluded it. */
+  readonly rejoinAtMs?: number
+  /** It holds state of another lineage, and could found a group with it. */
+  readonly isHeir: boolean
+}
+
+const invitedFromMs = (seen: Sightings): number => seen.last('invitation')?.sinceMs ?? 0
+
 export const JOINING = [
   ['wait', 'disk', s => s.hasDiskFailed],
   ['wait', 'multicast', (s, seen) => seen.last('group') === undefined && s.deafUntilMs],
@@ -69,11 +92,17 @@ export const JOINING = [
   // 4. They confirm writes, which the merge with the group discards.
   ['wait', 'just excluded', s => s.rejoinAtMs !== undefined && s.rejoinAtMs + OWN_LINEAGE_MS],
   ['wait', 'own lineage', (s, seen) => s.rejoinAtMs !== undefined && seen.untilMs('own quorum')],
+  // An invitation does not show whether newcomers have sent it. With `peers`, their beacons may never arrive.
+  [
+    'wait',
+    'heir',
+    (s, seen) => s.isHeir && seen.last('senior group')?.lineage !== s.into && invitedFromMs(seen) + PRESENT_MS,
+  ],
   ['join', 'no other invitation', (s, seen) => (seen.last('accepted invitation')?.lineage ?? s.into) === s.into],
   // Two groups that do not reach each other may both invite it. One would then wait for a member that never comes.
   ['wait', 'invited elsewhere', (_, seen) => (seen.last('accepted invitation')?.sinceMs ?? 0) + INVITATION_MS],
   ['join', 'not admitted elsewhere', () => true],
-] as const satisfies Rules<{ into: string; hasDiskFailed: boolean; deafUntilMs: number; rejoinAtMs?: number }>
+] as const satisfies Rules<Invited>
 
 /** A member without a view has a log. `FounderChoice` picks the proposer among those that may restart. */
 export const RESTARTING = [
@@ -106,11 +135,11 @@ export const STRANDED = [
   ['wait', 'no quorum', () => true],
 ] as const satisfies Rules<Stranded>
 
-/** A member with a view, and a beacon. Most beacons are those of its own coordinator, and need neither function. */
+/** A member with a view, and a beacon. Most beacons are those of its own coordinator, and need no function. */
 export interface Meeting {
   readonly beacon: tutti.Hail.$Properties
   readonly theirs: LineageClaim
-  readonly view: Pick<AgreedView, 'lineage' | 'origin' | 'id' | 'logged' | 'seats' | 'quorumMin'>
+  readonly view: Pick<AgreedView, 'lineage' | 'origin' | 'id' | 'logged' | 'seats' | 'quorumMin' | 'minoritySince'>
   /** The era of a view with seats, while this member holds a lease in it. */
   readonly era: number | undefined
   readonly isProvisional: boolean
@@ -119,10 +148,19 @@ export interface Meeting {
   readonly hasQuorum: boolean
   readonly areMissingDead: boolean
   isCoordinator(): boolean
+  holdsState(): boolean
   ours(): LineageClaim
 }
 
-export const leadIn = (s: Meeting): number => compareWeight(s.ours(), s.theirs)
+/** By how many views this member's last quorum is later than that of a minority of its origin. */
+function leadOverMinority({ view, theirs }: Meeting): number {
+  const since = theirs.origin === view.origin && theirs.substance?.minoritySince
+  return since ? (view.minoritySince ?? view.id) - since : 0
+}
+const isLoneNewcomer = ({ view, theirs }: Meeting): boolean => theirs.substance?.voters === 1 && isYounger(theirs, view)
+/** Positive if a member without a quorum would lose state by joining the other lineage, which is then *lighter*. */
+export const leadIn = (s: Meeting): number =>
+  leadOverMinority(s) || compareWeight(s.ours(), s.theirs) || Number(isLoneNewcomer(s) && s.holdsState())
 const isOwn = (s: Meeting): boolean => s.theirs.lineage === s.view.lineage
 const isForeign = (s: Meeting): boolean => s.view.logged && s.theirs.origin !== s.view.origin
 const decides = (s: Meeting): boolean => s.hasQuorum && s.isCoordinator()

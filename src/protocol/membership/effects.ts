@@ -83,6 +83,8 @@ export interface MembershipEffects {
   /** Reports a merge with another lineage. @param isOurs  this member's lineage is the one that continues */
   merged(lineage: string, isOurs: boolean): void
   warn(warning: LineageWarning): void
+  /** A minority has closed the view, so its safe messages in flight are not confirmed. */
+  unconfirmed(): void
   /** Drops the current view without a decision. The member then looks for another one. */
   abandon(): void
   /** The group has excluded this member. `cut`: the last packet of each member that counts, by rank; null: unknown. */
@@ -132,6 +134,7 @@ export interface MembershipOptions extends MembershipHistory {
   readonly disk: DiskHealth
   readonly sightings: Sightings
   readonly counters: MembershipCounters
+  readonly timeOfDayMs: () => number
   /** Returns 32 random bits as an unsigned integer. */
   readonly random: () => number
 }

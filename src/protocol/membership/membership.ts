@@ -4,6 +4,8 @@ import { toHex } from '../../wire/bytes.js'
 import { isStatus } from '../../wire/control-codec.js'
 import { hasFeature, MOVES } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
+import { lineageAfter } from '../../wire/lineage-id.js'
+import { isConfirming, withMinority } from '../../wire/minority.js'
 import { reformedAfter } from '../../wire/reforms.js'
 import {
   type AgreedView,
@@ -24,6 +26,7 @@ import { choose, leadIn, MEETING, noteMeeting, STRANDED } from './choice.js'
 import { Admission, joinRequest } from './discovery/admission.js'
 import { Beacons, rivalry } from './discovery/beacons.js'
 import { Discovery } from './discovery/discovery.js'
+import { heirView } from './discovery/heir.js'
 import type { JoinBlocker } from './discovery/join-blockers.js'
 import type { MembershipEffects, MembershipOptions } from './effects.js'
 import { NEVER } from './failure/failure-detector.js'
@@ -155,7 +158,8 @@ export class Membership {
     const weight = (decisions.lastView && weightOf(decisions.lastView, hasChanges())) || undefined
     const index = persisted ? (delivered ?? persisted.reformBase.index) : 0
     const reforms = persisted && reformedAfter(persisted.reformBase.view, index, writeIndex())
-    this.#refound({ ...firstView(this.#options), expect: 0, hasMessages, weight, ...reforms }, index, nowMs)
+    const lineage = decisions.lastView && lineageAfter(decisions.lastView.lineage, this.#options.random)
+    this.#refound({ ...firstView(this.#options, lineage), expect: 0, hasMessages, weight, ...reforms }, index, nowMs)
   }
 
   /**
@@ -260,7 +264,8 @@ export class Membership {
     if (isPresumed) this.#effects.warn({ type: 'presumed', dead: watch.waiting(nowMs) })
     // The others may have decided on another next view, so this one is not a decision.
     if (act === 'found') {
-      this.#refound(aloneAfter(watch, isPresumed ? 0 : 1, this.#options), watch.streams.index, nowMs)
+      const next = aloneAfter(watch, isPresumed ? 0 : 1, this.#options)
+      this.#refound(withMinority(watch.view, next, watch.quorumLoss.mayBeMisled), watch.streams.index, nowMs)
       this.#beacons.sendSoon(nowMs)
     } else if (act === 'start over') this.#startOver(watch, nowMs)
   }
@@ -328,11 +333,12 @@ export class Membership {
 
   #found(discovery: Discovery, nowMs: number): void {
     this.formerMembers = discovery.formerMembers(nowMs)
-    const view = firstView(this.#options)
+    const { heirOf } = discovery
+    const view = heirOf === undefined ? firstView(this.#options) : heirView(heirOf, this.#options)
     // The others may have established the blank log's lineage without this member. If the new lineage had the same
     // origin, they would join it after a crash, and discard their messages.
     this.#install(discovery.hasBlankLog ? { ...view, origin: view.lineage } : view, 0, nowMs)
-    if (this.formerMembers.length > 0) this.#beacons.sendSoon(nowMs)
+    if (this.formerMembers.length > 0 || heirOf !== undefined) this.#beacons.sendSoon(nowMs)
   }
 
   /**
@@ -353,6 +359,7 @@ export class Membership {
   #startOver(watch: ViewWatch, nowMs: number): void {
     if (watch.view.logged || this.#options.decisions.wasEnrolled || this.#options.profile.role === 'non-voter') {
       this.#enter({ is: 'gone', watch })
+      this.#options.exclusions.holdsState = watch.holdsState
       return this.#effects.excluded(null)
     }
     this.#lineage = null
@@ -411,6 +418,7 @@ export class Membership {
 
   #carryOut(watch: ViewWatch, decision: ViewDecision, nowMs: number): void {
     this.#relay.onClosed(watch, nowMs)
+    if (!isConfirming(watch.view, decision)) this.#effects.unconfirmed()
     const closing = new Closing(watch, decision, this.#options.self.incarnation, this.#options.decisions, nowMs)
     const phase = { is: 'closing', watch, closing } as const
     this.#enter(phase)
@@ -522,6 +530,7 @@ export class Membership {
     this.#enter({ is: 'gone', watch: this.watch })
     const { watch } = this
     this.#options.exclusions.add(watch?.detector.isDeaf(nowMs) ?? false, watch?.unreached(nowMs) ?? [], closed, nowMs)
+    this.#options.exclusions.holdsState = watch?.holdsState ?? false
     this.#effects.excluded(cut)
   }
 

@@ -16,6 +16,9 @@ const VALID_MS = {
   coordinator: FOREVER, // the source of a beacon or an invitation
   'better founder': 1_000, // a group, a log or a joiner with precedence; also this member's own damaged log
   'own pause': SEARCH_MS,
+  newcomer: 1_000, // a process without a past requests to join, and would replace this heir's `state`
+  'junior group': PRESENT_MS, // it would give way to one that this heir founds
+  'senior group': PRESENT_MS, // it would not
   invitation: ANSWER_MS,
   'accepted invitation': FOREVER,
   wait: ANSWER_MS,

@@ -1,10 +1,11 @@
 import type { Endpoint } from '../../base/types.js'
-import { randomId } from '../../wire/bytes.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame } from '../../wire/endpoints.js'
 import { hasFeature, LINK_CHECKS, MOVES, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { FAILURE_TIMEOUT_MS_MIN } from '../../wire/limits.js'
+import { lineageAfter } from '../../wire/lineage-id.js'
+import { withMinority } from '../../wire/minority.js'
 import { decodeProfile, encodeProfile, type Profile } from '../../wire/profile.js'
 import { absentSeats, allSeats } from '../../wire/seats.js'
 import { LEASE_MS } from '../../wire/timing.js'
@@ -226,6 +227,13 @@ export class ViewWatch {
     return this.#suspicions.hasQuorum
   }
 
+  /** Whether this member has a `state` that messages may have changed, or a changed replicated state, and no log. */
+  get holdsState(): boolean {
+    const { self, hasChanges } = this.#options
+    if (this.view.logged || self.state === 'awaited') return false
+    return (self.state === 'held' && this.streams.hasMessages) || hasChanges()
+  }
+
   /** The members to which this one has a broken link while its other links work. Empty without LINK_CHECKS. */
   unreached(nowMs: number): Peer[] {
     const { members } = this.view
@@ -264,8 +272,9 @@ export class ViewWatch {
     // An older release cannot take its direct streams into another lineage. The others are then excluded, and rejoin.
     const entering = areSurvivors && !hasFeature(this.view, WEIGHT) ? [this.rank] : staying
     const { next: planned, ...rest } = this.#changes.plan(entering, cut, this.streams.index, nowMs)
-    const next = planned && this.#withNewEndpoints(planned)
-    const renamed = areSurvivors && next !== null ? { ...next, lineage: randomId(random) } : next
+    const mayBeMisled = areSurvivors && this.quorumLoss.mayBeMisled
+    const next = planned && withMinority(this.view, this.#withNewEndpoints(planned), mayBeMisled)
+    const renamed = areSurvivors && next !== null ? { ...next, lineage: lineageAfter(next.lineage, random) } : next
     const tenureMs = next === null ? undefined : this.leadership.tenureMsFor(next, nowMs)
     return { ...rest, next: renamed, tenureMs }
   }

@@ -14,7 +14,7 @@ import type { Throttle } from '../congestion/throttle.js'
 import type { SendProgress } from '../contract/events.js'
 import type { Outbox } from '../contract/outbox.js'
 import { FlowControl } from '../multicast/flow-control.js'
-import { APPLICATION, type Lane, SERVICE } from '../multicast/lane.js'
+import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'
 import { SendWindow } from '../multicast/send-window.js'
 import { LowWater } from '../multicast/stability.js'
 import type { CausalStamp } from './causal-stamp.js'
@@ -65,6 +65,7 @@ export interface SendStreamEffects {
 export interface PendingMessage {
   readonly data: Uint8Array
   readonly class: number
+  readonly isOfApplication: boolean
 }
 
 interface Pending extends PendingMessage {
@@ -262,6 +263,15 @@ export class SendStream {
     return written === length ? TAKEN : this.#continue(data, messageClass, lane, written)
   }
 
+  /** Begins this stream with a message that the previous one did not complete. Returns whether all of it is packed. */
+  resume({ data, class: messageClass, isOfApplication }: PendingMessage): boolean {
+    // The message was accepted before, so nobody would submit it again if the stream refused it.
+    this.throttle.allowance?.admitFirst()
+    const isTaken = this.submit(data, messageClass, PROTOCOL) === TAKEN
+    this.#pending &&= { ...this.#pending, isOfApplication }
+    return isTaken
+  }
+
   #refuse(lane: Lane): number {
     this.#lanes.await(lane)
     return REFUSED
@@ -273,7 +283,13 @@ export class SendStream {
     const at = this.#pack(data, messageClass, restLane, written)
     if (at === data.length) return TAKEN
     // The caller may change its bytes after this call.
-    this.#pending = { data: new Uint8Array(data), class: messageClass, lane: restLane, at }
+    this.#pending = {
+      data: new Uint8Array(data),
+      class: messageClass,
+      isOfApplication: lane === APPLICATION,
+      lane: restLane,
+      at,
+    }
     return PENDING
   }
 

@@ -51,7 +51,10 @@ export function lifetimeOf(group: Group, { ttl, ephemeral }: WriteOptions, isUpd
       ttl === undefined
         ? 'ephemeral, because its members never leave'
         : "ttl, which would trust a single member's clock"
-    throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `a Byzantine group does not support ${why}`)
+    throw new TuttiError(
+      'ERR_TUTTI_UNSUPPORTED',
+      `a Byzantine group does not support ${why}: \`delete\` such entries yourself`,
+    )
   }
   return {
     ...(ttl !== undefined && { ttl: [ttl, Math.ceil(group.clock.timeOfDay() + ttl)] }),

@@ -29,8 +29,18 @@ const ADDED: readonly (readonly [release: string, features: number])[] = [
       features.TENURE |
       features.PLEDGES,
   ],
+  [
+    '0.5',
+    features.SHORT_PACKETS |
+      features.MOVES |
+      features.STORAGE |
+      features.LARGE_STATES |
+      features.FEW_REPORTS |
+      features.SERVED |
+      features.PARITY_REPAIRS,
+  ],
 ]
-const CURRENT = '0.5'
+const CURRENT = '0.6'
 
 /** Whether a member with that version, such as '0.2.0', has all these features. */
 export function supports(version: string, needed: number): boolean {

@@ -263,9 +263,8 @@ export class Copy {
     if (this.isCurrent) this.#stableCount = this.version!.count
   }
 
-  /** Passes the current view to `Machine.enterView`, unless the state is from a checkpoint that is ahead of it. */
-  followView(): void {
-    const { view } = this.#position
+  /** Passes a view to `Machine.enterView`, unless the state is from a checkpoint that is ahead of it. */
+  followView(view = this.#position.view): void {
     if (this.isCurrent && hasFeature(view, MACHINES)) this.#isUpgraded = true
     if (this.isInStep) this.inOrder(() => this.#enterView(view.members))
   }

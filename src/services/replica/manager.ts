@@ -217,7 +217,11 @@ export class ReplicaManager implements Service, StateRegistry {
   onView(event: ViewEvent): void {
     const { view, change, agreed, gone } = event
     const hasStayed = change.stayed.length > 0 && this.locator !== undefined
-    if (!hasStayed) this.abandon()
+    if (!hasStayed) {
+      // The copies of a sole survivor are still current, and must not show the entries of the dead in its view.
+      for (const copy of this.copies()) copy.followView(agreed)
+      this.abandon()
+    }
     const locator = hasFeature(agreed, SHARED_STATE) ? this.directory : this.#search
     this.#incarnation = this.context.self.incarnation
     for (const copy of this.copies()) {

@@ -57,7 +57,7 @@ export class Harness {
       const defaults = {
         group: 'test',
         name,
-        endpoint: { address: '10.0.0.1', port: ++this.#port },
+        endpoint: { address: `host-${name}`, port: ++this.#port },
         packetBytes: PACKET_BYTES,
         receiveBufferBytes: 65_536,
         checkBodies: false,

@@ -59,6 +59,12 @@ enumerate('founding', FOUNDING, rules => {
     const founds = (nowMs: number, seen = sighted()) => choose(rules, s, seen, nowMs).act === 'found'
     demand(!founds(s.past === 'new' ? 299 : 9_999), 'it listens first', s)
     demand(!founds(20_100, sighted('own pause', 20_000)), 'it listens again after a pause', s)
+    if (s.past === 'excluded' && s.mayFound && s.log === 'nothing') {
+      const seen = sighted('junior group')
+      demand(!founds(600, seen) && founds(700, seen), 'an heir listens, and then founds beside newcomers', s)
+      seen.note('senior group', 0)
+      demand(!founds(700, seen), 'but not beside its own group', s)
+    }
     if (!founds(20_000)) continue
     demand(s.mayFound && s.log !== 'messages', 'only a server without logged messages founds', s)
     demand(s.past !== 'excluded' || s.mayStartOver, 'no former voter founds beside its group', s)
@@ -79,12 +85,13 @@ enumerate('founding', FOUNDING, rules => {
 })
 
 enumerate('an invitation', JOINING, rules => {
-  const kinds = [undefined, 'group', 'own quorum', 'accepted invitation'] as const
+  const kinds = [undefined, 'group', 'own quorum', 'accepted invitation', 'senior group'] as const
   for (const s of all({
     into: ['x', 'y'],
     hasDiskFailed: BOTH,
     deafUntilMs: [0, 60_000],
     rejoinAtMs: [undefined, -5_000, 0],
+    isHeir: BOTH,
     kind: kinds,
   })) {
     const joins = (nowMs: number) => choose(rules, s, sighted(s.kind, 0, 'x'), nowMs).act === 'join'
@@ -92,7 +99,12 @@ enumerate('an invitation', JOINING, rules => {
     const isDeaf = s.deafUntilMs > 0 && s.kind !== 'group'
     const mayReturn = s.rejoinAtMs === 0 || (s.rejoinAtMs !== undefined && s.kind === 'own quorum')
     const isTaken = s.kind === 'accepted invitation' && s.into !== 'x'
-    demand(joins(600) !== (s.hasDiskFailed || isDeaf || mayReturn || isTaken), 'it joins unless it has a reason', s)
+    const mayBeWiped = s.isHeir && !(s.kind === 'senior group' && s.into === 'x')
+    demand(
+      joins(600) !== (s.hasDiskFailed || isDeaf || mayReturn || isTaken || mayBeWiped),
+      'it joins unless it has a reason',
+      s,
+    )
   }
 })
 
@@ -165,6 +177,7 @@ const meeting = (a: Side, b: Side, [ours, theirs]: string): Meeting => ({
   hasQuorum: a.hasQuorum,
   areMissingDead: false,
   isCoordinator: () => true,
+  holdsState: () => false,
   ours: () => claimOf(a, ours),
 })
 

@@ -254,7 +254,8 @@ describe('if the dead voters may have gone on', () => {
     await shop.open('bcde')
     await shop.untilStocked('bcde')
     await shop.runUntil(() => shop.maps.a.get('pears') === 4, 5_000)
-    expect(shop.reportedLosses).toEqual(['f'])
+    // a reports the messages that only it has delivered.
+    expect(shop.reportedLosses).toEqual(['f', 'a'])
   })
 
   test('of two survivors of one view, the one that has delivered more continues', () => {
@@ -384,7 +385,7 @@ describe('a provisional lineage', () => {
     let isConfirmed = false
     void shop.maps.d.set('pears', 4).then(() => (isConfirmed = true))
     await shop.run(4_000)
-    expect(shop.groups.d.view.members.map(({ name }) => name)).toEqual(['e', 'd'])
+    expect(shop.groups.d.view.members.map(({ name }) => name)).toEqual(['d', 'e'])
     expect([isConfirmed, shop.groups.d.hasQuorum, shop.groups.d.leader]).toEqual([false, false, undefined])
     expect(shop.waits.d).toMatchObject({ call: 'send', reason: 'members' })
     shop.groups.d.reform()

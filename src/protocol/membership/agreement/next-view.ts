@@ -1,7 +1,7 @@
-import { randomId } from '../../../wire/bytes.js'
 import { isSame } from '../../../wire/endpoints.js'
 import { hasFeature, PRESENCE, REFORMS, SHARED_STATE, WEIGHT } from '../../../wire/features.js'
 import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../../wire/limits.js'
+import { firstLineage, lineageAfter } from '../../../wire/lineage-id.js'
 import { metaBytes, totalMetaBytes, withMeta } from '../../../wire/meta.js'
 import type { Profile } from '../../../wire/profile.js'
 import { type Reforms, reformsOf } from '../../../wire/reforms.js'
@@ -251,10 +251,12 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
 }
 
 /** The first view of a new lineage, with its founder alone. */
-export function firstView(options: MembershipOptions): AgreedView {
+export function firstView(
+  options: MembershipOptions,
+  lineage = firstLineage(options.timeOfDayMs(), options.random),
+): AgreedView {
   const { random } = options
   const founder = alone(options)
-  const lineage = randomId(random)
   const terms = soleTerms(founder, options.profile, options.persisted?.last?.view)
   const expect = Math.max(options.expect, terms.quorumMin)
   return {
@@ -293,7 +295,7 @@ interface Closed {
  * @param forks  1 if others may continue too
  */
 export function aloneAfter({ view, streams }: Closed, forks: 0 | 1, options: MembershipOptions): AgreedView {
-  const { lineage, tag, members, packetBytes } = firstView(options)
+  const { lineage, tag, members, packetBytes } = firstView(options, lineageAfter(view.lineage, options.random))
   const terms = soleTerms(members[0], options.profile, view)
   const primary = view.primary && forks === 0
   const hasMessages = streams.hasMessages || undefined

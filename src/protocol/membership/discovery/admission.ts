@@ -269,6 +269,8 @@ const isClient = ({ hasLog }: Peer, { role }: Profile, view: AgreedView): boolea
 function mismatchOf({ hasLog, state, role }: Peer, { logged }: AgreedView): string | null {
   if (hasLog && !logged)
     return 'the members of the group keep no logs: leave out the option `log`, or start them after this one'
+  if (logged && !hasLog && state !== 'none' && role === 'non-voter')
+    return 'the members of the group keep logs, so a client without the option `log` cannot have `state`: use a map'
   if (logged && !hasLog && (state !== 'none' || role === 'witness'))
     return 'the members of the group keep logs: pass the option `log` too (--log DIR)'
   return null

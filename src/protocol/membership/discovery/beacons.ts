@@ -4,7 +4,7 @@ import { fromHex, toHex } from '../../../wire/bytes.js'
 import { hash32 } from '../../../wire/checksum.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
 import { keyOf, textOf } from '../../../wire/endpoints.js'
-import { hasFeature, REFORMS, SHARED_STATE, STORAGE, WEIGHT } from '../../../wire/features.js'
+import { hasFeature, MINORITIES, REFORMS, SHARED_STATE, STORAGE, WEIGHT } from '../../../wire/features.js'
 import { tutti } from '../../../wire/generated/control.js'
 import { MEMBERS_MAX } from '../../../wire/limits.js'
 import { reformsOf } from '../../../wire/reforms.js'
@@ -126,6 +126,7 @@ export class Beacons {
       hasQuorum: watch.hasQuorum,
       areMissingDead: watch.quorumLoss.areMissingDead,
       isCoordinator: () => watch.isCoordinator(nowMs),
+      holdsState: () => watch.holdsState,
       ours: () => this.#claimOf(watch),
     }
   }
@@ -171,6 +172,8 @@ export class Beacons {
       !view.logged && {
         weight: weightOf(view, hasChanges),
         confirms: hasChanges && view.quorumMin > 1 && !lacksVoters(view),
+        minoritySince:
+          hasFeature(view, MINORITIES) && view.servers !== undefined ? (view.minoritySince ?? 0) : undefined,
       }
     const isCounted = hasFeature(view, REFORMS) && view.logged
     const reforms = isCounted ? (reformsOf(view, this.#options.writeIndex()).reforms ?? 0) : undefined
@@ -212,7 +215,7 @@ export class Beacons {
   }
 }
 
-function claimIn({ lineage, origin, forks, substance }: tutti.Hail.$Properties): LineageClaim {
+export function claimIn({ lineage, origin, forks, substance }: tutti.Hail.$Properties): LineageClaim {
   const first = origin?.length === 8 ? origin : lineage!
   return { lineage: toHex(lineage!), origin: toHex(first), forks: forks ?? 0, substance }
 }

@@ -16,6 +16,8 @@ import { GroupRestart } from '../restart/group-restart.js'
 import { isBlank, missing, originIn } from '../restart/restart-rules.js'
 import type { Sighting, Sightings } from '../sightings.js'
 import { joinRequest } from './admission.js'
+import { claimIn } from './beacons.js'
+import { wouldYield } from './heir.js'
 import { type JoinBlocker, joinBlockerOf, REACHED } from './join-blockers.js'
 import { WitnessFounding } from './witness-founding.js'
 
@@ -49,6 +51,8 @@ const PLEDGED =
 export class Discovery {
   /** The view that continues the group of this member's log, once it is chosen. */
   revived: AgreedView | null = null
+  /** The last view of the group whose state this member holds, if it is an heir. */
+  readonly heirOf: AgreedView | undefined
   /** Why this member must not found a group, or null. */
   conflict: string | null = null
   readonly #options: MembershipOptions
@@ -101,6 +105,8 @@ export class Discovery {
       this.#witnesses = new WitnessFounding(self.incarnation, profile.servers)
     const mayFound = profile.role === undefined || this.#witnesses !== undefined
     this.#searcher = { past, fromMs, mayFound, log, mayStartOver }
+    this.heirOf =
+      wasExcluded && profile.role === undefined && options.exclusions.holdsState ? decisions.lastView : undefined
     // A blank log takes part in restarts too: it keeps its promises, and a later view may need it for a quorum.
     if (persisted?.last === undefined) return
     const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
@@ -147,7 +153,8 @@ export class Discovery {
     const { disk, exclusions } = this.#options
     const into = toHex(lineage ?? new Uint8Array())
     const rejoinAtMs = this.#searcher.past === 'excluded' && into !== this.#lineage ? exclusions.rejoinAtMs : undefined
-    const invited = { into, rejoinAtMs, hasDiskFailed: disk.hasFailed, deafUntilMs: this.#deafUntilMs }
+    const isHeir = this.heirOf !== undefined && into !== this.#lineage
+    const invited = { into, rejoinAtMs, isHeir, hasDiskFailed: disk.hasFailed, deafUntilMs: this.#deafUntilMs }
     this.#seen.note('invitation', nowMs)
     if (choose(JOINING, invited, this.#seen, nowMs).act === 'wait') return
     this.#seen.note('accepted invitation', nowMs, { lineage: into })
@@ -226,6 +233,10 @@ export class Discovery {
     const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
     if (this.#origin !== undefined && this.#origin !== theirs) return
     if (canDecide && lineage && toHex(lineage) === this.#lineage) this.#seen.note('own quorum', nowMs)
+    if (this.heirOf !== undefined && lineage?.length === LINEAGE_BYTES) {
+      const isJunior = wouldYield(claimIn(beacon), this.heirOf, this.#options)
+      this.#seen.note(isJunior ? 'junior group' : 'senior group', nowMs, { lineage: toHex(lineage) })
+    }
     this.#onGroupFound(canDecide === true, nowMs)
     this.#seen.note('coordinator', nowMs, { from })
     if (nowMs >= this.#searcher.fromMs) this.#request(from)
@@ -256,7 +267,10 @@ export class Discovery {
       if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerAtMs.set(incarnation, nowMs)
       return
     }
-    if (this.#lineage !== null && !this.#seen.has('group', nowMs))
+    // Replicated states need no founding yet, because the newcomer waits for its `formerMembers`.
+    const isThreat = this.heirOf !== undefined && this.#options.self.state !== 'none'
+    if (isThreat) this.#seen.note('newcomer', nowMs)
+    if (isThreat || (this.#lineage !== null && !this.#seen.has('group', nowMs)))
       this.#deadlineMs = Math.min(this.#deadlineMs, Math.max(this.#searcher.fromMs, nowMs + REMINDER_MS))
     if (incarnation >= this.#options.self.incarnation) return
     this.#seen.note('better founder', nowMs)

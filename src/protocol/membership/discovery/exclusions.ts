@@ -11,6 +11,8 @@ export const UNREACHED_MAX = 4
 
 /** The exclusions of one member, which limit how soon and in which way it rejoins. */
 export class Exclusions {
+  /** Whether this member held state of the group at its last exclusion (heir.ts). */
+  holdsState = false
   /** The last exclusion happened while this member received no multicast, so it must receive some before it rejoins. */
   isDeaf = false
   /** The members to which its link was broken at that exclusion. Each must answer or leave before it rejoins. */

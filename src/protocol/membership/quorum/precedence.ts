@@ -1,4 +1,5 @@
 import type { tutti } from '../../../wire/generated/control.js'
+import { foundingOf } from '../../../wire/lineage-id.js'
 import { type AgreedView, headcount } from '../../../wire/view-codec.js'
 
 /**
@@ -30,11 +31,26 @@ export function precedes(a: LineageClaim, b: LineageClaim): boolean {
   const lead =
     Number(b.forks === PROVISIONAL_FORKS) - Number(a.forks === PROVISIONAL_FORKS) ||
     compareReforms(a.substance?.reforms, b.substance?.reforms) ||
+    compareLastQuorum(a, b) ||
     compareConfirmed(a, b) ||
     (areForks(a, b) ? 0 : compareWeight(a, b)) ||
     b.forks - a.forks ||
     compareHistoryAndVoters(a.substance, b.substance)
   return lead === 0 ? a.lineage < b.lineage : lead > 0
+}
+
+/** Whether `a` is another group than `b`, and was founded later. A lineage that `reform` began is one tick younger. */
+export const isYounger = (a: LineageClaim, b: Pick<LineageClaim, 'lineage' | 'origin'>): boolean =>
+  a.origin !== b.origin && foundingOf(a.lineage) > foundingOf(b.lineage) + 1
+
+/**
+ * Within one origin, a minority has confirmed nothing since its last quorum, so it yields to a lineage with a later
+ * one. It does not yield to other origins for that reason, because those may be servers that have restarted empty.
+ */
+function compareLastQuorum(a: LineageClaim, b: LineageClaim): number {
+  const [ours, theirs] = [a, b].map(({ substance }) => substance?.minoritySince)
+  if (a.origin !== b.origin || ours == null || theirs == null) return 0
+  return Number(ours === 0) - Number(theirs === 0) || ours - theirs
 }
 
 /** Compares the numbers of re-forms. A lineage without logs, or with members of an older release, reports none. */

@@ -114,6 +114,18 @@ export class QuorumLoss {
     return !this.#context.hasQuorum() && this.#missing.every(rank => this.#context.detector.isDead(rank))
   }
 
+  /** Whether the death of a missing voter rests on the word of another host, for which a firewall can answer. */
+  get mayBeMisled(): boolean {
+    return !this.#missing.every(rank => this.#isOnThisHost(rank))
+  }
+
+  /** This member may have moved to an address that another one had, so both its old and its new one must match. */
+  #isOnThisHost(rank: number): boolean {
+    const { view, self, streams } = this.#context
+    const { endpoints } = streams.contacts
+    return [endpoints[self], view.members[self].endpoint].every(({ address }) => address === endpoints[rank].address)
+  }
+
   /** What the group waits for; undefined: it has a quorum, or keeps logs. */
   outage(nowMs: number): Outage | undefined {
     return this.#isStranded ? { silent: this.#silent(nowMs), needed: this.#needed } : undefined
@@ -202,6 +214,7 @@ export class QuorumLoss {
   /** How many processes it takes to continue. With fewer, the others could form a second group behind a partition. */
   get #needed(): number {
     const { view } = this.#context
+    if (view.members.every((_, rank) => this.#isOnThisHost(rank))) return 1
     return view.quorumMin > 1 ? view.quorumMin : (view.servers ?? headcount(view))
   }
 
