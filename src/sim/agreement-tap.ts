@@ -7,8 +7,11 @@ import { tutti } from '../wire/generated/control.js'
 import { CONTROL, HEADER_BYTES, judge, kindOf, OK, rankOf, stableOf, viewTagOf } from '../wire/header.js'
 import type { AgreementEvent, TraceSeats } from './trace.js'
 
-/** The ranks of the voters, the seats and the lineage of each view, by its tag. */
-export type Voters = Map<number, { readonly voters: number[]; readonly seats: TraceSeats[]; readonly lineage: string }>
+/** The ranks of the voters, the seats, the lineage and the id of each view, by its tag. */
+export type Voters = Map<
+  number,
+  { readonly voters: number[]; readonly seats: TraceSeats[]; readonly lineage: string; readonly id: number }
+>
 
 const NOBODY: Endpoint = { address: '', port: 0 }
 const NO_SEAT = new Uint8Array()
@@ -29,6 +32,7 @@ export class AgreementTap {
   readonly #groupTag: number
   readonly #voters: Voters
   readonly #reader = new ControlReader()
+  #misledTag = 0
 
   /** @param voters  shared by the taps of all processes */
   constructor(group: string, voters: Voters) {
@@ -42,6 +46,15 @@ export class AgreementTap {
     if (judge(bytes, 0, bytes.length, this.#groupTag) !== OK) return []
     const body = this.#reader.read(bytes, 0, NOBODY)
     return body == null ? [] : this.#events(body, viewTagOf(bytes, 0), rankOf(bytes, 0))
+  }
+
+  /** Returns the event for the first probe of a view that a firewall refuses. */
+  rejected(probe: Uint8Array): readonly AgreementEvent[] {
+    const tag = viewTagOf(probe, 0)
+    const view = this.#voters.get(tag)
+    if (view === undefined || tag === this.#misledTag) return []
+    this.#misledTag = tag
+    return [{ event: 'misled', tag, lineage: view.lineage, view: view.id }]
   }
 
   #events(
@@ -106,6 +119,7 @@ export class AgreementTap {
       voters: ranks.filter(rank => members[rank].voter),
       seats: [seats ?? [], formerSeats ?? []].filter(list => list.length > 0).map(seatsOf),
       lineage: toHex(lineage),
+      id: view?.id ?? 0,
     })
   }
 }

@@ -32,6 +32,8 @@ export interface CutOptions {
 /** The combined faults on the path from one member to another. */
 export interface PathFaults {
   isCut: boolean
+  /** A firewall has cut it, and answers that the port is closed. */
+  isRejected: boolean
   isMulticastCut: boolean
   isUnicastCut: boolean
   /** Longer packets are lost. */
@@ -51,6 +53,11 @@ interface Cut {
   readonly unicastOnly: boolean
 }
 
+interface Partition {
+  readonly sides: readonly ReadonlySet<string>[]
+  readonly rejects: boolean
+}
+
 interface ScopedImpairment {
   readonly impairment: Impairment
   readonly from: ReadonlySet<string> | undefined
@@ -60,7 +67,7 @@ interface ScopedImpairment {
 export class Conditions {
   readonly #always: Impairment
   readonly #cuts = new Set<Cut>()
-  readonly #partitions = new Set<readonly ReadonlySet<string>[]>()
+  readonly #partitions = new Set<Partition>()
   readonly #impairments = new Set<ScopedImpairment>()
   /** A cache by sender and receiver, because every packet needs this, and conditions seldom change. */
   readonly #ways = new Map<string, Map<string, PathFaults>>()
@@ -85,11 +92,8 @@ export class Conditions {
     return this.#begin(this.#cuts, { from, to, multicastOnly: false, unicastOnly: false, ...options })
   }
 
-  partition(sides: readonly (readonly string[])[]): () => void {
-    return this.#begin(
-      this.#partitions,
-      sides.map(side => new Set(side)),
-    )
+  partition(sides: readonly (readonly string[])[], rejects = false): () => void {
+    return this.#begin(this.#partitions, { sides: sides.map(side => new Set(side)), rejects })
   }
 
   heal(): void {
@@ -127,14 +131,15 @@ export class Conditions {
   #wayBetween(from: string, to: string): PathFaults {
     const cuts = [...this.#cuts].filter(cut => cut.from === from && cut.to === to)
     // Members that no side names form one more side: `findIndex` returns -1 for all of them.
-    const isParted = [...this.#partitions].some(
-      sides => sides.findIndex(side => side.has(from)) !== sides.findIndex(side => side.has(to)),
+    const partitions = [...this.#partitions].filter(
+      ({ sides }) => sides.findIndex(side => side.has(from)) !== sides.findIndex(side => side.has(to)),
     )
-    const isCut = isParted || cuts.some(cut => !cut.multicastOnly && !cut.unicastOnly)
+    const isRejected = partitions.some(({ rejects }) => rejects)
+    const isCut = partitions.length > 0 || cuts.some(cut => !cut.multicastOnly && !cut.unicastOnly)
     const isMulticastCut = isCut || cuts.some(cut => cut.multicastOnly)
     const isUnicastCut = isCut || cuts.some(cut => cut.unicastOnly)
     const clear = { bytesMax: Infinity, loss: 0, duplicate: 0, reorder: 0, corrupt: 0, delayMinMs: 0, delayMaxMs: 0 }
-    const way: PathFaults = { ...clear, isCut, isMulticastCut, isUnicastCut }
+    const way: PathFaults = { ...clear, isCut, isRejected, isMulticastCut, isUnicastCut }
     add(this.#always, way)
     for (const scoped of this.#impairments) {
       if (scoped.from?.has(from) === false || scoped.to?.has(to) === false) continue

@@ -48,10 +48,11 @@ export class Recorder {
     this.#defaults = defaults
   }
 
-  attach(group: Group): Group {
+  /** @param servers  see the event `ready` */
+  attach(group: Group, servers?: number): Group {
     const { name, incarnation } = group.self
     this.#group = group
-    this.#event({ event: 'ready', name, incarnation, group: group.name })
+    this.#event({ event: 'ready', name, incarnation, group: group.name, ...(servers && { servers }) })
     this.#recordCalls(group)
     this.#recordEvents(group)
     return group

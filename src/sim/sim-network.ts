@@ -96,6 +96,8 @@ export class SimNetwork {
   readonly watches = new StepWatches()
   /** Called for everything that leaves a port. */
   onTransmit: (from: SimNetworkPort, bytes: Uint8Array, plain: Uint8Array) => void = () => {}
+  /** Called for a probe that a firewall refuses. */
+  onRejected: (from: SimNetworkPort, plain: Uint8Array) => void = () => {}
   wiretap: Wiretap | undefined
   census: PacketCensus | undefined
   /** By the number of a port from which a member has moved: whether probes of it stay unanswered. */
@@ -206,8 +208,20 @@ export class SimNetwork {
   /** Sends to one endpoint. If no process has it, its host refuses the datagram, unless the host is down or cut off. */
   probe(from: SimNetworkPort, to: Endpoint, bytes: Uint8Array): void {
     const port = this.at(to)
+    const host = port?.process.name ?? this.#hostAt(to.address)
+    // On its own host, a member does not take a firewall's word.
+    if (
+      host !== undefined &&
+      to.address !== from.endpoint.address &&
+      this.conditions.way(from.process.name, host).isRejected
+    ) {
+      this.onRejected(from, from.cipher.plainOf(bytes))
+      return this.#world.at(
+        this.#world.nowMs + this.options.latencyMs[0],
+        new CallbackEvent(() => from.process.refuse(to)),
+      )
+    }
     if (port !== undefined) return this.transmit(from, [port], false, bytes, 0, bytes.length, bytes.length)
-    const host = this.#hostAt(to.address)
     const { conditions, options } = this
     if (host === undefined || this.#dead.has(host) || this.#vacated.get(to.port)?.()) return
     const { name } = from.process

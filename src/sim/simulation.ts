@@ -139,6 +139,10 @@ export class Simulation {
       if (audit !== undefined) return audit.transmitted(plain)
       for (const event of tap.read(plain)) recorder.agreement(event)
     }
+    this.#network.onRejected = (from, plain) => {
+      const { tap, recorder } = this.#lifeOf.get(from)!
+      for (const event of tap.rejected(plain)) recorder.agreement(event)
+    }
   }
 
   /** Simulated milliseconds since the start. */
@@ -246,7 +250,9 @@ export class Simulation {
           return replica as never
         })
       }
-      return recorder.attach(opened)
+      // Before 0.6, any view confirms safe sends. With logs, the seats make the quorum, and may lag behind `servers`.
+      const countsServers = 'mayConfirm' in opened && !opened.hasLog && !opened.continuesApart
+      return recorder.attach(opened, countsServers ? options.servers : undefined)
     }
     return { ports: { network: port, clock: process.clock, random, signatures, cipher: port.cipher }, attach }
   }
@@ -309,6 +315,11 @@ export class Simulation {
    */
   partition(...sides: readonly (readonly string[])[]): () => void {
     return this.#conditions.partition(sides)
+  }
+
+  /** @internal Like `partition`, by a firewall that answers each probe as if the process had ended. */
+  reject(...sides: readonly (readonly string[])[]): () => void {
+    return this.#conditions.partition(sides, true)
   }
 
   /**

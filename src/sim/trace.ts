@@ -55,6 +55,8 @@ type MemberEvent =
       readonly incarnation: string
       /** Name of the group, in a trace with several groups. */
       readonly group?: string
+      /** Present if only a quorum of that many servers may confirm its safe sends. */
+      readonly servers?: number
     }
   | {
       readonly event: 'view'
@@ -145,6 +147,8 @@ export type AgreementEvent =
       /** Whether the value starts a new lineage, as when survivors continue after their quorum has died. */
       readonly founds?: boolean
     }
+  /** A firewall has refused a probe in the closing view, which has that lineage and id. */
+  | { readonly event: 'misled'; readonly tag: number; readonly lineage: string; readonly view: number }
   | { readonly event: 'accepted'; readonly tag: number; readonly ballot: number; readonly rank: number }
   | {
       readonly event: 'decided'
@@ -210,7 +214,7 @@ const COMMANDS: Record<string, Record<string, Check>> = {
   channel: { name: string },
 }
 const EVENTS: Record<string, Record<string, Check>> = {
-  ready: { name: string, incarnation: string },
+  ready: { name: string, incarnation: string, servers: optional(count) },
   view: { lineage: string, id: count, members, transfer: names },
   message: {
     from: string,
@@ -243,6 +247,7 @@ const EVENTS: Record<string, Record<string, Check>> = {
     seats: optional(seats),
     founds: optional(flag),
   },
+  misled: { tag: count, lineage: string, view: count },
   accepted: { tag: count, ballot: count, rank: count },
   decided: { tag: count, value: string, survivors: optional(count) },
 }

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest'
+import { ORDER_STEPS } from '../../src/sim/cluster/ambush.js'
 import { LINK_FAULT_KINDS } from '../../src/sim/congestion.js'
 import { ORDERS } from '../../src/sim/order-mix.js'
-import { FAULT_KINDS, ORDER_STEPS } from '../../src/sim/workloads/messages/faults.js'
+import { FAULT_KINDS } from '../../src/sim/workloads/messages/faults.js'
 import { type Schedule, type ScheduledMessage, scheduleOf } from '../../src/sim/workloads/messages/schedule.js'
 
 const seeds = Array.from({ length: 200 }, (_, seed) => seed)

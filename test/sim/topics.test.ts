@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { checkTopics } from '../../src/sim/workloads/topics/checkers.js'
 import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../src/sim/workloads/topics/history.js'
 import { outcomeOf } from '../../src/sim/workloads/topics/history.js'
+import { watchSplit } from '../../src/sim/workloads/topics/split.js'
 
 /** a retains 0 and 1 on x and 2 on y, clears y, and publishes 4. Then b subscribes, and a publishes 5 and 6. */
 function history() {
@@ -44,6 +45,25 @@ test('two values of one view do not conflict, even if a publisher crashes before
   for (const { receipts } of concurrent.processes) assign(receipts[1], { view: 0 })
   expect(checkTopics(concurrent)).toEqual([])
 })
+
+test.each([
+  [['misled', 'merged'], undefined, []],
+  [['misled', 'merged'], 3, ['topic-confirmation']],
+  [['merged'], undefined, ['topic-no-gap', 'topic-confirmation']],
+])(
+  'after the events %j with servers: %s, a confirmed message of a side that gives way breaks %j',
+  (events, servers, broken) => {
+    const split = history()
+    const trace: object[] = []
+    const markUndone = watchSplit({ sim: { trace }, options: { servers } } as never, split)
+    trace.push(...events.map(event => ({ event })))
+    split.calls.push({ ...split.calls[6], id: 7, process: 'c', isCalm: false, awaitsQuorum: true })
+    const receipts = [{ id: 7, topic: 'x', token: 3n, view: 3, life: 0, segment: 0 }]
+    split.processes.push({ id: 'c', isPlain: false, receipts, subscriptions: [], life: 1, isFinal: false })
+    markUndone()
+    expect([...new Set(checkTopics(split).map(({ checker }) => checker))]).toEqual(broken)
+  },
+)
 
 /** b reads from the start, is separated at the end, and has dropped one message. */
 function dropAtGap(id: number, gaps: SubscriptionRecord['gaps'], life = 1) {

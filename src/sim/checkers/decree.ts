@@ -7,6 +7,8 @@ export interface Decree {
   voters: readonly number[] | undefined
   /** The seats, from the same proposal. Undefined if the view has none. */
   seats?: readonly TraceSeats[] | undefined
+  /** The closing view, as in `Stay.view`, if a firewall has refused ports in it. */
+  misledView?: string
   readonly proposals: Stated[]
   readonly decisions: Stated[]
   /** By ballot, the ranks that voted in it. */
@@ -47,8 +49,8 @@ export const ballotText = (ballot: number): string => `${Math.floor(ballot / 65_
 
 type AgreementLine = Extract<TraceLine, AgreementEvent>
 
-const isAgreement = (line: TraceLine & { event: string }): line is AgreementLine =>
-  line.event === 'promised' || line.event === 'proposed' || line.event === 'accepted' || line.event === 'decided'
+const AGREEMENT_EVENTS = new Set(['promised', 'proposed', 'accepted', 'decided', 'misled'])
+const isAgreement = (line: TraceLine & { event: string }): line is AgreementLine => AGREEMENT_EVENTS.has(line.event)
 
 /** Returns false if the line does not belong to an agreement. */
 export function noteAgreement(decrees: Map<number, Decree>, line: Extract<TraceLine, { event: string }>): boolean {
@@ -72,6 +74,9 @@ export function noteAgreement(decrees: Map<number, Decree>, line: Extract<TraceL
       if (line.voters.length > 0) decree.voters ??= line.voters
       decree.seats ??= line.seats
       state(decree.proposals, { process, ballot: line.ballot, value: line.value, founds: line.founds })
+      break
+    case 'misled':
+      decree.misledView = `${line.lineage} ${line.view}`
       break
     case 'decided':
       state(decree.decisions, { process, ballot: 0, value: line.value, survivors: line.survivors })

@@ -118,6 +118,9 @@ class TraceReader {
       const { name } = life.process
       livesOf.set(name, (livesOf.get(name) ?? 0) + 1)
     }
+    const misledViews = new Set([...this.#decrees.values()].map(({ misledView }) => misledView))
+    for (const { before, lineage, id } of lives.flatMap(life => life.stays))
+      if (before && misledViews.has(before.view)) before.isMisled = lineage !== before.lineage && id === before.id + 1
     attribute(processes, place(processes, lives))
     const byIncarnation = new Map(lives.map(life => [life.incarnation, life]))
     for (const life of lives) waiveTellsToExcludedJoiners(life, byIncarnation)
@@ -163,6 +166,7 @@ class TraceReader {
       case 'ready':
         process.name = line.name
         process.group = line.group ?? ''
+        process.servers = line.servers
         process.isNamed = true
         life.incarnation = line.incarnation
         break
@@ -256,6 +260,7 @@ class TraceReader {
       deliveries: [],
       end: 'open',
       isCutShort: false,
+      isMisled: false,
     }
     life.stays.push(stay)
     reading.stay = stay

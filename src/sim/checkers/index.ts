@@ -14,6 +14,7 @@ import { paxosAgreement } from './paxos-agreement.js'
 import { paxosValidity } from './paxos-validity.js'
 import { primaryComponent } from './primary-component.js'
 import { promisesNeverFall } from './promises-never-fall.js'
+import { quorumConfirms } from './quorum-confirms.js'
 import { safe } from './safe.js'
 import { selfDelivery } from './self-delivery.js'
 import { selfInclusion } from './self-inclusion.js'
@@ -43,6 +44,7 @@ export const checkers: readonly Checker[] = [
   totalOrder,
   indexWithoutGaps,
   safe,
+  quorumConfirms,
   selfInclusion,
   localMonotonicity,
   viewAgreement,

@@ -104,6 +104,11 @@ export interface Stay {
    * Whether the process crashed in the turn in which the view was broken, before it could report every lost message.
    */
   isCutShort: boolean
+  /**
+   * Whether a firewall has made the member leave this view with survivors, as if the quorum had died. The members that
+   * stay in the lineage do not move on together with it, and may lack its last messages.
+   */
+  isMisled: boolean
 }
 
 /** One incarnation of one process. */
@@ -134,6 +139,8 @@ export interface TracedProcess {
   readonly id: string
   name: string
   group: string
+  /** See the event `ready`. */
+  servers?: number | undefined
   /** Whether the trace has its `ready` event, and so the incarnations of its lives. */
   isNamed: boolean
   isLeaving: boolean

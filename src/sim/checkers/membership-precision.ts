@@ -59,4 +59,4 @@ function canGoOn({ members, view }: Stay, live: readonly TracedProcess[]): boole
 }
 
 const text = ({ lineage, id, members }: Stay): string =>
-  `view ${id} of ${namesOf(members)} (lineage ${lineage.slice(0, 8)})`
+  `view ${id} of ${namesOf(members)} (lineage ${lineage.slice(-6)})`

@@ -5,7 +5,8 @@ import { isQuorumOfView } from './quorum.js'
 /**
  * Only one value is chosen as the successor of a view: each ballot has one value, a value is chosen when a quorum votes
  * for it in one ballot, and every decision has the chosen value. The survivors of a dead quorum may pass over a choice
- * whose proposer has abandoned its ballot for theirs, and so never learns of it.
+ * whose proposer has abandoned its ballot for theirs, and so never learns of it. Survivors that a firewall has
+ * misled begin another lineage, which is no successor in this one.
  */
 export const paxosAgreement: Checker = safety('paxos-agreement', ({ decrees }, report) => {
   for (const decree of decrees.values()) {
@@ -16,6 +17,7 @@ export const paxosAgreement: Checker = safety('paxos-agreement', ({ decrees }, r
     }
     let known: Choice | undefined
     for (const choice of [...choices(decree), ...decree.decisions.map(decided)]) {
+      if (decree.misledView !== undefined && founds(decree, choice.value)) continue
       known ??= choice
       if (choice.value !== known.value) tagged(choice.process, `${choice.text}; ${known.process} ${known.text}`)
     }
@@ -27,6 +29,9 @@ interface Choice {
   readonly value: string
   readonly text: string
 }
+
+const founds = ({ proposals, decisions }: Decree, value: string): boolean =>
+  [...proposals, ...decisions].some(each => each.value === value && (each.founds || each.survivors !== undefined))
 
 const decided = ({ process, value }: { process: string; value: string }): Choice => ({
   process,

@@ -84,6 +84,8 @@ class Debts {
       if (!safe || sentView === undefined || packedIn === undefined || refused || !once.has(key)) continue
       // All members may drop this message, because it can depend on a causal message that only its sender has.
       if (order === 'causal' && packedIn.end === 'broken') continue
+      // Without `servers`, survivors confirm as if the quorum had died, and warn when they find out.
+      if (packedIn.isMisled && life.process.servers === undefined) continue
       const { name } = life.process
       const id = idOf({ key, name, incarnation: life.incarnation })
       this.#add(packedIn, id, `${shown(key)} from ${name}`, `which was confirmed as safe to ${life.process.id}`)

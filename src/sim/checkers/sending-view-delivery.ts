@@ -45,4 +45,4 @@ function misplaced({ stay, view, incarnation }: TracedDelivery): string | undefi
   return stay.incarnations.has(incarnation) ? undefined : `in view ${view}, which does not include its sender`
 }
 
-const text = ({ lineage, id }: Stay): string => `view ${id} of ${lineage.slice(0, 8)}`
+const text = ({ lineage, id }: Stay): string => `view ${id} of ${lineage.slice(-6)}`

@@ -83,8 +83,12 @@ function packedByView({ lives }: History): Map<string, Packed[]> {
 }
 
 /** A member that lives on after its view was broken has reported by then which confirmed messages are lost (C19). */
-function isConfirmed({ sentView }: SentMessage, { ordinal, isCutShort }: Stay, { fate, stays }: Life): boolean {
-  return sentView !== undefined && !isCutShort && (fate === 'excluded' || ordinal < stays.length - 1)
+function isConfirmed(
+  { sentView }: SentMessage,
+  { ordinal, isCutShort, isMisled }: Stay,
+  { fate, stays }: Life,
+): boolean {
+  return sentView !== undefined && !isCutShort && !isMisled && (fate === 'excluded' || ordinal < stays.length - 1)
 }
 
 /**

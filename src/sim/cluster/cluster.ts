@@ -256,12 +256,12 @@ export class SimCluster<App extends Application = Application> {
   }
 
   /** Pauses the process of a host, unless it is joining, leaving or paused. */
-  pause(host: string, ms: number): void {
+  pause(host: string, ms: number, how: 'pause' | 'suspend' = 'pause'): void {
     const process = this.process(host)
     if (!process?.isActive) return
-    this.note(`${host} pauses for ${ms} ms`)
+    this.note(`${host} ${how}s for ${ms} ms`)
     this.application(host)!.paused?.(ms)
-    process.pause(ms)
+    process.pause(ms, how)
   }
 
   /** Delays each sync of the disks of these hosts. Returns a function that ends this. */

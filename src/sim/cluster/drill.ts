@@ -14,6 +14,8 @@ const LASTING_FAULTS = [
   'confirm off and on',
   'pause',
   'repeated pauses',
+  'suspension',
+  'address change',
   'packet loss',
   'deaf host',
   'flapping',

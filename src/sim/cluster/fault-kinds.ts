@@ -1,6 +1,7 @@
 /** The faults of all workloads, and how often each is drawn relative to the others. */
 export const WEIGHTS = {
   crash: 4,
+  'crash at a step': 2,
   'crash of several': 2,
   'crash of all': 3,
   'restart with a late network': 2,
@@ -11,7 +12,10 @@ export const WEIGHTS = {
   'confirm off and on': 3,
   pause: 3,
   'repeated pauses': 1,
+  suspension: 1,
+  'address change': 2,
   partition: 4,
+  'rejecting firewall': 3,
   'packet loss': 2,
   'broken link': 1,
   'deaf host': 1,

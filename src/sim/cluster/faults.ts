@@ -5,6 +5,7 @@ import type { Damage } from '../damage.js'
 import { DAMAGES, damageFile, logFilesOf } from '../damage.js'
 import type { SeededRandom } from '../random.js'
 import type { SimDisk } from '../sim-disk.js'
+import { AMBUSH_STEPS, ambush, ORDER_STEPS } from './ambush.js'
 import type { SimCluster } from './cluster.js'
 import { Drill } from './drill.js'
 import { CLUSTER_FAULTS, type ClusterFault, DISK_FAULTS, MAJORITY_FAULTS, WEIGHTS } from './fault-kinds.js'
@@ -78,6 +79,8 @@ const LEAVE_MS = 8_000
 const ROLL_MS = 3_000
 /** A member that was excluded several times waits for up to 30 s. */
 const HEAL_MS = 45_000
+/** The others follow a member to its new address within this time. */
+const MOVE_MS = 400
 /** How often a flapping link fails, and a process pauses. */
 const REPEATS = 3
 /** A member tries a full disk again within this time. */
@@ -169,9 +172,23 @@ export class FaultInjector<Own extends string = never> {
       { faults: ['confirm off and on'], when: !this.#cluster.usesMajority, because: 'the option is off' },
       { faults: DISK_FAULTS, when: !hasLogs, because: 'there are no disks' },
       {
-        faults: [...MAJORITY_FAULTS, 'repeated pauses', 'broken link', 'deaf host', 'flapping', 'long delay'],
+        faults: [
+          ...MAJORITY_FAULTS,
+          'repeated pauses',
+          'broken link',
+          'deaf host',
+          'flapping',
+          'long delay',
+          'crash at a step',
+          'address change',
+        ],
         when: !hasLogs && lacks(options.release, 'recovery') && this.#cluster.runsOlderRelease,
         because: 'without logs, a release before 0.3 needs an operator after it has lost its quorum',
+      },
+      {
+        faults: ['rejecting firewall'],
+        when: lacks(options.release, 'storage') && this.#cluster.runsOlderRelease,
+        because: 'before 0.5, a refused port ends a lease',
       },
       {
         faults: ['scaling in and out', 'maintenance', 'shared hosts'],
@@ -191,6 +208,14 @@ export class FaultInjector<Own extends string = never> {
 
   readonly #common: Readonly<Record<ClusterFault, (host: string) => Promise<void>>> = {
     crash: host => this.#restart([host]),
+    'crash at a step': async host => {
+      const victims: string[] = []
+      await this.ambush(host, victim => {
+        victims.push(victim)
+        this.#cluster.crash([victim])
+      })
+      this.#cluster.start(victims)
+    },
     'crash of several': () => this.#restart(this.#cluster.some(this.#random)),
     'crash of all': () => this.#restart(this.#cluster.shuffled(this.#random)),
     'restart with a late network': async host => {
@@ -223,6 +248,17 @@ export class FaultInjector<Own extends string = never> {
         await this.#pause(host, this.#durationMs / 2)
         await this.#plan.work(this.#random.pick([5, 200]))
       }
+    },
+    suspension: host => this.#pause(host, this.#durationMs, 'suspend'),
+    'address change': host => {
+      this.#move(host)
+      return this.#last()
+    },
+    'rejecting firewall': () => {
+      const side = this.#cluster.some(this.#random)
+      this.#cluster.note(`rejecting firewall: ${side.join(' ')} | the others`)
+      this.#cluster.sim.reject(side)
+      return this.#last()
     },
     partition: () => {
       this.#cluster.partition(this.#cluster.some(this.#random))
@@ -328,8 +364,25 @@ export class FaultInjector<Own extends string = never> {
     if (failures.length > 0) throw failures[0]
   }
 
-  #pause(host: string, ms: number): Promise<void> {
-    this.#cluster.pause(host, ms)
+  /** Calls `kill` for the first member that takes a step of the protocol. `host` provokes a view change by moving. */
+  async ambush(host: string, kill: (victim: string) => void): Promise<void> {
+    const isOfView = this.#random.chance(0.6)
+    const step = isOfView ? this.#random.pick(AMBUSH_STEPS) : this.#random.pick(ORDER_STEPS)
+    this.#cluster.note(`an ambush waits for the step ${step}`)
+    const end = ambush(this.#cluster.sim, step, kill)
+    if (isOfView) this.#move(host)
+    await this.#plan.work(MOVE_MS + this.#durationMs)
+    end()
+  }
+
+  #move(host: string): void {
+    if (!this.#cluster.process(host)?.isActive) return
+    this.#cluster.note(`${host} gets another address`)
+    this.#cluster.sim.move(host)
+  }
+
+  #pause(host: string, ms: number, how?: 'suspend'): Promise<void> {
+    this.#cluster.pause(host, ms, how)
     return this.#plan.work(ms)
   }
 

@@ -148,10 +148,10 @@ export class HostProcess {
     this.#hasLife = false
   }
 
-  pause(ms: number): void {
+  pause(ms: number, how: 'pause' | 'suspend' = 'pause'): void {
     const { sim } = this.#site
     this.#resumeMs = Math.max(this.#resumeMs, sim.nowMs + ms)
-    sim.pause(this.host, ms)
+    sim[how](this.host, ms)
   }
 
   /** Sleeps on a timer of this process, which does not fire during a pause. */

@@ -20,6 +20,8 @@ import type { TraceLine } from '../../../src/sim/trace.js'
  *
  * The state `two` of an application at the position `view2`: b has two at view2
  *
+ * With `servers`: a starts as one of 3. A firewall refuses ports: a is misled in 2
+ *
  * Reading a log: b restores up to 4 | b replays hello from a in 1 as 5 | b has recovered
  *
  * Views; the default lineage is x. A member with a question mark does not vote:
@@ -64,6 +66,8 @@ function lineOf(text: string): TraceLine {
   const self = { name: nameOf(process), incarnation: incarnationOf(process) }
   const forms: [RegExp, (...groups: string[]) => TraceLine][] = [
     [/^starts$/, () => ({ process, event: 'ready', ...self })],
+    [/^starts as one of (\d+)$/, servers => ({ process, event: 'ready', ...self, servers: Number(servers) })],
+    [/^is misled in (\d+)$/, view => ({ process, event: 'misled', tag: TAG, lineage: 'x', view: Number(view) })],
     [/^starts in (\S+)$/, group => ({ process, event: 'ready', ...self, group })],
     [
       /^sees (\d+)(?: of (\S+))?( aside)?(?: with([^:]*))?: (.*)$/,

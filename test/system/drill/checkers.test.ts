@@ -63,11 +63,15 @@ const MERGE = [
 const MESSAGE = { event: 'message', from: 'a', incarnation: 'a', view: 1, order: 'fifo', data: 'hello' }
 const SURVIVAL = [...view(['c'], 6_000, 'second', 2), ...view(['a', 'b'], 6_000, 'first', 2), ...MERGE]
 const ABANDONING = by('c', 6_001, { type: 'note', text: 'warning TUTTI_POSSIBLE_LOSS: the quorum was lost' })
+const GIVING_WAY = by('c', 21_001, {
+  type: 'note',
+  text: 'warning TUTTI_POSSIBLE_LOSS: the group has run in two parts',
+})
 /** A message just before the split, which only its sender delivers. */
-const unheard = (name: string): Entry[] => [
-  traced(name, 5_500, { op: 'send', id: '1', data: 'hello' }),
+const unheard = (name: string, safe = false): Entry[] => [
+  traced(name, 5_500, { op: 'send', id: '1', data: 'hello', safe }),
   traced(name, 5_501, { event: 'sent', id: '1', view: 1 }),
-  traced(name, 5_502, { ...MESSAGE, from: name, incarnation: name }),
+  traced(name, 5_502, { ...MESSAGE, from: name, incarnation: name, safe: safe && 'close' }),
 ]
 
 // biome-ignore format: one case a line
@@ -77,6 +81,8 @@ const BROKEN: [keyof typeof CHECKERS, string, Change][] = [
   ['settled-trace', "a survivor's lost message under drop", { program: 'lan', add: [...unheard('c'), ...SURVIVAL] }],
   ['settled-trace', 'a loss within the quorum under reject', { program: 'lan', fault: REJECT, add: [...unheard('a'), ...SURVIVAL] }],
   ['settled-trace', 'an unreported loss in an abandoned view', { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SURVIVAL, ABANDONING] }],
+  ['safe-trace', 'a safe message that is lost without a warning', { program: 'lan', fault: REJECT, add: [...unheard('c', true), ...SURVIVAL] }],
+  ['safe-trace', 'a safe message that servers lose, even with a warning', { fault: REJECT, add: [...unheard('c', true), ...SURVIVAL, GIVING_WAY] }],
   ['one-lineage', 'a split under drop', { program: 'lan', add: [...SPLIT, ...MERGE] }],
   ['one-lineage', 'a split of servers under reject', { fault: REJECT, add: [...SPLIT, ...MERGE] }],
   ['one-holder', 'two holders', { add: [grant('b', 6_900, '6')] }],
@@ -102,6 +108,7 @@ const ALLOWED: [string, Change][] = [
   ['a second holder beside a stopped one', { add: [by('a', 6_100, { type: 'pause', ms: 850 }), grant('b', 6_900, '6')] }],
   ['a read that overlaps a write', { add: [read(108, 0), read(200, 1)] }],
   ["a quorum without a misled survivor's last message", { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SURVIVAL] }],
+  ['a safe message that is lost with a warning', { program: 'lan', fault: REJECT, add: [...unheard('c', true), ...SURVIVAL, GIVING_WAY] }],
   ['a split of the LAN program under reject', { program: 'lan', fault: REJECT, add: [...SPLIT, ...MERGE] }],
 ]
 

@@ -236,7 +236,7 @@ export class Troupe {
     const lines = this.running.map(member => {
       const view = viewOf(member)
       const names = view?.members.map(({ name, voter }: Line) => (voter ? name : `(${name})`)).join(' ')
-      const where = view === undefined ? 'no view' : `view ${view.lineage.slice(0, 4)} ${view.id}: ${names}`
+      const where = view === undefined ? 'no view' : `view ${view.lineage.slice(-6)} ${view.id}: ${names}`
       return `  ${member.id}: ${where}; ${member.unanswered} sends unanswered; ${lastOf(member)}`
     })
     return lines.join('\n')

@@ -189,13 +189,15 @@ class ByzantineRun implements ByzantineStage {
     else host.write(random.pick([0, 0, 33_000, 70_000]))
   }
 
-  /** Pauses an honest member, or gives it a bad disk. It does not count as one of the k, and must catch up. */
+  /** Pauses or moves an honest member, or gives it a bad disk. It does not count as one of the k, and must catch up. */
   #stall(): Promise<void> {
     const { random } = this
     const isOfDisk = this.hasLogs && random.chance(0.7)
     if (isOfDisk) this.#badDisks++
     else this.#pauses++
-    const fault = isOfDisk ? random.pick(DISK_FAULTS) : random.pick(['pause', 'repeated pauses'] as const)
+    const fault = isOfDisk
+      ? random.pick(DISK_FAULTS)
+      : random.pick(['pause', 'repeated pauses', 'suspension', 'address change'] as const)
     return this.#injector.inflict(fault, random.pick(this.#honest).host)
   }
 
@@ -330,7 +332,7 @@ class ByzantineRun implements ByzantineStage {
     this.#cluster.congest()
     if (random.chance(0.5)) sim.impair({ loss: random.pick([0.05, 0.25]), duplicate: 0.02, reorder: 0.05 })
     const side = [...this.#twins, ...this.#honest.filter(() => random.chance(0.35))].map(({ host }) => host)
-    if (side.length > 0 && random.chance(0.6)) sim.partition(side)
+    if (side.length > 0 && random.chance(0.6)) sim[random.pick(['partition', 'reject'] as const)](side)
     if (random.chance(0.25)) this.#breakPath()
     for (const { liar } of this.#hosts) {
       if (liar === undefined) continue

@@ -1,3 +1,4 @@
+import { AMBUSH_STEPS, type AmbushStep, ORDER_STEPS, type OrderStep } from '../../cluster/ambush.js'
 import { type Congestion, congestionOf, LINK_FAULT_KINDS } from '../../congestion.js'
 import type { SeededRandom } from '../../random.js'
 
@@ -10,6 +11,7 @@ export const FAULT_KINDS = [
   'cut',
   'multicast-cut',
   'partition',
+  'reject',
   'small-packets',
   'outsider',
   'pause',
@@ -41,7 +43,8 @@ export type Fault = During &
       }
     | { readonly kind: 'delay'; readonly delayMs: readonly [number, number]; readonly to: string | undefined }
     | { readonly kind: 'cut' | 'multicast-cut'; readonly from: string; readonly to: string }
-    | { readonly kind: 'partition'; readonly sides: readonly (readonly string[])[] }
+    /** With 'reject', a firewall between the sides answers as if the processes had ended. */
+    | { readonly kind: 'partition' | 'reject'; readonly sides: readonly (readonly string[])[] }
     /** The path loses full-size packets and passes smaller ones. */
     | { readonly kind: 'small-packets'; readonly from: string | undefined; readonly to: string | undefined }
     | Congestion
@@ -89,19 +92,20 @@ export type Fault = During &
     | { readonly kind: 'shrink'; readonly members: readonly string[]; readonly spreadMs: number }
   )
 
-/** The messages of a view change at which the fault 'ambush' can strike. */
-const AMBUSH_STEPS = ['prepare', 'promise', 'fill', 'accept', 'accepted', 'decide'] as const
-
-export type AmbushStep = (typeof AMBUSH_STEPS)[number]
-
-/** The steps at which the fault 'order-ambush' can strike. `Fault` describes them. */
-export const ORDER_STEPS = ['total', 'order', 'ordered', 'causal', 'safe'] as const
-
-export type OrderStep = (typeof ORDER_STEPS)[number]
-
 /** Faults that block all packets, or all multicast, between some members. */
 const HARD: ReadonlySet<FaultKind> = new Set([
-  ...['cut', 'multicast-cut', 'partition', 'small-packets', 'pause', 'suspend', 'crash', 'ambush', 'order-ambush'],
+  ...[
+    'cut',
+    'multicast-cut',
+    'partition',
+    'reject',
+    'small-packets',
+    'pause',
+    'suspend',
+    'crash',
+    'ambush',
+    'order-ambush',
+  ],
   ...['head-crash', 'head-cut', 'rack'],
 ] as FaultKind[])
 /**
@@ -206,7 +210,8 @@ function faultOf(
     case 'cut':
     case 'multicast-cut':
       return { kind, ...during, from, to: other }
-    case 'partition': {
+    case 'partition':
+    case 'reject': {
       const side = names.filter(name => name !== other && (name === from || random.chance(0.5)))
       return { kind, ...during, sides: [side, names.filter(name => !side.includes(name))] }
     }

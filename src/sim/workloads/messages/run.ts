@@ -1,4 +1,5 @@
 import type { Violation } from '../../checkers/index.js'
+import { ambush } from '../../cluster/ambush.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { congest } from '../../congestion.js'
 import type { Simulation } from '../../simulation.js'
@@ -76,7 +77,7 @@ function strike(sim: Simulation, fault: Fault, actors: readonly Actor[], onKill:
   sim.at(fault.atMs, () => {
     const actor = 'member' in fault ? actors.find(({ name }) => name === fault.member) : undefined
     if (fault.kind === 'crash') actor!.crash({ ...fault, backAtMs: fault.untilMs })
-    else if (fault.kind === 'ambush' || fault.kind === 'order-ambush') ambush(sim, fault, actors, onKill)
+    else if (fault.kind === 'ambush' || fault.kind === 'order-ambush') layAmbush(sim, fault, actors, onKill)
     else if (fault.kind === 'rolling-restart') restart(sim, fault, actors)
     else if ('place' in fault) strikeRanks(sim, fault, actors)
     else if (fault.kind === 'shrink') shrink(sim, fault, actors)
@@ -112,15 +113,10 @@ type Ambush = Fault & { kind: 'ambush' | 'order-ambush' }
 
 const OF_SEQUENCER: ReadonlySet<string> = new Set(['total', 'order', 'ordered'])
 
-function ambush(sim: Simulation, { step, untilMs }: Ambush, actors: readonly Actor[], onKill: () => void): void {
-  const end = sim.onStep(step, name => {
-    end()
+function layAmbush(sim: Simulation, { step, untilMs }: Ambush, actors: readonly Actor[], onKill: () => void): void {
+  const end = ambush(sim, step, name => {
     if (OF_SEQUENCER.has(step)) onKill()
-    const kill = () => actors.find(actor => actor.name === name)?.crash({ backAtMs: untilMs, isSilent: false })
-    // The sequencer delivers by its order runs in the same turn, and must be killed before that.
-    if (step === 'ordered') kill()
-    // The process is killed after the call that sends, so that its packets are on the way.
-    else sim.at(sim.nowMs, kill)
+    actors.find(actor => actor.name === name)?.crash({ backAtMs: untilMs, isSilent: false })
   })
   sim.at(untilMs, end)
 }
@@ -147,7 +143,8 @@ function begin(
     case 'multicast-cut':
       return sim.cut(fault.from, fault.to, { multicastOnly: true })
     case 'partition':
-      return sim.partition(...fault.sides)
+    case 'reject':
+      return sim[fault.kind](...fault.sides)
     case 'small-packets':
       return sim.impair({ bytesMax: SMALL_BYTES }, { from: fault.from, to: fault.to })
     case 'outsider':

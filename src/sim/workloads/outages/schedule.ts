@@ -1,3 +1,4 @@
+import { lacks } from '../../abilities.js'
 import { CLUSTER_FAULTS, MAJORITY_FAULTS } from '../../cluster/fault-kinds.js'
 import { type Exemption, FaultInjector } from '../../cluster/faults.js'
 import type { SeededRandom } from '../../random.js'
@@ -7,6 +8,7 @@ import type { Deployment, OutageHost } from './deployment.js'
 
 const FAULTS = [
   'crash',
+  'crash at a step',
   'crash of several',
   'power cut',
   'power cut of all',
@@ -141,6 +143,7 @@ export class OutageSchedule {
       'full disk': plan.hasLogs,
       'slow disk': plan.hasLogs,
       'broken link': cluster.hosts.length > 1,
+      'rejecting firewall': cluster.hosts.length > 1 && !lacks(cluster.options.release, 'storage'),
       'lost disk': plan.hasLogs && takesBlankDisk,
       'rolling upgrade': plan.hasUpgrade && hasOld,
       'older joiner': plan.hasUpgrade && !hasOld && mayGrow,
@@ -159,6 +162,9 @@ export class OutageSchedule {
     switch (fault) {
       case 'crash':
         return site.kill(random.pick(site.hosts))
+      case 'crash at a step':
+        site.disturb()
+        return this.#common.ambush(voter.name, victim => site.kill(site.hosts.find(({ name }) => name === victim)!))
       case 'crash of several':
         return this.#each(this.#some(), host => site.kill(host))
       case 'power cut':

@@ -198,7 +198,7 @@ export class TopicsApplication implements Application {
 
   #received(id: number, topic: string, token: Token | undefined, view: number): void {
     const { order, safe } = this.#scene.calls[id]
-    this.record.receipts.push({ id, topic, token, view, segment: this.#segment })
+    this.record.receipts.push({ id, topic, token, view, life: this.record.life, segment: this.#segment })
     if (order === 'total' && safe) this.#token = token
     this.#scene.timeline.count(this.process.id, 'messages received', `${id} at ${token}`)
     this.#hasMetOld ||= this.#oldMembers.length > 0

@@ -61,7 +61,7 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
 
   /** Between two events 'missed', a subscriber gets every message that another one gets. */
   *'topic-no-gap'({ receipts, isPlain }, history) {
-    const own = receipts.filter(({ id }) => isOrdered(history.calls[id]))
+    const own = receipts.filter(({ id, isUndone }) => isOrdered(history.calls[id]) && !isUndone)
     const all = history.ordered.filter(({ id }) => !isPlain || history.calls[id].kind === 'plain')
     const places = new Map(all.map(({ token }, place) => [token, place]))
     for (const [i, { token, segment }] of own.entries()) {
@@ -175,7 +175,8 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     for (const subscription of process.subscriptions) {
       const { begin, segment, isStartCalm } = subscription
       const first = process.receipts.slice(begin).find(({ id }) => isOrdered(history.calls[id]))
-      if (isStartCalm && first?.segment === segment) yield* wrongStart(subscription, first.token!, history)
+      if (isStartCalm && first?.segment === segment && !first.isUndone)
+        yield* wrongStart(subscription, first.token!, history)
     }
   },
 
@@ -232,7 +233,9 @@ const isRefused = ({ outcome }: TopicCall): boolean => outcome?.startsWith('ERR_
 const isOrdered = ({ order, safe }: TopicCall): boolean => order === 'total' && safe
 
 function orderedReceipts({ processes, calls }: TopicsHistory): TopicReceipt[] {
-  const all = processes.flatMap(({ receipts }) => receipts.filter(({ id }) => isOrdered(calls[id])))
+  const all = processes.flatMap(({ receipts }) =>
+    receipts.filter(({ id, isUndone }) => isOrdered(calls[id]) && !isUndone),
+  )
   return [...new Map(all.map(receipt => [receipt.token, receipt])).values()].sort((a, b) => Number(a.token! - b.token!))
 }
 

@@ -28,7 +28,7 @@ export interface TopicCall {
   readonly isCalm: boolean
   /**
    * 'confirmed' if the call resolved in the same incarnation, with a quorum throughout. Otherwise 'resolved', 'ended'
-   * with its process, or an error.
+   * with its process, 'undone' with its side of a group without `servers`, or an error.
    */
   outcome?: string
   /** Members without retained values that were in the view when it was made, or when it ended. */
@@ -55,6 +55,10 @@ export interface TopicReceipt {
   /** Undefined if the message is not in total order. */
   readonly token?: Token | undefined
   readonly view: number
+  /** How many separations its process had begun. */
+  readonly life: number
+  /** Whether a firewall had split the group, and the side of this process has given way since. */
+  isUndone?: boolean
   /** The number of 'missed' events before it. */
   readonly segment: number
 }

@@ -10,6 +10,7 @@ import type { Verdict, Workload } from '../../workload.js'
 import { TopicsApplication, type TopicsStage } from './application.js'
 import { checkTopics, TOPIC_CHECKERS } from './checkers.js'
 import type { ProcessRecord } from './history.js'
+import { watchSplit } from './split.js'
 
 const GUEST = 'guest'
 
@@ -103,12 +104,14 @@ class TopicsRun {
 
   async #round(disturb: () => Promise<void>): Promise<void> {
     const cluster = this.#cluster
+    const markUndone = watchSplit(cluster, { calls: this.#scene.calls, processes: this.#processes })
     await disturb()
     await this.#work(3)
     cluster.heal()
     cluster.start()
     for (const ms of [30, 300]) await this.#work(ms)
     await cluster.mustSettle()
+    markUndone()
   }
 
   #crashAll(): void {

@@ -6,6 +6,8 @@ export const LINEAGE_EXCEPTIONS = ['lineage under reject', 'lineage after starti
 
 /** How long the members of a lineage that has ended may still deliver its last events. */
 const HANDOVER_MS = 1_000
+/** A warning about an event is at most this far from it. */
+const WARNING_MS = 1_000
 
 /** No lineage begins beside one that goes on. Where the LAN program is excused, `recovery` demands the merge. */
 export function* oneLineage(history: DrillHistory): Generator<Finding<(typeof LINEAGE_EXCEPTIONS)[number]>> {
@@ -17,7 +19,7 @@ export function* oneLineage(history: DrillHistory): Generator<Finding<(typeof LI
     const rivals = before === undefined ? founding.slice(0, i) : [before]
     const rival = rivals.find(({ lineage }) => activeMs.get(lineage)! > view.atMs + HANDOVER_MS)
     if (rival === undefined) continue
-    const what = `began the lineage ${view.lineage.slice(0, 8)} ${at(view)}, while ${rival.lineage.slice(0, 8)} went on`
+    const what = `began the lineage ${view.lineage.slice(-6)} ${at(view)}, while ${rival.lineage.slice(-6)} went on`
     yield excuseOf(history, view, before === undefined) ?? { process: view.process, what }
   }
 }
@@ -27,9 +29,31 @@ export function excuseOf(history: DrillHistory, { atMs }: TracedEvent<'view'>, i
   const latest = history.all('fault').findLast(fault => fault.atMs <= atMs)
   const episodeMs = history.all('healed').findLast(healed => healed.atMs <= (latest?.atMs ?? 0))?.atMs
   const faults = history.faultsDuring(episodeMs ?? 0, atMs)
-  if (faults.some(rejects)) return 'lineage under reject'
+  if (faults.some(rejects) && !isLossSilent(history, atMs)) return 'lineage under reject'
   const isApart = episodeMs === undefined || faults.some(({ kind }) => kind !== 'kill' && kind !== 'rolling-restart')
   return isFirstView && isApart ? 'lineage after starting apart' : undefined
+}
+
+export function hasWarned(history: DrillHistory, { process, atMs }: TracedEvent<'view' | 'merged'>): boolean {
+  const warnings = history.all('note').filter(({ text }) => text.includes('TUTTI_POSSIBLE_LOSS'))
+  return warnings.some(warning => warning.process === process && Math.abs(warning.atMs - atMs) < WARNING_MS)
+}
+
+/** Whether a member from before the split at `splitMs` has given way afterwards without a warning. */
+function isLossSilent(history: DrillHistory, splitMs: number): boolean {
+  const members = new Set(history.events('view').flatMap(({ process, atMs }) => (atMs < splitMs ? process : [])))
+  return [...members].some(process => {
+    const ends = [
+      ...history.events('excluded', process),
+      ...history.events('merged', process).filter(({ won }) => !won),
+    ]
+    const [first] = ends.filter(({ atMs }) => atMs > splitMs).sort((a, b) => a.atMs - b.atMs)
+    const sinceMs = Math.max(0, ...ends.map(({ atMs }) => atMs).filter(atMs => atMs <= splitMs))
+    const hadSafe = history
+      .events('message', process)
+      .some(({ safe, atMs }) => safe && atMs > sinceMs && atMs < first?.atMs)
+    return first?.event === 'merged' && hadSafe && !hasWarned(history, first)
+  })
 }
 
 /** For each lineage, the last time at which it installed a view or began work that it completed. */

@@ -2,12 +2,10 @@ import { type History, historyOf } from '../../../../src/sim/checkers/history.js
 import { type Checker, checkers } from '../../../../src/sim/checkers/index.js'
 import type { Finding } from '../../../../src/sim/cluster/checker.js'
 import type { TraceLine } from '../../../../src/sim/trace.js'
-import type { DrillHistory, TracedEvent } from '../history.js'
-import { excuseOf } from './lineage.js'
+import type { DrillHistory } from '../history.js'
+import { excuseOf, hasWarned } from './lineage.js'
 
 const SEATS = { production: 3, lan: 0, served: 3 }
-/** A warning about a view is at most this far from it. */
-const WARNING_MS = 1_000
 
 /** The guarantees for messages and views, by the simulator's checkers. */
 export const safeTrace = (history: DrillHistory): Finding[] => check(history, 'safety')
@@ -32,20 +30,15 @@ function check(history: DrillHistory, kind: Checker['kind']): Finding[] {
 }
 
 /**
- * Survivors that a firewall has misled close their view among themselves, so they report no loss. The members that
- * stay in the lineage do not move on together with them, and need not have their last messages (guarantee 3).
+ * Without `servers`, survivors that a firewall has misled close their view among themselves, and the others may lack
+ * their last messages. That is excused only if whoever gives way afterwards warns of it.
  */
 function excuseMisledSurvivors(history: DrillHistory, { lives }: History): void {
   for (const { before, lineage, members, isShared, isSuccessor } of lives.flatMap(life => life.stays)) {
     if (before === undefined || isSuccessor) continue
     const founding = history.events('view').find(view => view.lineage === lineage)!
     // The `transfer` of a sole survivor is empty whether it has closed its view or abandoned it.
-    const hasClosed = members.length === 1 ? !hasAbandoned(history, founding) : isShared
-    if (hasClosed && excuseOf(history, founding, false) === 'lineage under reject') before.isCutShort = true
+    const hasClosed = members.length === 1 ? !hasWarned(history, founding) : isShared
+    before.isMisled = hasClosed && excuseOf(history, founding, false) === 'lineage under reject'
   }
-}
-
-function hasAbandoned(history: DrillHistory, { process, atMs }: TracedEvent<'view'>): boolean {
-  const warnings = history.all('note').filter(({ text }) => text.includes('TUTTI_POSSIBLE_LOSS'))
-  return warnings.some(warning => warning.process === process && Math.abs(warning.atMs - atMs) < WARNING_MS)
 }

@@ -24,8 +24,9 @@ export const note = text => record('note', { text })
 export function watch(group, options) {
   const write = line => record('trace', { line: { ...line, t: nowMs(), data: shortened(line.data) } })
   new Recorder(self, write, { nowMs: 0 }, options).attach(group)
-  group.on('view', ({ id, lineage, members }) => note(`view ${id} of ${lineage.slice(0, 8)}: ${members.map(placeOf)}`))
-  for (const event of ['rejoining', 'excluded', 'merged', 'blocked', 'unblocked', 'quorum', 'disk'])
+  group.on('view', ({ id, lineage, members }) => note(`view ${id} of ${lineage.slice(-6)}: ${members.map(placeOf)}`))
+  // A listener for 'merged' would take the place of the warning that the checkers demand.
+  for (const event of ['rejoining', 'excluded', 'blocked', 'unblocked', 'quorum', 'disk'])
     group.on(event, (...args) => note(`${event} ${args.join(' ')}`))
   group.on('error', error => note(`error ${error.code}: ${error.message}`))
   // After SIGTERM, the process has ended by then.
