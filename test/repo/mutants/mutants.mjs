@@ -4,6 +4,7 @@ import { callMutants } from './call-mutants.mjs'
 import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { congestionMutants } from './congestion-mutants.mjs'
+import { contractMutants } from './contract-mutants.mjs'
 import { diagramMutants } from './diagram-mutants.mjs'
 import { epochMutants } from './epoch-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
@@ -62,6 +63,7 @@ export const mutants = [
   ...majorityMutants,
   ...mapMutants,
   ...serveMutants,
+  ...contractMutants,
   ...shardMutants,
   ...callMutants,
   ...channelMutants,

@@ -1,0 +1,59 @@
+import { readFileSync } from 'node:fs'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { byTier } from '../tier.js'
+import { FEATURES } from './features.js'
+import { FORMS, type FormName } from './forms.js'
+import { GUARANTEES } from './guarantees.js'
+import { type Cell, cellOf, type Row } from './row.js'
+import { Site } from './site.js'
+
+const NAMES = Object.keys(FORMS) as FormName[]
+const SEEDS = byTier(1, 1, 50)
+
+async function check(row: Row, form: FormName, seed: number): Promise<void> {
+  const warn = vi
+    .spyOn(process, 'emitWarning')
+    .mockClear()
+    .mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  const playing = row.play(new Site(FORMS[form], seed))
+  const cell = cellOf(row, form)
+  if (cell.is === 'refused')
+    return expect(playing).rejects.toMatchObject({
+      code: cell.code,
+      message: expect.stringContaining(cell.alternative),
+    })
+  if (cell.is === 'broken') return expect(await playing.catch(() => false), 'an expected failure').toBe(false)
+  expect(await playing, `seed ${seed}`).toBe(cell.is === 'held')
+  if (cell.is === 'reported') expect(warn.mock.calls.map(([, options]) => options?.code)).toContain(cell.code)
+}
+
+for (const row of [...GUARANTEES, ...FEATURES])
+  describe(row.promise.replace(/\[(.*?)\]\(.*?\)/, '$1'), () => {
+    // The quick tier has the simplest form in which the promise holds.
+    const quick = NAMES.find(form => cellOf(row, form).is === 'held')
+    for (const form of NAMES)
+      test(`${form}: ${cellOf(row, form).is}`, { tags: form === quick ? [] : 'slow' }, async () => {
+        for (let seed = 1; seed <= SEEDS; seed++) await check(row, form, seed)
+      })
+  })
+
+function textOf(cell: Cell): string {
+  if (cell.is === 'refused') return `Refused: use ${cell.alternative}`
+  if (cell.is === 'reported') return `No: \`${cell.code}\``
+  return cell.is === 'held' ? 'Yes' : `**Known fault:** ${cell.fault}`
+}
+
+function tableOf(rows: Row[]): string {
+  const head = ['', ...NAMES.map(form => FORMS[form].title)]
+  const body = rows.map(row => [row.promise, ...NAMES.map(form => textOf(cellOf(row, form)))])
+  return [head, head.map(() => '---'), ...body].map(cells => `| ${cells.join(' | ')} |\n`).join('')
+}
+
+test("the manual's tables match the rows (npm test -- contract -u)", async () => {
+  const path = '../../docs/reference/contract.md'
+  const tables = { guarantees: GUARANTEES, features: FEATURES }
+  const page = readFileSync(new URL(path, import.meta.url), 'utf8')
+  const filled = page.replace(/(<!-- (\w+) -->\n).*?(?=<!-- \/)/gs, (_, mark, name) => mark + tableOf(tables[name]))
+  await expect(filled).toMatchFileSnapshot(path)
+})

@@ -1,0 +1,289 @@
+import { isDeepStrictEqual as equal } from 'node:util'
+import { TopicBus } from 'tutti/bus'
+import { lock } from 'tutti/lock'
+import { ReplicatedMap } from 'tutti/map'
+import { expect } from 'vitest'
+import { damageFile, logFilesOf } from '../../src/sim/damage.js'
+import { broken, type Row, refused, reported } from './row.js'
+import { OUTAGE_MS, SAFE, type Site } from './site.js'
+
+const POSSIBLE_LOSS = reported('TUTTI_POSSIBLE_LOSS')
+const EXCLUDED = reported('TUTTI_EXCLUDED')
+const WAITS = reported('TUTTI_WAITING')
+const OVERTAKES = broken('topics overtake')
+const NO_LOG = refused('the option `log`', 'ERR_TUTTI_OPTION')
+
+/** Whether the majority has all that anybody confirms while `separate` keeps c away from it. */
+async function confirmsOnOneSide(site: Site, separate: 'partition' | 'reject'): Promise<boolean> {
+  await site.open()
+  const stop = site.keepSending('abc')
+  await site.run(2_000)
+  site[separate](site.on('c'))
+  const before = site.confirmed.length
+  await site.run(OUTAGE_MS)
+  expect(site.confirmed.length).toBeGreaterThan(before + 10)
+  await site.untilWhole()
+  await stop()
+  return site.haveConfirmed('ab')
+}
+
+export const GUARANTEES: Row[] = [
+  {
+    promise: "Each sender's messages arrive once and in order, although packets are lost, repeated and reordered",
+    async play(site) {
+      const [a] = await site.open()
+      const texts = Array.from({ length: 20 }, (_, i) => `${i}`.padEnd(i * 200))
+      site.impair({ loss: 0.1, duplicate: 0.1, reorder: 0.1 })
+      await site.until(Promise.all(texts.map(text => a.send(text))))
+      await site.runUntil(() => site.all.every(({ self }) => site.texts[self.name].length >= texts.length))
+      return site.all.every(({ self }) => equal(site.texts[self.name], texts))
+    },
+  },
+  {
+    promise: 'With causal order, no answer overtakes its question',
+    except: { byzantine: refused('total order') },
+    async play(site) {
+      const [a, b] = await site.open({ order: 'causal' })
+      site.impair({ delayMs: [50, 50] }, { from: 'a', to: 'c' })
+      b.once('message', () => b.send('answer'))
+      await site.until(a.send('question'))
+      await site.run(500)
+      return equal(site.texts.c, ['question', 'answer'])
+    },
+  },
+  {
+    promise: 'With total order, the survivors of a crash have one sequence, with every safe message, and go on',
+    async play(site) {
+      await site.open()
+      site.impair({ loss: 0.05 })
+      site.keepSending('a')
+      const stop = site.keepSending('bc')
+      await site.run(501)
+      site.kill('a')
+      await site.run(200)
+      await stop()
+      return (
+        site.haveConfirmed('bc') && equal(site.texts.b, site.texts.c) && site.resolves(site.groups.b.send('on', SAFE))
+      )
+    },
+  },
+  {
+    promise: 'Topics and changes of a state have one order, also while a member takes a snapshot',
+    except: { default: OVERTAKES, servers: OVERTAKES, logs: OVERTAKES, serve: refused('a map') },
+    async play(site) {
+      await site.open()
+      async function* snapshot(count: number) {
+        await site.sleep(300)
+        yield `${count}`
+      }
+      const restore = async (parts: AsyncIterable<Buffer>) => {
+        for await (const part of parts) return Number(part)
+      }
+      const machine = { initial: () => 0, apply: (count: number) => count + 1, snapshot, restore }
+      const [a, b, c] = site.all
+      const copies = await site.until(Promise.all([a, b].map(group => group.replicate('count', machine))))
+      const buses = [a, b].map(group => new TopicBus(group))
+      const lags: number[] = []
+      for (const [i, bus] of buses.entries())
+        void (async () => {
+          for await (const { data } of bus.subscribe('count')) lags.push(data - copies[i].state)
+        })()
+      await site.until(copies[0].send(1))
+      const opening = c.replicate('count', machine)
+      await site.run(100)
+      const announce = (i: number) => copies[i].send(1).then(() => buses[i].publish('count', copies[i].state, SAFE))
+      await site.until(Promise.all([opening, announce(0), announce(1)]))
+      await site.run(500)
+      return lags.length === 4 && lags.every(lag => lag <= 0)
+    },
+  },
+  {
+    promise: 'A member misses no message while its network is down for some seconds',
+    except: { default: EXCLUDED, servers: EXCLUDED, serve: EXCLUDED },
+    async play(site) {
+      await site.open()
+      const stop = site.keepSending('ac', {})
+      site.partition(['c'])
+      await site.run(OUTAGE_MS)
+      await site.untilWhole()
+      await stop()
+      return site.haveConfirmed()
+    },
+  },
+  {
+    promise: 'A member misses no message when its address changes',
+    async play(site) {
+      await site.open()
+      const stop = site.keepSending('ac')
+      for (const name of site.on('c')) site.move(name)
+      await site.run(2_000)
+      await stop()
+      return site.haveConfirmed()
+    },
+  },
+  { promise: 'Only one side of a network partition confirms', play: site => confirmsOnOneSide(site, 'partition') },
+  {
+    promise: 'The same, if a firewall rejects packets as if the processes had ended',
+    except: { default: POSSIBLE_LOSS },
+    play: site => confirmsOnOneSide(site, 'reject'),
+  },
+  {
+    promise: 'A lock has one holder, whatever a firewall answers',
+    except: { default: POSSIBLE_LOSS, byzantine: refused('`replicate`') },
+    async play(site) {
+      const [a, , c] = await site.open()
+      const holders: AbortSignal[] = []
+      await site.each(group => lock(group, 'door', () => {}))
+      await site.run(2_000)
+      site.reject(site.on('c'))
+      const hold = ({ signal }) => site.sleep(OUTAGE_MS * holders.push(signal))
+      const calls = Promise.allSettled([a, c].map(group => lock(group, 'door', hold)))
+      await site.run(OUTAGE_MS)
+      const { length } = holders.filter(({ aborted }) => !aborted)
+      await site.untilWhole()
+      await site.until(calls)
+      return length === 1
+    },
+  },
+  {
+    promise: 'A process that starts behind a partition founds no second group',
+    except: { default: POSSIBLE_LOSS },
+    async play(site) {
+      await site.open()
+      site.kill('c')
+      await site.until(site.confirm('a', 'of the group'))
+      site.partition(site.on('c'))
+      const late = site.boot('c').then(() => site.confirm('c', 'of the newcomer'))
+      await site.run(3_000)
+      await site.untilWhole()
+      await site.until(late)
+      await site.run(100)
+      return site.haveConfirmed('ab')
+    },
+  },
+  {
+    promise: 'A majority that restarts behind a partition uses no index twice',
+    except: { default: POSSIBLE_LOSS, servers: POSSIBLE_LOSS },
+    async play(site) {
+      const [a] = await site.open()
+      const [others, indexes] = [site.form.apps.slice(1), [] as number[]]
+      a.once('message', ({ index }) => indexes.push(index!))
+      await site.until(site.confirm('a', 'before'))
+      await site.run(500)
+      site.partition(site.on('a'))
+      site.kill(others)
+      await site.until(site.boot(others))
+      site.groups.b.on('message', message => message.text() === 'after' && indexes.push(message.index!))
+      await site.until(site.confirm('b', 'after'))
+      await site.untilWhole()
+      return indexes[1] > indexes[0]
+    },
+  },
+  {
+    promise: 'The last survivor confirms safe messages',
+    except: { servers: WAITS, logs: WAITS, serve: WAITS, byzantine: WAITS },
+    async play(site) {
+      const [, , c] = await site.open()
+      const others = site.form.apps.replace('c', '')
+      await site.run(2_000)
+      site.kill(others)
+      await site.run(1_500)
+      const sending = c.send('alone', SAFE)
+      const isConfirmed = await site.resolves(sending)
+      await site.until(Promise.all([site.boot(others), sending]))
+      return isConfirmed
+    },
+  },
+  {
+    promise: 'A member at a breakpoint keeps its `state` while the others restart',
+    except: { serve: refused('a map', 'ERR_TUTTI_OPTION') },
+    async play(site) {
+      await site.open({ hasState: true })
+      const others = site.form.apps.replace('c', '')
+      await site.until(site.confirm('a', 'order'))
+      await site.run(500)
+      site.pause('c', OUTAGE_MS)
+      await site.run(OUTAGE_MS - 500)
+      site.kill(others)
+      await site.run(2_000)
+      await site.until(site.boot(others))
+      await site.untilWhole()
+      return site.haveConfirmed()
+    },
+  },
+  {
+    promise: 'A confirmed write survives while all hosts crash in turn',
+    async play(site) {
+      await site.open()
+      const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
+      await site.until(map.set('pears', 7))
+      const found: unknown[] = []
+      for (const host of site.form.apps) {
+        site.kill(host)
+        await site.until(site.boot(host))
+        found.push((await site.until(ReplicatedMap.open(site.groups[host], 'stock'))).get('pears'))
+      }
+      return found.every(count => count === 7)
+    },
+  },
+  {
+    promise: 'A write survives a power cut of all hosts, and `send` takes `durable: true`',
+    except: { default: NO_LOG, servers: NO_LOG },
+    async play(site) {
+      const [a] = await site.open()
+      const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
+      await site.until(Promise.all([a.send('paid', { durable: true }), map.set('pears', 7)]))
+      site.kill(site.form.apps, { losesPower: true })
+      await site.until(site.boot(site.form.apps))
+      const maps = await site.each(group => ReplicatedMap.open(group, 'stock'))
+      const isReplayed = site.all.every(({ hasLog, self }) => !hasLog || site.texts[self.name].includes('paid'))
+      return isReplayed && maps.every(map => map.get('pears') === 7)
+    },
+  },
+  {
+    promise: 'A server with a damaged log heals from the others',
+    except: { default: NO_LOG, servers: NO_LOG, byzantine: broken('`join` rejects') },
+    async play(site) {
+      const [a] = await site.open()
+      const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
+      for (let i = 1; i <= 7; i++)
+        await site.until(Promise.all([a.send(`${i}`, { durable: true }), map.set('pears', i)]))
+      await site.run(500)
+      site.kill('c')
+      const disk = site.disk(site.serverOn('c'), 'log')
+      damageFile(disk, logFilesOf(disk).at(-1)!, 'corrupted', 0.1)
+      await site.until(site.boot('c'))
+      return (await site.until(ReplicatedMap.open(site.groups.c, 'stock'))).get('pears') === 7
+    },
+  },
+  {
+    promise: 'A member that stops reading holds the senders back, and misses nothing',
+    except: { serve: reported('TUTTI_SLOW_READER') },
+    async play(site) {
+      const [, , c] = await site.open({ limits: { windowBytesMax: 16_384, heldBytesMax: 65_536 } })
+      const reader = c[Symbol.asyncIterator]()
+      void reader.next()
+      const send = async () => {
+        for (let i = 0; i < 150; i++) await site.confirm('a', `${i}`.padEnd(10_000), {})
+      }
+      const sending = send()
+      const isHeldBack = !(await site.resolves(sending))
+      await reader.return!()
+      await site.until(sending)
+      await site.untilWhole()
+      return isHeldBack && equal(site.texts.c, site.confirmed.slice(1))
+    },
+  },
+  {
+    promise: 'Maps stop growing before the servers run out of memory',
+    except: { byzantine: broken('no quota') },
+    async play(site) {
+      await site.open()
+      const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
+      await site.until(map.set('pears', 7))
+      for (const host of site.form.apps) site.memory[site.serverOn(host)].reach(0.9)
+      await site.run(1_100)
+      return (await site.until(map.set('plums', 1).catch(({ code }) => code))) === 'ERR_TUTTI_MEMORY'
+    },
+  },
+]

@@ -1,0 +1,31 @@
+import type { FormName } from './forms.js'
+import type { Site } from './site.js'
+
+/** What a form does in the scenario of a row. */
+export type Cell =
+  | { readonly is: 'held' }
+  /** A call rejects with that code, and its message names the alternative. */
+  | { readonly is: 'refused'; readonly code: string; readonly alternative: string }
+  /** The promise is not kept, and a process prints that warning. */
+  | { readonly is: 'reported'; readonly code: string }
+  /** An expected failure. A release has none. */
+  | { readonly is: 'broken'; readonly fault: string }
+
+export const refused = (alternative: string, code = 'ERR_TUTTI_UNSUPPORTED'): Cell => ({
+  is: 'refused',
+  code,
+  alternative,
+})
+export const reported = (code: string): Cell => ({ is: 'reported', code })
+export const broken = (fault: string): Cell => ({ is: 'broken', fault })
+
+export interface Row {
+  /** In Markdown, as the manual's table has it. */
+  readonly promise: string
+  /** It holds in all other forms. */
+  readonly except?: Partial<Record<FormName, Cell>>
+  /** Returns whether the promise was kept. What every form must do, the scenario asserts itself. */
+  play(site: Site): Promise<boolean>
+}
+
+export const cellOf = ({ except }: Row, form: FormName): Cell => except?.[form] ?? { is: 'held' }

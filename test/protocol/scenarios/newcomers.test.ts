@@ -1,0 +1,132 @@
+import { ReplicatedMap } from 'tutti/map'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { Site } from '../../contract/site.js'
+
+let warnings: () => string[]
+beforeEach(() => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  warnings = () => warn.mock.calls.map(([, { code }]) => code).filter(code => /LOSS|EXCLUDED/.test(code))
+})
+
+/** a and b share a `state` with one confirmed order. */
+async function ledger({ seed = 1, hasState = true, ...options } = {}): Promise<Site> {
+  const site = new Site({ title: '', apps: 'ab', optionsOf: () => options }, seed)
+  await site.open({ hasState })
+  await site.until(site.confirm('a', 'order'))
+  await site.run(100)
+  return site
+}
+
+const greet = (site: Site, name: string) => site.until(site.boot(name).then(() => site.confirm(name, 'hello')))
+
+describe('a lone newcomer does not replace the state of a member', () => {
+  test.each([1, 2, 3, 4])('that is busy (seed %i)', async seed => {
+    const site = await ledger({ seed })
+    site.kill('a')
+    await site.runUntil(() => site.groups.b.view.members.length === 1)
+    site.pause('b', 500)
+    await greet(site, 'a')
+    await site.untilWhole()
+    expect([site.texts, warnings()]).toEqual([{ a: ['order'], b: ['order'] }, ['TUTTI_POSSIBLE_LOSS']])
+  })
+
+  describe.each([{}, { servers: 2 }])('that was excluded (%j)', options => {
+    test.each([
+      ['is still at its breakpoint', 0],
+      ['has resumed', 4_000],
+    ])('and %s', async (_, ms) => {
+      const site = await ledger(options)
+      site.pause('b', 4_000)
+      await site.run(2_500)
+      site.kill('a')
+      await site.run(ms)
+      await greet(site, 'a')
+      await site.untilWhole()
+      const texts = ms > 0 || options.servers ? ['order', 'hello'] : ['order']
+      expect(site.texts).toEqual({ a: texts, b: texts })
+    })
+  })
+
+  test('that meets it when a partition heals', async () => {
+    const site = await ledger()
+    site.groups.b.once('rejoining', () => site.partition(['b']))
+    site.pause('b', 2_000)
+    await site.run(2_100)
+    site.kill('a')
+    await greet(site, 'a')
+    await site.run(2_000)
+    site.heal()
+    // The invitation arrives before any beacon.
+    site.cut('a', 'b', { multicastOnly: true })
+    await site.run(700)
+    await site.untilWhole()
+    expect(site.texts.a).toEqual(['order'])
+  })
+
+  test('that has lost its quorum', async () => {
+    const site = await ledger()
+    site.partition(['a'])
+    site.kill('a')
+    await greet(site, 'a')
+    await site.run(2_000)
+    await site.untilWhole()
+    expect(site.texts.a).toEqual(['order'])
+  })
+
+  test('that was excluded with a map', async () => {
+    const site = await ledger({ hasState: false })
+    const [, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
+    await site.until(map.set('pears', 7))
+    site.pause('b', 4_000)
+    await site.run(2_500)
+    site.kill('a')
+    await site.until(site.boot('a'))
+    const fresh = await site.until(ReplicatedMap.open(site.groups.a, 'stock'))
+    await site.until(fresh.set('pears', 0))
+    await site.run(1_500)
+    await site.untilWhole()
+    expect([map.get('pears'), fresh.get('pears')]).toEqual([7, 7])
+  })
+})
+
+test('an excluded member does not replace the newer state of a survivor that has re-formed the group', async () => {
+  const site = await ledger()
+  site.pause('b', 7_000)
+  await site.run(2_000)
+  await greet(site, 'c')
+  site.kill('a', { isSilent: true })
+  await site.run(2_000)
+  site.groups.c.reform()
+  await site.run(6_000)
+  expect([site.texts.b, site.groups.b.view.members[0].name]).toEqual([['order', 'hello'], 'c'])
+  expect(warnings()).toEqual(['TUTTI_EXCLUDED'])
+})
+
+test.each([
+  ['a safe message', {}, { safe: true }, 'view', true],
+  ['a change of its state', { hasState: true }, {}, 'view', true],
+  ['a plain message', {}, {}, 'view', false],
+  ['a safe message, with a listener', {}, { safe: true }, 'merged', false],
+  ["a safe message, with partition: 'continue'", { partition: 'continue' }, { safe: true }, 'view', false],
+])('a member that gives way after %s: %j', async (_, options, how, event, warns) => {
+  const site = await ledger({ hasState: false, ...options })
+  site.partition(['c'])
+  await site.until(site.boot('c'))
+  await site.until(site.groups.c.on(event, () => {}).send('hello', how))
+  site.heal()
+  await site.runUntil(() => site.groups.c.view.members.length === 3)
+  expect(warnings()).toEqual(warns ? ['TUTTI_POSSIBLE_LOSS'] : [])
+})
+
+test.each([
+  ['view', ['TUTTI_EXCLUDED']],
+  ['excluded', []],
+  ['rejoining', []],
+])('an excluded member that listens for %s warns with %j', async (event, expected) => {
+  const site = await ledger()
+  site.groups.b.on(event, () => {})
+  site.pause('b', 2_000)
+  await site.run(2_100)
+  expect(warnings()).toEqual(expected)
+})
