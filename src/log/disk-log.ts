@@ -43,16 +43,20 @@ export interface LogSettings extends WriterSettings {
  */
 export async function openLog(directory: Disk, timer: StartTimer, settings: LogSettings): Promise<LogPort> {
   const disk = new TimedDisk(directory, timer)
-  const scan = await naming(disk, '', () => scanLog(disk, ({ records }) => settings.visit?.(records), settings.group))
   const renew: Renew = async () => {
     const salt = (settings.salt + 1) >>> 0
     const folder = `damaged-${salt.toString(16).padStart(8, '0')}`
     const aside = await naming(disk, folder, () => setAside(disk, folder))
     return { log: await openLog(directory, timer, { ...settings, salt }), aside }
   }
-  if (scan.fault?.isTorn === false) {
-    if (!settings.toleratesDamage) throw corrupt(disk, scan.fault)
-    return damagedLog(disk, corrupt(disk, scan.fault), renew)
+  let scan: LogScan
+  try {
+    scan = await naming(disk, '', () => scanLog(disk, ({ records }) => settings.visit?.(records), settings.group))
+    if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
+  } catch (error) {
+    const damage = asDamage(disk, error)
+    if (!isDamage(damage) || !settings.toleratesDamage) throw damage
+    return damagedLog(disk, damage, renew)
   }
   const version = scan.header?.version ?? (settings.isByzantine ? BYZANTINE_LOG_VERSION : LOG_VERSION)
   const identity = { group: settings.group, version, salt: scan.header?.salt ?? settings.salt }
@@ -61,6 +65,13 @@ export async function openLog(directory: Disk, timer: StartTimer, settings: LogS
   const files = new SegmentFiles(disk, identity, settings.segmentBytes ?? SEGMENT_BYTES, segments, file)
   const writer = new LogWriter(disk, files, timer, settings, identity.salt, scan.last)
   return new DiskLog(disk, files, writer, identity, scan, renew)
+}
+
+/** Returns the error of a failed read, as ERR_TUTTI_LOG_CORRUPT if it shows that data is lost. */
+function asDamage(disk: Disk, error: unknown): unknown {
+  const { message, cause } = error as Error & { cause?: { code?: string } }
+  if (!UNREADABLE_CODES.includes(cause?.code ?? '')) return error
+  return new TuttiError('ERR_TUTTI_LOG_CORRUPT', `${message} ${damageRemedy(disk.path)}`, { cause })
 }
 
 function damagedLog(disk: Disk, damage: TuttiError, renew: Renew): LogPort {
@@ -202,10 +213,7 @@ class DiskLog implements LogPort {
 
   /** Returns the error for a failed read of a file that has not been released, and reports it if that is damage. */
   #diagnose(error: unknown): unknown {
-    const { message, cause } = error as Error & { cause?: { code?: string } }
-    const damage = UNREADABLE_CODES.includes(cause?.code ?? '')
-      ? new TuttiError('ERR_TUTTI_LOG_CORRUPT', `${message} ${damageRemedy(this.#disk.path)}`, { cause })
-      : error
+    const damage = asDamage(this.#disk, error)
     if (isDamage(damage) && !this.#isClosed) this.#handler?.damaged?.(damage)
     return damage
   }

@@ -80,7 +80,7 @@ export const withoutRemedy = (message: string): string => message.split(` ${REME
 
 /** The remedy for a damaged log in the directory `path`. */
 export const damageRemedy = (path: string): string =>
-  `${REMEDY}: the others then supply the state. If none of them has it, \`tutti log ${path} --salvage OUT\` saves the readable records.`
+  `${REMEDY}: the others then supply the state. If they are no majority, as with two servers, first stop one of them, run \`tutti log DIR --reform\` on its log, and start it again. If none of them has it, \`tutti log ${path} --salvage OUT\` saves the readable records.`
 
 export const isDamage = (error: unknown): error is TuttiError =>
   (error as Partial<TuttiError> | null)?.code === 'ERR_TUTTI_LOG_CORRUPT'

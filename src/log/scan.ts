@@ -77,7 +77,8 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
       segment.bytes += block.bytes
       visit(block)
     }
-    if (segment.bytes < bytes) {
+    // Before 0.6: a write that met a full disk could be repeated in a new segment. No record is missing then.
+    if (segment.bytes < bytes && headers[i + 1]?.first !== next) {
       fault = await judge(disk, files, i, segment.bytes, header, next)
       break
     }

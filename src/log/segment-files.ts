@@ -34,6 +34,8 @@ export class SegmentFiles {
   /** Full segments, open until their sync. */
   readonly #full: OpenFile[] = []
   #isEnding = false
+  /** The block of which a failed write may have left a part. Only the same block, in the same place, covers that. */
+  #torn: EncodedBlock | undefined
   #onSync: (() => void) | undefined
 
   /** @param file  the last of `segments`, open for writing */
@@ -68,15 +70,13 @@ export class SegmentFiles {
    * @param willSync  see `DiskFile.write`
    */
   async write(block: EncodedBlock, first: number, willSync: boolean): Promise<void> {
-    const { bytes, first: begin } = this.segments.at(-1)!
-    const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
-    const isOutdated = this.#isOutdated && block.bytes > BLOCK_HEADER_BYTES
-    if ((isFull || isOutdated) && first > begin) await this.#roll(first)
-    else if (isOutdated) await this.#rewriteHeader(first)
+    if (block !== this.#torn) await this.#chooseSegment(block, first)
+    this.#torn = undefined
     const segment = this.segments.at(-1)!
     try {
       await this.#current.file.write(block.pieces, segment.bytes, willSync)
     } catch (error) {
+      this.#torn = block
       throw isFullError(error) ? error : logError(this.#disk, segment.name, error)
     }
     segment.bytes += block.bytes
@@ -102,18 +102,27 @@ export class SegmentFiles {
     for (const { file } of [...this.#full, this.#current]) await file.close()
   }
 
+  async #chooseSegment(block: EncodedBlock, first: number): Promise<void> {
+    const { bytes, first: begin } = this.segments.at(-1)!
+    const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
+    const isOutdated = this.#isOutdated && block.bytes > BLOCK_HEADER_BYTES
+    if ((isFull || isOutdated) && first > begin) await this.#roll(first)
+    else if (isOutdated) await this.#rewriteHeader(first)
+  }
+
   /** The current segment has no record yet, so it can begin again. */
   async #rewriteHeader(first: number): Promise<void> {
     const { name, file } = this.#current
+    const identity = this.#identity
     const emptied = await naming(this.#disk, name, () => this.#disk.open(name, FILE_HEADER_BYTES))
     try {
       this.segments.at(-1)!.bytes = FILE_HEADER_BYTES
       await naming(this.#disk, name, () => emptied.sync())
-      await naming(this.#disk, name, () =>
-        file.write([encodeFileHeader({ ...this.#identity, kind: 'segment', first })], 0),
-      )
+      await file.write([encodeFileHeader({ ...identity, kind: 'segment', first })], 0)
       await naming(this.#disk, name, () => emptied.sync())
-      this.#isOutdated = false
+      this.#isOutdated = identity !== this.#identity
+    } catch (error) {
+      throw isFullError(error) ? error : logError(this.#disk, name, error)
     } finally {
       await emptied.close()
     }
