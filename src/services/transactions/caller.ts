@@ -46,6 +46,8 @@ export class TransactionCaller {
   /** By id: the size of the parts that are sent and not delivered. */
   readonly #onTheirWay = new Map<string, number>()
   #bytesOnTheirWay = 0
+  /** The generated ids that this session has sent and that the table does not have yet. Their calls may have ended. */
+  readonly #undelivered = new Set<string>()
 
   constructor(host: CommitHost, output: CallerOutput) {
     this.#host = host
@@ -92,6 +94,7 @@ export class TransactionCaller {
 
   /** The table has the transaction. */
   begun(id: string): void {
+    this.#undelivered.delete(id)
     this.#arrived(id)
     this.resume()
   }
@@ -106,6 +109,7 @@ export class TransactionCaller {
   }
 
   rejected(id: string, missing: readonly string[]): void {
+    this.#undelivered.delete(id)
     const remedy = 'a participant must be in the view and have opened these transactions; waitFor() waits for that'
     this.#take(id)?.reject(
       new TuttiError('ERR_TUTTI_NOT_MEMBER', `no participant is named ${missing.join(', ')}: ${remedy}`),
@@ -124,6 +128,7 @@ export class TransactionCaller {
       if (this.#bytesOnTheirWay >= WINDOW_BYTES || !this.#output.begin(call.unsent!)) return
       call.unsent = undefined
       this.#ready.delete(call)
+      if (!call.isChosen) this.#undelivered.add(id)
       this.#onTheirWay.set(id, parts.length)
       this.#bytesOnTheirWay += parts.length
     }
@@ -134,7 +139,9 @@ export class TransactionCaller {
     const sent = [...this.#calls].filter(([, { unsent }]) => unsent === undefined)
     const problem = 'had no outcome when this member was separated from the group: call outcome(error.id)'
     for (const [id] of sent) this.fail(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem))
-    return sent.flatMap(([id, { isChosen }]) => (isChosen ? [] : id))
+    const ids = new Set([...this.#undelivered, ...sent.flatMap(([id, { isChosen }]) => (isChosen ? [] : id))])
+    this.#undelivered.clear()
+    return [...ids]
   }
 
   close(error: TuttiError): void {

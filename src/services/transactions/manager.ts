@@ -176,8 +176,8 @@ export class TransactionManager implements SessionOwner {
         () => this.table.outcome(id) ?? (this.table.entries.has(id) ? undefined : (this.#neverBegun.get(id) ?? null)),
         () => (this.table.entries.has(id) ? this.#stallOf(this.table.entries.get(id)!) : undefined),
       )
-    // The id may come from a member that is ahead of this one. An empty change lets this one catch up.
-    const outcome = (await find()) ?? (await this.#replica.send([], { signal }).then(find))
+    // The id may come from a member that is ahead of this one.
+    const outcome = (await find()) ?? (await this.#catchUp(signal).then(find))
     const heuristic = this.heuristics.errorOf(id)
     if (heuristic !== undefined) throw heuristic
     if (outcome !== null) return outcome
@@ -210,7 +210,7 @@ export class TransactionManager implements SessionOwner {
   async dismiss(id: string, signal: AbortSignal | undefined): Promise<void> {
     this.#requireExtension('dismiss()')
     // This member may be behind the one that has shown the outcome.
-    await this.#replica.send([], { signal })
+    await this.#catchUp(signal)
     return dismiss(this.#replica, id, signal)
   }
 
@@ -322,6 +322,18 @@ export class TransactionManager implements SessionOwner {
     context.driver.after(REOPEN_MS, () => {
       if (!this.#isClosed) this.session = this.#open()
     })
+  }
+
+  /** Sends an empty change, again after each exclusion, and resolves when the table has applied it. */
+  async #catchUp(signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await this.#replica.send([], { signal })
+    } catch (error) {
+      const isCutOff = ['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN'].includes((error as TuttiError).code)
+      if (!isCutOff || this.#isClosed || signal?.aborted) throw error
+      await this.#host.context.nextTurn()
+      await this.#catchUp(signal)
+    }
   }
 
   /** Whether this member has a handler to run for that transaction. */

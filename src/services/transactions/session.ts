@@ -72,7 +72,7 @@ export class TableSession implements TableObserver {
     const isRegistered = this.#owner.table.members.get(this.#self)?.session === this.id
     if (this.phase === 'opening' && isRegistered) this.#resume()
     if (this.phase !== 'open') return
-    if (!isRegistered) return this.#break()
+    if (!isRegistered || this.#isPastLineage) return this.#break()
     this.coordination.advance(origin.index)
     for (const [id, name] of this.#departures.splice(0)) this.coordination.machines.get(id)?.suspect(name)
     if (this.#effects.length === 0) return
@@ -82,6 +82,15 @@ export class TableSession implements TableObserver {
       this.#owner.stabilized(origin.token)
       for (const effect of effects) effect(origin)
     })
+  }
+
+  /**
+   * Survivors deliver the last changes of their lineage without a quorum. If a firewall has misled them, the others
+   * lack those changes, so only the next session may act on them.
+   */
+  get #isPastLineage(): boolean {
+    const { view } = this.#host.context.engine
+    return view !== null && view.lineage !== this.#host.replicas.position.view.lineage
   }
 
   /** T1. Before 0.5: a change is applied before it is durable, and a power cut can still undo it. */
