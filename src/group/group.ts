@@ -676,6 +676,8 @@ export class Group extends Messenger<GroupEvents> {
 
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */
   #rejoin(lineage: string, reason: ExclusionReason): void {
+    // The next engine begins from the log, which must not be half that of another member.
+    this.#context.journal?.undoReplacement()
     const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.persisted) }
     const engine = this.#mode.newEngine(config, this.#ports.clock.now(), this.#context.engine)
     const { incarnation } = engine.self

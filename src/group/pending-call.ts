@@ -89,7 +89,7 @@ function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending
 /** This member lacks a view or the state, or can send nothing. */
 function blocked(
   call: Waiting['call'],
-  { driver, engine, lifecycle, options }: MemberContext,
+  { driver, engine, journal, lifecycle, options }: MemberContext,
   transfer: Transfer,
 ): Pending | null {
   const { phase } = lifecycle
@@ -124,6 +124,10 @@ function blocked(
   if (blocker.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
     // This member does not wait for its own earlier incarnation, because it has that one's log.
     const members = blocker.members.filter(name => name !== engine.self.name || options.servers !== undefined)
+    if (journal?.isIncomplete) {
+      const remedy = `this member has lost the group before it had the whole log: start or reconnect ${members.join(', ')}`
+      return { call, reason: 'no-quorum', members, remedy }
+    }
     const last = `if none is, stop this one and run \`tutti log ${options.log.dir} --reform\``
     return { call, reason: 'no-quorum', members, remedy: `${remedyFor('no-quorum', members, port, expect)}; ${last}` }
   }
