@@ -19,6 +19,8 @@ export interface Application {
   /** Leaves the group, and records a failure to do so. Default: `process.leave()`. */
   leave?(): void
   paused?(ms: number): void
+  /** A rejecting firewall divides the hosts, and this one is inside it or outside. */
+  walledOff?(id: number, isInside: boolean): void
   /**
    * Called when its process has ended.
    * @param how  the cause, such as "killed"

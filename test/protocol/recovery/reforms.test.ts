@@ -104,7 +104,13 @@ describe('a member that re-forms a running group by mistake loses', () => {
   test('if it lacks the voters to confirm a write', { tags: 'slow' }, async () => {
     const world = new SeatedWorld()
     const members = await world.found()
-    await reformApart(world, members, async () => void (await world.until(members[2].group.send('alone'))))
+    await reformApart(world, members, async () => {
+      const deadline = new AbortController()
+      const sending = members[2].group.send('alone', { signal: deadline.signal })
+      await world.run(2_000)
+      deadline.abort()
+      await expect(sending).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
+    })
   })
 })
 

@@ -207,6 +207,10 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
   }
 
   /** Holds a lease until it aborts, or until the work is done. */
+  walledOff(id: number, isInside: boolean): void {
+    this.note({ type: 'firewall', id, isInside })
+  }
+
   #hold(name: string, { token, signal }: Lease, work?: Promise<void>): Promise<void> {
     return new Promise(resolve => {
       if (signal.aborted) return resolve()

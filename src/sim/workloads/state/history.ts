@@ -29,6 +29,8 @@ export type StateObservation =
   | { type: 'waiting'; reason: string; remedy: string }
   | { type: 'warning'; code: string | undefined; text: string }
   | { type: 'reform' }
+  /** A rejecting firewall begins to divide the hosts. All of them record the same `id`. */
+  | { type: 'firewall'; id: number; isInside: boolean }
   /** The process still runs after the network has healed and the group has had time to settle. */
   | { type: 'end' }
   /** The group has not settled in time, although all hosts ran on a healed network. */

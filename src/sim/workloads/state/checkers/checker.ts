@@ -5,6 +5,7 @@ export const EXCEPTIONS = [
   'write lost with its last holder',
   'write lost in a merge',
   'write lost by acceptLoss',
+  'write lost behind a rejecting firewall',
   'second winner in another lineage',
   'second winner after a loss',
   'lease in another lineage',

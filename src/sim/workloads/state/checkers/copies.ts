@@ -1,7 +1,7 @@
 import { isWrite, STATES, type StateCall, type StateHistory, type StateRecord } from '../history.js'
 import type { StateFinding } from './checker.js'
 import { withHoldings } from './holdings.js'
-import { isLossAccepted } from './no-lost-write.js'
+import { isLossAccepted, isTakenForDead } from './no-lost-write.js'
 
 /** No copy has a write twice, and no final copy has one whose caller was told that it had no effect. */
 export function* atMostOnce(history: StateHistory): Generator<StateFinding> {
@@ -66,8 +66,13 @@ export function* noStaleOpen(history: StateHistory): Generator<StateFinding> {
         history.lineageAt(write.outcome!) === history.lineageAt(entry) &&
         !isLossAccepted(history, write, atMs)
       const missing = [...holdings]
-        .flatMap(([holder, held]) => (open !== undefined && hadLeft(history, holder, open, atMs) ? [] : held))
-        .find(write => !writes.includes(write) && history.isConfirmed(write) && isOwed(history.calls.get(write)!))
+        .filter(([holder]) => open === undefined || !hadLeft(history, holder, open, atMs))
+        .flatMap(([holder, held]) =>
+          held
+            .filter(write => !writes.includes(write) && history.isConfirmed(write))
+            .filter(write => !isTakenForDead(history, holder, history.calls.get(write)!, atMs)),
+        )
+        .find(write => isOwed(history.calls.get(write)!))
       if (missing !== undefined)
         yield { process, what: `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(missing)}` }
       const unreported = [...history.calls.values()]

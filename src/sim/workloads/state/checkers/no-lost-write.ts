@@ -71,6 +71,7 @@ function excuseOf(
     return view?.lineage !== lineage || (view!.atMs < write.atMs && wasEstablished(history, write))
   }
   if (history.all('apply').some(isRival)) return 'write lost in a merge'
+  if (isTakenForDead(history, holder, write, atMs)) return 'write lost behind a rejecting firewall'
   return isLossAccepted(history, write, atMs) ? 'write lost by acceptLoss' : undefined
 }
 
@@ -110,4 +111,21 @@ function witnessOf(history: StateHistory, { state, outcome }: StateCall): string
   const hadTime = (earlier: StateRecord<'apply'>) =>
     earlier.state === state && earlier.atMs <= outcome!.atMs - WITNESS_MS && isSame(history.viewAt(earlier))
   return history.all('view', process).some(isSame) && history.all('apply').some(hadTime) ? process : undefined
+}
+
+/**
+ * Whether a firewall has refused a holder's port after a write, and a process on its other side has warned of the loss
+ * by `atMs`. Without logs, such a holder counts as dead.
+ */
+export function isTakenForDead(history: StateHistory, holder: string, write: StateCall, atMs: number): boolean {
+  const hasWarned = ({ process, atMs: fromMs }: StateRecord): boolean =>
+    history
+      .all('warning', process)
+      .filter(({ code, text }) => code === 'TUTTI_STATE_LOST' && text.includes(write.state!))
+      .some(warning => warning.atMs >= fromMs && warning.atMs <= atMs)
+  const opposite = history
+    .all('firewall', holder)
+    .filter(own => own.atMs >= write.atMs)
+    .flatMap(own => history.all('firewall').filter(other => other.id === own.id && other.isInside !== own.isInside))
+  return !history.scope.hasLogs && opposite.some(hasWarned)
 }
