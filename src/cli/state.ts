@@ -97,11 +97,15 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
   endWithReader()
   if (flags.seats) return showSeats(name, map, flags)
   const isOverview = (map ?? target ?? flags.topics ?? flags.verify) === undefined
-  const reports = isOverview ? await surveyed(name, flags, signal) : []
+  const reports = isOverview || flags.verify ? await surveyed(name, flags, signal) : []
   const health = commonHealth(reports.flatMap(({ health }) => health ?? []))
-  if (health !== undefined && reports.every(({ health }) => health))
-    return showHealth(health, reports.some(hasQuorum), flags.json === true)
-  if (reports.length > 0 && !reports.some(hasQuorum)) return showStranded(name, reports, flags.json === true)
+  if (health !== undefined && reports.every(({ health }) => health)) {
+    if (isOverview) return showHealth(health, reports.some(hasQuorum), flags.json === true)
+    const problem = `--verify cannot read the states of the Byzantine group ${name}, whose members compare them at each checkpoint`
+    throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `${problem}: \`tutti state ${name}\` shows its health`)
+  }
+  if (isOverview && reports.length > 0 && !reports.some(hasQuorum))
+    return showStranded(name, reports, flags.json === true)
   const group = await visit(name, flags, signal).catch(timedOut)
   // A slow reader of the output must not keep this member in the group.
   const lines = await query(group, map, flags, seatsIn(reports), signal)

@@ -90,11 +90,7 @@ export class CrashTolerantMode implements Mode {
     this.#replicas = replicas
     const requests = registry.register(REQUESTS_CHANNEL, channel => new Requests(channel, context, request))
     const hasState = (): boolean => transfer.provider === undefined && replicas.isCurrent
-    const inOrder = (act: () => void): void => replicas.hold.inOrder(act)
-    const calls = registry.register(
-      CALLS_CHANNEL,
-      channel => new Calls(channel, context, requests, { hasState, inOrder }),
-    )
+    const calls = registry.register(CALLS_CHANNEL, channel => new Calls(channel, context, requests, hasState))
     const streams = registry.register(STREAMS_CHANNEL, channel => new Streams(channel, context, releases, stream))
     // Release 0.3 sends an empty request to find out whether a member has streams.
     requests.acknowledged.add(channelTag(STREAMS_CHANNEL))

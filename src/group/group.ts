@@ -1,6 +1,6 @@
 import type { Deferred } from '../base/async.js'
 import type { AsyncScope } from '../base/async-scope.js'
-import type { DeliveredEvent, StateEvent } from '../base/delivery.js'
+import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
 import { optionError, TuttiError } from '../base/errors.js'
 import { INSPECT, type Inspect, print } from '../base/inspect.js'
 import { Mismatches } from '../base/mismatches.js'
@@ -42,7 +42,7 @@ import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
 import { MetaSupport } from '../services/compat/meta-support.js'
 import { ReleaseSurvey } from '../services/compat/release-survey.js'
 import type { Durability } from '../services/durability.js'
-import { DurableGate } from '../services/durable-gate.js'
+import { EventGate } from '../services/event-gate.js'
 import type { StateCallOptions, StateInfo, Verification } from '../services/replica/administration.js'
 import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.js'
 import type { AnyResult, StateMachine } from '../services/replica/options.js'
@@ -99,7 +99,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #transfer: Transfer
   readonly #dispatcher: Dispatcher
   /** Undefined in a Byzantine group, which decides only what a quorum has on disk. */
-  readonly #gate: DurableGate | undefined
+  readonly #gate: EventGate | undefined
   readonly #messaging: Messaging
   readonly #meta: MetaSupport
   readonly #mergeLosses: MergeLosses
@@ -208,8 +208,9 @@ export class Group extends Messenger<GroupEvents> {
     const { trusting } = this.#services
     this.#gate =
       trusting &&
-      new DurableGate(context, trusting.durability, {
-        pass: (batch, hasView, decided) => this.#deliver(batch, hasView, decided),
+      new EventGate(context, trusting.durability, trusting.replicas, {
+        passToStates: (batch, next) => this.#deliverToStates(batch, next),
+        pass: (batch, hasView, next, decided) => this.#deliver(batch, hasView, next, decided),
         isRelayed: channel => this.#dispatcher.isRelayed(channel),
         onGap: () => trusting.replicas.abandon(),
       })
@@ -573,9 +574,19 @@ export class Group extends Messenger<GroupEvents> {
     this.leave().catch(() => {})
   }
 
-  /** @param decided  see `GateOutlet` */
-  #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean, decided = batch): void {
-    this.#sends.settle(decided, this.#gate?.next)
+  /** See `GateOutlet.passToStates`. */
+  #deliverToStates(batch: Delivery[], next: Delivery | undefined): Delivery[] {
+    this.#dispatch(batch, false)
+    const deferred = this.#dispatcher.takeDeferred()
+    this.#sends.settle(deferred.length === 0 ? batch : batch.slice(0, batch.indexOf(deferred[0])), deferred[0] ?? next)
+    this.#parking.onDelivered(false)
+    this.#sends.pump()
+    return deferred
+  }
+
+  /** See `GateOutlet.pass`. */
+  #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean, next?: Delivery, decided = batch): void {
+    this.#sends.settle(decided, next)
     const calls = this.#services.trusting?.calls
     if (calls?.isAnswering) for (const part of calls.split(batch)) this.#dispatch(part, hasView)
     else this.#dispatch(batch, hasView)

@@ -91,6 +91,14 @@ export class Dispatcher {
     for (const queue of this.#queues.values()) if (queue !== this.#events) queue.flush()
   }
 
+  /** Takes back the messages that a service has deferred. They do not count as delivered. */
+  takeDeferred(): Delivery[] {
+    const deferred = this.#services.takeDeferred()
+    const index = deferred.find(({ index }) => index !== undefined)?.index
+    if (index !== undefined) this.#context.deliveredIndex = index - 1
+    return deferred
+  }
+
   /** This member has left. */
   end(): void {
     this.#transfer.end(() => {

@@ -16,6 +16,7 @@ export class ServiceRegistry {
   /** By tag. */
   readonly #services = new Map<number, { readonly service: Service; readonly channel: ServiceChannel }>()
   readonly #events: (ViewEvent | Delivery | (() => void))[] = []
+  readonly #deferred: Delivery[] = []
 
   constructor(context: MemberContext, sends: SendManager, readAhead: ReadAhead) {
     this.#context = context
@@ -64,6 +65,11 @@ export class ServiceRegistry {
     }
   }
 
+  /** Returns what `flush` has left over: see `Service.defers`. */
+  takeDeferred(): Delivery[] {
+    return this.#deferred.splice(0)
+  }
+
   onJoined(): void {
     for (const { service } of this.#services.values()) service.onJoined?.()
   }
@@ -93,12 +99,16 @@ export class ServiceRegistry {
   #deliver(delivery: Delivery): void {
     const { service, channel } = this.#services.get(delivery.channel)!
     const reader = delivery.reader()
-    for (let message = reader.next(); message !== null; message = reader.next()) {
+    while (reader.left > 0) {
+      if (service.defers?.(delivery)) {
+        delivery.keepLast(reader.left)
+        return void this.#deferred.push(delivery)
+      }
+      const message = reader.next()!
       if (message.type === 'told') service.onTold(message)
       else if (service.onMessage === undefined) channel.countMalformed()
       else service.onMessage(message)
     }
-    if (service.whenReady === undefined) channel.consume(delivery)
-    else service.whenReady(() => channel.consume(delivery))
+    channel.consume(delivery)
   }
 }

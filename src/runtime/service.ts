@@ -1,4 +1,4 @@
-import type { Message } from '../base/delivery.js'
+import type { Delivery, Message } from '../base/delivery.js'
 import type { TuttiError } from '../base/errors.js'
 import type { ViewEvent } from '../base/types.js'
 import type { Pending } from './wait-monitor.js'
@@ -13,8 +13,8 @@ export interface Service {
    * already delivered. The service must then keep it until this member has caught up: see `EarlyMessages`.
    */
   onTold(message: Message<'told'>): void
-  /** Calls `act` when the messages so far may count as read. Default: at once. */
-  whenReady?(act: () => void): void
+  /** Whether the next of these messages must return to `EventGate`, which has closed since they passed it. */
+  defers?(delivery: Delivery): boolean
   /** `join` has resolved, and the application has had a turn to add its listeners. */
   onJoined?(): void
   /** The call that waits for this service, or null. */

@@ -92,7 +92,7 @@ export const PLEDGES = 1 << 24
 export const MOVES = 1 << 25
 
 /**
- * Changes take effect once they are durable (services/durable-gate.ts). Members say when their log is damaged, and
+ * Changes take effect once they are durable (services/event-gate.ts). Members say when their log is damaged, and
  * beacons reveal a seat that two servers share.
  */
 export const STORAGE = 1 << 26

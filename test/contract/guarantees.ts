@@ -10,7 +10,6 @@ import { OUTAGE_MS, SAFE, type Site } from './site.js'
 const POSSIBLE_LOSS = reported('TUTTI_POSSIBLE_LOSS')
 const EXCLUDED = reported('TUTTI_EXCLUDED')
 const WAITS = reported('TUTTI_WAITING')
-const OVERTAKES = broken('topics overtake')
 const NO_LOG = refused('the option `log`', 'ERR_TUTTI_OPTION')
 
 /** Whether the majority has all that anybody confirms while `separate` keeps c away from it. */
@@ -69,32 +68,27 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'Topics and changes of a state have one order, also while a member takes a snapshot',
-    except: { default: OVERTAKES, servers: OVERTAKES, logs: OVERTAKES, serve: refused('a map') },
+    except: { serve: refused('a map') },
     async play(site) {
       await site.open()
-      async function* snapshot(count: number) {
-        await site.sleep(300)
-        yield `${count}`
-      }
-      const restore = async (parts: AsyncIterable<Buffer>) => {
-        for await (const part of parts) return Number(part)
-      }
-      const machine = { initial: () => 0, apply: (count: number) => count + 1, snapshot, restore }
+      const machine = { initial: () => Array(60_000).fill(0), apply: (counts: number[]) => void counts[0]++ }
       const [a, b, c] = site.all
       const copies = await site.until(Promise.all([a, b].map(group => group.replicate('count', machine))))
       const buses = [a, b].map(group => new TopicBus(group))
       const lags: number[] = []
       for (const [i, bus] of buses.entries())
         void (async () => {
-          for await (const { data } of bus.subscribe('count')) lags.push(data - copies[i].state)
+          for await (const { data } of bus.subscribe('count')) lags.push(data - copies[i].state[0])
         })()
       await site.until(copies[0].send(1))
       const opening = c.replicate('count', machine)
-      await site.run(100)
-      const announce = (i: number) => copies[i].send(1).then(() => buses[i].publish('count', copies[i].state, SAFE))
+      const announce = async (i: number) => {
+        for (let round = 0; round < 10; round++)
+          await copies[i].send(1).then(() => buses[i].publish('count', copies[i].state[0], SAFE))
+      }
       await site.until(Promise.all([opening, announce(0), announce(1)]))
       await site.run(500)
-      return lags.length === 4 && lags.every(lag => lag <= 0)
+      return lags.length === 40 && lags.every(lag => lag <= 0)
     },
   },
   {

@@ -7,10 +7,27 @@ export interface HandlerFrame {
   channels: readonly number[]
 }
 
-/** The storage costs nothing until the first handler runs. */
+/** Before Node.js 24, an enabled storage slows down every promise of the process. */
 const frames = new AsyncLocalStorage<HandlerFrame | undefined>()
 
-export const inFrame = <T>(frame: HandlerFrame, run: () => T): T => frames.run(frame, run)
+/** The number of handlers that run in this process. */
+let running = 0
+
+/** Begins a handler. `endFrame` must follow. */
+export function inFrame<T>(frame: HandlerFrame, run: () => T): T {
+  running++
+  return frames.run(frame, run)
+}
+
+export function endFrame(frame: HandlerFrame): void {
+  if (frame.channels.length > 0) running--
+  frame.channels = []
+}
+
+/** The next handler enables the storage again, which costs too much to do for each one. */
+export function disableFramesIfIdle(): void {
+  if (running === 0) frames.disable()
+}
 
 /** The channels of that member whose handlers wait for the running code. */
 export function waitingChannels(member: object): readonly number[] {

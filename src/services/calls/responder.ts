@@ -6,7 +6,7 @@ import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import { bytesOf } from '../../runtime/send-options.js'
-import { type HandlerFrame, inFrame } from './nesting.js'
+import { disableFramesIfIdle, endFrame, type HandlerFrame, inFrame } from './nesting.js'
 import { AnswerStatus, bufferOf, type RequestPayload } from './payload.js'
 import { type CallHandler, CallRequest } from './types.js'
 
@@ -17,6 +17,8 @@ const BACKLOG_MAX = 10_000
 const BACKLOG_BYTES_MAX = 64 * 1_048_576
 const ERROR_BYTES_MAX = 1_000
 const POLL_MS = 20
+/** This long after a handler, the process stops tracking nested calls. */
+const IDLE_MS = 500
 /** How long a request waits for a loop that reads nothing, before that counts as a deadlock. */
 const READER_STUCK_MS = 5_000
 
@@ -26,8 +28,6 @@ export interface ResponderHost {
   readonly answerBytesMax: number
   /** Whether the application's state and its replicated states are those of the group. */
   hasState(): boolean
-  /** See `ChangeHold.inOrder`. */
-  inOrder(act: () => void): void
   /** Resolves when the answer is sent, or is no longer needed. */
   respond(to: Member, id: number, status: AnswerStatus, data?: Uint8Array): Promise<unknown>
   readerStuck(tag: number): void
@@ -38,8 +38,6 @@ interface Job {
   readonly request: CallRequest
   /** The application has received the messages before the request. */
   isDue: boolean
-  /** Changes before the request are held back. */
-  isHeld: boolean
 }
 
 /** Runs the handler of one channel: one request at a time, each after the messages that precede it. */
@@ -74,7 +72,7 @@ export class Responder {
   add(from: Member, index: number, payload: RequestPayload): void {
     if (this.#backlog >= BACKLOG_MAX || this.#backlogBytes >= BACKLOG_BYTES_MAX) return this.#refuse(from, payload.id)
     const request = new CallRequest(from, bufferOf(payload.data), index, this.#requestsEnd.signal)
-    const job: Job = { payload, request, isDue: false, isHeld: true }
+    const job: Job = { payload, request, isDue: false }
     this.#backlog++
     this.#backlogBytes += payload.data.length
     this.#jobs.push(job)
@@ -84,10 +82,6 @@ export class Responder {
     }
     if (this.#events.hasReader) this.#events.mark(reached)
     else reached()
-    this.#host.inOrder(() => {
-      job.isHeld = false
-      this.#run()
-    })
     if (!job.isDue) this.#poll()
   }
 
@@ -97,6 +91,7 @@ export class Responder {
     this.#requestsEnd = new AbortController()
     for (const { payload } of this.#jobs.splice(0)) this.#release(payload.data.length)
     requestsEnd.abort()
+    disableFramesIfIdle()
   }
 
   /** Drops all requests, and tells their callers. */
@@ -108,7 +103,7 @@ export class Responder {
   }
 
   #run(): void {
-    while (this.#running === undefined && this.#jobs[0]?.isHeld === false) {
+    while (this.#running === undefined && this.#jobs.length > 0) {
       const isDue = this.#jobs[0].isDue || !this.#events.hasReader
       if (!isDue || !this.#host.hasState()) return this.#poll()
       this.#start(this.#jobs.shift()!)
@@ -120,7 +115,8 @@ export class Responder {
     const { ancestors, channel } = job.payload
     const frame: HandlerFrame = { member: this.#host, channels: [...ancestors, channel] }
     const finish = (status: AnswerStatus, data: Uint8Array): void => {
-      frame.channels = []
+      endFrame(frame)
+      this.#host.context.driver.schedule(IDLE_MS, disableFramesIfIdle)
       this.#running = undefined
       this.#send(job, status, data)
     }

@@ -48,7 +48,6 @@ interface Enrollment {
 export class Calls implements Service, ResponderHost {
   readonly context: MemberContext
   readonly hasState: () => boolean
-  readonly inOrder: (act: () => void) => void
   readonly #channel: ServiceChannel
   readonly #requests: Requests
   readonly #roster = new CallRoster()
@@ -63,11 +62,10 @@ export class Calls implements Service, ResponderHost {
     channel: ServiceChannel,
     context: MemberContext,
     requests: Requests,
-    { hasState, inOrder }: Pick<ResponderHost, 'hasState' | 'inOrder'>,
+    hasState: ResponderHost['hasState'],
   ) {
     this.context = context
     this.hasState = hasState
-    this.inOrder = inOrder
     this.#channel = channel
     this.#requests = requests
     this.#caller = new Caller(channel, context.options.waitingSendsMax, () => this.#ensureRoster())

@@ -41,6 +41,10 @@ export interface CollectedStates {
 export interface SnapshotSource {
   /** A state that can be large is open but not current, so it would be `pinning`. */
   readonly isLoading: boolean
+  /** A custom state is open, so all events wait during `collect`. */
+  readonly closesGate: boolean
+  /** The number of custom states that have come from holders since a restart. A replay of the log might differ. */
+  readonly fetchedStates: number
   /**
    * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
    * delivered at the call.

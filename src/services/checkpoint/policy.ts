@@ -1,5 +1,6 @@
+import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
-import type { Checkpointer } from './checkpointer.js'
+import type { Checkpointer, SnapshotSource } from './checkpointer.js'
 import type { CheckpointFetcher } from './fetcher.js'
 import type { GrowthReason, LogWarnings } from './warnings.js'
 
@@ -13,13 +14,17 @@ const LARGE_INTERVALS = 8
 const RETRY_BYTES = 64
 /** A state that is not open is carried or reported only after this many attempts. */
 const QUIET_ATTEMPTS = 4
+/** All logs grow alike, so a process delays its first checkpoint by a share of the interval for its rank. */
+const STAGGER = [0, 0.2, 0.4, 0.1, 0.3]
 
 /**
  * Decides when to write an automatic checkpoint: when the log has grown by `checkpointBytes` since the last one, or by
  * the size of that checkpoint if it is larger. So a large state is not rewritten for a few changes. Both sizes come
- * from the disk, so a restart does not reset them.
+ * from the disk, so a restart does not reset them. One is also due after `SnapshotSource.fetchedStates` rises.
  */
 export class CheckpointPolicy {
+  readonly #context: MemberContext
+  readonly #states: SnapshotSource
   readonly #journal: Journal
   readonly #checkpoints: Checkpointer
   readonly #fetcher: CheckpointFetcher | undefined
@@ -31,16 +36,22 @@ export class CheckpointPolicy {
   /** Attempts since the last checkpoint. */
   #attempts = 0
   #isBusy = false
+  #isStaggered = false
+  /** `SnapshotSource.fetchedStates` at the last attempt, and at the last one that need not be repeated. */
+  readonly #fetched = { tried: 0, settled: 0 }
 
   /** @param fetcher  only a witness has one */
   constructor(
-    journal: Journal,
+    context: MemberContext,
+    states: SnapshotSource,
     checkpoints: Checkpointer,
     fetcher: CheckpointFetcher | undefined,
     warnings: LogWarnings,
-    checkpointBytes = CHECKPOINT_BYTES,
   ) {
-    this.#journal = journal
+    const checkpointBytes = context.options.log?.checkpointBytes ?? CHECKPOINT_BYTES
+    this.#context = context
+    this.#states = states
+    this.#journal = context.journal!
     this.#checkpoints = checkpoints
     this.#fetcher = fetcher
     this.#warnings = warnings
@@ -54,13 +65,15 @@ export class CheckpointPolicy {
     const { bytes } = persisted.records
     // An empty log has replaced a damaged one.
     if (this.#journal.former !== undefined) this.#schedule()
-    if (bytes < this.#dueBytes || isIncomplete) return
+    const hasFetched = this.#states.fetchedStates > this.#fetched.tried && this.#checkpointBytes < Infinity
+    if ((bytes < this.#dueBytes && !hasFetched) || isIncomplete) return
     if (this.#isBusy) {
       if (this.#checkpoints.awaitsApplication) this.#reportIfLarge('unread', bytes - this.#dueBytes)
       return
     }
     this.#isBusy = true
     this.#dueBytes = bytes
+    this.#fetched.tried = this.#states.fetchedStates
     this.#attempt()
       .catch(error => {
         this.#dueBytes += this.#intervalBytes
@@ -79,12 +92,15 @@ export class CheckpointPolicy {
   async #attempt(): Promise<void> {
     this.#intervalBytes = Math.max(this.#checkpointBytes, await this.#checkpoints.lastBytes())
     const grownBytes = this.#dueBytes - this.#coveredBytes
-    if (grownBytes < this.#intervalBytes) return this.#schedule()
+    const fetched = this.#fetched
+    if (grownBytes < this.#staggeredBytes && fetched.settled === fetched.tried) return this.#schedule()
     this.#reportIfLarge('retained', this.#journal.overdueBytes)
     const own = await this.#checkpoints.saveAutomatically(this.#attempts < QUIET_ATTEMPTS)
     const lacksState = own === 'stateless' || typeof own === 'object'
     const outcome = lacksState && this.#fetcher !== undefined ? await this.#fetcher.fetch() : own
+    if (typeof outcome === 'string' && outcome !== 'later') fetched.settled = fetched.tried
     if (outcome === 'saved') {
+      this.#isStaggered ||= grownBytes >= this.#intervalBytes
       this.#warnings.checkpointSucceeded()
       return this.#schedule()
     }
@@ -98,7 +114,12 @@ export class CheckpointPolicy {
 
   #schedule(): void {
     this.#attempts = 0
-    this.#dueBytes = this.#coveredBytes + this.#intervalBytes
+    this.#dueBytes = this.#coveredBytes + this.#staggeredBytes
+  }
+
+  get #staggeredBytes(): number {
+    if (this.#isStaggered || !this.#states.closesGate) return this.#intervalBytes
+    return Math.round(this.#intervalBytes * (1 + STAGGER.at(this.#context.rank % STAGGER.length)!))
   }
 
   #reportIfLarge(reason: GrowthReason, bytes: number): void {

@@ -8,7 +8,6 @@ import { pack, packState } from '../msgpack/index.js'
 import type { Slices } from '../msgpack/slices.js'
 import { atOnce } from '../msgpack/slices.js'
 import { type StateTraits, traitsOf } from './built-in.js'
-import type { ChangeHold } from './change-hold.js'
 import { CustomMachine } from './custom-machine.js'
 import {
   applyChange,
@@ -26,6 +25,7 @@ import type { Pace } from './pause-announcer.js'
 import type { ReplicaLog } from './replica-log.js'
 import { restore, type StateSnapshot, snapshotOf } from './snapshot.js'
 import { IncomingSnapshot, wholeBytesMax } from './snapshot-exchange.js'
+import type { StateReads } from './state-reads.js'
 import { branch, commonCount, UNCHANGED, type Version, versionAt } from './version.js'
 
 /** A longer backlog is applied over several turns before the new state replaces the old one. */
@@ -65,7 +65,7 @@ export interface CopySetting {
   /** An object that is updated as the member advances. */
   readonly position: SequencePosition
   readonly pace: Pace
-  readonly hold: ChangeHold
+  readonly reads: StateReads
 }
 
 export interface CopySnapshot extends StateSnapshot {
@@ -108,8 +108,6 @@ export class Copy {
   /** Rises whenever the state continues without changes that may have been confirmed. */
   losses = 0
   readonly #host: CopySetting
-  /** Undefined for the states that must keep in step with views or messages, as maps with ephemeral entries do. */
-  readonly #hold: ChangeHold | undefined
   readonly #context: MemberContext
   readonly #log: ReplicaLog | undefined
   readonly #position: SequencePosition
@@ -134,13 +132,12 @@ export class Copy {
   #readMs = 0
 
   constructor(name: string, id: number, machine: Machine, host: CopySetting, listener: CopyListener) {
-    const { context, position, log, hold } = host
+    const { context, position, log } = host
     this.name = name
     this.id = id
     this.machine = machine
     this.traits = traitsOf(name)
     this.#host = host
-    this.#hold = machine instanceof CustomMachine || this.traits.isArbiter ? hold : undefined
     this.#position = position
     this.#log = log
     this.#context = context
@@ -183,10 +180,15 @@ export class Copy {
     return this.machine instanceof CustomMachine || this.traits.grows !== undefined
   }
 
+  /** The application's `apply` may have changed with this process, so two replays of a log could differ. */
+  get hasNewCode(): boolean {
+    return this.machine instanceof CustomMachine && this.#suspendedAt === undefined
+  }
+
   /** Whether `catchUp` is worth a try. */
   get mayCatchUp(): boolean {
     if (!this.mayBeLarge || this.#needsHolder || this.#log === undefined || !this.#position.view.logged) return false
-    return this.#suspendedAt === undefined ? this.#log.isContinued : this.#resumableAt !== undefined
+    return this.#suspendedAt === undefined ? this.#log.isContinued && !this.hasNewCode : this.#resumableAt !== undefined
   }
 
   /** The place from which the log's changes can be applied to this data, if it is in the group's history. */
@@ -206,16 +208,10 @@ export class Copy {
     return this.isCurrent && this.#data.index <= this.#position.index
   }
 
-  /** See `ChangeHold.inOrder`. */
-  inOrder(act: () => void): void {
-    if (this.#hold === undefined) act()
-    else this.#hold.inOrder(act)
-  }
-
   /** Reads the data after the changes so far. It does not change between the slices. */
   async read<Result>(slicesOf: (data: IndexedState) => Slices<Result>): Promise<Result> {
     const slices = this.#timed(slicesOf(this.#data))
-    return this.#hold?.read(slices, this.machine instanceof CustomMachine ? this.#readMs : 0) ?? atOnce(slices)
+    return this.machine instanceof CustomMachine ? this.#host.reads.read(slices, this.#readMs) : atOnce(slices)
   }
 
   *#timed<Result>(slices: Slices<Result>): Slices<Result> {
@@ -248,8 +244,7 @@ export class Copy {
     this.renumber(version)
     if (!this.isCurrent) return void this.#state.backlog!.changes.push(change)
     if (isSafe) this.#stableCount = version.count
-    if (this.#hold?.isActive) this.#hold.inOrder(() => this.#apply(change, this.#liveFaults), change.bytes)
-    else this.#apply(change, this.#liveFaults)
+    this.#apply(change, this.#liveFaults)
   }
 
   /** Sets the version of the state that this copy has, or is loading. */
@@ -266,7 +261,7 @@ export class Copy {
   /** Passes a view to `Machine.enterView`, unless the state is from a checkpoint that is ahead of it. */
   followView(view = this.#position.view): void {
     if (this.isCurrent && hasFeature(view, MACHINES)) this.#isUpgraded = true
-    if (this.isInStep) this.inOrder(() => this.#enterView(view.members))
+    if (this.isInStep) this.#enterView(view.members)
   }
 
   /**
@@ -280,11 +275,11 @@ export class Copy {
 
   /** Stops applying changes, and gives up a state that is being loaded. The data is then that of `version`. */
   suspend(): void {
-    if (this.isCurrent) this.#hold?.flush()
+    if (this.isCurrent && this.machine instanceof CustomMachine) this.#host.reads.flush()
     this.close()
   }
 
-  /** Like `suspend`, but the held changes can take their time. */
+  /** Like `suspend`, but a read of the data can take its time. */
   close(): void {
     const { is, incoming } = this.#state
     incoming?.cancel()
@@ -446,6 +441,7 @@ export class Copy {
     const former = this.#data
     const isReplaced = (data !== former || this.isCatchingUp) && this.#suspendedAt !== undefined
     const reportLoss = isReplaced && data !== former ? this.#lossReport(former, version) : undefined
+    if (this.hasNewCode && this.incoming !== undefined) this.#log?.onFetched()
     this.#data = data
     this.version = view.logged
       ? versionAt(view.lineage, Math.max(data.index, changes.at(-1)?.origin.index ?? 0))

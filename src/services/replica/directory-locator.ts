@@ -441,15 +441,18 @@ export class DirectoryLocator implements Locator {
       awaited.length > 0 &&
       (copy.machine.expendable || (copy.traits.isLeased && this.#absences.areLong(awaited, HANDOVER_MS)))
     if (holders.length > 0 && !copy.mayCatchUp) {
+      // A custom snapshot keeps its provider busy, and the senior member is the sequencer.
+      const spares = copy.machine instanceof CustomMachine && holders.length > 1
+      const choice = holders.filter(holder => !spares || holder !== view.members[0])
       // Joiners that come together choose different providers.
-      const provider = holders[view.members.findIndex(({ incarnation }) => incarnation === self) % holders.length]
+      const provider = choice[view.members.findIndex(({ incarnation }) => incarnation === self) % choice.length]
       const transfer = this.#states.nextId()
       copy.expect(provider, transfer)
       this.#announce(name, ['fetch', id, this.#statusOf(copy), provider.incarnation, transfer])
     } else if (role !== 'seeking') this.#announce(name, ['status', id, this.#statusOf(copy)])
     else if (isWaitUseless) this.#notices.send(['accept', id, name])
     else if (!position.view.logged) this.#probe()
-    else if (context.journal !== undefined) {
+    else if (context.journal !== undefined && !(copy.hasNewCode && directory.isReplayedFor(name, self))) {
       copy.beginBacklog(UNCHANGED)
       if (holders.length > 0) copy.catchUp(position.index)
       else copy.loadFromLog(position.index)

@@ -110,6 +110,17 @@ export class Directory {
     return this.#view.members.filter(({ incarnation }) => this.holds(name, incarnation))
   }
 
+  /** With logs: whether another voter is loading the state, or has sought it first and so reads it from its log. */
+  isReplayedFor(name: string, seeker: string): boolean {
+    const statuses = [...this.#entries.get(name)!.statuses]
+    const own = statuses.findIndex(([incarnation]) => incarnation === seeker)
+    return statuses.some(
+      ([other, { role }], at) =>
+        (role === 'receiving' || (role === 'seeking' && at < own)) &&
+        this.#view.members.some(({ incarnation, voter }) => voter && incarnation === other),
+    )
+  }
+
   /** The absent holders without which the state cannot continue. */
   awaited(name: string): readonly Holder[] {
     const entry = this.#entries.get(name)

@@ -38,14 +38,14 @@ export async function recordInitialState(
 async function partsOf(
   machine: CustomMachine,
   state: unknown,
-  { context, channel, hold, pace, position }: LocalStates,
+  { context, channel, reads, pace, position }: LocalStates,
 ): Promise<Uint8Array[]> {
-  const loss = machine.isPacked ? (await hold.read(machine.pack(state, true), 0)).loss : undefined
+  const loss = machine.isPacked ? (await reads.read(machine.pack(state, true), 0)).loss : undefined
   if (loss !== undefined) throw new Error(loss)
   const parts: Uint8Array[] = []
   let bytes = 0
   const partBytesMax = hasFeature(position.view, LARGE_STATES) ? wholeBytesMax(channel, machine.name) : undefined
-  const { chunks } = await hold.read(snapshotOf(machine, { state }, { partBytesMax }), 0)
+  const { chunks } = await reads.read(snapshotOf(machine, { state }, { partBytesMax }), 0)
   for await (const part of chunksOf(chunks, context)) {
     parts.push(new Uint8Array(part))
     bytes += part.length

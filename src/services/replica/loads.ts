@@ -26,8 +26,8 @@ export class Loads {
   readonly #clock: ClockPort
   /** By incarnation. */
   readonly #loads = new Map<string, Load>()
-  /** By incarnation: the patience for which a member has asked in this view. See `PauseAnnouncer`. */
-  readonly #pausesMs = new Map<string, number>()
+  /** By incarnation: the patience for which a member has asked in a view. See `PauseAnnouncer`. */
+  readonly #pauses = new Map<string, { readonly view: number; readonly ms: number }>()
   /** Incarnations of the members that keep the log of the group. */
   #loggers: ReadonlySet<string> = new Set()
 
@@ -41,18 +41,19 @@ export class Loads {
    */
   patienceMs(incarnation: string, fromMs: number): number {
     const load = this.#loads.get(incarnation)
-    const pauseMs = this.#pausesMs.get(incarnation) ?? 0
+    const pauseMs = this.#pauses.get(incarnation)?.ms ?? 0
     if (load === undefined) return pauseMs
     const ms = Math.min(PATIENCE_SHARE * (Math.min(fromMs, load.endMs) - load.beginMs), PATIENCE_MS_MAX)
     return fromMs <= load.endMs + ms ? Math.max(pauseMs, ms) : pauseMs
   }
 
-  onPause(incarnation: string, patienceMs: number): void {
-    this.#pausesMs.set(incarnation, Math.min(patienceMs, PATIENCE_MS_MAX))
+  /** @param view  the notice can overtake that view at the gate */
+  onPause(incarnation: string, patienceMs: number, view: number): void {
+    this.#pauses.set(incarnation, { view, ms: Math.min(patienceMs, PATIENCE_MS_MAX) })
   }
 
-  onView({ members, logged }: AgreedView): void {
-    this.#pausesMs.clear()
+  onView({ id, members, logged }: AgreedView): void {
+    for (const [incarnation, { view }] of this.#pauses) if (view !== id) this.#pauses.delete(incarnation)
     this.#loggers = new Set(members.filter(({ hasLog }) => logged && hasLog).map(({ incarnation }) => incarnation))
     const present = new Set(members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#loads.keys()) if (!present.has(incarnation)) this.#loads.delete(incarnation)

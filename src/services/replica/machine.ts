@@ -52,7 +52,7 @@ export interface ChangeFaults {
 export const SKIPPED = Symbol('skipped')
 
 /** The share of a turn's budget that decoding a change or a part of a snapshot takes. */
-export const stepsOf = ({ length }: Uint8Array): number => 2 + (length >> 5)
+export const stepsOf = ({ length }: { readonly length: number }): number => 2 + (length >> 5)
 
 /** Applies a change unless the state has it already. Returns the decoded change, or SKIPPED. */
 export function applyChange(

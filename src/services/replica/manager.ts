@@ -1,5 +1,5 @@
 import { type Deferred, deferred } from '../../base/async.js'
-import type { Message } from '../../base/delivery.js'
+import type { Delivery, Message } from '../../base/delivery.js'
 import { invariant, optionError, TuttiError } from '../../base/errors.js'
 import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -18,7 +18,6 @@ import { StateAdministration } from './administration.js'
 import { BorrowedSnapshots } from './borrowed-snapshots.js'
 import { builtInMachine, isKept, TRAILING_STATES, traitsOf } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
-import { ChangeHold } from './change-hold.js'
 import type { Copy, SequencePosition } from './copy.js'
 import { CustomMachine, machineOf } from './custom-machine.js'
 import { DirectoryLocator } from './directory-locator.js'
@@ -30,13 +29,14 @@ import { OpenState, type StateRegistry } from './open-state.js'
 import { checkReplicaOptions } from './option-checks.js'
 import type { ChangeOptions, Machine, StateMachine } from './options.js'
 import type { Pace } from './pause-announcer.js'
-import { PauseAnnouncer } from './pause-announcer.js'
+import { isPauseNotice, PauseAnnouncer } from './pause-announcer.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
 import { checkServable } from './servable.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import { StateCollector } from './state-collector.js'
+import { StateReads } from './state-reads.js'
 import type { WriteQueue } from './write-queue.js'
 
 const HANDOVER_POLL_MS = 5
@@ -60,7 +60,7 @@ export class ReplicaManager implements Service, StateRegistry {
   readonly sender: SnapshotSender
   readonly loads: Loads
   readonly pace: Pace
-  readonly hold: ChangeHold
+  readonly reads: StateReads
   readonly log: ReplicaLog | undefined
   readonly directory: DirectoryLocator
   /** Undefined without a log. */
@@ -91,7 +91,7 @@ export class ReplicaManager implements Service, StateRegistry {
     this.sender = new SnapshotSender(channel, context)
     this.loads = new Loads(context.clock)
     this.pace = { budget: context.budget, pauses: new PauseAnnouncer(channel, context) }
-    this.hold = new ChangeHold(this.pace, context.options.heldBytesMax)
+    this.reads = new StateReads(this.pace, () => context.driver.requestRelease())
     this.log = context.journal && new ReplicaLog(context.journal, context, this.pace)
     this.#notices = new NoticeStream(channel, error => this.close(error))
     this.directory = new DirectoryLocator(this, this.#notices)
@@ -133,11 +133,11 @@ export class ReplicaManager implements Service, StateRegistry {
     let stalledMs = 0
     let barriers: AbortController | undefined
     const poll = (): void => {
-      stalledMs = progress === this.sender.progress && !this.hold.isActive ? stalledMs + HANDOVER_POLL_MS : 0
+      stalledMs = progress === this.sender.progress && !this.reads.isActive ? stalledMs + HANDOVER_POLL_MS : 0
       progress = this.sender.progress
       const isWriting =
         this.hasEnoughVoters && [...this.#open.values()].some(({ copy, writes }) => copy.isCurrent && !writes.isDrained)
-      const isHandingOver = isWriting || this.hold.isActive || this.sender.isSending || this.directory.isNeeded
+      const isHandingOver = isWriting || this.reads.isActive || this.sender.isSending || this.directory.isNeeded
       if (!isHandingOver && !barriers && this.directory.isLastHolder && hasFeature(this.position.view, MACHINES)) {
         barriers = new AbortController()
         void this.#awaitOpeners(barriers)
@@ -270,7 +270,7 @@ export class ReplicaManager implements Service, StateRegistry {
     const { from, index } = message
     const change = this.#envelope?.unwrap(message)
     const content: ToAll | null = change ? ['change', this.#envelope!.name, change] : TO_ALL.read(message.data)
-    if (content?.[0] === 'pause') return this.loads.onPause(from.incarnation, content[1])
+    if (content?.[0] === 'pause') return this.loads.onPause(from.incarnation, content[1], message.view)
     if (content === null || index === undefined) return this.channel.countMalformed()
     this.#position!.index = index
     if (content[0] === 'change') this.#onChange(content[1], content[2], message)
@@ -306,14 +306,14 @@ export class ReplicaManager implements Service, StateRegistry {
     this.locator?.reconcile(name)
   }
 
-  whenReady(act: () => void): void {
-    this.hold.whenReady(act)
+  defers(delivery: Delivery): boolean {
+    return this.reads.isActive && !isPauseNotice(delivery)
   }
 
   /** Suspends all copies, because they will miss changes. The next view's report offers them to the group. */
   abandon(): void {
     if (this.locator === undefined) return
-    this.hold.flush()
+    this.reads.flush()
     if (this.locator === this.#search) this.directory.inherit()
     this.locator = undefined
     this.directory.end(false)
@@ -333,7 +333,7 @@ export class ReplicaManager implements Service, StateRegistry {
   }
 
   close(error: TuttiError): void {
-    this.hold.flush()
+    this.reads.flush()
     this.administration.refuse(error)
     this.#borrowed.cancelAll()
     for (const state of this.#open.values()) state.close(error, true)

@@ -77,9 +77,7 @@ export class OpenState implements CopyListener {
       inspect: () => {
         const { machine, version, isCurrent } = this.copy
         const place = `${this.#registry.position.view.tag} ${version?.count}`
-        return isCurrent && !this.#registry.hold.isActive && handle.closed === undefined
-          ? { machine, place }
-          : undefined
+        return isCurrent && handle.closed === undefined ? { machine, place } : undefined
       },
     })
     this.#registry.context.driver.scope.adopt(replica)
@@ -197,7 +195,7 @@ export class OpenState implements CopyListener {
   }
 
   #send(change: unknown, options: ChangeOptions): Promise<unknown> {
-    const { context, position, hold, channel, quota } = this.#registry
+    const { context, position, channel, quota } = this.#registry
     context.lifecycle.check(options.signal)
     checkFlag('safe', options.safe ?? true)
     checkSignal(options.signal)
@@ -222,9 +220,7 @@ export class OpenState implements CopyListener {
     // What may not fail is tutti's own, such as the return of an ephemeral entry.
     if (quota.isExceeded && options.traffic?.mayFail !== false && this.copy.traits.grows?.(this.copy.state, change))
       throw quota.refusal(name)
-    const written = this.writes.add(message, options)
-    // After `sync`, the application may read any state.
-    return isSync ? written.then(() => new Promise<void>(resolve => hold.inOrder(resolve))) : written
+    return this.writes.add(message, options)
   }
 
   #salvage(what: string, changes: readonly unknown[]): void {

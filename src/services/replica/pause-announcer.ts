@@ -1,3 +1,4 @@
+import type { Delivery } from '../../base/delivery.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
@@ -12,6 +13,9 @@ const MARGIN = 10
 const ANNOUNCED_MS_MIN = 20
 /** Lets an announcement leave the host. Waiting for acknowledgements would make a stalled member stall this one. */
 const LEAD_MS = 10
+
+/** On the channel of the replicated states, all other multicasts are in total order. */
+export const isPauseNotice = ({ type, order }: Delivery): boolean => type === 'messages' && order === 'fifo'
 
 interface Pause {
   /** Resolves when the long step may begin. */

@@ -21,7 +21,6 @@ import { hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { unpackState } from '../msgpack/index.js'
 import { builtInMachine } from './built-in.js'
-import { CustomMachine } from './custom-machine.js'
 import type { LoggedEvent } from './machine.js'
 import { type ChangeFaults, type EncodedChange, stepsOf } from './machine.js'
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
@@ -63,6 +62,7 @@ export class ReplicaLog {
   /** The log as this process has found it. Undefined if it was empty. */
   readonly #found: { readonly persisted: PersistentState; readonly lastCut: number } | undefined
   #continuedStates = 0
+  #fetchedStates = 0
   #compaction: Promise<unknown> | undefined
 
   constructor(journal: Journal, context: MemberContext, pace: Pace) {
@@ -143,6 +143,16 @@ export class ReplicaLog {
     return isWhole && this.#continuedStates < CONTINUED_STATES_MAX
   }
 
+  /** See `SnapshotSource.fetchedStates`. */
+  get fetchedStates(): number {
+    return this.#fetchedStates
+  }
+
+  /** A custom state has come from a holder. */
+  onFetched(): void {
+    if (this.#found !== undefined) this.#fetchedStates++
+  }
+
   /** Like `load`, but throws `NeedsHolder` unless the result is certain to equal the copies of the others. */
   async loadBesideHolder(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
     if (!this.isContinued) throw new NeedsHolder()
@@ -155,9 +165,7 @@ export class ReplicaLog {
       faults.onThrow(error, origin)
     }
     const exact = machine.besideHolder ? { ...machine, ...machine.besideHolder } : machine
-    const loaded = await this.load(name, exact, upTo, { ...faults, onThrow })
-    if (machine instanceof CustomMachine && loaded.basis !== 'snapshot') throw new NeedsHolder()
-    return loaded
+    return this.load(name, exact, upTo, { ...faults, onThrow })
   }
 
   /** Before 0.4: false, because the copies of the others may descend from a lossy snapshot since that message. */

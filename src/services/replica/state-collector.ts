@@ -9,6 +9,7 @@ import type { BorrowedSnapshots } from './borrowed-snapshots.js'
 import { builtInMachine, traitsOf } from './built-in.js'
 import { StateCarrier } from './carried-state.js'
 import type { Copy } from './copy.js'
+import { CustomMachine } from './custom-machine.js'
 import type { DirectoryLocator } from './directory-locator.js'
 import type { LocalStates } from './locator.js'
 import { replaying } from './machine.js'
@@ -41,6 +42,14 @@ export class StateCollector implements SnapshotSource {
 
   get isLoading(): boolean {
     return this.#states.copies().some(isLoading)
+  }
+
+  get closesGate(): boolean {
+    return this.#states.copies().some(({ machine }) => machine instanceof CustomMachine)
+  }
+
+  get fetchedStates(): number {
+    return this.#log.fetchedStates
   }
 
   fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {

@@ -197,7 +197,7 @@ export class WriteQueue {
     this.#undelivered.push(attempt)
     const { message, safe, traffic, withdrawal } = write
     this.#multicast(message, { safe, traffic, signal: withdrawal?.signal }).then(
-      () => (safe ? this.#copy.inOrder(() => this.#onSent(attempt)) : this.#onSent(attempt)),
+      () => this.#onSent(attempt),
       (error: TuttiError) => this.#onLost(attempt, error.code === 'ERR_TUTTI_ABORTED' ? outdated() : error),
     )
   }

@@ -76,7 +76,7 @@ export class LogTransfer implements Transfer {
     })
     this.#exchange = new CheckpointExchange(checkpointsChannel, context, this.checkpoints)
     const fetcher = options.witness ? this.#exchange.fetcher : undefined
-    const policy = new CheckpointPolicy(journal, this.checkpoints, fetcher, warnings, options.log?.checkpointBytes)
+    const policy = new CheckpointPolicy(context, replicas, this.checkpoints, fetcher, warnings)
     journal.onAppend(() => policy.poll())
   }
 

@@ -45,8 +45,8 @@ export const callMutants = [
   {
     name: 'calls: runs a request before the messages that precede it',
     file: 'src/services/calls/responder.ts',
-    find: 'isDue: false,',
-    replace: 'isDue: true,',
+    find: 'isDue: false }',
+    replace: 'isDue: true }',
     tests: ['test/services/calls.test.ts'],
   },
   {

@@ -9,14 +9,27 @@ const mutant = (name, file, find, replace, test) => ({
 
 export const sizeMutants = [
   mutant(
-    'applies changes during a snapshot',
-    'replica/copy',
-    'if (this.#hold?.isActive)',
-    'if (false)',
+    'applies the rest of a packet during a snapshot',
+    'replica/manager',
+    'this.reads.isActive && !isPauseNotice(delivery)',
+    'false',
+    'one-order',
+  ),
+  mutant(
+    'lets events overtake a snapshot',
+    'event-gate',
+    'this.#held.size === 0 && !reads.isActive',
+    'true',
     'held-changes',
   ),
-  mutant('grants a lock before held changes', 'replica/copy', ' || this.traits.isArbiter', '', 'held-changes'),
-  mutant('answers a call before held changes', 'calls/responder', 'isHeld: true', 'isHeld: false', 'held-changes'),
+  mutant('lets a message overtake a change of its turn', 'event-gate', ' && !batch.some(isOfStates)', '', 'one-order'),
+  mutant(
+    'closes the windows during a snapshot',
+    'event-gate',
+    'unread.countedBytes < options.heldBytesMax',
+    'false',
+    'held-changes',
+  ),
   mutant('ignores an announced pause', 'replica/loads', 'Math.min(patienceMs, PATIENCE_MS_MAX)', '0', 'held-changes'),
   mutant(
     'takes timers from the log beside a holder',

@@ -1,7 +1,9 @@
 const GATED = ['test/protocol/recovery/gate.test.ts']
 const DAMAGED = ['test/protocol/recovery/damaged-logs.test.ts']
 const JOINER = ['test/protocol/majority/lagging-joiner.test.ts']
-const GATE = 'src/services/durable-gate.ts'
+const FAILING = ['test/log/every-failure.test.ts']
+const SEGMENTS = 'src/log/segment-files.ts'
+const GATE = 'src/services/event-gate.ts'
 const HEALER = 'src/services/log-healer.ts'
 const EXPORT = 'src/integrations/export/index.ts'
 const OPENING = 'src/log/read-persistent-state.ts'
@@ -10,8 +12,50 @@ const mutant = (name, tests, file, find, replace) => ({ name: `storage: ${name}`
 
 /** Mistakes with changes that are not durable yet, and with damaged or copied logs. */
 export const storageMutants = [
+  mutant('disk error: retries in a new segment', FAILING, SEGMENTS, 'block !== this.#torn', 'true'),
+  mutant(
+    'disk error: gives up a block on a full disk',
+    FAILING,
+    SEGMENTS,
+    'isFullError(error) ? error : logError(this.#disk, segment',
+    'logError(this.#disk, segment',
+  ),
+  mutant(
+    'disk error: gives up a header on a full disk',
+    FAILING,
+    SEGMENTS,
+    'isFullError(error) ? error : logError(this.#disk, name',
+    'logError(this.#disk, name',
+  ),
+  mutant(
+    'disk error: gives up a segment on a full disk',
+    FAILING,
+    SEGMENTS,
+    'isFullError(error) ? error : logError(disk',
+    'logError(disk',
+  ),
+  mutant(
+    'disk error: takes a retry of 0.5 for damage',
+    FAILING,
+    'src/log/scan.ts',
+    ' && headers[i + 1]?.first !== next',
+    '',
+  ),
+  mutant(
+    'disk error: does not heal a bad sector at the start',
+    FAILING,
+    'src/log/disk-log.ts',
+    'asDamage(disk, error)',
+    'error',
+  ),
   mutant('applies a change on delivery (R22)', GATED, GATE, 'index <= this.#durability.index', 'true'),
-  mutant('lets events overtake a change (R22)', GATED, GATE, ': this.#isExempt(event)', ': this.#mayPass(event)'),
+  mutant(
+    'lets events overtake a change (R22)',
+    GATED,
+    GATE,
+    'if (this.#isExempt(event))',
+    'if (this.#isDurable(event))',
+  ),
   mutant('holds the transfer of the log back', GATED, GATE, 'DURABILITY_CHANNEL, LOG_CHANNEL,', 'DURABILITY_CHANNEL,'),
   mutant(
     'announces a change before its sync (R22)',

@@ -4,6 +4,8 @@ import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { LOGS, PARTS, servers } from './shop.js'
 
+const CORRECTED = { apply: (parts, length) => void parts.push('y'.repeat(length)) }
+
 async function running() {
   const world = servers(LOGS)
   const { sim, groups } = world
@@ -75,20 +77,29 @@ describe('after an exclusion', () => {
 })
 
 describe('after a restart', () => {
-  test.each([
-    ['log', 0],
-    ['empty', 1],
-  ])('with the directory %s, the others take %i snapshots', async (dir, snapshots) => {
-    const { a, counts, restart, reports } = await running()
-    const { state } = await restart({ log: { dir } })
-    expect([state, counts.snapshots, reports]).toEqual([a.state, snapshots, []])
+  test.each(['log', 'empty'])('with the directory %s, a custom state comes from a holder', async dir => {
+    const { a, restart, reports } = await running()
+    const { state } = await restart({ log: { dir } }, CORRECTED)
+    expect([state, reports]).toEqual([a.state, []])
   })
 
-  test('a checkpoint that the application cannot restore is reported, and a holder helps', async () => {
-    const { a, restart, reports } = await running()
-    const restore = parts => (parts.length === 1 ? expect.fail('too old') : PARTS.restore(parts))
-    expect((await restart({}, { restore })).state).toEqual(a.state)
-    expect(reports).toEqual([expect.stringMatching(/^ERR_TUTTI_STATE .*fetched instead: too old/)])
+  test("a state from a holder goes into a checkpoint, so the member's next replay agrees with it", async () => {
+    const { sim, a, restart, cutPower, join, open } = await running()
+    await restart({}, CORRECTED)
+    await sim.run(1_000)
+    cutPower()
+    await Promise.all([...'abc'].map(name => join(name)))
+    expect((await open('c', { ...PARTS, ...CORRECTED })).state).toEqual(a.state)
+  })
+
+  test('without a holder, one server replays its log, and the others fetch', async () => {
+    const { sim, a, cutPower, checkpoint, join, open } = await running()
+    for (const name of 'abc') await sim.until(a.send(2).then(() => sim.sleep(50))).then(() => checkpoint(name))
+    cutPower()
+    await Promise.all([...'abc'].map(name => join(name)))
+    await sim.run(1_000)
+    const copies = await Promise.all([...'abc'].map(name => open(name, { ...PARTS, ...CORRECTED })))
+    expect([new Set(copies.map(({ state }) => `${state}`)).size, copies[0].state.length]).toEqual([1, 4])
   })
 
   test.each(['a checkpoint', 'a record'])('a timer in %s keeps its time, whatever the clock says', async where => {
@@ -106,15 +117,32 @@ describe('after a restart', () => {
     expect(Math.abs(sim.nowMs - dueMs)).toBeLessThan(500)
   })
 
-  test('a copy that differs stays so, until its member begins with an empty directory', async () => {
+  test('a copy that differs is repaired', async () => {
     const { sim, c, groups, restart, checkpoint, a } = await running()
     c.state.push('wrong')
     await sim.until(a.send(1))
     await checkpoint()
     const digests = async () => new Set([...(await sim.until(groups.a.verifyStates())).digests.values()].map(String))
-    await restart()
     expect((await digests()).size).toBe(2)
-    await restart({ log: { dir: 'empty' } })
+    await restart()
     expect((await digests()).size).toBe(1)
   })
+})
+
+test('servers with a custom state write their automatic checkpoints at different times', async () => {
+  const { sim, start } = servers({ log: { dir: 'log', checkpointBytes: 100_000 } })
+  const taken: number[] = []
+  const machine = {
+    initial: () => 0,
+    apply: count => count + 1,
+    snapshot: count => {
+      if (count > 0) taken.push(count)
+      return [Buffer.from(`${count}`)]
+    },
+    restore: ([part]) => Number(Buffer.from(part)),
+  }
+  const [a] = await Promise.all([...'abc'].map(name => start(name, machine)))
+  for (let i = 0; i < 1_000 && taken.length < 6; i++)
+    await sim.until(a.send('x'.repeat(1_000)).then(() => sim.sleep(20)))
+  expect(taken.slice(1).map((count, at) => count - taken[at] > 10)).toEqual(Array(5).fill(true))
 })

@@ -19,7 +19,7 @@ async function running(options = {}) {
   const { replicas } = world.groups.b.channel('any').messaging.trusting
   /** Holds b's changes back for half a second: each announcement takes 10 ms. */
   const hold = () => {
-    for (let i = 0; i < 50; i++) replicas.hold.read([].values(), 100)
+    for (let i = 0; i < 50; i++) replicas.reads.read([].values(), 100)
   }
   return { ...world, a, b, hold }
 }
@@ -110,7 +110,7 @@ test("the application's long snapshot is announced, and the patience ends with i
   expect(groups.d.stats().exclusions).toBe(1)
 })
 
-test('maps go on during a hold, so an ephemeral entry goes with its owner', { tags: 'slow' }, async () => {
+test('views wait with the changes, so an ephemeral entry goes with its owner', { tags: 'slow' }, async () => {
   const { sim, groups, hold } = await running()
   const [b, c] = await sim.until(Promise.all([...'bc'].map(name => ReplicatedMap.open(groups[name], 'present'))))
   await sim.until(c.set('c', 1, { ephemeral: true }).then(() => b.sync()))

@@ -71,6 +71,7 @@ const MAJORITY = { quorumMin: 2 }
 const LONE_CALL: Step = ['a', view('X', 'a', 2), call(1, 'set')]
 const REUNITED = view('X', 'abc', 3)
 const LEAVING: Step = ['a', ...set(1), call(2, 'leave')]
+const [INSIDE, OUTSIDE] = [true, false].map(isInside => ({ type: 'firewall', id: 1, isInside }) as const)
 const LOST: StateObservation = { type: 'warning', code: 'TUTTI_STATE_LOST', text: 'replicated state map continues' }
 const OPENS_EMPTY = [call(3, 'open'), copy('opened')]
 
