@@ -10,7 +10,7 @@ const database = postgres(process.env.DATABASE_URL, async (client, { account, ce
   if (rowCount === 0) throw new Error(`no account ${account}`)
 })
 
-const group = await join('bank', { name, servers: 2, log: { dir: `log-${name}` } })
+const group = await join('bank', { name, servers: 3, log: { dir: `log-${name}` } })
 const fail = () => setImmediate(process.exit, 1)
 group.on('left', fail) // after a fatal error
 const transfers = await transactions(group, 'transfers', database)

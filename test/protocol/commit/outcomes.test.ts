@@ -239,6 +239,22 @@ test('without a quorum, a signal ends a call, and close ends too', { tags: 'slow
   expect((await settled(transactions(c.group, 'transfers'))).name).toBe('transfers')
 })
 
+test.each(['before', 'after'])(
+  'a call that ends at its deadline has an outcome, asked %s the return',
+  { tags: 'slow' },
+  async when => {
+    const { sim, startAll, settled } = bank({ expect: 3 })
+    const [, , c] = await startAll('a', 'b', 'c')
+    sim.partition(['c'])
+    const cancel = new AbortController()
+    sim.at(sim.nowMs + 100, () => cancel.abort())
+    const { id } = await settled(c.transfers.transaction({ a: 0 }, { signal: cancel.signal }))
+    sim.at(sim.nowMs + 1_000, () => sim.heal())
+    if (when === 'after') await sim.run(5_000)
+    expect(await settled(c.transfers.outcome(id))).toBe('aborted')
+  },
+)
+
 test('an opening that was cancelled can be repeated at once', { tags: 'slow' }, async () => {
   const { sim, member } = bank({ expect: 2 })
   const [group] = await Promise.all([member('a'), member('b')])

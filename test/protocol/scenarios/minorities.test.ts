@@ -110,19 +110,23 @@ describe('a minority of the servers', () => {
     expect(warn).toHaveBeenCalledWith(expect.stringContaining('only 1 of 3'), expect.anything())
   })
 
-  test('drops a queued retained value if the majority has retained another', async () => {
-    const world = await servers('abc')
-    const [a, c] = [world.groups.a, world.groups.c].map(group => new TopicBus(group))
-    const lost = vi.fn()
-    await world.until(c.publish('price', 1, { retain: true }))
-    world.reject(['c'])
-    await world.until(c.publish('price', 2, { retain: true, lost }))
-    await world.until(a.publish('price', 3, { retain: true }))
-    await world.untilOne('c')
-    world.heal()
-    await world.run(2_000)
-    expect(lost).toHaveBeenCalledOnce()
-  })
+  test.each([0, 300])(
+    'drops a value retained %i ms into the partition if the majority has retained another',
+    async ms => {
+      const world = await servers('abc')
+      const [a, c] = [world.groups.a, world.groups.c].map(group => new TopicBus(group))
+      const lost = vi.fn()
+      await world.until(c.publish('price', 1, { retain: true }))
+      world.reject(['c'])
+      await world.run(ms)
+      await world.until(c.publish('price', 2, { retain: true, lost }))
+      await world.until(a.publish('price', 3, { retain: true }))
+      await world.untilOne('c')
+      world.heal()
+      await world.run(2_000)
+      expect(lost).toHaveBeenCalledOnce()
+    },
+  )
 
   test('has no ephemeral entries of the dead in its first view', async () => {
     const world = await servers('abc')

@@ -3,6 +3,7 @@ import type { Group, GroupState, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { World } from '../../setup/world.js'
 
 /** What can happen between a joiner's first view and the moment at which its `join` resolves. */
 
@@ -268,4 +269,28 @@ test('a late answer to a repeated invitation causes no further view', { tags: 's
     await sim.run(1_500)
     expect(views.filter(view => view === 'a b c j')).toHaveLength(1)
   }
+})
+
+test('a server that is cut off while it receives the log returns, and is not told to re-form', {
+  tags: 'slow',
+}, async () => {
+  const world = new World(
+    { bytesPerMs: 1_000 },
+    { servers: 3, confirm: 'majority', failureTimeoutMs: 3_000, log: { dir: 'log' } },
+  )
+  await world.until(Promise.all([...'abc'].map(name => world.spawn(name))))
+  const map = await world.until(ReplicatedMap.open(world.groups.a, 'photos'))
+  for (let i = 0; i < 30; i++) await world.until(map.set(`${i}`, Buffer.alloc(40_000)))
+  await world.leave('c')
+  await world.untilOne('a', 'b')
+  const remedies: string[] = []
+  const joining = world.spawn('c', { log: { dir: 'empty' }, waiting: ({ remedy }) => void remedies.push(remedy) })
+  await world.runUntil(() => world.groups.a.view.members.length === 3)
+  await world.run(500)
+  world.partition(['c'])
+  await world.run(10_000)
+  expect(remedies.join()).toContain('before it had the whole log')
+  expect(remedies.join()).not.toContain('reform')
+  world.heal()
+  expect((await world.until(ReplicatedMap.open(joining, 'photos'))).size).toBe(30)
 })

@@ -92,6 +92,7 @@ describe('real processes', () => {
     const [state, top, reform] = await Promise.all(['state', 'top', 'reform'].map(name => runTutti([name, ...args])))
     for (const { stdout } of [state, top]) expect(stdout).toContain('d is down; one more fault would stop the group')
     expect(reform.stderr).toContain('is a Byzantine group')
+    expect((await runTutti(['state', ...args, '--verify'])).stderr).toContain('--verify cannot read')
   })
 
   test('members with logs and without multicast recover from kill -9 of all', async () => {

@@ -323,6 +323,13 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
     const [east, west] = BANKS.map(bank =>
       examples({ cwd, join: options, env: { DATABASE_URL: server.url(bank) } })('postgresql/bank.mjs', bank),
     )
+    const flags = `--name witness --servers 3 --log log-witness --interface 127.0.0.1 --port ${port}`.split(' ')
+    const witness = fork(join(import.meta.dirname, '../../../dist/src/cli/main.js'), ['witness', 'bank', ...flags], {
+      cwd,
+      execArgv: [],
+      silent: true,
+    })
+    onTestFinished(() => void witness.kill('SIGKILL'))
     await east.shows('type an account')
     east.type('ann bob 300\nann bob 999999')
     await east.shows(/committed .*refused by east: .*check constraint/s)
