@@ -10,6 +10,8 @@ const NAMES = {
   ifAvailable: 'shards',
   /** What came with 0.4, such as `queue` and `missed` of a bus, and sends while work winds down. */
   machines: 'group.watchTask',
+  /** Safe sends wait in a minority, and a sole survivor's first view has no entries of the dead. */
+  minorities: 'group.mayConfirm',
   /** Protocols pass unread messages. */
   parking: 'group.readAheadDuring',
   /** Metadata, and the reasons of departures. */

@@ -126,6 +126,8 @@ export class Copy {
   #takenIndex = 0
   /** The copy has been current in a view with the feature MACHINES. From then on, no snapshot of it is lossy. */
   #isUpgraded = false
+  /** A view has changed the suspended data, so the changes that it has missed no longer fit. */
+  #hasSkippedAhead = false
   /** The log has failed to bring the copy up to date since it was last current. */
   #needsHolder = false
   /** About how long reading all of a custom state takes: as long as the last time, plus its changes since then. */
@@ -193,6 +195,7 @@ export class Copy {
 
   /** The place from which the log's changes can be applied to this data, if it is in the group's history. */
   get #resumableAt(): SequencePosition | undefined {
+    if (this.#hasSkippedAhead) return undefined
     // An exclusion may have come between a custom state's `initial` and its record.
     const isBlank = this.version === null || (this.version.count === 0 && this.machine instanceof CustomMachine)
     return isBlank || this.machine[FOLLOWS] || !this.#suspendedAt?.view.logged ? undefined : this.#suspendedAt
@@ -262,6 +265,13 @@ export class Copy {
   followView(view = this.#position.view): void {
     if (this.isCurrent && hasFeature(view, MACHINES)) this.#isUpgraded = true
     if (this.isInStep) this.#enterView(view.members)
+  }
+
+  /** This member has stayed for a view, but the gate has dropped changes before it for lack of a quorum. */
+  skipToView({ members }: AgreedView): void {
+    if (this.#state.is !== 'suspended' || !enterView(this.machine, this.#data, members)) return
+    this.#hasSkippedAhead = true
+    this.#listener.onChangeByView()
   }
 
   /**
@@ -447,7 +457,7 @@ export class Copy {
       ? versionAt(view.lineage, Math.max(data.index, changes.at(-1)?.origin.index ?? 0))
       : version
     this.#stableCount = this.version.count - changes.length
-    this.#hasUnstableTail = this.#needsHolder = false
+    this.#hasUnstableTail = this.#needsHolder = this.#hasSkippedAhead = false
     this.#state = { is: 'current' }
     if (isReplaced) this.#listener.onReplaced()
     // A listener may close the copy.

@@ -9,7 +9,7 @@ import { CONTROL } from '../../runtime/traffic.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { Topology } from '../../wire/topology.js'
-import { type AgreedView, lacksVoters } from '../../wire/view-codec.js'
+import { type AgreedView, lacksSeats, lacksVoters } from '../../wire/view-codec.js'
 import { SearchLocator } from '../compat/search-locator.js'
 import type { Durability } from '../durability.js'
 import type { MemoryQuota } from '../memory/quota.js'
@@ -221,6 +221,7 @@ export class ReplicaManager implements Service, StateRegistry {
       // The copies of a sole survivor are still current, and must not show the entries of the dead in its view.
       for (const copy of this.copies()) copy.followView(agreed)
       this.abandon()
+      if (change.stayed.length > 0 && lacksSeats(agreed)) for (const copy of this.copies()) copy.skipToView(agreed)
     }
     const locator = hasFeature(agreed, SHARED_STATE) ? this.directory : this.#search
     this.#incarnation = this.context.self.incarnation

@@ -141,6 +141,36 @@ describe('a minority of the servers', () => {
     expect(sizes).toEqual([0])
   })
 
+  test('has no ephemeral entries of those that left while a change waited for the disks', {
+    tags: 'slow',
+  }, async () => {
+    const world = await servers('abc', { log: { dir: 'log' } })
+    await world.untilOne(...'abc')
+    const [a, c] = await world.until(
+      Promise.all([...'ac'].map(name => ReplicatedMap.open(world.groups[name], 'online'))),
+    )
+    await world.until(a.set('ann', 1, { ephemeral: true }).then(() => c.sync()))
+    const leaving = Promise.all([...'ab'].map(name => world.leave(name)))
+    let confirmed = 0
+    const writes = Array.from({ length: 150 }, (_, ms) =>
+      world
+        .sleep(ms)
+        .then(() => c.increment('visits'))
+        .then(
+          () => confirmed++,
+          () => {},
+        ),
+    )
+    await leaving
+    await world.run(500)
+    expect([world.groups.c.view.members.length, c.has('ann')]).toEqual([1, false])
+    await world.add('a')
+    const restarted = await world.until(Promise.all(writes).then(() => ReplicatedMap.open(world.groups.a, 'online')))
+    await world.until(restarted.sync())
+    expect([...restarted]).toEqual([...c])
+    expect(c.get('visits')).toBeGreaterThanOrEqual(confirmed)
+  })
+
   test('stays one when it grows to exactly half', async () => {
     const world = await servers('abcd')
     await world.keepOnly('d')

@@ -12,6 +12,13 @@ const mutant = (name, tests, file, find, replace) => ({ name: `storage: ${name}`
 
 /** Mistakes with changes that are not durable yet, and with damaged or copied logs. */
 export const storageMutants = [
+  mutant(
+    'keeps the entries of leavers after dropped changes',
+    ['test/protocol/scenarios/minorities.test.ts'],
+    'src/services/replica/manager.ts',
+    'copy.skipToView(agreed)',
+    'void copy',
+  ),
   mutant('disk error: retries in a new segment', FAILING, SEGMENTS, 'block !== this.#torn', 'true'),
   mutant(
     'disk error: gives up a block on a full disk',

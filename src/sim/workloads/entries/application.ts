@@ -150,14 +150,15 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
 
   async #joined(group: Group, opens: boolean): Promise<void> {
     group.on('error', error => this.failed(error))
-    group.on('view', async ({ members }) => {
+    group.on('view', async ({ members }, { stayed }) => {
       const view = viewOf(group, members)
       this.#heardAs = view.self
       this.note(view)
       // The map follows in the same turn, which may bring a further view.
       await Promise.resolve()
       const isCurrent = this.#currentIn === group.signal && !group.signal.aborted && members === group.view.members
-      if (isCurrent) this.note({ ...view, copy: this.copy })
+      const isOldSurvivor = stayed.length === 0 && this.process.lacks('minorities')
+      if (isCurrent && !isOldSurvivor) this.note({ ...view, copy: this.copy })
     })
     if (!opens) return
     const map = await this.process.release.ReplicatedMap.open<number>(group, 'entries')
