@@ -22,19 +22,17 @@ const affected = testsOf(`${differing}${untracked}`.split('\0').filter(Boolean))
 const release = await withReleases(({ RELEASES }) => RELEASES.at(-1))
 
 const tests = (...args) => ['test', '--ignore-scripts', '--', ...args]
-/** The affected files run whole in a step of their own, which may leave no file for another step. */
-const otherTests = (...args) => tests(...args, '--passWithNoTests', ...affected.map(file => `--exclude=${file}`))
 
 const STEPS = [
   { name: 'lint', args: ['run', '-s', 'lint'] },
   { name: 'types', args: ['run', '-s', 'typecheck'] },
-  { name: 'the quick tier', args: otherTests() },
+  { name: 'the quick tier', args: tests() },
   {
     name: `compatibility with ${release}`,
-    args: otherTests('test/compat', '-t', `${release}|each archive`),
+    args: tests('test/compat', '-t', `${release}|each archive`),
     FULL: '1',
   },
-  { name: 'one schedule of the drill', args: otherTests('test/system/drill/campaign', '-t', 'production'), FULL: '1' },
+  { name: 'one schedule of the drill', args: tests('test/system/drill/campaign', '-t', 'production'), FULL: '1' },
 ]
 if (affected.length > 0)
   STEPS.push({ name: `${affected.length} test files of changed folders`, args: tests(...affected), FULL: '1' })
