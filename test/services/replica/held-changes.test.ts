@@ -119,3 +119,20 @@ test('views wait with the changes, so an ephemeral entry goes with its owner', {
   await sim.runUntil(() => groups.b.view.members.length === 2)
   expect(b.size).toBe(0)
 })
+
+test.each([
+  ['without logs', {}],
+  ['with logs', LOGS],
+])('%s, a hold outlasts 5 MB/s and a view change, and excludes nobody', { tags: 'slow' }, async (_, options) => {
+  const { sim, a, b, groups, hold } = await running(options)
+  const atView: number[] = []
+  groups.b.on('view', () => atView.push(b.state[0]))
+  for (let i = 0; i < 6; i++) hold()
+  const sent = Array.from({ length: 150 }, (_, i) => sim.sleep(10 * i).then(() => a.send('x'.repeat(50_000))))
+  await sim.until(Promise.all(sent))
+  sim.crash('c')
+  await sim.runUntil(() => groups.a.view.members.length === 2)
+  expect([b.state[0], groups.b.view.members.length]).toEqual([0, 3])
+  expect(await sim.until(Promise.all([a.send(0), b.send(0)]))).toEqual(expect.arrayContaining([151, 152]))
+  expect([atView.at(-1), groups.b.stats().exclusions]).toEqual([-150, 0])
+})
