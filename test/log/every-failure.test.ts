@@ -49,10 +49,10 @@ async function live({ sim, timer }: SimHost, disk: Disk, sizes: Sizes) {
   const save = (upTo: number) =>
     log.save(upTo, chunksOf('state', `${upTo}`)).then(() => saved.push(upTo), expectLogError)
   const steps = {
-    4: () => save(3),
+    4: () => save(4),
     5: () => log.raiseVersion(LOG_VERSION_MAX),
     9: () => save(8),
-    10: () => log.release(8),
+    10: () => log.release(5),
   }
   log.raiseVersion(LOG_VERSION_MAX - 1)
   for (let number = 1; number <= 11; number++) {

@@ -13,7 +13,7 @@ export const sizeMutants = [
     'replica/manager',
     'this.reads.isActive && !isPauseNotice(delivery)',
     'false',
-    'one-order',
+    'held-changes',
   ),
   mutant(
     'lets events overtake a snapshot',
