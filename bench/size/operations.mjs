@@ -16,6 +16,7 @@ const rejoin = ({ third }) => third.ask(['open'])
 /** Each prepares an operation, starts the servers' meters, and returns the function to be timed. */
 export const OPERATIONS = {
   checkpoint: metered(checkpoint),
+  'lone-checkpoint': metered(({ third }) => third.ask(['checkpoint'])),
   restart: metered(rejoin, cluster => cluster.replaceThird({ keepsDisk: true })),
   'new-disk': metered(rejoin, cluster => cluster.replaceThird({ keepsDisk: false })),
   backup: metered(cluster => cluster.tutti('backup', `${cluster.dir}/${randomUUID()}.backup`)),

@@ -10,11 +10,14 @@ import type { Schedule } from './schedule.js'
 import { whyNoSite } from './site.js'
 
 /** These schedules are written out, because any change of the generator changes what a seed does. */
-function scheduleWith(program: Program, traits: Partial<Layout>, faults: Fault[]): Schedule {
-  const hosts = program === 'served' ? [...HOSTS, 1, 2] : HOSTS
+function scheduleWith(program: Program, traits: Partial<Layout>, faults: (Fault | Fault[])[]): Schedule {
+  const hosts = [...HOSTS, ...({ served: [1, 2], ledger: [0] }[program] ?? [])]
   const members = hosts.map((host, i) => ({ name: 'abcde'[i], host, hasKoffi: host !== 2 }))
   const plain = { absentHosts: 0, roamingHosts: HOSTS, isSnooping: false, hasContainers: false, limitsIcmp: false }
-  const episodes = faults.map(fault => [{ fault, afterMs: 0, forMs: 2_000 }])
+  // The second fault of a pair hits the recovery from the first.
+  const episodes = faults.map(each =>
+    [each].flat().map((fault, i) => ({ fault, hitsRecovery: i > 0, afterMs: 300 * i, forMs: 2_000 })),
+  )
   return { seed: 0, seconds: 0, layout: { program, members, ...plain, ...traits }, episodes }
 }
 
@@ -34,6 +37,19 @@ const SCHEDULES = [
   scheduleWith('served', {}, [
     { kind: 'kill', members: ['a', 'b', 'c'] },
     { kind: 'reboot', host: 1 },
+  ]),
+  scheduleWith('ledger', {}, [
+    { kind: 'kill', members: ['b'] },
+    [
+      { kind: 'damage', members: ['c'], damage: 'corrupted', share: 0.5 },
+      { kind: 'carrier', hosts: [2] },
+    ],
+  ]),
+  scheduleWith('transfers', {}, [
+    [
+      { kind: 'kill', members: ['a', 'b'] },
+      { kind: 'kill', members: ['a'] },
+    ],
   ]),
 ]
 

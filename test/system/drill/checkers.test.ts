@@ -97,6 +97,11 @@ const BROKEN: [keyof typeof CHECKERS, string, Change][] = [
   ['majority-works', 'a majority that waits for a deaf server', { idle: ['abc', 5_000, 19_000] }],
   ['majority-works', 'a group that one broken path stops', { fault: { ...DEAF, peer: 0 }, idle: ['ac', 5_000, 19_000] }],
   ['steadiness', 'a stall without a fault', { idle: ['b', 1_500, 4_500] }],
+  ['equal-books', 'other balances at one version', { add: [1, 2].map(a => by('a', a, { type: 'books', version: 1, balances: { a } })) }],
+  ['no-conviction', 'a conviction after a flipped bit', { fault: { kind: 'damage', members: ['b'], damage: 'corrupted', share: 0 }, add: [by('a', 9_000, { type: 'conviction', member: 'b' })] }],
+  ['one-outcome', 'an abort after a commit', { add: [by('a', 1, { type: 'outcome', id: 't', outcome: 'committed' }), by('b', 2, { type: 'outcome', id: 't', outcome: 'aborted' })] }],
+  ['conserved-money', 'a debit without a credit', { add: [by('a', 1, { type: 'account', balance: 99, held: [] })] }],
+  ['conserved-money', 'a part that is held for good', { add: [by('a', 1, { type: 'account', balance: 100, held: ['t'] })] }],
 ]
 
 // biome-ignore format: one case a line

@@ -14,6 +14,10 @@ export type Observation =
   | { type: 'read'; counts: Record<string, number>; damaged: string[]; sinceMs: number }
   | { type: 'grant'; token: string }
   | { type: 'release'; token: string }
+  | { type: 'books'; version: number; balances: Record<string, number> }
+  | { type: 'conviction'; member: string }
+  | { type: 'account'; balance: number; held: string[] }
+  | { type: 'outcome'; id: string; outcome: 'committed' | 'aborted' }
   | { type: 'stall'; ms: number }
   | { type: 'note'; text: string }
   // From their supervisors.

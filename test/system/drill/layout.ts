@@ -1,11 +1,14 @@
 import type { SeededRandom } from '../../../src/sim/random.js'
 
-export const PROGRAMS = ['production', 'lan', 'served'] as const
+export const PROGRAMS = ['production', 'lan', 'served', 'ledger', 'transfers'] as const
 export type Program = (typeof PROGRAMS)[number]
 
 export const HOSTS = [0, 1, 2]
 
-const SECOND_MEMBERS = { production: [0, 0, 1], lan: [0, 1, 2, 3], served: [2, 3] }
+const SECOND_MEMBERS = { production: [0, 0, 1], lan: [0, 1, 2, 3], served: [2, 3], ledger: [1], transfers: [0, 0, 1] }
+
+/** Whether the program has no `peers`. */
+export const usesMulticast = (program: Program): boolean => program === 'lan' || program === 'ledger'
 
 export interface Placement {
   readonly name: string
@@ -31,7 +34,7 @@ export interface Layout {
 }
 
 export function drawLayout(random: SeededRandom, program: Program): Layout {
-  const isLan = program === 'lan'
+  const isLan = usesMulticast(program)
   const hosts = [...HOSTS, ...HOSTS.slice(0, random.pick(SECOND_MEMBERS[program]))]
   return {
     program,

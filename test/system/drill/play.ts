@@ -1,10 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { conservedMoney } from './checkers/money.js'
 import { RECOVERY_MS, unrecovered } from './checkers/progress.js'
 import { settledTrace } from './checkers/trace.js'
 import { troubledBy } from './fault.js'
+import type { DrillHistory } from './history.js'
 import { inflict, recorded } from './inflict.js'
 import { HOSTS, membersOn } from './layout.js'
-import type { Episode, Schedule } from './schedule.js'
+import type { Episode, Schedule, TimedFault } from './schedule.js'
 import type { Site } from './site.js'
 import { within } from './within.js'
 
@@ -19,9 +21,9 @@ export async function play(site: Site, schedule: Schedule): Promise<void> {
   if (schedule.lateLinks === undefined) await stayCalm(site)
   for (const episode of schedule.episodes) {
     await awaitLock(site, episode)
-    await Promise.all(
-      episode.map(({ fault, afterMs, forMs }) => delay(afterMs).then(() => inflict(site, fault, forMs))),
-    )
+    const strike = ({ fault, afterMs, forMs }: TimedFault) => delay(afterMs).then(() => inflict(site, fault, forMs))
+    await Promise.all(episode.filter(({ hitsRecovery }) => !hitsRecovery).map(strike))
+    await Promise.all(episode.filter(({ hitsRecovery }) => hitsRecovery).map(strike))
     if (!(await recovers(site))) return
   }
   await delay(Math.max(0, site.history().all('healed').at(-1)!.atMs + RECOVERY_MS - site.journal.nowMs))
@@ -32,7 +34,7 @@ export async function play(site: Site, schedule: Schedule): Promise<void> {
 async function start(site: Site, { layout, lateLinks }: Schedule): Promise<void> {
   const names = membersOn(layout)
   // The guide to seats says to start extra processes only once the group runs.
-  const extras = layout.program === 'production' ? names.splice(HOSTS.length) : []
+  const extras = ['production', 'transfers'].includes(layout.program) ? names.splice(HOSTS.length) : []
   if (lateLinks === undefined) await site.each(names, member => member.start())
   else {
     await recorded(site, { kind: 'carrier', hosts: lateLinks.hosts }, async () => {
@@ -47,7 +49,7 @@ async function start(site: Site, { layout, lateLinks }: Schedule): Promise<void>
 
 /** Lets the first fault hit the holder of the lock, which chance would do in only a third of a seed's runs. */
 async function awaitLock({ layout, journal, members }: Site, [{ fault }]: Episode): Promise<void> {
-  if (layout.program === 'lan') return
+  if (layout.program !== 'production' && layout.program !== 'served') return
   const [troubled] = troubledBy(fault, layout)
   await within(TURN_MS_MAX, () => troubled.some(name => members[name].has('grant', journal.nowMs - FRESH_GRANT_MS)), 20)
 }
@@ -70,7 +72,9 @@ async function stayCalm({ journal }: Site): Promise<void> {
 /** Waits for the messages that are on their way. */
 async function settle(site: Site): Promise<void> {
   site.journal.record({ type: 'end' })
-  if (site.layout.program === 'lan') await site.each(membersOn(site.layout), member => member.signal('SIGUSR2'))
+  if (['lan', 'transfers'].includes(site.layout.program))
+    await site.each(membersOn(site.layout), member => member.signal('SIGUSR2'))
   await delay(500)
-  await within(RECOVERY_MS, () => settledTrace(site.history()).length === 0, 2_000)
+  const isSettled = (history: DrillHistory) => [...settledTrace(history), ...conservedMoney(history)].length === 0
+  await within(RECOVERY_MS, () => isSettled(site.history()), 2_000)
 }

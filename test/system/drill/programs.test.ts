@@ -5,9 +5,13 @@ const textOf = (path: string): string => readFileSync(new URL(path, import.meta.
 const joinIn = (path: string): string => /await join\([\s\S]*?^\}\)/m.exec(textOf(path))![0].replace(/\s*\/\/.*/g, '')
 
 test('the production program has exactly the options of the example', () => {
-  expect(joinIn('programs/production.mjs')).toBe(joinIn('../../../examples/production/server.mjs'))
+  expect(joinIn('programs/server.mjs')).toBe(joinIn('../../../examples/production/server.mjs'))
 })
 
 test('the LAN program has no options', () => {
   expect(textOf('programs/lan.mjs')).toContain("await join('hall')\n")
+})
+
+test('the ledger has exactly the options of the Byzantine guide', () => {
+  expect(joinIn('programs/ledger.mjs')).toBe(joinIn('../../../examples/byzantine/ledger.mjs'))
 })

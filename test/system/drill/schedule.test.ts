@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { victimsOf } from './fault.js'
-import { HOSTS, membersOn, PROGRAMS, type Program } from './layout.js'
+import { HOSTS, membersOn, PROGRAMS, type Program, usesMulticast } from './layout.js'
 import { scheduleOf } from './schedule.js'
 
 const schedulesOf = (program: Program) => Array.from({ length: 100 }, (_, seed) => scheduleOf(seed, program, 30))
@@ -17,14 +17,21 @@ test.each(PROGRAMS)('%s: every fault occurs, also two at once and for longer tha
   const timed = faultsOf(program)
   const kinds =
     'address-changed address-renewed carrier firewall interface-deleted kill no-arp pause reboot rolling-restart'
-  const expected = [...kinds.split(' '), ...(program === 'lan' ? ['forgetful-switch'] : ['damage'])]
+  const expected = [
+    ...kinds.split(' '),
+    ...(usesMulticast(program) ? ['forgetful-switch'] : []),
+    ...(program === 'lan' ? [] : ['damage']),
+  ]
   expect(distinct(timed.map(({ fault }) => fault.kind))).toEqual(expected.sort())
   const firewalls = timed.flatMap(({ fault }) => (fault.kind === 'firewall' ? fault.incoming + fault.outgoing : []))
   expect(distinct(firewalls)).toHaveLength(8)
   expect(timed.some(({ forMs }) => forMs > 13_000)).toBe(true)
   expect(timed.filter(({ fault, forMs }) => fault.kind === 'carrier' && (forMs < 200 || forMs > 10_000))).toEqual([])
   const schedules = schedulesOf(program)
-  expect(schedules.some(({ episodes: [[first, second]] }) => second?.afterMs < first.forMs)).toBe(true)
+  expect(
+    schedules.some(({ episodes: [[first, second]] }) => second?.afterMs < first.forMs && !second.hitsRecovery),
+  ).toBe(true)
+  expect(timed.some(({ hitsRecovery }) => hitsRecovery)).toBe(true)
   expect(schedules.some(({ lateLinks }) => lateLinks !== undefined)).toBe(true)
 })
 

@@ -4,7 +4,9 @@ import { drawLayout, HOSTS, type Layout, membersOn, type Program, serversOf } fr
 
 export interface TimedFault {
   readonly fault: Fault
-  /** From the beginning of the episode. */
+  /** The fault strikes while the group recovers from the previous one. */
+  readonly hitsRecovery?: boolean
+  /** From the beginning of the episode, or of that recovery. */
   readonly afterMs: number
   readonly forMs: number
 }
@@ -24,6 +26,8 @@ export interface Schedule {
 const FAULT_MS_MIN = 200
 const FAULT_MS_MAX = 10_000
 const SECOND_FAULT_MS_MAX = 6_000
+/** About how long a member takes to join, or to heal its log. */
+const RECOVERING_MS = 1_200
 /** Longer than a majority may take to go on by itself. */
 const LONG_FAULT_MS = 15_000
 const LONG_KINDS: readonly Fault['kind'][] = ['firewall', 'no-arp', 'reboot', 'kill', 'pause']
@@ -47,7 +51,10 @@ export function scheduleOf(seed: number, program: Program, seconds: number): Sch
   for (let leftMs = seconds * 1000; leftMs > BREAK_MS || episodes.length === 0; ) {
     const episode = drawEpisode(random, layout, leftMs)
     episodes.push(episode)
-    leftMs -= Math.max(...episode.map(({ afterMs, forMs }) => afterMs + forMs)) + BREAK_MS
+    const ends = episode.map(
+      ({ hitsRecovery, afterMs, forMs }) => (hitsRecovery ? episode[0].forMs : 0) + afterMs + forMs,
+    )
+    leftMs -= Math.max(...ends) + BREAK_MS
   }
   return { seed, seconds, layout, lateLinks, episodes }
 }
@@ -57,8 +64,10 @@ function drawEpisode(random: SeededRandom, layout: Layout, leftMs: number): Epis
   const isLong = leftMs >= LONG_FAULT_MS && LONG_KINDS.includes(fault.kind) && random.chance(0.3)
   const first = { fault, afterMs: 0, forMs: isLong ? LONG_FAULT_MS : drawMs(random, Math.min(leftMs, FAULT_MS_MAX)) }
   const other = drawFault(random, layout)
-  if (random.chance(0.5) || !canOverlap(fault, other, layout)) return [first]
   const forMs = drawMs(random, Math.min(leftMs, SECOND_FAULT_MS_MAX))
+  if (random.chance(0.3) && canFollow(fault, other, layout))
+    return [first, { fault: other, hitsRecovery: true, afterMs: drawMs(random, RECOVERING_MS) - FAULT_MS_MIN, forMs }]
+  if (random.chance(0.5) || !canOverlap(fault, other, layout)) return [first]
   return [first, { fault: other, afterMs: random.below(first.forMs + 500), forMs }]
 }
 
@@ -100,6 +109,10 @@ function canOverlap(first: Fault, second: Fault, layout: Layout): boolean {
   if (layout.program === 'lan' && kills(first) && kills(second)) return false
   return !victimsOf(first, layout).some(name => victimsOf(second, layout).includes(name))
 }
+
+/** With logs, the same process may be hit again, but a second log must not be damaged before the first has healed. */
+const canFollow = (first: Fault, second: Fault, layout: Layout): boolean =>
+  layout.program === 'lan' ? canOverlap(first, second, layout) : second.kind !== 'damage'
 
 const oneOrAll = (random: SeededRandom): number[] => (random.chance(0.5) ? [random.pick(HOSTS)] : HOSTS)
 

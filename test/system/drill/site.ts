@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import { chownSync, writeFileSync } from 'node:fs'
+import { chownSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { whyNoNamespaces, whyNoWire } from '../../../bench/harness/namespaces/availability.js'
+import { writeKeyPairs } from '../../../src/cli/key-files.js'
 import type { Lab } from '../field/lab.js'
 import { WITHOUT_KOFFI } from '../field/member.js'
 import { DrillHistory } from './history.js'
 import { Journal } from './journal.js'
-import { HOSTS, isDedicated, type Layout } from './layout.js'
+import { HOSTS, isDedicated, type Layout, membersOn } from './layout.js'
 import { Network } from './network.js'
 import { Supervisor } from './supervisor.js'
 
@@ -32,7 +33,11 @@ export class Site {
     lab.atEnd(() => this.journal.close())
     const secret = join(lab.folder, 'secret')
     writeFileSync(secret, randomBytes(32).toString('base64url'))
-    for (const path of [lab.folder, secret]) chownSync(path, NOBODY, NOBODY)
+    const names = membersOn(layout)
+    const keys = join(lab.folder, 'keys')
+    writeKeyPairs(keys, names)
+    for (const path of [lab.folder, secret, keys, ...readdirSync(keys).map(file => join(keys, file))])
+      chownSync(path, NOBODY, NOBODY)
 
     const peers = Array.from({ length: HOSTS.length + layout.absentHosts }, (_, i) => lan.address(i)).join()
     for (const { name, host, hasKoffi } of layout.members) {
@@ -45,7 +50,12 @@ export class Site {
         ...(hasKoffi ? [] : WITHOUT_KOFFI),
         process.execPath,
       ]
-      this.members[name] = new Supervisor(name, [...node, ...program, name, peers], lab.folder, this.journal)
+      this.members[name] = new Supervisor(
+        name,
+        [...node, ...program, name, peers, names.join()],
+        lab.folder,
+        this.journal,
+      )
       lab.atEnd(() => this.members[name].close())
     }
   }

@@ -4,6 +4,7 @@ import { noExit } from './exits.js'
 import { LINEAGE_EXCEPTIONS, oneLineage } from './lineage.js'
 import { oneHolder, risingTokens } from './lock.js'
 import { noInventedWrite, noLostWrite } from './map.js'
+import { conservedMoney, equalBooks, noConviction, oneOutcome } from './money.js'
 import { majorityWorks, recovery, steadiness } from './progress.js'
 import { safeTrace, settledTrace } from './trace.js'
 
@@ -14,6 +15,10 @@ export const CHECKERS = {
   'rising-tokens': risingTokens,
   'no-lost-write': noLostWrite,
   'no-invented-write': noInventedWrite,
+  'equal-books': equalBooks,
+  'no-conviction': noConviction,
+  'one-outcome': oneOutcome,
+  'conserved-money': conservedMoney,
   'no-exit': noExit,
   recovery,
   'majority-works': majorityWorks,
@@ -22,4 +27,8 @@ export const CHECKERS = {
 }
 
 export const judgeDrill = (history: DrillHistory): Judgement =>
-  judge<DrillHistory, string>(CHECKERS, history, ['lease of a paused process', ...LINEAGE_EXCEPTIONS])
+  judge<DrillHistory, string>(CHECKERS, history, [
+    'lease of a paused process',
+    'vote lost with the end of a log',
+    ...LINEAGE_EXCEPTIONS,
+  ])

@@ -4,7 +4,7 @@ import { type DrillHistory, memberOf } from '../history.js'
 import { isDedicated, membersOn, serversOf } from '../layout.js'
 
 export const RECOVERY_MS = 10_000
-const FAILURE_TIMEOUT_MS = { production: 3_000, lan: 600, served: 3_000 }
+const FAILURE_TIMEOUT_MS = { production: 3_000, lan: 600, served: 3_000, ledger: 1_500, transfers: 3_000 }
 const STEP_MS = 250
 /** A write or a message takes milliseconds, also on a busy machine. */
 const STALL_MS = 1_000
@@ -38,12 +38,13 @@ export function majorityWorks(history: DrillHistory): Finding[] {
   const { layout, endMs } = history
   const boundMs = FAILURE_TIMEOUT_MS[layout.program] + RECOVERY_MS
   const servers = serversOf(layout)
+  const quorum = 1 + Math.floor(servers.length * (layout.program === 'ledger' ? 2 / 3 : 1 / 2))
   // The first start of a group with logs waits for all servers.
   for (let fromMs = history.all('healed').at(0)?.atMs ?? endMs; fromMs + boundMs <= endMs; fromMs += STEP_MS) {
     let sides = [membersOn(layout)]
     for (const fault of history.faultsDuring(fromMs, fromMs + boundMs))
       sides = troubledBy(fault, layout).flatMap(out => sides.map(side => side.filter(name => !out.includes(name))))
-    const majority = sides.find(side => 2 * servers.filter(name => side.includes(name)).length > servers.length)
+    const majority = sides.find(side => servers.filter(name => side.includes(name)).length >= quorum)
     const idleOf = (side: string[]) => idle(history, side, fromMs, fromMs + boundMs)
     if (majority !== undefined && !sides.some(side => side.length > 0 && idleOf(side).length === 0))
       return idleOf(majority)
@@ -72,6 +73,8 @@ export function* steadiness(history: DrillHistory): Generator<Finding> {
 
 function tasksOf({ layout }: DrillHistory, name: string, names: readonly string[]): string[] {
   if (layout.program === 'lan') return names.map(sender => `message from ${sender}`)
+  if (layout.program === 'ledger') return ['payment']
+  if (layout.program === 'transfers') return names.filter(each => each !== name).map(payee => `transfer to ${payee}`)
   return isDedicated(layout, name) ? ['health check'] : ['write', 'read', 'lock']
 }
 

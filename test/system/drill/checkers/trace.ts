@@ -5,7 +5,7 @@ import type { TraceLine } from '../../../../src/sim/trace.js'
 import type { DrillHistory } from '../history.js'
 import { excuseOf, hasWarned } from './lineage.js'
 
-const SEATS = { production: 3, lan: 0, served: 3 }
+const SEATS = { production: 3, lan: 0, served: 3, transfers: 3 }
 
 /** The guarantees for messages and views, by the simulator's checkers. */
 export const safeTrace = (history: DrillHistory): Finding[] => check(history, 'safety')
@@ -15,6 +15,8 @@ export const settledTrace = (history: DrillHistory): Finding[] =>
   history.all('end').length > 0 ? check(history, 'liveness') : []
 
 function check(history: DrillHistory, kind: Checker['kind']): Finding[] {
+  // A Byzantine group has one view, whose members outlive their processes. Its order shows in the books.
+  if (history.layout.program === 'ledger') return []
   const trace = history.entries.flatMap((entry): TraceLine[] => {
     if (entry.type === 'trace') return [entry.line]
     const { type, process } = entry
