@@ -45,7 +45,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
       sync: checked.log.sync,
       group,
       isByzantine: signatures !== undefined,
-      toleratesDamage: signatures === undefined,
+      toleratesDamage: true,
       visit: records => visited.takeAll(records),
     })
   const log = opening && (await awaitLog(opening, checked, timer))

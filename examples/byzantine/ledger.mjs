@@ -20,16 +20,18 @@ group.on('faulty', ({ member, proof }) => console.log(`${member.name} cheats: ${
 
 const accounts = await group.replicate('accounts', {
   initial: () => Object.fromEntries(BANKS.map(bank => [bank, 100])),
-  // A faulty bank can send any change, but only under its own name.
+  // A faulty bank can send any change, but only under its own name. BANKS may change, so this reads only the state.
   apply(balances, { to, amount }, { from }) {
+    balances[from.name] ??= 0 // A new bank opens its account with its first change.
     const isCovered = Number.isInteger(amount) && amount > 0 && amount <= balances[from.name]
-    if (!isCovered || !BANKS.includes(to)) return
+    if (!isCovered || !Object.hasOwn(balances, to)) return
     balances[from.name] -= amount
     balances[to] += amount
   },
 })
-const show = () => console.log(BANKS.map(bank => `${bank} ${accounts.state[bank]}`).join(', '))
-accounts.on('change', show)
+const textOf = ([bank, balance]) => `${bank} ${balance}`
+const show = () => console.log(Object.entries(accounts.state).map(textOf).join(', '))
+accounts.on('change', show).on('replaced', show)
 show()
 
 for await (const line of createInterface(process.stdin)) {

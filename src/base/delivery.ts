@@ -36,8 +36,8 @@ export interface StateEvent {
  * the members before and after this point; or to save the state at this point, with null if it is not available.
  */
 export type CheckpointTask =
-  | { readonly restore: Uint8Array | undefined; readonly members: readonly Member[] }
-  | { readonly before: readonly Member[]; readonly after: readonly Member[] }
+  | { readonly restore: Uint8Array | undefined; readonly epoch: EpochMembers }
+  | { readonly before: readonly Member[]; readonly after: EpochMembers }
   | {
       /** The checkpoint's first chunk. The state follows, and the digest covers both. */
       readonly head: Uint8Array
@@ -47,6 +47,14 @@ export type CheckpointTask =
       readonly trimsLog: boolean
       readonly save: (checkpoint: { readonly chunks: readonly Uint8Array[]; readonly digest: string } | null) => void
     }
+
+/** The members of one epoch of a Byzantine group. */
+export interface EpochMembers {
+  /** By rank. */
+  readonly members: readonly Member[]
+  /** Whether all of them have signed that they know the rules of that level. */
+  certifies(level: number, certificate: Uint8Array): boolean
+}
 
 /** The numbers that messages take from their view. */
 export interface ViewNumbers {

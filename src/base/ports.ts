@@ -237,7 +237,7 @@ export interface LogPort {
   readonly checkpoints: readonly number[]
   /** Bytes after the last complete block that were removed when the log was opened. A crash leaves such a torn tail. */
   readonly cutBytes: number
-  /** Present if the log is too damaged to open. Only `renew` and `close` work then. */
+  /** Present if the log is too damaged to open. Only `remains`, `renew` and `close` work then. */
   readonly damage?: TuttiError
   /** Called once, before the first `append`. */
   start(handler: LogHandler): void
@@ -281,6 +281,8 @@ export interface LogPort {
    * after it.
    */
   release(upTo: number): void
+  /** Reads what is intact of a damaged log. */
+  remains?(): AsyncIterable<LogRemains>
   /**
    * Like `close`, but then moves the files to the folder `aside`, and opens an empty log in their place. If it
    * rejects, `close` must follow.
@@ -292,3 +294,6 @@ export interface LogPort {
    */
   close(): Promise<void>
 }
+
+/** Intact records of a damaged log, or the first chunk of one of its checkpoints. */
+export type LogRemains = { readonly records: readonly LogRecord[] } | { readonly firstChunk: Uint8Array }

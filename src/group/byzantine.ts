@@ -1,6 +1,8 @@
 import { optionError } from '../base/errors.js'
-import type { Ports } from '../base/ports.js'
+import type { LogPort, Ports } from '../base/ports.js'
+import { isDamage, withoutRemedy } from '../log/disk.js'
 import type { ByzantineSetup } from '../protocol/byzantine/agreement.js'
+import { newestKnownRoster, unhealed } from '../protocol/byzantine/damaged-log.js'
 import { ByzantineEngine } from '../protocol/byzantine/engine.js'
 import { byzantineTagOf } from '../protocol/byzantine/group-tag.js'
 import { removal } from '../protocol/byzantine/handover.js'
@@ -14,6 +16,7 @@ import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js
 import { MEMBERS_CHANNEL, Reconfigurer } from '../services/byzantine/reconfigurer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
 import { LogWarnings } from '../services/checkpoint/warnings.js'
+import { HEALING_WAIT_MS_MAX, warnOfReplacement } from '../services/log-healer.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 
 export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): Roster {
@@ -27,21 +30,20 @@ export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): R
 /** Prepares a member of a Byzantine group, and reads its log. */
 export async function openByzantineMode(options: CheckedOptions, ports: Ports): Promise<Mode> {
   const listed = rosterOf(options, ports)
-  const journal = ports.log && (await ByzantineJournal.open(ports.log, listed, options.name))
+  const journal = ports.log && (await openJournal(ports.log, listed, options.name))
   const roster = journal === undefined ? listed : rosterIn(journal.ledger, listed, options.name)
   const { signatures } = roster
-  const upgrade = new Upgrade(roster, options.name, signatures)
-  const { roundTimeoutMs, firstStart: isFirstStart, twin: isTwin } = options.byzantine!
+  const { roundTimeoutMs, firstStart, twin: isTwin } = options.byzantine!
   const snapshots = journal?.snapshots ?? new SnapshotStore()
   const membership: ByzantineSetup = {
     roster,
-    listed,
+    listed: journal?.damage === undefined ? listed : roster,
     journal,
     signatures,
-    upgrade,
+    upgrade: new Upgrade(),
     snapshots,
     roundTimeoutMs,
-    isFirstStart,
+    isFirstStart: firstStart && journal?.damage === undefined,
     isTwin,
   }
   return {
@@ -50,6 +52,17 @@ export async function openByzantineMode(options: CheckedOptions, ports: Ports): 
     persisted: undefined,
     newEngine: (config, nowMs) => new ByzantineEngine(config, membership, nowMs),
     start: host => startServices(membership, host),
+  }
+}
+
+async function openJournal(log: LogPort, listed: Roster, name: string): Promise<ByzantineJournal> {
+  try {
+    return await ByzantineJournal.open(log, listed, name)
+  } catch (error) {
+    if (!isDamage(error) || log.renew === undefined) throw error
+    const roster = await newestKnownRoster(log, listed)
+    if (!roster.keeps(listed, name)) throw removal(listed.settings.group)
+    return ByzantineJournal.damaged(log, error, roster, name)
   }
 }
 
@@ -63,14 +76,11 @@ function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: 
 }
 
 function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices {
-  const { roster, listed, journal } = membership
+  const { listed, journal } = membership
   const { context, registry, events, disk, transferListener, logFailed } = host
   const founders = journal?.ledger.founders ?? listed
-  // The log may begin in the first epoch, with a certificate of its members.
-  const upgrade =
-    roster.epoch.number === 0 ? membership.upgrade : new Upgrade(founders, context.options.name, founders.signatures)
   const channel = registry.channel(BYZANTINE_STATES_CHANNEL)
-  const replicas = new ByzantineReplicas(channel, context, founders, { ...membership, upgrade })
+  const replicas = new ByzantineReplicas(channel, context, founders, membership)
   const reconfigurer = registry.register(MEMBERS_CHANNEL, channel => new Reconfigurer(channel, context, listed))
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   const warnings = new LogWarnings(context.options)
@@ -80,7 +90,25 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
     stalled: ms => disk.onStall(ms),
     checkpointFailed: error => warnings.checkpointFailed(error),
     checkpointSucceeded: () => warnings.checkpointSucceeded(),
+    replaced: aside => {
+      warnOfReplacement(context.reporter, aside)
+      disk.onCondition('sound')
+    },
     failed: logFailed,
   })
+  if (journal !== undefined) reportDamage(journal, listed, host)
   return { transfer, replicas, reconfigurer, trusting: undefined, close: () => journal?.close() }
+}
+
+function reportDamage(journal: ByzantineJournal, roster: Roster, { context, disk, logFailed }: ModeHost): void {
+  const { damage, spareDamage } = journal
+  const warn = ({ message }: Error, plan: string): void =>
+    context.reporter.warn('TUTTI_LOG_DAMAGED', `${withoutRemedy(message)} ${plan}`)
+  if (spareDamage !== undefined) warn(spareDamage, 'This member continues from the newer checkpoint: check the disk.')
+  if (damage === undefined) return
+  warn(damage, `This member replaces its log as soon as ${roster.quorum} others vote.`)
+  disk.onCondition('retired')
+  context.driver.after(HEALING_WAIT_MS_MAX, () => {
+    if (journal.damage !== undefined && !journal.isReplacing) logFailed(unhealed(damage, roster))
+  })
 }

@@ -161,7 +161,7 @@ export class Group extends Messenger<GroupEvents> {
     const pending = () => {
       const call = pendingCall(this.#context, this.#sends, this.#registry, this.#transfer)
       if (network.linkProblem !== undefined) return blamingLink(call, network.linkProblem)
-      if (this.#disk.fault === 'damaged') return blamingDamage(call)
+      if (this.#disk.fault === 'damaged' && !this.#mode.mayLie) return blamingDamage(call)
       return this.#mismatches.secretsDiffer ? blamingSecrets(call) : call
     }
     const context = new MemberContext(options, this.#driver, ports.clock, this.#diagnostics, pending)

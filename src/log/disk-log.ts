@@ -1,9 +1,10 @@
 import { invariant, TuttiError } from '../base/errors.js'
-import type { LogEntry, LogHandler, LogPort, LogRecord } from '../base/ports.js'
+import type { LogEntry, LogHandler, LogPort, LogRecord, LogRemains } from '../base/ports.js'
 import { blocksIn } from './block-reader.js'
 import { type InRoom, loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import { type Disk, type DiskFile, damageRemedy, isDamage, naming, type StartTimer } from './disk.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
+import { remainsOf } from './remains.js'
 import { saveRemoved } from './removed-files.js'
 import { type LogFault, type LogScan, type Segment, scanLog } from './scan.js'
 import { BYZANTINE_LOG_VERSION, FILE_HEADER_BYTES, fileName, LOG_VERSION } from './segment.js'
@@ -79,7 +80,17 @@ function damagedLog(disk: Disk, damage: TuttiError, renew: Renew): LogPort {
     throw damage
   }
   const refused = { append: refuse, read: refuse, save: refuse, load: refuse, release: refuse }
-  return { ...refused, last: 0, checkpoints: [], cutBytes: 0, damage, start() {}, renew, close: () => disk.release() }
+  return {
+    ...refused,
+    last: 0,
+    checkpoints: [],
+    cutBytes: 0,
+    damage,
+    start() {},
+    remains: () => remainsOf(disk),
+    renew,
+    close: () => disk.release(),
+  }
 }
 
 export function corrupt(disk: Disk, { file, offset }: LogFault): TuttiError {
@@ -128,7 +139,7 @@ class DiskLog implements LogPort {
   #releasing = Promise.resolve()
   readonly #renew: Renew
   #handler: LogHandler | undefined
-  #isClosed = false
+  #closing: Promise<void> | undefined
 
   constructor(disk: Disk, files: SegmentFiles, writer: LogWriter, identity: LogIdentity, scan: LogScan, renew: Renew) {
     this.#renew = renew
@@ -214,7 +225,7 @@ class DiskLog implements LogPort {
   /** Returns the error for a failed read of a file that has not been released, and reports it if that is damage. */
   #diagnose(error: unknown): unknown {
     const damage = asDamage(this.#disk, error)
-    if (isDamage(damage) && !this.#isClosed) this.#handler?.damaged?.(damage)
+    if (isDamage(damage) && this.#closing === undefined) this.#handler?.damaged?.(damage)
     return damage
   }
 
@@ -224,26 +235,31 @@ class DiskLog implements LogPort {
 
   release(upTo: number): void {
     // The directory may have another owner by now.
-    if (this.#isClosed) return
+    if (this.#closing !== undefined) return
     this.#releasedTo = Math.max(this.#releasedTo, Math.min(upTo, this.#checkpoints.at(-1) ?? 0))
     this.#releasing = this.#releasing.then(() => this.#delete())
   }
 
+  remains(): AsyncIterable<LogRemains> {
+    return remainsOf(this.#disk)
+  }
+
   async renew(): ReturnType<Renew> {
-    this.#isClosed = true
-    await this.#releasing
-    await this.#writer.close()
+    await this.#closeFiles()
     return this.#renew()
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true
-    await this.#releasing
     try {
-      await this.#writer.close()
+      await this.#closeFiles()
     } finally {
       await this.#disk.release()
     }
+  }
+
+  #closeFiles(): Promise<void> {
+    this.#closing ??= this.#releasing.then(() => this.#writer.close())
+    return this.#closing
   }
 
   /**

@@ -25,7 +25,9 @@ export const EPOCHS_LOG_VERSION = 4
 export const MACHINES_LOG_VERSION = 5
 /** Earlier releases would misread a framed snapshot, and a state that a checkpoint carries with its changes. */
 export const FRAMES_LOG_VERSION = 6
-export const LOG_VERSION_MAX = FRAMES_LOG_VERSION
+/** Earlier releases would skip the start of level 3 in a Byzantine group, and misread the snapshots after it. */
+export const GRAPHS_LOG_VERSION = 7
+export const LOG_VERSION_MAX = GRAPHS_LOG_VERSION
 const CRC_AT = FILE_HEADER_BYTES - 4
 const NAME_AT = 18
 const SEGMENT = 0x7475746c

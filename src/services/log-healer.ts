@@ -3,7 +3,7 @@ import type { LogPort } from '../base/ports.js'
 import type { MemberReport } from '../base/types.js'
 import { withoutRemedy } from '../log/disk.js'
 import { PersistentState } from '../log/persistent-state.js'
-import type { MemberContext } from '../runtime/context.js'
+import type { MemberContext, Reporter } from '../runtime/context.js'
 import type { DiskWatch, LogCondition } from '../runtime/disk-watch.js'
 import { hasFeature, STORAGE } from '../wire/features.js'
 import { isSeatMajority } from '../wire/seats.js'
@@ -15,10 +15,15 @@ const SURVEY_MS = 500
 /** A member answers once a second. */
 const REPORT_VALID_MS = 1_800
 /** How long `join` waits for the others. */
-const START_MS_MAX = 30_000
+export const HEALING_WAIT_MS_MAX = 30_000
 
 /** Whether a member could replace that log by the others'. */
 export const isHealable = (log: LogPort, servers = 0): boolean => log.renew !== undefined && servers >= SERVERS_MIN
+
+export function warnOfReplacement(reporter: Reporter, aside: string): void {
+  const fate = `the damaged log is now in ${aside}, and this member receives that of the others`
+  reporter.warn('TUTTI_LOG_REPLACED', `${fate}: check the disk, and delete that folder once the member is back`)
+}
 
 type Phase =
   | { readonly is: 'sound' | 'renewing' }
@@ -58,7 +63,7 @@ export class LogHealer {
 
   /** The log did not open, and the member has started with an empty state. */
   onUnopened(damage: TuttiError): void {
-    this.#begin({ is: 'starting', damage, untilMs: this.#context.clock.now() + START_MS_MAX }, damage)
+    this.#begin({ is: 'starting', damage, untilMs: this.#context.clock.now() + HEALING_WAIT_MS_MAX }, damage)
   }
 
   /** A read has met damage. Returns whether that will heal. */
@@ -124,8 +129,7 @@ export class LogHealer {
     this.#enter({ is: 'renewing' })
     try {
       const aside = await this.#checkpoints.inTurn(() => journal!.renew(empty))
-      const fate = `the damaged log is now in ${aside}, and this member receives that of the others`
-      reporter.warn('TUTTI_LOG_REPLACED', `${fate}: check the disk, and delete that folder once the member is back`)
+      warnOfReplacement(reporter, aside)
       this.#reports.clear()
       this.#enter({ is: 'sound' })
     } catch (error) {

@@ -22,13 +22,13 @@ export class Disks {
     this.#random = new SeededRandom(seed)
   }
 
-  open(host: string, group: string, { log, byzantine }: JoinOptions): Promise<LogPort> {
+  open(host: string, group: string, { log }: JoinOptions): Promise<LogPort> {
     const { dir, sync = 'interval' } = log!
     return this.get(host, dir).open({
       group,
       salt: this.#random.next(),
       sync,
-      toleratesDamage: byzantine === undefined,
+      toleratesDamage: true,
     })
   }
 

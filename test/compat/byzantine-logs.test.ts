@@ -3,12 +3,12 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { join } from 'tutti'
+import { type Group, join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { writeKeyPairs } from '../../src/cli/key-files.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
-import { buildRelease, hasRelease, ROOT, V0_2 } from './release.js'
+import { buildRelease, hasRelease, ROOT, V0_2, V0_5 } from './release.js'
 
 const NAMES = ['a', 'b', 'c', 'd']
 const ENTRIES = new Map<string, unknown>([
@@ -18,6 +18,14 @@ const ENTRIES = new Map<string, unknown>([
 
 /** They put large snapshots into the checkpoints and the records. */
 const LARGE = new Map<string, unknown>(['w', 'x', 'y', 'z'].map(key => [key, key.repeat(40_000)]))
+
+/** A state with two references to one object. */
+const SHARED = {
+  initial: () => Array(2).fill({ sum: 0 }),
+  apply([first], amount) {
+    first.sum += amount
+  },
+}
 
 /** Four logs with checkpoints, and the keys that were made for them. */
 const fixtureOf = (format: number | '4-epochs') => `${ROOT}test/compat/format-${format}.tar.gz`
@@ -38,11 +46,11 @@ function start(dir: string, name: string, { port } = loopback(), log = name, ope
   })
 }
 
-async function withMaps(dir: string, use: (maps: ReplicatedMap<unknown>[]) => Promise<unknown>) {
+async function withMaps(dir: string, use: (maps: ReplicatedMap<unknown>[], groups: Group[]) => Promise<unknown>) {
   const network = loopback()
   const groups = await Promise.all(NAMES.map(name => start(dir, name, network)))
   try {
-    await use(await Promise.all(groups.map(group => ReplicatedMap.open(group, 'entries'))))
+    await use(await Promise.all(groups.map(group => ReplicatedMap.open(group, 'entries'))), groups)
   } finally {
     await Promise.all(groups.map(group => group.leave()))
   }
@@ -51,6 +59,7 @@ async function withMaps(dir: string, use: (maps: ReplicatedMap<unknown>[]) => Pr
 test.each([
   [2, ENTRIES],
   [4, new Map([...ENTRIES, ...LARGE])],
+  [7, new Map([...ENTRIES, ...LARGE])],
 ])('logs of format %i open whole, and can be continued', async (format, entries) => {
   if (process.env.RECORD_BYZANTINE === String(format)) await record(format, entries)
   const dir = temporaryDirectory()
@@ -61,11 +70,25 @@ test.each([
       .filter(name => name.endsWith('.log'))
       .map(name => readFileSync(`${dir}/a/${name}`)[4])
   await withMaps(dir, async maps => {
-    // The first writes start the rules of level 1, which earlier releases must refuse.
+    // The first writes start the rules of level 3, which earlier releases must refuse.
     do await maps[0].set('new', true)
-    while (!formats().includes(4))
+    while (!formats().includes(7))
     await until(() => maps.every(map => map.has('new')))
     for (const map of maps) expect(new Map(map)).toEqual(new Map([...entries, ['new', true]]))
+  })
+})
+
+test('logs of format 7 have an initial state with shared objects, and 0.5 refuses them', async () => {
+  const dir = temporaryDirectory()
+  execFileSync('tar', ['-xzf', fixtureOf(7), '-C', dir])
+  if (hasRelease(V0_5)) {
+    const older = await import(`${buildRelease(V0_5)}/dist/src/index.js`)
+    await expect(start(dir, 'a', loopback(), 'a', older.join)).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
+  }
+  await withMaps(dir, async (_, [group]) => {
+    const shared = await group.replicate('shared', { ...SHARED, initial: () => [] })
+    await shared.send(2)
+    expect(shared.state).toEqual([{ sum: 7 }, { sum: 7 }])
   })
 })
 
@@ -84,12 +107,6 @@ async function replaceKey(dir: string) {
 }
 
 test('logs with a replaced key open whole, and 0.2 refuses them', async () => {
-  if (process.env.RECORD_BYZANTINE === '4-epochs') {
-    const dir = temporaryDirectory()
-    execFileSync('tar', ['-xzf', fixtureOf(2), '-C', dir])
-    await replaceKey(dir)
-    execFileSync('tar', ['-czf', fixtureOf('4-epochs'), '--exclude=reserve*', '-C', dir, 'keys', ...NAMES])
-  }
   const dir = temporaryDirectory()
   execFileSync('tar', ['-xzf', fixtureOf('4-epochs'), '-C', dir])
   if (hasRelease(V0_2)) {
@@ -112,7 +129,9 @@ test('a group whose logs have format 2 replaces a key', async () => {
 async function record(format: number, entries: ReadonlyMap<string, unknown>) {
   const dir = temporaryDirectory()
   execFileSync(process.execPath, [`${ROOT}dist/src/cli/main.js`, 'key', ...NAMES, '--dir', `${dir}/keys`])
-  await withMaps(dir, async ([map]) => {
+  await withMaps(dir, async ([map], groups) => {
+    const [shared] = await Promise.all(groups.map(group => group.replicate('shared', SHARED)))
+    await shared.send(5)
     for (const [key, value] of entries) {
       await map.set(key, value)
       if (LARGE.has(key)) await delay(2_000)

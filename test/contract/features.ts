@@ -27,7 +27,7 @@ const LEDGER = {
 export const FEATURES: Row[] = [
   {
     promise: '[State machines](../guides/replicated-state.md) stay equal through a restart',
-    except: { serve: refused('a map'), byzantine: broken('shared objects split') },
+    except: { serve: refused('a map') },
     async play(site) {
       await site.open()
       const copies = await site.each(group => group.replicate('ledger', LEDGER))

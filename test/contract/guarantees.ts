@@ -236,7 +236,7 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A server with a damaged log heals from the others',
-    except: { default: NO_LOG, servers: NO_LOG, byzantine: broken('`join` rejects') },
+    except: { default: NO_LOG, servers: NO_LOG },
     async play(site) {
       const [a] = await site.open()
       const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))

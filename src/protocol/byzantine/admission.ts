@@ -27,6 +27,8 @@ export interface AdmissionCandidate {
   readonly session: string
   /** The member's log shows that it may vote. That log is locked, so no other process has it. */
   readonly hasRecord: boolean
+  /** The process has just read that log. */
+  readonly hasRestarted: boolean
   readonly expect: number
 }
 
@@ -34,6 +36,8 @@ export interface AdmissionCandidate {
 export class VotingAdmission {
   /** The process signs nothing but its status. */
   isStandingBy: boolean
+  /** B50: a log may have lost its end, so a process that has read one does not vote at heights that the others have left. */
+  isAbreast: boolean
   readonly #setup: ByzantineSetup
   readonly #self: AdmissionCandidate
   readonly #startedMs: number
@@ -45,6 +49,7 @@ export class VotingAdmission {
 
   constructor(setup: ByzantineSetup, self: AdmissionCandidate, nowMs: number) {
     this.isStandingBy = !self.hasRecord && !setup.isTwin
+    this.isAbreast = !self.hasRestarted
     this.#setup = setup
     this.#self = self
     this.#startedMs = nowMs
@@ -70,6 +75,18 @@ export class VotingAdmission {
       level === 0 ? hasListened : incumbents.includes(this.#self.session)
     this.isStandingBy = 1 + reachable.filter(({ status }) => agrees(status!)).length < this.#setup.roster.quorum
     return !this.isStandingBy
+  }
+
+  /** Of k + 1 members that are not ahead, one is honest. */
+  compareHeights(height: number, reachable: readonly ByzantinePeer[]): void {
+    this.isAbreast ||= reachable.filter(peer => peer.height <= height).length > this.#setup.roster.faultsMax
+  }
+
+  /** B51: whether 2k + 1 others have heard this session, and vote in its epoch. They need nothing from its log. */
+  isDispensable(reachable: readonly ByzantinePeer[]): boolean {
+    const votes = ({ isVoter, hasLeft, level, incumbents }: ByzantineStatus): boolean =>
+      isVoter && !hasLeft && (level === 0 || incumbents.includes(this.#self.session))
+    return this.#inEpoch(reachable).filter(({ status }) => votes(status!)).length >= this.#setup.roster.quorum
   }
 
   /** Whether a member at height 1 should ask that peer for its last decision. */
@@ -124,6 +141,13 @@ export class VotingAdmission {
     const name = names[this.#self.rank]
     const rival = this.isStandingBy ? this.#liveRival(nowMs) : undefined
     if (rival !== undefined) return { reason: 'name', members: [name], remedy: this.#overlap(rival.at) }
+    if (this.#setup.journal?.damage !== undefined) {
+      const members = names.filter(
+        each => each !== name && !reachable.some(peer => peer.name === each && peer.status!.isVoter),
+      )
+      const remedy = `this member's log is damaged, and is replaced once ${quorum} others vote: start ${members.join(', ')}`
+      return { reason: 'log', members, remedy }
+    }
     if (1 + reachable.length < quorum) return null
     if (this.isStandingBy) {
       const remedy = `the others do not hear this process, or hear another one with the key of ${name}: check the network, and stop the other process`

@@ -26,7 +26,7 @@ const PAST_TALLIES = 4
 const RELAY_SHARE = 0.2
 
 export interface ByzantineSetup {
-  /** The roster of this member's epoch. `signatures` and `upgrade` belong to it. */
+  /** The roster of this member's epoch. `signatures` belongs to it. */
   readonly roster: Roster
   /** The roster in the options. */
   readonly listed: Roster
@@ -50,6 +50,8 @@ export interface AgreementHost extends FaultSink {
   readonly approvals: Approvals
   /** @param to  null for all members */
   send(to: ByzantinePeer | null, frame: ByzantineFrame): void
+  /** Whether a voter may vote at all yet. See `VotingAdmission.isAbreast`. */
+  isAbreast(): boolean
   /** Whether this member skips the rounds of that primary instead of waiting for them. */
   skips(rank: number): boolean
   /** How much data a member requests at once. */
@@ -190,7 +192,7 @@ export class Agreement {
     this.#nowMs = nowMs
     this.pause()
     if (!decisions.has(height)) {
-      if (this.isVoter) this.#vote(nowMs)
+      if (this.isVoter && this.#host.isAbreast()) this.#vote(nowMs)
       const value = this.#consensus.decision()
       if (value === null) return null
       decisions.set(height, { value, provider: this.primary })

@@ -70,7 +70,7 @@ import { proofOf } from './statements.js'
 import { Supplier } from './supplier.js'
 import { ByzantineSurveys } from './surveys.js'
 import { Transmitter } from './transmitter.js'
-import { LEVEL, OPENING_LEVEL, Upgrade } from './upgrade.js'
+import { LEVEL, OPENING_LEVEL } from './upgrade.js'
 
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */
@@ -327,6 +327,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#setup = setup
     this.#rank = rank
     this.#convictions = new Map()
+    setup.upgrade.enter(roster, rank)
     this.#peers = new Peers(roster, rank, signatures)
     if (before) this.#peers.succeed(before.peers)
     this.#handover = new Handover(roster, rank, this.#ledger, this.#peers, listed)
@@ -346,6 +347,7 @@ export class ByzantineEngine implements MemberEngine {
         send: (to, frame) => this.#send(to, frame),
         reject: signer => this.#reject(signer),
         accuse: accusation => this.#convict(accusation, accusation.member),
+        isAbreast: () => this.#admission.isAbreast,
         skips: primary => this.#skips(primary),
         forked: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
         windowBytes: () => this.#windowBytes,
@@ -356,16 +358,16 @@ export class ByzantineEngine implements MemberEngine {
     )
     if (before?.isVoter) this.#agreement.isVoter = true
     const hasRecord = before ? !this.#admission.isStandingBy : this.#agreement.isVoter
-    const candidate = { rank, session: this.#session, hasRecord, expect: this.#expect }
+    const hasRestarted = before ? !this.#admission.isAbreast : hasRecord
+    const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expect }
     this.#admission = new VotingAdmission(setup, candidate, this.#nowMs)
   }
 
   /** Moves on to a later epoch, which has this member. */
   #enter(roster: Roster): void {
     const { signatures } = roster
-    const upgrade = new Upgrade(roster, this.self.name, signatures)
     this.#content.retain([])
-    this.#assemble({ ...this.#setup, roster, signatures, upgrade })
+    this.#assemble({ ...this.#setup, roster, signatures })
     this.#transmitter.refit()
     this.#claimant.reopen(this.#rank)
     this.#pauseEndMs = Number.POSITIVE_INFINITY
@@ -400,6 +402,10 @@ export class ByzantineEngine implements MemberEngine {
   #order(reachable: readonly ByzantinePeer[]): void {
     const setup = this.#setup
     this.#reportArrivals(reachable)
+    if (setup.journal?.damage !== undefined) {
+      if (!this.#follow() && this.#admission.isDispensable(reachable)) setup.journal.replace()
+      return
+    }
     if (this.#admission.takeOver(reachable, this.#nowMs)) this.#announce()
     if (!this.#follow()) this.#skip(reachable)
     do {
@@ -538,7 +544,7 @@ export class ByzantineEngine implements MemberEngine {
     if (peer === undefined) return this.#hearOwnKey(status, from)
     this.#collectProofs(signed, status)
     if (peer.mismatch !== undefined) this.#checkDissent()
-    else if (!isOtherEpoch) upgrade.add(peer.rank, status.levelSignature)
+    else if (!isOtherEpoch) upgrade.hear(peer.rank, status)
     if (this.#ledger.height === 1 && this.#admission.wantsHistory(peer))
       this.#send(peer, { sync: { height: peer.status!.height - 1 } })
     this.#writer.fit(this.#peers.packetBytes)
@@ -670,6 +676,7 @@ export class ByzantineEngine implements MemberEngine {
         this.#agreement.admit(this.#nowMs)
         this.#announce()
       }
+      this.#admission.compareHeights(this.#ledger.height, reachable)
       this.#claim(reachable)
       const isStalled = this.#isBusy || (this.#isBacklogFull && this.#agreement.isSkipping)
       const entry = isStalled ? null : this.#agreement.step(this.#nowMs)
@@ -843,7 +850,7 @@ export class ByzantineEngine implements MemberEngine {
       reportsArrivals: true,
       fillsLink: this.#transmitter.fillsLink,
       level: LEVEL,
-      levelSignature: upgrade.announce(this.#admission.isStandingBy, this.#nowMs),
+      ...upgrade.announce(this.#admission.isStandingBy, this.#nowMs),
       isStandingBy: this.#admission.isStandingBy,
       incumbents: this.#peers.incumbents,
       hasLeft: this.#isClosed || this.#handover.isRetired,

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import { TuttiError } from '../../base/errors.js'
 import type { LogEntry, LogHandler, LogPort } from '../../base/ports.js'
+import { isDamage } from '../../log/disk.js'
 import { RECORD_TYPES } from '../../log/record.js'
-import { EPOCHS_LOG_VERSION } from '../../log/segment.js'
+import { EPOCHS_LOG_VERSION, GRAPHS_LOG_VERSION } from '../../log/segment.js'
 import { Ledger, type LedgerCheckpoint, type LedgerEntry, readCheckpoint } from './ledger.js'
 import { foreign, LogOwner } from './log-owner.js'
 import {
@@ -19,6 +20,7 @@ import type { Rope } from './rope.js'
 import { digestOf, type Roster } from './roster.js'
 import { SnapshotLog } from './snapshot-log.js'
 import { SnapshotStore } from './snapshot-store.js'
+import { GRAPH_LEVEL } from './upgrade.js'
 
 const CHUNK_BYTES = 1_048_576
 /** A member that does not vote never waits for a sync, and could outrun its disk. */
@@ -30,6 +32,8 @@ export interface JournalSink extends Required<Pick<LogHandler, 'full' | 'stalled
   /** A checkpoint could not be written. The log keeps the records that it would have replaced. */
   checkpointFailed(error: TuttiError): void
   checkpointSucceeded(): void
+  /** The damaged log is now in that folder. */
+  replaced(aside: string): void
 }
 
 /**
@@ -45,7 +49,12 @@ export class ByzantineJournal {
   isEndingEpoch = false
   readonly snapshots = new SnapshotStore()
   readonly snapshotLog = new SnapshotLog(this.snapshots, part => this.#appendSnapshot(part))
-  readonly #port: LogPort
+  /** Why the log could not be read. The journal is empty, and takes no records until `replace` has ended. */
+  damage: TuttiError | undefined
+  /** Why the older checkpoint could not be read. The member needs only the newer one. */
+  spareDamage: TuttiError | undefined
+  #port: LogPort
+  #replacing: Promise<void> | undefined
   readonly #owner: LogOwner
   #sink!: JournalSink
   /** By height at which a checkpoint is due: the number of the decision's record. */
@@ -70,6 +79,12 @@ export class ByzantineJournal {
     return journal
   }
 
+  static damaged(port: LogPort, damage: TuttiError, roster: Roster, name: string): ByzantineJournal {
+    const journal = new ByzantineJournal(port, new LogOwner(roster, roster, name))
+    journal.damage = damage
+    return journal
+  }
+
   private constructor(port: LogPort, owner: LogOwner) {
     this.#owner = owner
     this.#port = port
@@ -87,14 +102,34 @@ export class ByzantineJournal {
     return this.#isFull || this.#isInstalling || this.#saves > 1 || unwritten > UNWRITTEN_RECORDS_MAX
   }
 
-  /** Resolves when no checkpoint is being written. */
-  close(): Promise<void> {
+  get isReplacing(): boolean {
+    return this.damage !== undefined && this.#replacing !== undefined
+  }
+
+  /** Resolves when no checkpoint is being written. A log that `replace` has opened is closed by then. */
+  async close(): Promise<void> {
     this.#isClosed = true
-    return this.#saving
+    await this.#saving
+    if (this.#replacing === undefined) return
+    await this.#replacing
+    if (this.damage === undefined) await this.#port.close()
+  }
+
+  /** Sets the damaged log aside, and continues with an empty one. */
+  replace(): void {
+    this.#replacing ??= this.#port.renew!().then(({ log, aside }) => {
+      this.#port = log
+      this.#written = log.last
+      this.damage = undefined
+      this.start(this.#sink)
+      this.#sink.replaced(aside)
+      this.#sink.progressed()
+    }, this.#sink.failed)
   }
 
   start(sink: JournalSink): void {
     this.#sink = sink
+    if (this.damage !== undefined) return
     this.#port.start({
       written: upTo => {
         if (this.isBehind) sink.progressed()
@@ -118,9 +153,9 @@ export class ByzantineJournal {
     })
   }
 
-  /** The rules of level 1 apply, so earlier releases must refuse the log. */
-  raiseVersion(): void {
-    this.#port.raiseVersion?.(EPOCHS_LOG_VERSION)
+  /** The rules of that level apply, so releases without it must refuse the log. */
+  raiseVersion(level: number): void {
+    this.#port.raiseVersion?.(level < GRAPH_LEVEL ? EPOCHS_LOG_VERSION : GRAPHS_LOG_VERSION)
   }
 
   /** @param blocks  the blocks of the record's batch */
@@ -239,13 +274,19 @@ export class ByzantineJournal {
         if (type === RECORD_TYPES.block) this.blocks.set(digestOf(body), new Uint8Array(body))
         else {
           const { decision, opening } = this.#read(type, body, number)
-          while (saved[0] < number) await this.#load(saved.shift()!)
+          while (saved[0] < number) await this.#load(saved.shift()!).catch(error => this.#skipSpare(error, saved))
           if (decision !== null) this.#replay(decision, number)
           if (opening !== undefined) this.#reopen(opening, number)
         }
       }
     }
     if (saved.length > 0) throw foreign('a crash-tolerant group')
+  }
+
+  /** @param later  the checkpoints after the one that has failed */
+  #skipSpare(error: unknown, later: readonly number[]): void {
+    if (!isDamage(error) || later.length === 0) throw error
+    this.spareDamage = error
   }
 
   #read(type: number, body: Uint8Array, number: number): JournalRecord {

@@ -137,6 +137,13 @@ export class Ledger {
     return ending > successions.findLastIndex(({ restoration }) => restoration) ? successions[ending].roster : ''
   }
 
+  rosterAfter(position: CheckpointPosition): Roster {
+    const { successions } = position
+    if (successions.length === 0) return this.founders
+    const group = successions.findLast(({ restoration }) => restoration)?.restoration?.group
+    return this.founders.with(successions.at(-1)!.members, epochOf(position), group)
+  }
+
   /** The members after a position, by rank. A member keeps its incarnation for as long as it keeps its key. */
   membersAfter({ successions, incarnations }: CheckpointPosition): { name: string; incarnation: string }[] {
     const names = successions.at(-1)?.members.map(({ name }) => name) ?? this.founders.names
@@ -211,7 +218,7 @@ export class Ledger {
 
   /** Skips to a position, without the state at it. */
   open(position: CheckpointPosition): void {
-    const { height, successions } = position
+    const { height } = position
     const epoch = epochOf(position)
     this.#trim(height)
     this.#lastCheckpoint = height - 1
@@ -221,8 +228,7 @@ export class Ledger {
     this.opening = height === epoch.base ? openingAt(position) : undefined
     if (epoch.number === this.roster.epoch.number) return
     this.previous = undefined
-    const group = successions.findLast(({ restoration }) => restoration)?.restoration?.group
-    this.roster = this.roster.with(successions.at(-1)!.members, epoch, group)
+    this.roster = this.rosterAfter(position)
   }
 
   /** B24: the batch ends the epoch, and forces a checkpoint. */

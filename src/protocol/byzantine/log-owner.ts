@@ -37,7 +37,7 @@ export class LogOwner {
     return new LogOwner(listed, listed, name)
   }
 
-  private constructor(founders: Roster, listed: Roster, name: string) {
+  constructor(founders: Roster, listed: Roster, name: string) {
     this.founders = founders
     this.#listed = listed
     this.#name = name

@@ -85,6 +85,7 @@ const status = struct({
   fillsLink: flag,
   level: count,
   levelSignature: bytes,
+  graphLevelSignature: bytes,
   isStandingBy: flag,
   incumbents: list(id),
   hasLeft: flag,

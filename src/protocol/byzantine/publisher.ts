@@ -1,4 +1,4 @@
-import { type CheckpointTask, Delivery, type ViewNumbers } from '../../base/delivery.js'
+import { type CheckpointTask, Delivery, type EpochMembers, type ViewNumbers } from '../../base/delivery.js'
 import { NOT_REUSED, Slab } from '../../base/slab.js'
 import type { Endpoint, Member, View, ViewEvent } from '../../base/types.js'
 import { channelTag } from '../../wire/channel-tags.js'
@@ -10,6 +10,7 @@ import { viewEvent } from '../view/published.js'
 import type { Ledger, LedgerCheckpoint, ParsedEntry } from './ledger.js'
 import type { CheckpointPosition } from './messages.js'
 import { epochOf } from './roster.js'
+import { certifiesLevel } from './upgrade.js'
 
 const NO_ENDPOINT: Endpoint = Object.freeze({ address: '', port: 0 })
 /** No member opens this channel. */
@@ -72,7 +73,7 @@ export class BatchPublisher {
   /** Emits the view at a position. @param restore  the checkpoint from which the application continues */
   begin(lineage: string, position: CheckpointPosition, restore: Uint8Array | undefined): void {
     const event = this.#enter(lineage, position, false)
-    this.checkpoint({ restore, members: this.#members }, position.index)
+    this.checkpoint({ restore, epoch: this.#epochAfter(position) }, position.index)
     this.#outbox.deliveries.push(event)
   }
 
@@ -80,7 +81,7 @@ export class BatchPublisher {
   succeed(position: CheckpointPosition): void {
     const before = this.#members
     this.#outbox.deliveries.push(this.#enter(position.lineage, position, true))
-    this.checkpoint({ before, after: this.#members }, position.index)
+    this.checkpoint({ before, after: this.#epochAfter(position) }, position.index)
   }
 
   /** The member skips to a checkpoint. Its blocks up to the ordinal `decided` are part of it. */
@@ -170,6 +171,11 @@ export class BatchPublisher {
     this.#outbox.hasView = true
     this.#counters.views++
     return viewEvent(view, { joined, left, departures, stayed, promoted: [], isFounder: false }, this.view, [])
+  }
+
+  #epochAfter(position: CheckpointPosition): EpochMembers {
+    const roster = this.#ledger.rosterAfter(position)
+    return { members: this.#members, certifies: (level, certificate) => certifiesLevel(roster, level, certificate) }
   }
 
   #hold(delivery: Delivery, block: HeldBlock): void {

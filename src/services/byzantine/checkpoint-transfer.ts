@@ -1,5 +1,5 @@
 import { deferred } from '../../base/async.js'
-import type { CheckpointTask, DeliveredEvent, Delivery, StateEvent } from '../../base/delivery.js'
+import type { CheckpointTask, DeliveredEvent, Delivery, EpochMembers, StateEvent } from '../../base/delivery.js'
 import { stateError } from '../../base/errors.js'
 import type { GroupState, Member } from '../../base/types.js'
 import type { StoredSnapshot } from '../../protocol/byzantine/snapshot-store.js'
@@ -73,8 +73,8 @@ export class CheckpointTransfer implements Transfer {
     const replicas = this.#replicas
     if ('save' in task) this.#save(task)
     else if ('after' in task) replicas.inputs.add(() => replicas.succeed(task.before, task.after))
-    else if (task.restore === undefined) replicas.inputs.add(() => replicas.enter(task.members))
-    else this.#restore(task.restore, task.members, index)
+    else if (task.restore === undefined) replicas.inputs.add(() => replicas.enter(task.epoch))
+    else this.#restore(task.restore, task.epoch, index)
   }
 
   hold(batch: DeliveredEvent[]): boolean {
@@ -219,12 +219,12 @@ export class CheckpointTransfer implements Transfer {
     reporter.warn('TUTTI_REPLAY_INCOMPLETE', `${problem}: pass the option \`state\` at all members`)
   }
 
-  #restore(checkpoint: Uint8Array, members: readonly Member[], index: number): void {
+  #restore(checkpoint: Uint8Array, epoch: EpochMembers, index: number): void {
     const { options, lifecycle, self } = this.#context
     const { state } = options
     const end = 4 + readU32(checkpoint, 0)
     for (const draft of this.#drafts) this.#forget(draft)
-    this.#replicas.inputs.add(() => this.#replicas.restore(checkpoint.subarray(4, end), members), end)
+    this.#replicas.inputs.add(() => this.#replicas.restore(checkpoint.subarray(4, end), epoch), end)
     if (state === undefined) return
     const restore = (): Promise<null> => this.#restoreState(state, checkpoint.subarray(end), index)
     if (lifecycle.hasJoined) return this.#events.source(restore)

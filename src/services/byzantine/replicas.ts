@@ -1,16 +1,16 @@
 import { abortable, checkSignal } from '../../base/async.js'
-import type { Delivery } from '../../base/delivery.js'
+import type { Delivery, EpochMembers } from '../../base/delivery.js'
 import { optionError, TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
 import type { ByzantineSetup } from '../../protocol/byzantine/agreement.js'
-import type { Roster } from '../../protocol/byzantine/roster.js'
+import { digestOf, type Roster } from '../../protocol/byzantine/roster.js'
 import type { StoredSnapshot } from '../../protocol/byzantine/snapshot-store.js'
 import type { Upgrade } from '../../protocol/byzantine/upgrade.js'
 import { untrusted } from '../../runtime/byzantine-options.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { checkFlag } from '../../runtime/options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { CONTROL, IN_ORDER, WRITE } from '../../runtime/traffic.js'
+import { CONTROL, WRITE } from '../../runtime/traffic.js'
 import { pack } from '../msgpack/index.js'
 import { traitsOf } from '../replica/built-in.js'
 import { machineOf } from '../replica/custom-machine.js'
@@ -18,7 +18,9 @@ import type { ResultSlot } from '../replica/machine.js'
 import { checkReplicaOptions } from '../replica/option-checks.js'
 import type { ChangeOptions, Machine, StateMachine } from '../replica/options.js'
 import type { Replica } from '../replica/replica.js'
-import { encodeChange, LocalCopy, type SnapshotCandidate } from './local-copy.js'
+import { LEVEL_OF, type LevelMessage, LevelStarter } from './level-starter.js'
+import { LocalCopy, type SnapshotCandidate } from './local-copy.js'
+import { encodeChange } from './replay.js'
 import { ReplayQueue } from './replay-queue.js'
 import { Scheduler } from './scheduler.js'
 import { SnapshotKeeper, type SourceChange } from './snapshot-keeper.js'
@@ -63,9 +65,7 @@ export class ByzantineReplicas {
   readonly #open = new Map<string, LocalCopy>()
   /** By id. */
   readonly #writes = new Map<number, Write>()
-  /** Only the first certificate of a block is verified, or a faulty member could send thousands. */
-  readonly #judgedBlocks = new WeakSet<Uint8Array>()
-  #hasProposedUpgrade = false
+  #levels!: LevelStarter
   #lastId = 0
 
   constructor(
@@ -80,7 +80,7 @@ export class ByzantineReplicas {
     this.#upgrade = upgrade
     this.#rank = roster.names.indexOf(context.options.name)
     this.#journal = journal
-    this.scheduler = new Scheduler(context.clock)
+    this.scheduler = new Scheduler(context.budget)
     this.inputs = new ReplayQueue(this.scheduler, context.clock)
     this.keeper = new SnapshotKeeper(context, {
       rank: () => this.#rank,
@@ -88,9 +88,11 @@ export class ByzantineReplicas {
       table: this.table,
       store: snapshots,
       log: journal?.snapshotLog,
-      isEncoding: (name, version) => this.#open.get(name)?.isEncoding(version) === true,
-      announce: ({ name, version, digest, length }) => this.#send(['hold', name, version, digest, length], CONTROL),
+      isEncoding: (name, version) => this.#open.get(name)?.snapshots?.isEncoding(version) === true,
+      hasBase: name => this.#checkAgainstBase(name),
+      announce: ({ name, version, digest, length }) => this.#send(['hold', name, version, digest, length]),
     })
+    upgrade.completed = () => context.driver.schedule(0, this.#proposeLevel)
   }
 
   /** See `Group.replicate`. */
@@ -107,14 +109,16 @@ export class ByzantineReplicas {
       scheduler: this.scheduler,
       send: (change, changeOptions) => this.#write(copy, change, changeOptions),
       close: () => this.#close(copy),
-      needsSnapshot: version =>
-        !lifecycle.isClosed && (this.table.get(name)?.target === version || this.keeper.lacks(name, version)),
+      stored: () => this.table.get(name),
+      basis: () => this.keeper.sourceOf(name),
+      needsSnapshot: version => !lifecycle.isClosed && this.#needsSnapshot(name, version),
       snapshotted: snapshot => this.#snapshotted(copy, snapshot),
     })
     this.#context.driver.scope.adopt(copy.replica)
     this.#open.set(name, copy)
+    this.#proposeLevel()
     try {
-      await abortable(copy.load(this.keeper.sourceOf(name)), options.signal)
+      await abortable(copy.load(), options.signal)
       lifecycle.check(options.signal)
     } catch (error) {
       this.#close(copy)
@@ -128,31 +132,31 @@ export class ByzantineReplicas {
     delivery.forEach((bytes, offset, length) => {
       const message = STATE_MESSAGE.read(bytes.subarray(offset, offset + length))
       if (message === null) this.channel.countMalformed()
-      else if (message[0] === 'upgrade') this.#takeUpgrade(message[1], bytes)
+      else if (message[0] === 'upgrade' || message[0] === 'graphs') this.#takeLevel(message, bytes)
       else this.#take(message, delivery.rank, index)
       index++
     })
     this.channel.consume(delivery)
-    this.#proposeUpgrade()
+    this.#proposeLevel()
   }
 
   /** Continues from the table of a checkpoint. */
-  restore(encoded: Uint8Array, members: readonly Member[]): void {
-    this.enter(members)
+  restore(encoded: Uint8Array, epoch: EpochMembers): void {
+    this.enter(epoch)
     const { content, snapshots } = decodeTable(encoded)
     this.table.restore(content)
     this.keeper.restore(snapshots)
     if (this.table.isUpgraded) this.#noteLevel()
     for (const [name, copy] of [...this.#open]) {
-      copy.load(this.keeper.sourceOf(name)).catch(error => this.#close(copy) && this.#context.reporter.alert(error))
+      this.#reload(copy)
       this.#update(name)
     }
   }
 
   /** A new epoch begins. Its members attest the snapshots that are due. */
-  succeed(before: readonly Member[], after: readonly Member[]): void {
+  succeed(before: readonly Member[], after: EpochMembers): void {
     this.enter(after)
-    this.table.succeed(before, after)
+    this.table.succeed(before, after.members)
     this.keeper.succeed()
     this.#noteLevel()
     for (const [name, { candidate }] of this.#open) {
@@ -162,7 +166,9 @@ export class ByzantineReplicas {
   }
 
   /** The table's messages are from these members. */
-  enter(members: readonly Member[]): void {
+  enter(epoch: EpochMembers): void {
+    const { members } = epoch
+    this.#levels = new LevelStarter(this.#upgrade, epoch)
     this.#members = members
     this.#rank = members.findIndex(({ name }) => name === this.#context.options.name)
   }
@@ -179,31 +185,43 @@ export class ByzantineReplicas {
     return this.#open.delete(name)
   }
 
+  #reload(copy: LocalCopy): void {
+    copy.load().catch(error => this.#close(copy) && this.#context.reporter.alert(error))
+  }
+
+  /** A copy that lags still makes the snapshot of the base, to be compared with it. */
+  #needsSnapshot(name: string, version: number): boolean {
+    const stored = this.table.get(name)
+    return stored?.target === version || stored?.baseVersion === version || this.keeper.lacks(name, version)
+  }
+
   /** The new rules concern only the table, so a group that uses no states never starts them. */
-  #proposeUpgrade(): void {
-    if (this.table.isUpgraded || this.#hasProposedUpgrade || !this.#context.lifecycle.hasJoined) return
-    const { certificate } = this.#upgrade
-    if (certificate === undefined || certificate.length + ENVELOPE_BYTES > this.channel.payloadBytesMax) return
-    this.#hasProposedUpgrade = true
-    this.#send(['upgrade', certificate], CONTROL)
+  readonly #proposeLevel = (): void => {
+    if (!this.#context.lifecycle.hasJoined || this.#open.size === 0) return
+    const message = this.#levels.takeProposal(this.table.level)
+    if (message !== undefined && message[1].length + ENVELOPE_BYTES <= this.channel.payloadBytesMax) this.#send(message)
   }
 
-  #takeUpgrade(certificate: Uint8Array, block: Uint8Array): void {
-    if (this.table.isUpgraded || this.#judgedBlocks.has(block)) return
-    this.#judgedBlocks.add(block)
-    if (!this.#upgrade.certifies(certificate)) return this.channel.countMalformed()
-    this.table.upgrade()
+  #takeLevel(message: LevelMessage, block: Uint8Array): void {
+    const verdict = this.#levels.judge(message, block, this.table.level)
+    if (verdict === 'forged') this.channel.countMalformed()
+    if (verdict !== 'valid') return
+    this.table.upgrade(LEVEL_OF[message[0]])
     this.#noteLevel()
+    for (const name of this.table.names) {
+      this.keeper.touch(name)
+      this.#update(name)
+    }
   }
 
-  /** The table has level 1. */
+  /** The table has level 1 or a later one. */
   #noteLevel(): void {
-    this.#journal?.raiseVersion()
+    this.#journal?.raiseVersion(this.table.level)
     for (const { candidate } of this.#open.values())
       if (candidate !== undefined && this.table.isFetched(candidate.length)) this.keeper.add(candidate)
   }
 
-  #take(message: Exclude<StateMessage, readonly ['upgrade', Uint8Array]>, sender: number, index: number): void {
+  #take(message: Exclude<StateMessage, LevelMessage>, sender: number, index: number): void {
     const [kind, name] = message
     const target = this.table.get(name)?.target
     if (kind === 'attest') this.table.attest(name, sender, message[2], message[3], message[4])
@@ -220,6 +238,7 @@ export class ByzantineReplicas {
       }
     }
     if (target && (kind === 'hold' || this.table.get(name)!.target !== target)) this.keeper.touch(name)
+    if (kind !== 'change') this.#checkAgainstBase(name)
     this.#update(name)
     for (const swept of this.table.takeSwept()) this.#update(swept)
   }
@@ -266,11 +285,23 @@ export class ByzantineReplicas {
     this.keeper.touch(name)
     if (snapshot === undefined) return
     const base = baseIdOf(name, stored)
-    if (base?.version === snapshot.version && base.digest !== snapshot.digest) this.#dispute(name)
-    else if (this.table.isFetched(snapshot.length)) this.keeper.add(snapshot)
+    const isOutvoted = base?.version === snapshot.version && base.digest !== snapshot.digest
+    if (!isOutvoted && this.table.isFetched(snapshot.length)) this.keeper.add(snapshot)
     if (snapshot.version !== stored.target) return
     copy.candidate = { ...snapshot, stage: 'new' }
     this.#attest(copy, stored)
+  }
+
+  /** B49: a copy that differs from the agreed snapshot continues from that. */
+  #checkAgainstBase(name: string): void {
+    const copy = this.#open.get(name)
+    const { base = null, baseVersion = 0 } = this.table.get(name) ?? {}
+    if (copy === undefined || base === null || this.keeper.lacks(name, baseVersion)) return
+    const own = copy.snapshots!.takeDigests(baseVersion)
+    if (own === undefined) return
+    const agreed = base instanceof Uint8Array ? digestOf(base) : base.digest
+    if ((own.snapshot ?? agreed) !== agreed) copy.dispute(baseVersion)
+    if (own.copy !== agreed && this.#open.get(name) === copy) this.#reload(copy)
   }
 
   /** The keeper attests a large snapshot. */
@@ -291,16 +322,7 @@ export class ByzantineReplicas {
       const { version } = candidate
       candidate.stage = 'certified'
       this.#context.driver.after(place * PUBLISH_MS, () => this.#publish(copy, version))
-    } else if (others.length > this.table.faultsMax && candidate.stage !== 'disputed') {
-      candidate.stage = 'disputed'
-      this.#dispute(candidate.name)
-    }
-  }
-
-  #dispute(name: string): void {
-    const problem = `this member's snapshot of ${name} differs from those of the others`
-    const remedy = '`apply` and `snapshot` must be deterministic'
-    this.#context.reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${remedy}`))
+    } else if (others.length > this.table.faultsMax) copy.dispute(candidate.version)
   }
 
   #publish({ candidate }: LocalCopy, version: number): void {
@@ -311,9 +333,10 @@ export class ByzantineReplicas {
       this.#send(['part', name, version, at, bytes.subarray(at, at + partBytes)])
   }
 
-  #send(message: StateMessage, traffic = IN_ORDER): void {
+  /** A member that leaves does not wait for these messages. */
+  #send(message: StateMessage): void {
     if (this.#context.lifecycle.isLeaving) return
-    this.channel.multicast(pack(message), { safe: true, traffic }).catch(this.#context.onSendError)
+    this.channel.multicast(pack(message), { safe: true, traffic: CONTROL }).catch(this.#context.onSendError)
   }
 }
 

@@ -1,26 +1,25 @@
-import type { ClockPort } from '../../base/ports.js'
+import type { TurnBudget } from '../../runtime/turn-budget.js'
 
 /** Long work. Each step yields its cost: about the number of bytes that could have been encoded in its time. */
 export type Steps<Result = void> = Generator<number, Result, void>
 
-/** The work of one turn of the event loop. */
-const TURN_COST = 2_097_152
+/** The cost of one step of the member's budget. */
+const STEP_COST = 512
 
 /** Runs long work in steps, so that the event loop is not stalled. Short work usually ends within `start`. */
 export class Scheduler {
-  readonly #clock: ClockPort
+  readonly #budget: TurnBudget
   /** The task that runs next comes first. */
   readonly #tasks = new Set<Steps>()
-  #spent = 0
-  #isRunning = false
+  #phase: 'idle' | 'running' | 'waiting' = 'idle'
 
-  constructor(clock: ClockPort) {
-    this.#clock = clock
+  constructor(budget: TurnBudget) {
+    this.#budget = budget
   }
 
   start(task: Steps): void {
     this.#tasks.add(task)
-    this.#run()
+    if (this.#phase === 'idle') this.#run()
   }
 
   /** Runs the rest of a task now. */
@@ -30,25 +29,20 @@ export class Scheduler {
   }
 
   #run(): void {
-    if (this.#isRunning || this.#spent >= TURN_COST) return
-    this.#isRunning = true
+    this.#phase = 'running'
     try {
       for (const task of this.#tasks) {
         this.#tasks.delete(task)
         const { done, value } = task.next()
         if (done) continue
         this.#tasks.add(task)
-        this.#spent += value
-        if (this.#spent >= TURN_COST) return this.#clock.defer(() => this.#resume())
+        if (!this.#budget.spend(value / STEP_COST)) continue
+        this.#phase = 'waiting'
+        return void this.#budget.renewed().then(() => this.#run())
       }
     } finally {
-      this.#isRunning = false
+      if (this.#phase === 'running') this.#phase = 'idle'
     }
-  }
-
-  #resume(): void {
-    this.#spent = 0
-    this.#run()
   }
 }
 

@@ -4,31 +4,50 @@ import { createHash } from 'node:crypto'
 import { allocate } from '../../protocol/byzantine/block.js'
 import { packState, STATE } from '../msgpack/index.js'
 import { ValueReader } from '../msgpack/reader.js'
-import { atOnce } from '../msgpack/slices.js'
+import { SLICE_BYTES } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
 import { CustomMachine } from '../replica/custom-machine.js'
 import type { Machine } from '../replica/options.js'
-import { decoderOf, snapshotOf, type TreeEncoding } from '../replica/snapshot.js'
+import { ContentDecoder, snapshotOf, type TreeEncoding } from '../replica/snapshot.js'
 import type { Steps } from './scheduler.js'
 
-export const SLICE_BYTES = 131_072
 /** Handling a part or a change costs about as much as this many further bytes. */
 export const ITEM_COST = 128
 /** Hashing and copying are this many times faster than encoding. */
 const HASH_SPEEDUP = 4
 
-/** Honest members must write the same bytes, which they would not if those told which objects are shared. */
-export const BYZANTINE_ENCODING: TreeEncoding = { readers: 'a Byzantine group', encode: packState }
-
-/** The parts of the state as it is at this call. */
-export function partsOf(machine: Machine, state: unknown): Iterable<Uint8Array> {
-  const parts = atOnce(snapshotOf(machine, { state }, { tree: BYZANTINE_ENCODING })).chunks
-  // These parts may read the state itself, or share memory with it.
-  const isVolatile = Array.isArray(parts) || (machine instanceof CustomMachine && machine.hasGenerator)
-  return isVolatile ? Array.from(parts, part => new Uint8Array(part)) : parts
+/** The encoding below level 3. */
+const TREE_ENCODING: TreeEncoding = {
+  readers: 'a Byzantine group in which some member has not yet run release 0.6',
+  encode: packState,
 }
 
-export function* encodeSnapshot(parts: Iterable<Uint8Array>): Steps<{ bytes: Uint8Array; digest: string }> {
+/** Undefined if the snapshot of that version keeps shared references. @param graphVersion  see `TableState` */
+export const treeEncodingAt = (version: number, graphVersion = Number.POSITIVE_INFINITY): TreeEncoding | undefined =>
+  version < graphVersion ? TREE_ENCODING : undefined
+
+export interface SnapshotParts {
+  readonly parts: Iterable<Uint8Array>
+  /** The bytes may tell which objects are shared. */
+  readonly isGraph: boolean
+}
+
+export type EncodedSnapshot = { readonly bytes: Uint8Array; readonly digest: string }
+
+/** The state must not change between the steps. Later changes do not affect the result. */
+export function* partsOf(machine: Machine, state: unknown, tree: TreeEncoding | undefined): Steps<SnapshotParts> {
+  const slices = snapshotOf(machine, { state }, { tree })
+  let slice = slices.next()
+  for (; !slice.done; slice = slices.next()) yield SLICE_BYTES
+  const { chunks, features } = slice.value
+  const isCustom = machine instanceof CustomMachine
+  // These parts may read the state itself, or share memory with it.
+  const isVolatile = Array.isArray(chunks) || (isCustom && machine.hasGenerator)
+  const parts = isVolatile ? Array.from(chunks, part => new Uint8Array(part)) : chunks
+  return { parts, isGraph: isCustom && features !== 0 }
+}
+
+export function* encodeSnapshot(parts: Iterable<Uint8Array>): Steps<EncodedSnapshot> {
   const writer = new Writer()
   const chunks: Uint8Array[] = []
   const flush = (): Uint8Array => {
@@ -58,14 +77,14 @@ export function* encodeSnapshot(parts: Iterable<Uint8Array>): Steps<{ bytes: Uin
 }
 
 export function* decodeSnapshot(machine: Machine, snapshot: Uint8Array): Steps<unknown> {
-  const decoder = decoderOf(machine)
+  const decoder = new ContentDecoder(machine)
   const reader = new ValueReader(snapshot, 'exact')
   for (let count = reader.arrayLength(); count > 0; count--) {
     const part = reader.read() as Uint8Array
     decoder.write(part)
     yield part.length + ITEM_COST
   }
-  return decoder.end()
+  return decoder.end().state
 }
 
 export function* digestInSteps(chunks: readonly Uint8Array[]): Steps<string> {

@@ -21,6 +21,8 @@ export interface CopyBasis {
   readonly base: Uint8Array | null
   readonly baseVersion: number
   readonly changes: SourceChange[]
+  /** The versions of the later bases, which this member lacks. */
+  readonly lacking: readonly number[]
 }
 
 export interface KeeperHost {
@@ -33,6 +35,8 @@ export interface KeeperHost {
   isEncoding(name: string, version: number): boolean
   /** Tells all members that this one holds the snapshot. */
   announce(snapshot: SnapshotId): void
+  /** This member has the base of that state, perhaps only now. */
+  hasBase(name: string): void
 }
 
 /** A checkpoint's wait for its snapshots. */
@@ -65,7 +69,7 @@ export class SnapshotKeeper {
   /** Never waits: a member can always build a state from what it has. */
   sourceOf(name: string): CopyBasis {
     const state = this.#host.table.get(name)
-    if (state === undefined) return { base: null, baseVersion: 0, changes: [] }
+    if (state === undefined) return { base: null, baseVersion: 0, changes: [], lacking: [] }
     return this.#resolve(name, state)
   }
 
@@ -132,9 +136,13 @@ export class SnapshotKeeper {
   #resolve(name: string, history: ChangeHistory): CopyBasis {
     const base = this.#bytesOf(name, history)
     const changes = history.changes.map(this.#host.resolve)
-    if (base !== undefined) return { base, baseVersion: history.baseVersion, changes }
+    if (base !== undefined) return { base, baseVersion: history.baseVersion, changes, lacking: [] }
     const fallback = this.#fallbacks.get(name)!
-    return { ...fallback, changes: fallback.changes.concat(changes) }
+    return {
+      ...fallback,
+      changes: fallback.changes.concat(changes),
+      lacking: [...fallback.lacking, history.baseVersion],
+    }
   }
 
   #found(snapshot: StoredSnapshot): void {
@@ -152,7 +160,8 @@ export class SnapshotKeeper {
     const fallback = this.#fallbacks.get(name)
     if (fallback === undefined || version <= fallback.baseVersion) return
     const changes = fallback.changes.slice(version - fallback.baseVersion)
-    this.#fallbacks.set(name, { base: bytes, baseVersion: version, changes })
+    const lacking = fallback.lacking.filter(each => each > version)
+    this.#fallbacks.set(name, { base: bytes, baseVersion: version, changes, lacking })
   }
 
   #complete(collection: Collection): void {
@@ -182,6 +191,7 @@ export class SnapshotKeeper {
     else {
       this.#missingBases.delete(name)
       this.#fallbacks.delete(name)
+      this.#host.hasBase(name)
     }
     this.#reviewTarget(name, state)
   }

@@ -9,11 +9,15 @@
 // for which no snapshot comes moves on to a later version. Of a large snapshot, the table then has only the digest. Its
 // attestation says that the member holds the bytes. With k + 1 of them the other members fetch the bytes and attest
 // too, and with 2k + 1 the snapshot becomes the base (snapshot-keeper.ts).
+//
+// From level 3 on, a state's first change asks for a snapshot, so that `initial` need never run again. The start of that
+// level asks for one of every state, because earlier snapshots have lost the shared references.
 
 import type { Member } from '../../base/types.js'
 import type { ContentId } from '../../protocol/byzantine/download.js'
 import { digestOf, type Roster } from '../../protocol/byzantine/roster.js'
 import type { SnapshotId } from '../../protocol/byzantine/snapshot-store.js'
+import { FETCHING_LEVEL, GRAPH_LEVEL } from '../../protocol/byzantine/upgrade.js'
 import { NAME_BYTES_MAX } from '../../wire/limits.js'
 import { bytes, MessageFormat, number } from '../formats.js'
 
@@ -40,6 +44,7 @@ export type StateMessage =
   | readonly ['hold', name: string, version: number, digest: string, length: number]
   | readonly ['part', name: string, version: number, offset: number, part: Uint8Array]
   | readonly ['upgrade', certificate: Uint8Array]
+  | readonly ['graphs', certificate: Uint8Array]
 
 const short = (value: unknown): boolean =>
   typeof value === 'string' && value.length <= NAME_BYTES_MAX && !/\p{Surrogate}/u.test(value)
@@ -50,6 +55,7 @@ export const STATE_MESSAGE = new MessageFormat<StateMessage>({
   hold: [short, number, short, Number.isSafeInteger],
   part: [short, number, number, bytes],
   upgrade: [bytes],
+  graphs: [bytes],
 })
 
 export type StoredChange = readonly [sender: number, index: number, bytes: Uint8Array]
@@ -77,15 +83,18 @@ export interface TableState extends ChangeHistory {
   /** `changeBytes` when the target was set. Absent at level 0. */
   targetBytes?: number
   attestations: Attestation[]
+  /** The first version whose snapshot keeps shared references. Absent below level 3. */
+  graphVersion?: number
 }
 
-/** `sweepAfter` is absent at level 0. */
+/** `sweepAfter` is absent at level 0, and `level` below level 3. */
 export type TableContent = [
   states: Map<string, TableState>,
   used: number[],
   baseBytes: number,
   sweepAfter?: number[],
   former?: (readonly [name: string, incarnation: string])[],
+  level?: number,
 ]
 
 /** Undefined if the table has the base itself. */
@@ -99,12 +108,14 @@ const costOf = ([, , { length }]: StoredChange, version: number): number =>
 
 export class StateTable {
   faultsMax: number
+  /** The last certified level that has begun. */
+  level = 0
   #states = new Map<string, TableState>()
   /** By sender: the cost of its changes in the table. */
   #used: number[]
   #baseBytes = 0
-  /** By sender: how much more it can send before the next sweep. Null at level 0. */
-  #sweepAfter: number[] | null = null
+  /** By sender: how much more it can send before the next sweep. Empty at level 0. */
+  #sweepAfter: number[] = []
   /** Removed members that still have changes here. As senders, they are numbered after the ranks. */
   #former: (readonly [name: string, incarnation: string])[] = []
   /** The states that a sweep has given a target. This is not part of the table. */
@@ -124,14 +135,21 @@ export class StateTable {
   }
 
   get isUpgraded(): boolean {
-    return this.#sweepAfter !== null
+    return this.level >= FETCHING_LEVEL
   }
 
-  upgrade(): void {
-    this.#sweepAfter ??= this.#used.map(() => 0)
-    // These attestations did not promise to hold the bytes.
-    for (const state of this.#states.values())
-      state.attestations = state.attestations.filter(({ length }) => !this.isFetched(length))
+  upgrade(level: number): void {
+    const wasUpgraded = this.isUpgraded
+    if (!wasUpgraded) this.#sweepAfter = this.#used.map(() => 0)
+    this.level = level
+    for (const state of this.#states.values()) {
+      // These attestations did not promise to hold the bytes.
+      if (!wasUpgraded) state.attestations = state.attestations.filter(({ length }) => !this.isFetched(length))
+      if (level < GRAPH_LEVEL) continue
+      // A version has only one encoding. If this one has a snapshot of the earlier kind, the next change gets the new.
+      state.graphVersion = Math.max(versionOf(state), state.baseVersion + 1, state.target + 1)
+      this.#plan(state)
+    }
   }
 
   /** Whether a snapshot of that length is fetched, or else published in the total order. */
@@ -141,16 +159,18 @@ export class StateTable {
 
   get content(): TableContent {
     const content: TableContent = [this.#states, this.#used, this.#baseBytes]
-    if (this.#sweepAfter !== null) content.push(this.#sweepAfter)
-    if (this.#former.length > 0) content.push(this.#former)
+    if (this.isUpgraded) content.push(this.#sweepAfter)
+    if (this.level >= GRAPH_LEVEL) content.push(this.#former, this.level)
+    else if (this.#former.length > 0) content.push(this.#former)
     return content
   }
 
-  restore([states, used, baseBytes, sweepAfter, former = []]: TableContent): void {
+  restore([states, used, baseBytes, sweepAfter, former = [], level]: TableContent): void {
+    this.level = level ?? (sweepAfter === undefined ? 0 : FETCHING_LEVEL)
     this.#states = states
     this.#used = used
     this.#baseBytes = baseBytes
-    this.#sweepAfter = sweepAfter ?? null
+    this.#sweepAfter = sweepAfter ?? []
     this.#former = former
     this.faultsMax = (used.length - former.length - 1) / 3
   }
@@ -160,7 +180,7 @@ export class StateTable {
     return { name, incarnation, endpoint: { address: '', port: 0 }, voter: true }
   }
 
-  /** A new epoch begins, with the rules of level 1. Its k may be higher, so earlier attestations are void (B30). */
+  /** A new epoch begins, with level 1 at least. Its k may be higher, so earlier attestations are void (B30). */
   succeed(before: readonly Member[], after: readonly Member[]): void {
     const senders = [...before.map(({ name, incarnation }) => [name, incarnation] as const), ...this.#former]
     const stays = (id: string): boolean => after.some(({ incarnation }) => incarnation === id)
@@ -168,6 +188,7 @@ export class StateTable {
     const ids = [...after.map(({ incarnation }) => incarnation), ...this.#former.map(([, id]) => id)]
     const numbers = senders.map(([, id]) => ids.indexOf(id))
     this.#used = ids.map((_, sender) => this.#used[numbers.indexOf(sender)] ?? 0)
+    this.level = Math.max(this.level, FETCHING_LEVEL)
     this.#sweepAfter = ids.map(() => 0)
     this.faultsMax = (after.length - 1) / 3
     for (const state of this.#states.values()) {
@@ -186,7 +207,7 @@ export class StateTable {
     const quota = QUOTA_BYTES + 4 * this.#baseBytes
     const isAccepted = this.#used[sender] < quota
     if (isAccepted) this.#add(name, sender, index, encoded)
-    if (this.#sweepAfter !== null && this.#used[sender] >= quota / 2) {
+    if (this.isUpgraded && this.#used[sender] >= quota / 2) {
       // A void change counts more, so that a sender of small changes also recovers soon.
       this.#sweepAfter[sender] -= encoded.length + (isAccepted ? CHANGE_BYTES : COMPACT_BYTES_MIN)
       if (this.#sweepAfter[sender] <= 0) {
@@ -205,6 +226,7 @@ export class StateTable {
       changeBytes: 0,
       target: 0,
       attestations: [],
+      ...(this.level >= GRAPH_LEVEL && { graphVersion: 1 }),
     }
     const change: StoredChange = [sender, index, new Uint8Array(encoded)]
     this.#states.set(name, state)
@@ -281,7 +303,9 @@ export class StateTable {
   }
 
   #plan(state: TableState): void {
-    if (state.target === 0 ? this.#isDue(state) : this.#isStale(state)) this.#aim(state)
+    const { graphVersion, baseVersion, target } = state
+    const isForced = graphVersion === versionOf(state) && graphVersion > Math.max(baseVersion, target)
+    if (isForced || (target === 0 ? this.#isDue(state) : this.#isStale(state))) this.#aim(state)
   }
 
   #isDue({ changes, changeBytes, base }: TableState): boolean {

@@ -7,9 +7,10 @@
 import type { SnapshotId, StoredSnapshot } from '../../protocol/byzantine/snapshot-store.js'
 import { packState, STATE, unpackState } from '../msgpack/index.js'
 import { ValueReader } from '../msgpack/reader.js'
+import { SLICE_BYTES } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
 import type { Steps } from './scheduler.js'
-import { ITEM_COST, SLICE_BYTES } from './snapshot-codec.js'
+import { ITEM_COST } from './snapshot-codec.js'
 import { baseIdOf, type StoredChange, type TableContent, type TableState } from './state-table.js'
 
 /** As a packed value, it is this one byte. */
@@ -73,7 +74,14 @@ export function decodeTable(encoded: Uint8Array): { content: TableContent; snaps
   if (encoded[0] !== LAYOUT) return { content: unpackState(encoded), snapshots: [] }
   const reader = new ValueReader(encoded, 'exact')
   reader.read()
-  const [outlines, ...rest] = reader.read() as [Map<string, Outline>, number[], number, number[], TableContent[4]?]
+  const [outlines, ...rest] = reader.read() as [
+    Map<string, Outline>,
+    number[],
+    number,
+    number[],
+    TableContent[4]?,
+    number?,
+  ]
   const changes = Array.from(outlines.values(), ({ changes: length }) =>
     Array.from({ length }, () => reader.read() as StoredChange),
   )

@@ -9,7 +9,7 @@ export const SLICE_BYTES = 131_072
 
 const EMPTY = new Uint8Array()
 
-export function atOnce<Result>(slices: Slices<Result>): Result {
+export function atOnce<Result>(slices: Generator<unknown, Result, void>): Result {
   for (;;) {
     const step = slices.next()
     if (step.done) return step.value

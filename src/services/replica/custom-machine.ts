@@ -75,6 +75,11 @@ export class CustomMachine implements Machine {
     return (this.snapshot ?? this.restore ?? this.decoder) === undefined
   }
 
+  /** Whether `pack` has met something that a snapshot cannot keep. */
+  get isLossy(): boolean {
+    return this.#warned.has('TUTTI_LOSSY_SNAPSHOT')
+  }
+
   initial(): unknown {
     return this.#scope.run(() => this.#options.initial())
   }

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events'
 import type { TuttiError } from '../../base/errors.js'
 import { warnOfUnknownChangeOptions } from './option-checks.js'
 import type { AnyResult, ChangeOptions, ChangeOrigin, Machine } from './options.js'
-import type { TreeEncoding } from './snapshot.js'
+import type { SnapshotDialect } from './snapshot.js'
 
 interface ReplicaEvents<State, Change> {
   /** A change has been applied. */
@@ -22,8 +22,8 @@ export interface Inspection {
   readonly machine: Machine
   /** Copies with the same place have applied the same changes. */
   readonly place: string
-  /** Set if snapshots keep no shared references. */
-  readonly tree?: TreeEncoding
+  /** Only in a Byzantine group, which stores a list of the parts, and so splits none. */
+  readonly dialect?: SnapshotDialect
 }
 
 /** The copy behind a replica. */

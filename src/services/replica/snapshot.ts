@@ -235,7 +235,7 @@ export class ContentDecoder implements SnapshotDecoder<StateContent> {
 const incomplete = (): Error => new Error('the snapshot is incomplete')
 
 /** Decodes a snapshot without a preamble. */
-export const decoderOf = (machine: Machine): SnapshotDecoder<unknown> =>
+const decoderOf = (machine: Machine): SnapshotDecoder<unknown> =>
   machine.decoder?.() ?? (machine.restore ? wholeDecoder(machine.restore) : new GraphDecoder('tree'))
 
 const unframing = (decoder: SnapshotDecoder<unknown>): SnapshotDecoder<unknown> =>

@@ -26,7 +26,7 @@ async function inspect(world: ByzantineWorld, app: App): Promise<[state: string,
   return [replica.state, apply.mock.calls.length]
 }
 
-/** Opens the state at these members, and starts the rules of level 1. The state is then the first member's name. */
+/** Opens the state at these members, and makes its first change. The state is then the first member's name. */
 async function begin(world: ByzantineWorld, apps: readonly App[]) {
   const replicas = await world.until(Promise.all(apps.map(app => open(app))))
   await world.run(300)
@@ -72,7 +72,7 @@ describe('a large snapshot', () => {
     const world = new ByzantineWorld()
     const [a, b, c, d] = await world.startAll()
     const added = vi.spyOn(SnapshotStore.prototype, 'add')
-    await open(a, () => 'y'.repeat(70_000))
+    await open(a, (text, more, origin) => append(text, more.toUpperCase(), origin))
     const [replica] = await begin(world, [b])
     await world.until(replica.send(LARGE))
     await world.run(300)
@@ -90,7 +90,7 @@ describe('a large snapshot', () => {
     table.change('s', 0, 1, new Uint8Array(70_000))
     expect([0, 1, 2].map(hold)).toEqual([false, false, false])
     table.attest('s', 3, 1, ...id)
-    table.upgrade()
+    table.upgrade(1)
     table.attest('s', 2, 1, ...id)
     table.hold('s', 2, 1, id[0], 70_001)
     expect([0, 0, 1, 2].map(hold)).toEqual([false, false, false, true])
@@ -113,8 +113,9 @@ describe('a large snapshot', () => {
 
   test('B33: a promise outlives the checkpoints that lack it', { tags: 'slow' }, async () => {
     const world = new ByzantineWorld(LOGGED)
-    const [a] = await world.startAll()
-    const [replica] = await begin(world, [a])
+    const [a, b] = await world.startAll()
+    const [replica, other] = await begin(world, [a, b])
+    other.close()
     await world.until(replica.send(LARGE))
     await world.talk(a, 32)
     const add = vi.spyOn(SnapshotStore.prototype, 'add')
@@ -134,7 +135,7 @@ describe('a large snapshot', () => {
       await world.talk(a, 22)
     }
     expect([a.warnings, d.warnings]).toEqual([[], ['TUTTI_CHECKPOINT_SKIPPED']])
-    expect(await inspect(world, d)).toEqual([replica.state, 3])
+    expect(await inspect(world, d)).toEqual([replica.state, 2])
     await world.talk(a, 1)
     const sizes = watchCheckpoints()
     await world.talk(a, 8)
@@ -153,7 +154,7 @@ describe('a large snapshot', () => {
     await world.until(Promise.all([b, c, d].map(({ group }) => group.reconfigure({ members: list }))))
     const [e] = await world.startAll('e', { e: { members: list } })
     downloads.mockRestore()
-    expect(await inspect(world, c)).toEqual([`aa${LARGE}`, 2])
+    expect(await inspect(world, c)).toEqual([`aa${LARGE}`, 1])
     await world.run(500)
     expect(await inspect(world, e)).toEqual([`aa${LARGE}`, 0])
   })
@@ -165,11 +166,9 @@ describe('a large snapshot', () => {
     await world.until(replica.send(LARGE))
     const [d] = await world.startAll('d')
     await world.run(300)
-    await world.until(replica.send(''))
-    await world.run(50)
     await world.until(open(b))
     await world.run(300)
-    expect(await inspect(world, d)).toEqual([`aa${LARGE}a`, 1])
+    expect(await inspect(world, d)).toEqual([`aa${LARGE}`, 0])
   })
 
   test('all members can leave while they announce it', { tags: 'slow' }, async () => {
@@ -244,6 +243,7 @@ describe('work in steps', { tags: 'slow' }, () => {
     const machine = { initial: () => '', apply: append, restore }
     const snapshot = (text: string) => slowly(text, () => seen.add(replica.state.length))
     const [replica] = await Promise.all([a, b].map(({ group }) => group.replicate('text', { ...machine, snapshot })))
+    await world.run(300)
     await world.until(Promise.all([replica.send(LARGE), replica.send('later')]))
     await world.run(1_000)
     const apply = vi.fn(append)

@@ -239,8 +239,8 @@ describe('replicated states', () => {
     const announce = Upgrade.prototype.announce
     let older: Upgrade | undefined
     const withheld = vi.spyOn(Upgrade.prototype, 'announce').mockImplementation(function (this: Upgrade, ...args) {
-      older ??= Object.defineProperty(this, 'certificate', { value: undefined })
-      return this === older ? new Uint8Array() : announce.apply(this, args)
+      older ??= Object.defineProperty(this, 'certificateOf', { value: () => undefined })
+      return this === older ? announce.call(this, true, 0) : announce.apply(this, args)
     })
     const world = new ByzantineWorld()
     const first = world.spawn('a')
@@ -276,7 +276,7 @@ describe('replicated states', () => {
       })
     const [table, restored] = [0, 1].map(() => new StateTable({ size: 4, faultsMax: 1 }))
     expect(fill(table, 'old')).toContain(false)
-    table.upgrade()
+    table.upgrade(1)
     expect(table.change('old0', 0, 1, change)).toBe(false)
     compact(table)
     restored.restore(structuredClone(table.content))
@@ -285,7 +285,7 @@ describe('replicated states', () => {
 
   test('a target without a snapshot moves on, and a certified one stays', () => {
     const table = new StateTable({ size: 4, faultsMax: 1 })
-    table.upgrade()
+    table.upgrade(1)
     const change = new Uint8Array(3_000_000)
     const targets = (count: number) =>
       Array.from({ length: count }, () => table.change('s', 0, 1, change) && table.get('s')!.target)

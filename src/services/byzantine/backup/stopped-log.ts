@@ -1,6 +1,6 @@
 import { optionError, TuttiError } from '../../../base/errors.js'
 import type { SignaturePort } from '../../../base/ports.js'
-import type { Disk } from '../../../log/disk.js'
+import { type Disk, isDamage } from '../../../log/disk.js'
 import { corrupt } from '../../../log/disk-log.js'
 import { type LogReader, readerOf } from '../../../log/log-reader.js'
 import { RECORD_TYPES } from '../../../log/record.js'
@@ -67,7 +67,13 @@ async function readLog(disk: Disk, source: string) {
     throw optionError(`${problem} For any other group, leave out --members.`)
   }
   const checkpoints: LedgerCheckpoint[] = []
-  for (const number of scan.checkpoints.slice(-2)) checkpoints.push(await load(readerOf(disk, scan), number, source))
+  for (const number of scan.checkpoints.slice(-2)) {
+    try {
+      checkpoints.push(await load(readerOf(disk, scan), number, source))
+    } catch (error) {
+      if (!isDamage(error) || number === scan.checkpoints.at(-1)) throw error
+    }
+  }
   return { group: scan.header.group, records, blocks, checkpoints }
 }
 

@@ -49,7 +49,8 @@ export function checkCopies(opened: readonly OpenedCopy[]): Violation[] {
   return violations
 }
 
-function snapshotFault(copy: CheckedCopy, machine: CustomMachine, { tree }: Inspection): string | undefined {
+function snapshotFault(copy: CheckedCopy, machine: CustomMachine, { dialect }: Inspection): string | undefined {
+  const { tree, partBytesMax } = dialect ?? { partBytesMax: CHUNK_BYTES_MAX }
   const { state } = copy
   try {
     if (machine.isPacked) {
@@ -57,8 +58,6 @@ function snapshotFault(copy: CheckedCopy, machine: CustomMachine, { tree }: Insp
       const fault = loss ?? (tree && beyondTree)
       if (fault !== undefined) return fault
     }
-    // A Byzantine group stores a list of the parts, and so splits none.
-    const partBytesMax = tree === undefined ? CHUNK_BYTES_MAX : undefined
     const { chunks } = atOnce(snapshotOf(machine, { state }, { tree, partBytesMax }))
     const parts = Array.from(chunks, part => Buffer.from(part))
     if (machine.snapshot !== undefined) copy.bytes = Buffer.concat(parts)
