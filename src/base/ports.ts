@@ -174,8 +174,20 @@ export interface MemoryPort {
   usedShare(): number
   /** Calls `collected` after garbage collections, until the returned function is called. */
   watch(collected: (isMajor: boolean) => void): () => void
-  /** Resolves after a major collection. */
-  collect(): Promise<void>
+  /** Without it, the quota cannot tell the states from the rest of the process, and goes by `usedShare` alone. */
+  read?(): MemoryReading
+  /** @deprecated A member requests no collections. */
+  collect?(): Promise<void>
+}
+
+/** The memory in use, garbage included, and the amounts at which the process would die. */
+export interface MemoryReading {
+  /** Of the old generation. */
+  readonly heapBytes: number
+  readonly heapBytesMax: number
+  readonly bufferBytes: number
+  /** For the heap and the buffers together. */
+  readonly hostBytesMax: number
 }
 
 export interface RandomPort {

@@ -282,19 +282,23 @@ function locksIn(state: LockQueues, members: readonly Member[]): LockInfo[] {
 function overviewLines(states: readonly StateInfo[], locks: readonly LockInfo[]): string[] {
   if (states.length === 0) return ['the group has no replicated states']
   const list = (names: readonly string[]): string => names.join(', ') || '-'
-  const stateRows = states.map(({ name, version, holders, opening, awaited }) => [
+  const stateRows = states.map(({ name, version, holders, opening, awaited, bytes }) => [
     name,
     `${version}`,
     list(holders),
     list(opening),
     list(awaited),
+    bytes === undefined ? '-' : sizeText(bytes),
   ])
   const lockRows = locks.map(({ name, holder, token, waiting }) => [name, holder, `${token}`, list(waiting)])
   return [
-    ...table([['STATE', 'VERSION', 'HOLDERS', 'OPENING', 'WAITS FOR'], ...stateRows]),
+    ...table([['STATE', 'VERSION', 'HOLDERS', 'OPENING', 'WAITS FOR', 'SIZE'], ...stateRows]),
     ...(locks.length === 0 ? [] : ['', ...table([['LOCK', 'HOLDER', 'TOKEN', 'WAITING'], ...lockRows])]),
   ]
 }
+
+const sizeText = (bytes: number): string =>
+  bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`
 
 function* entryLines(map: ReplicatedMap<unknown>, isJson: boolean): Generator<string> {
   for (const [key, value] of map) {

@@ -80,7 +80,7 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
   const { context, registry, events, disk, transferListener, logFailed } = host
   const founders = journal?.ledger.founders ?? listed
   const channel = registry.channel(BYZANTINE_STATES_CHANNEL)
-  const replicas = new ByzantineReplicas(channel, context, founders, membership)
+  const replicas = new ByzantineReplicas(channel, context, founders, membership, host.memory)
   const reconfigurer = registry.register(MEMBERS_CHANNEL, channel => new Reconfigurer(channel, context, listed))
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   const warnings = new LogWarnings(context.options)
@@ -97,7 +97,11 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
     failed: logFailed,
   })
   if (journal !== undefined) reportDamage(journal, listed, host)
-  return { transfer, replicas, reconfigurer, trusting: undefined, close: () => journal?.close() }
+  const close = (): Promise<void> | undefined => {
+    replicas.memory.stop?.()
+    return journal?.close()
+  }
+  return { transfer, replicas, reconfigurer, trusting: undefined, close }
 }
 
 function reportDamage(journal: ByzantineJournal, roster: Roster, { context, disk, logFailed }: ModeHost): void {

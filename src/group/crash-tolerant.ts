@@ -64,7 +64,6 @@ export class CrashTolerantMode implements Mode {
     const config: EngineConfig = {
       ...common,
       persisted: this.persisted,
-      memoryUse: () => this.#replicas.quota.use,
       mayVote: incarnation => this.#replicas.directory.mayVote(incarnation),
       patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
       hasChanges: () => this.#replicas.directory.changeCount > 0,
@@ -79,13 +78,10 @@ export class CrashTolerantMode implements Mode {
   start(host: ModeHost): ModeServices {
     const { context, registry, releases, events, diagnostics, transferListener, request, stream } = host
     const durability = registry.register(DURABILITY_CHANNEL, channel => new Durability(channel, context))
-    const quota: MemoryQuota = registry.register(
-      MEMORY_CHANNEL,
-      channel => new MemoryQuota(channel, context, host.memory, () => replicas.heldNames),
-    )
+    const quota = registry.register(MEMORY_CHANNEL, channel => new MemoryQuota(channel, context))
     const replicas = registry.register(
       REPLICAS_CHANNEL,
-      channel => new ReplicaManager(channel, context, durability, quota),
+      channel => new ReplicaManager(channel, context, durability, quota, host.memory),
     )
     this.#replicas = replicas
     const requests = registry.register(REQUESTS_CHANNEL, channel => new Requests(channel, context, request))

@@ -43,6 +43,7 @@ import { MetaSupport } from '../services/compat/meta-support.js'
 import { ReleaseSurvey } from '../services/compat/release-survey.js'
 import type { Durability } from '../services/durability.js'
 import { EventGate } from '../services/event-gate.js'
+import type { MemoryBudget } from '../services/memory/budget.js'
 import type { StateCallOptions, StateInfo, Verification } from '../services/replica/administration.js'
 import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.js'
 import type { AnyResult, StateMachine } from '../services/replica/options.js'
@@ -146,6 +147,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#config = {
       ...engineConfigOf(options, ports, persisted),
       disk: this.#disk,
+      memoryUse: () => this.memory.use,
       sealing: () => this.#sealed?.sealing,
     }
     const engine = mode.newEngine(this.#config, ports.clock.now())
@@ -382,9 +384,9 @@ export class Group extends Messenger<GroupEvents> {
     return this.#context.engine.isLogged ? this.#services.trusting?.durability : undefined
   }
 
-  /** @internal For recipes. */
-  get isShortOfMemory(): boolean {
-    return (this.#services.trusting?.replicas.quota.use?.level ?? 'normal') !== 'normal'
+  /** @internal For recipes and metrics. */
+  get memory(): MemoryBudget {
+    return this.#services.replicas.memory
   }
 
   /** @internal For recipes: false in a Byzantine group. */

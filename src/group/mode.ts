@@ -60,7 +60,7 @@ export interface ModeHost {
 
 export interface ModeServices {
   readonly transfer: Transfer
-  readonly replicas: Pick<ReplicaManager, 'open'>
+  readonly replicas: Pick<ReplicaManager, 'open' | 'memory'>
   /** Only in a Byzantine group. */
   readonly reconfigurer?: Reconfigurer
   /** Undefined in a Byzantine group. */

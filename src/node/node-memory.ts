@@ -1,8 +1,7 @@
 import { totalmem } from 'node:os'
 import { constants, type NodeGCPerformanceDetail, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
-import { measureMemory } from 'node:vm'
 import { resourceLimits } from 'node:worker_threads'
-import type { MemoryPort } from '../base/ports.js'
+import type { MemoryPort, MemoryReading } from '../base/ports.js'
 import { oldGenerationBytesMax } from './heap-limit.js'
 
 const isMajor = (entry: PerformanceEntry & { readonly detail?: NodeGCPerformanceDetail }): boolean =>
@@ -21,20 +20,20 @@ export class NodeMemory implements MemoryPort {
   })
 
   usedShare(): number {
+    const { heapBytes, heapBytesMax, bufferBytes, hostBytesMax } = this.read()
+    return Math.max(heapBytes / heapBytesMax, (heapBytes + bufferBytes) / hostBytesMax)
+  }
+
+  read(): MemoryReading {
     const { used_heap_size: heapBytes, external_memory: bufferBytes } = this.#v8.getHeapStatistics()
     const young = this.#v8.getHeapSpaceStatistics().find(space => space.space_name === 'new_space')
     const oldBytes = heapBytes - (young?.space_used_size ?? 0)
-    return Math.max(oldBytes / this.#oldBytesMax, (oldBytes + bufferBytes) / this.#hostBytes)
+    return { heapBytes: oldBytes, heapBytesMax: this.#oldBytesMax, bufferBytes, hostBytesMax: this.#hostBytes }
   }
 
   watch(collected: (isMajor: boolean) => void): () => void {
     const observer = new PerformanceObserver(list => collected(list.getEntries().some(isMajor)))
     observer.observe({ type: 'gc' })
     return () => observer.disconnect()
-  }
-
-  /** Unlike `gc()`, this needs no flag, and marks in steps as V8's own collections do. */
-  async collect(): Promise<void> {
-    await measureMemory({ execution: 'eager' })
   }
 }

@@ -17,6 +17,8 @@ import {
   mapMachine,
   sumOf,
 } from '../services/machines/map.js'
+import { loadValue } from '../services/machines/stored-value.js'
+import type { ValueCache } from '../services/memory/value-cache.js'
 import { copyValue } from '../services/msgpack/index.js'
 import { MACHINES, MAP_ENTRIES } from '../wire/features.js'
 import { checkFunction, checkKey, wrongOption } from './arguments.js'
@@ -36,7 +38,7 @@ import {
 } from './map/options.js'
 import { STRIDE } from './map/sliced-queue.js'
 import { UpdateTurns } from './map/update-turns.js'
-import { checkReturned, expose, printEntries } from './map/values.js'
+import { checkReturned, printEntries } from './map/values.js'
 import type { MapWatcher } from './map/watcher.js'
 import { MapWatchers } from './map/watchers.js'
 import { isConfirmed } from './shared-state.js'
@@ -65,6 +67,7 @@ const lastIds = new WeakMap<Group, number>()
 export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements ReadonlyMap<string, V> {
   readonly #group: Group
   readonly #replica: Replica<MapEntries, MapChange>
+  readonly #cache: ValueCache
   readonly #turns: UpdateTurns
   readonly #expiry: MapExpiry
   readonly #ephemerals: Ephemerals
@@ -75,6 +78,8 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   /** The state that the watchers know. */
   #state: MapEntries
   #isClosed = false
+  /** Why the entries are gone. A map that has closed for another reason can still be read. */
+  #eviction: TuttiError | undefined
 
   /** Opens the map with that name. Resolves when this member has its entries. */
   static async open<V>(
@@ -104,6 +109,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     group.scope.adopt(this)
     this.#group = group
     this.#replica = replica
+    this.#cache = group.memory.cache
     this.#turns = new UpdateTurns(group, replica.name)
     this.#expiry = new MapExpiry(group, replica)
     this.#ephemerals = new Ephemerals(group, replica)
@@ -121,28 +127,28 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   get size(): number {
-    return this.#replica.state.size
+    return this.#entries.size
   }
 
   get(key: string): V | undefined {
-    const entry = this.#replica.state.get(key)
-    return entry && this.#expose(entry)
+    const entry = this.#entries.get(key)
+    return entry && this.#cache.read<V>(entry)
   }
 
   has(key: string): boolean {
-    return this.#replica.state.has(key)
+    return this.#entries.has(key)
   }
 
   keys(): MapIterator<string> {
-    return this.#replica.state.keys()
+    return this.#entries.keys()
   }
 
   *values(): Generator<V, undefined> {
-    for (const entry of this.#replica.state.values()) yield this.#expose(entry)
+    for (const entry of this.#entries.values()) yield this.#cache.read<V>(entry)
   }
 
   *entries(): Generator<[string, V], undefined> {
-    for (const [key, entry] of this.#replica.state) yield [key, this.#expose(entry)]
+    for (const [key, entry] of this.#entries) yield [key, this.#cache.read<V>(entry)]
   }
 
   [Symbol.iterator](): Generator<[string, V], undefined> {
@@ -337,9 +343,9 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     return this
   }
 
-  /** The application must be able to search a full map for what it can delete. */
-  #expose(entry: MapEntry): V {
-    return expose<V>(entry, !this.#group.isShortOfMemory)
+  get #entries(): MapEntries {
+    if (this.#eviction !== undefined) throw this.#eviction
+    return this.#replica.state
   }
 
   /** The replica warns of a discarded copy unless it has a listener, so it has one only while the map does. */
@@ -369,7 +375,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       for (const key of keys) this.#ephemerals.hasten(key)
       const entries = keys.map(key => state.get(key))
       try {
-        const computed = compute(entries.map(entry => copyValue(entry?.value as V | undefined)))
+        const computed = compute(entries.map(entry => loadValue<V | undefined>(entry?.value)))
         result = isThenable(computed) ? await this.#awaitCallback(listOf(keys), computed, signal) : computed
       } catch (error) {
         if (isSynced) throw error
@@ -450,7 +456,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       const { state } = this.#replica
       this.#ephemerals.hasten(key)
       const entry = state.get(key)
-      const result = entry !== undefined && condition(copyValue(entry.value as V))
+      const result = entry !== undefined && condition(loadValue<V>(entry.value))
       if (isThenable(result) ? await this.#awaitCallback(key, result, signal) : result) {
         if (state !== this.#replica.state) return false
         const change = { delete: key, ifIndex: entry!.index, id: this.#nextId() }
@@ -520,7 +526,10 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   #takeEffects(): MapEffect[] {
     const effects = this.#state.effects?.splice(0) ?? []
     this.#watchers.changed(effects)
-    for (const effect of effects) this.#ephemerals.changed(effect)
+    for (const effect of effects) {
+      this.#ephemerals.changed(effect)
+      if (effect.previous !== undefined) this.#cache.forget(effect.previous)
+    }
     this.#expiry.review()
     return effects
   }
@@ -557,6 +566,8 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     if (this.#isClosed) return
     this.#isClosed = true
     this.#state.effects = undefined
+    this.#state = this.#replica.state
+    if (error.code === 'ERR_TUTTI_MEMORY') this.#eviction = error
     this.#expiry.close()
     this.#ephemerals.close()
     this.#watchers.close(error)

@@ -4,7 +4,7 @@ import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { expect } from 'vitest'
 import { damageFile, logFilesOf } from '../../src/sim/damage.js'
-import { broken, type Row, refused, reported } from './row.js'
+import { type Row, refused, reported } from './row.js'
 import { OUTAGE_MS, SAFE, type Site } from './site.js'
 
 const POSSIBLE_LOSS = reported('TUTTI_POSSIBLE_LOSS')
@@ -270,7 +270,6 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'Maps stop growing before the servers run out of memory',
-    except: { byzantine: broken('no quota') },
     async play(site) {
       await site.open()
       const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))

@@ -2,11 +2,13 @@ import { deepStrictEqual } from 'node:assert'
 import fc from 'fast-check'
 import type { ChangeOrigin } from 'tutti'
 import { expect, test } from 'vitest'
-import { MAP_MACHINE, type MapChange, type MapEntry, mapMachine } from '../../src/services/machines/map.js'
+import { MAP_MACHINE, type MapChange, mapMachine } from '../../src/services/machines/map.js'
+import { entryOf } from '../../src/services/machines/map-entries.js'
 import { Timers } from '../../src/services/machines/map-timers.js'
+import { loadValue, storeValue } from '../../src/services/machines/stored-value.js'
 import { oldPack } from './values.js'
 
-const mapOf = (length: number): Map<string, MapEntry> =>
+const mapOf = (length: number) =>
   new Map(
     Array.from({ length }, (_, i) => [
       `key ${i}`,
@@ -14,10 +16,10 @@ const mapOf = (length: number): Map<string, MapEntry> =>
     ]),
   )
 
-function decode(bytes: Uint8Array, partBytes: number): Map<string, MapEntry> {
+function decode(bytes: Uint8Array, partBytes: number) {
   const decoder = MAP_MACHINE.decoder!()
   for (let at = 0; at < bytes.length; at += partBytes) decoder.write(bytes.subarray(at, at + partBytes))
-  return new Map(decoder.end())
+  return new Map(Array.from(decoder.end(), ([key, { value, index }]) => [key, { value: loadValue(value), index }]))
 }
 
 test.each([0, 1, 16, 8_000])(
@@ -25,7 +27,7 @@ test.each([0, 1, 16, 8_000])(
   { tags: 'slow' },
   size => {
     const map = MAP_MACHINE.initial()
-    for (const [key, entry] of mapOf(size)) map.write(key, entry)
+    for (const [key, { value, index }] of mapOf(size)) map.write(key, entryOf(storeValue(value), index))
     const snapshot = MAP_MACHINE.snapshot!(map)
     map.clear()
     const parts = [...snapshot]

@@ -52,8 +52,7 @@ test.each([{}, LOGGED])(
     await expect(a.map.set('new', 1)).rejects.toThrow('the memory of d is nearly full')
     await reach(0.74)
     expect([await grow(), warnings().length, d.map.size]).toEqual([REFUSED, 2, 1])
-    // V8 has no reason to collect after deletes.
-    Object.assign(memory, { live: 0.4, garbage: 0.34 })
+    memory.live = 0.4
     await sim.run(1_100)
     expect(await grow(client)).toBe('done')
   },
@@ -125,25 +124,14 @@ test('the refusal and the measuring end when the full member leaves', { tags: 's
   expect([await grow(), memory.collected]).toEqual(['done', undefined])
 })
 
-test('garbage causes no refusal, and growth is found without a major collection', { tags: 'slow' }, async () => {
-  const { sim, memory, reach, grow } = await quotaWorld()
-  memory.garbage = 0.7
-  await reach(0.1)
-  expect([await grow(), memory.requests]).toEqual(['done', 1])
-  memory.live = 0.76
-  memory.collected!(false)
-  await sim.run(10)
-  expect(await grow()).toBe(REFUSED)
-})
-
 test.each<[string, JoinOptions, number]>([
   ['a non-voter', { voter: false }, 1],
   ['a higher quota', { limits: { memoryShareMax: 0.9 } }, 1],
   ['no quota', { limits: { memoryShareMax: 1 } }, 0],
-])('%s causes neither a refusal nor a collection', { tags: 'slow' }, async (_, options, count) => {
-  const { memory, reach, grow, warnings } = await quotaWorld(options)
+])('%s causes no refusal', { tags: 'slow' }, async (_, options, count) => {
+  const { reach, grow, warnings } = await quotaWorld(options)
   await reach(0.85)
-  expect([await grow(), memory.requests, warnings().length]).toEqual(['done', 0, count])
+  expect([await grow(), warnings().length]).toEqual(['done', count])
 })
 
 test('a voter with only a custom state only warns', { tags: 'slow' }, async () => {
@@ -152,23 +140,6 @@ test('a voter with only a custom state only warns', { tags: 'slow' }, async () =
   await sim.until(d.group.replicate('custom', { initial: () => 0, apply() {} }))
   await reach(0.8)
   expect([await grow(), warnings()]).toEqual(['done', [expect.stringContaining('no quota protects it')]])
-})
-
-test('a member that cannot measure says so, and ends its refusal', async () => {
-  const { memory, reach, grow, warnings } = await quotaWorld()
-  await reach(0.8)
-  memory.collect = () => Promise.reject(new Error('not implemented'))
-  await reach(0.8)
-  expect([await grow(), warnings().at(-1)]).toEqual(['done', expect.stringContaining('not implemented')])
-})
-
-test('reads keep no further copies while the memory is high', { tags: 'slow' }, async () => {
-  const { sim, d, reach } = await quotaWorld()
-  await sim.until(Promise.all([d.map.set('read', {}), d.map.set('unread', {})]))
-  const read = d.map.get('read')
-  await reach(0.65)
-  expect(d.map.get('read')).toBe(read)
-  expect(d.map.get('unread')).not.toBe(d.map.get('unread'))
 })
 
 test.each([

@@ -1,10 +1,9 @@
-import { type MemoryPort, openGroup } from 'tutti'
+import { type Group, type MemoryPort, openGroup } from 'tutti'
 
 /** A heap whose content the test sets. Amounts are shares of its limit. */
 export class ScriptedMemory implements MemoryPort {
   live = 0.1
   garbage = 0
-  requests = 0
   collected: ((isMajor: boolean) => void) | undefined
 
   /** `openGroup` with this memory. */
@@ -26,9 +25,19 @@ export class ScriptedMemory implements MemoryPort {
       this.collected = undefined
     }
   }
+}
 
-  async collect(): Promise<void> {
-    this.requests++
-    this.garbage = 0
+/** A heap of a known size. `live` and `garbage` are the application's, and the member's states come on top. */
+export class SizedMemory extends ScriptedMemory {
+  readonly heapBytesMax = 1_000_000
+  #group: Group | undefined
+
+  override readonly open: typeof openGroup = async (name, options, ports) =>
+    (this.#group = await openGroup(name, options, { ...ports, memory: this }))
+
+  read() {
+    const sizes = [...(this.#group?.memory.states.sizes.values() ?? [])]
+    const heapBytes = sizes.reduce((sum, size) => sum + size.heapBytes, this.usedShare() * this.heapBytesMax)
+    return { heapBytes, heapBytesMax: this.heapBytesMax, bufferBytes: 0, hostBytesMax: 3 * this.heapBytesMax }
   }
 }

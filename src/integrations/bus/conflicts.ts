@@ -36,11 +36,8 @@ export class RetainedConflicts {
       const isNews =
         copy === undefined
           ? group.view.members.some(member => member.incarnation === current.from.incarnation)
-          : !isSame(known, current)
+          : !current.equals(known)
       return isNews ? current : undefined
     }
   }
 }
-
-const isSame = (a: RetainedValue | undefined, b: RetainedValue): boolean =>
-  a?.from.incarnation === b.from.incarnation && Buffer.compare(a.value, b.value) === 0

@@ -69,6 +69,7 @@ export class ByzantineSurveys extends SurveyProtocol {
     const next = [...names.slice(rank + 1), ...names.slice(0, rank)]
     const blocker = status.blocker(nowMs)
     const diskFault = this.#config.disk?.fault
+    const memory = this.#config.memoryUse?.()
     const history = lineage === '' ? null : { lineage, era: 0, view: 1, index, isLogged: this.#config.hasLog }
     return {
       ...self,
@@ -76,6 +77,7 @@ export class ByzantineSurveys extends SurveyProtocol {
       voter: health.members[rank].condition !== 'joining',
       ...this.#config.sealing?.(),
       ...(diskFault && { diskFault }),
+      ...(memory && { memory }),
       atMs: nowMs,
       place: this.#engine.view ? { lineage, view: 1, size: names.length, rank, next, leader: null } : null,
       waiting: blocker && { reason: blocker.reason, members: blocker.members },

@@ -2,6 +2,7 @@ import { type Group, type Replica, TuttiError } from 'tutti'
 import { IN_ORDER } from '../../runtime/traffic.js'
 import type { MapChange, MapEffect, MapEntries, MapEntry } from '../../services/machines/map.js'
 import type { Removal } from '../../services/machines/map-entries.js'
+import { loadValue } from '../../services/machines/stored-value.js'
 import { MAP_ENTRIES } from '../../wire/features.js'
 import { isConfirmed, report } from '../shared-state.js'
 import { STRIDE } from './sliced-queue.js'
@@ -134,7 +135,7 @@ export class Ephemerals {
       if (leftMs !== undefined && leftMs <= 0) this.#own.delete(key)
       else {
         const ttl = timer && { ttl: [leftMs!, timer.untilMs] as const }
-        await this.#write({ set: key, value, ifIndex: 0, ephemeral: true, ...ttl })
+        await this.#write({ set: key, value: loadValue(value), ifIndex: 0, ephemeral: true, ...ttl })
       }
     }
     this.#returning.delete(entry)

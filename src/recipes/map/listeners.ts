@@ -1,8 +1,8 @@
 import type { EventEmitter } from 'node:events'
 import type { Group, Member } from 'tutti'
 import type { MapEffect, MapEntries, Removal } from '../../services/machines/map-entries.js'
+import { readFormer } from '../../services/memory/value-cache.js'
 import { SlicedQueue, visiting } from './sliced-queue.js'
-import { expose } from './values.js'
 
 export interface MapEvents<V> {
   /**
@@ -43,7 +43,8 @@ export class MapListeners<V> {
   /** The events of one write are emitted in one turn. */
   changed(effects: readonly MapEffect[], from: Member): void {
     if (this.#map.listenerCount('change') === 0) return
-    const emit = ({ key, entry }: MapEffect): void => this.#emitNow('change', key, entry && expose<V>(entry), from)
+    const emit = ({ key, entry }: MapEffect): void =>
+      this.#emitNow('change', key, entry && this.#group.memory.cache.read<V>(entry), from)
     if (effects[0]?.cause === 'expired') this.#queue.add(visiting(effects, emit), effects.length)
     else if (this.#queue.isEmpty) effects.forEach(emit)
     else this.#queue.after(() => effects.forEach(emit))
@@ -62,7 +63,7 @@ export class MapListeners<V> {
 
   *#discarding(entries: MapEntries): Generator<number, void> {
     const values = new Map<string, V>()
-    yield* visiting(entries, ([key, entry]) => values.set(key, expose<V>(entry)))
+    yield* visiting(entries, ([key, entry]) => values.set(key, readFormer<V>(entry)))
     this.#emitNow('discarded', values)
   }
 

@@ -1,7 +1,7 @@
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import type { MapEntry } from '../../services/machines/map.js'
-import { expose } from './values.js'
+import { readFormer, type ValueCache } from '../../services/memory/value-cache.js'
 
 /** Beyond this many unread events, a further change of a key is merged with its unread one. */
 const UNMERGED_MAX = 1_024
@@ -53,6 +53,7 @@ const DONE = { done: true, value: undefined } as const
  */
 export class Watcher<V> implements MapWatcher<V> {
   readonly #budget: TurnBudget
+  readonly #cache: ValueCache
   readonly #detach: () => void
   #first: Unread | undefined
   #last: Unread | undefined
@@ -67,8 +68,9 @@ export class Watcher<V> implements MapWatcher<V> {
   #error: Error | undefined
 
   /** @param ended  called when it takes no further changes */
-  constructor(budget: TurnBudget, signal: AbortSignal | undefined, ended: () => void) {
+  constructor(budget: TurnBudget, cache: ValueCache, signal: AbortSignal | undefined, ended: () => void) {
     this.#budget = budget
+    this.#cache = cache
     const forget = onAbort(signal, () => this.#stop(aborted(signal!)))
     this.#detach = () => {
       forget()
@@ -80,7 +82,7 @@ export class Watcher<V> implements MapWatcher<V> {
   push(change: KeyChange, mayPause: boolean): void {
     if (this.#isEnded) return
     const reader = this.#readers.shift()
-    if (reader !== undefined) return reader.resolve({ done: false, value: eventOf(change) })
+    if (reader !== undefined) return reader.resolve({ done: false, value: eventOf(change, this.#cache) })
     const unread = this.#count < UNMERGED_MAX ? undefined : this.#latest.get(change.key)
     if (unread === undefined) return this.#append(change, mayPause)
     unread.change = { ...change, previous: unread.change.previous, cause: 'sync' }
@@ -109,7 +111,7 @@ export class Watcher<V> implements MapWatcher<V> {
     const unread = this.#first
     if (unread !== undefined) {
       this.#remove(unread)
-      return Promise.resolve({ done: false, value: eventOf(unread.change) })
+      return Promise.resolve({ done: false, value: eventOf(unread.change, this.#cache) })
     }
     if (this.#isEnded) {
       const error = this.#error
@@ -160,13 +162,13 @@ export class Watcher<V> implements MapWatcher<V> {
   }
 }
 
-function eventOf<V>({ key, entry, previous, cause }: KeyChange): WatchEvent<V> {
+function eventOf<V>({ key, entry, previous, cause }: KeyChange, cache: ValueCache): WatchEvent<V> {
   const type = entry === undefined ? 'delete' : 'set'
   return {
     type,
     key,
-    value: entry && expose<V>(entry),
-    previous: previous && expose<V>(previous),
+    value: entry && cache.read<V>(entry),
+    previous: previous && readFormer<V>(previous),
     cause,
   } as WatchEvent<V>
 }

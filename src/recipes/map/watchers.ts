@@ -1,8 +1,8 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { Group, TuttiError } from 'tutti'
 import { checkSignal, throwIfAborted } from '../../base/async.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { MapCapture, MapEffect, MapEntries, MapEntry, Removal } from '../../services/machines/map-entries.js'
+import { isSameStored } from '../../services/machines/stored-bytes.js'
 import { checkFlag, wrongOption } from '../arguments.js'
 import { WATCH_OPTIONS, type WatchOptions } from './options.js'
 import { PrefixIndex } from './prefix-index.js'
@@ -46,7 +46,7 @@ export class MapWatchers {
     checkFlag('initial', initial)
     checkSignal(signal)
     throwIfAborted(signal)
-    const watcher = new Watcher<V>(this.#group.budget, signal, () => {
+    const watcher = new Watcher<V>(this.#group.budget, this.#group.memory.cache, signal, () => {
       this.#all.delete(watcher)
       this.#index.delete(prefix, watcher)
       if (this.#all.size === 0) watchedMapsOf(this.#group).delete(this)
@@ -91,7 +91,7 @@ export class MapWatchers {
         if (index.matching(key).length === 0) return
         const previous = before.get(key)
         kept.add(previous)
-        if (previous === undefined || !isDeepStrictEqual(previous.value, entry.value))
+        if (previous === undefined || !isSameStored(previous.value, entry.value))
           written.push({ key, entry, previous, cause: 'sync' })
       })
       yield* visiting(

@@ -1,8 +1,9 @@
 import { type Deferred, deferred } from '../../base/async.js'
 import { messageOf, stateError, TuttiError } from '../../base/errors.js'
 import type { StoredSnapshot } from '../../protocol/byzantine/snapshot-store.js'
+import type { StateSize } from '../machines/state-size.js'
 import { CustomMachine, mayReply } from '../replica/custom-machine.js'
-import type { ResultSlot } from '../replica/machine.js'
+import { type ResultSlot, sharingDecoder } from '../replica/machine.js'
 import type { Machine } from '../replica/options.js'
 import { type Inspection, Replica, type ReplicaBackend } from '../replica/replica.js'
 import { decodeResult, failedResult } from '../replica/results.js'
@@ -69,6 +70,11 @@ export class LocalCopy {
     return this.#load?.done.promise
   }
 
+  /** Undefined unless the state keeps its size. */
+  get size(): StateSize | undefined {
+    return this.#state === undefined ? undefined : this.#machine.sizeOf?.(this.#state)
+  }
+
   get mayReply(): boolean {
     return mayReply(this.#machine)
   }
@@ -127,7 +133,9 @@ export class LocalCopy {
 
   /** @param silent  the number of changes that are applied without an event, before the event `replaced` */
   *#build(load: Load, base: Uint8Array | null, silent: number): Steps {
-    this.#state = yield* stateAt(this.#machine, base)
+    const machine = this.#machine
+    const sharing = machine.sizeOf && { ...machine, decoder: () => sharingDecoder(machine, load.former?.state) }
+    this.#state = yield* stateAt(sharing ?? machine, base)
     while (load.applied < silent) yield this.#step(load.changes[load.applied++], false)
     load.former = undefined
     this.#emit(() => this.replica.emit('replaced', this.#state))

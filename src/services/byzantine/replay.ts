@@ -27,8 +27,9 @@ export const costOfApplying = ([, , { length }]: SourceChange): number => APPLY_
 export function decodeChange(machine: Machine, bytes: Uint8Array): unknown {
   const decoded = unpackState(bytes)
   const canonical = encodeChange(decoded)
-  const change = Buffer.compare(canonical, bytes) === 0 ? decoded : unpackState(canonical)
-  if (machine.apply !== MAP_MACHINE.apply) return change
+  if (machine.apply !== MAP_MACHINE.apply)
+    return Buffer.compare(canonical, bytes) === 0 ? decoded : unpackState(canonical)
+  const change = MAP_MACHINE.decodeChange!(canonical)
   const { set, delete: deleted, clear } = change as Record<string, unknown>
   if (!isKey(set) && !isKey(deleted) && clear !== true) throw new TypeError('the key is not a primitive')
   return change

@@ -1,6 +1,7 @@
 import { abortable, checkSignal } from '../../base/async.js'
 import type { Delivery, EpochMembers } from '../../base/delivery.js'
 import { optionError, TuttiError } from '../../base/errors.js'
+import type { MemoryPort } from '../../base/ports.js'
 import type { Member } from '../../base/types.js'
 import type { ByzantineSetup } from '../../protocol/byzantine/agreement.js'
 import { digestOf, type Roster } from '../../protocol/byzantine/roster.js'
@@ -11,6 +12,8 @@ import type { MemberContext } from '../../runtime/context.js'
 import { checkFlag } from '../../runtime/options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL, WRITE } from '../../runtime/traffic.js'
+import type { StateSize } from '../machines/state-size.js'
+import { type BudgetedStates, MemoryBudget, refusal } from '../memory/budget.js'
 import { pack } from '../msgpack/index.js'
 import { traitsOf } from '../replica/built-in.js'
 import { machineOf } from '../replica/custom-machine.js'
@@ -49,7 +52,9 @@ interface Write extends ResultSlot {
 }
 
 /** The replicated states of a member of a Byzantine group. */
-export class ByzantineReplicas {
+export class ByzantineReplicas implements BudgetedStates {
+  /** A sender goes by its own budget alone, so that a liar cannot stop the others. */
+  readonly memory: MemoryBudget
   readonly table: StateTable
   readonly channel: ServiceChannel
   readonly keeper: SnapshotKeeper
@@ -73,7 +78,9 @@ export class ByzantineReplicas {
     context: MemberContext,
     roster: Roster,
     { upgrade, journal, snapshots }: ByzantineSetup,
+    memory: MemoryPort | undefined,
   ) {
+    this.memory = new MemoryBudget(memory, context, this)
     this.table = new StateTable(roster)
     this.channel = channel
     this.#context = context
@@ -93,6 +100,18 @@ export class ByzantineReplicas {
       announce: ({ name, version, digest, length }) => this.#send(['hold', name, version, digest, length]),
     })
     upgrade.completed = () => context.driver.schedule(0, this.#proposeLevel)
+  }
+
+  get sizes(): Map<string, StateSize> {
+    return new Map([...this.#open].flatMap(([name, { size }]) => (size ? [[name, size] as const] : [])))
+  }
+
+  get transientBytes(): number {
+    return [...this.#open.values()].some(({ loading }) => loading) ? Number.POSITIVE_INFINITY : 0
+  }
+
+  get hasCopies(): boolean {
+    return this.#open.size > 0
   }
 
   /** See `Group.replicate`. */
@@ -124,6 +143,7 @@ export class ByzantineReplicas {
       this.#close(copy)
       throw error
     }
+    this.memory.onChanged()
     return copy.replica as Replica<State, Change>
   }
 
@@ -182,6 +202,7 @@ export class ByzantineReplicas {
     const { name } = copy.replica
     if (this.#open.get(name) !== copy) return false
     copy.close()
+    this.memory.onChanged()
     return this.#open.delete(name)
   }
 
@@ -231,6 +252,7 @@ export class ByzantineReplicas {
       if (replaced !== undefined) this.keeper.compacted(name, replaced)
     } else {
       const isAccepted = this.table.change(name, sender, index, message[3])
+      this.memory.onChanged(message[3].length)
       const write = sender === this.#rank ? this.#writes.get(message[2]) : undefined
       if (write !== undefined) {
         write.delivery = { index, isAccepted }
@@ -254,6 +276,8 @@ export class ByzantineReplicas {
       throw new TuttiError('ERR_TUTTI_LEFT', `this member has closed the replicated state ${name}`)
     const id = ++this.#lastId
     const message = pack(['change', name, id, encodeChange(change)] satisfies StateMessage)
+    if (this.memory.isFull && copy.size !== undefined && traitsOf(name).grows?.(copy.replica.state, change))
+      throw refusal(name, [this.#context.options.name])
     const write: Write = { copy, result: undefined }
     this.#writes.set(id, write)
     try {

@@ -43,8 +43,10 @@ export interface SnapshotSource {
   readonly isLoading: boolean
   /** A custom state is open, so all events wait during `collect`. */
   readonly closesGate: boolean
-  /** The number of custom states that have come from holders since a restart. A replay of the log might differ. */
-  readonly fetchedStates: number
+  /** Rises when a replay of the log might give another state than this member has, or need much more memory. */
+  readonly requests: number
+  /** No checkpoint will come soon, so nothing must be kept for one. */
+  release(): void
   /**
    * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
    * delivered at the call.

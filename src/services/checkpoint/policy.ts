@@ -20,7 +20,7 @@ const STAGGER = [0, 0.2, 0.4, 0.1, 0.3]
 /**
  * Decides when to write an automatic checkpoint: when the log has grown by `checkpointBytes` since the last one, or by
  * the size of that checkpoint if it is larger. So a large state is not rewritten for a few changes. Both sizes come
- * from the disk, so a restart does not reset them. One is also due after `SnapshotSource.fetchedStates` rises.
+ * from the disk, so a restart does not reset them. One is also due after `SnapshotSource.requests` rises.
  */
 export class CheckpointPolicy {
   readonly #context: MemberContext
@@ -37,8 +37,8 @@ export class CheckpointPolicy {
   #attempts = 0
   #isBusy = false
   #isStaggered = false
-  /** `SnapshotSource.fetchedStates` at the last attempt, and at the last one that need not be repeated. */
-  readonly #fetched = { tried: 0, settled: 0 }
+  /** `SnapshotSource.requests` at the last attempt, and at the last one that need not be repeated. */
+  readonly #requests = { tried: 0, settled: 0 }
 
   /** @param fetcher  only a witness has one */
   constructor(
@@ -65,15 +65,15 @@ export class CheckpointPolicy {
     const { bytes } = persisted.records
     // An empty log has replaced a damaged one.
     if (this.#journal.former !== undefined) this.#schedule()
-    const hasFetched = this.#states.fetchedStates > this.#fetched.tried && this.#checkpointBytes < Infinity
-    if ((bytes < this.#dueBytes && !hasFetched) || isIncomplete) return
+    const isRequested = this.#states.requests > this.#requests.tried && this.#checkpointBytes < Infinity
+    if ((bytes < this.#dueBytes && !isRequested) || isIncomplete) return
     if (this.#isBusy) {
       if (this.#checkpoints.awaitsApplication) this.#reportIfLarge('unread', bytes - this.#dueBytes)
       return
     }
     this.#isBusy = true
     this.#dueBytes = bytes
-    this.#fetched.tried = this.#states.fetchedStates
+    this.#requests.tried = this.#states.requests
     this.#attempt()
       .catch(error => {
         this.#dueBytes += this.#intervalBytes
@@ -92,13 +92,13 @@ export class CheckpointPolicy {
   async #attempt(): Promise<void> {
     this.#intervalBytes = Math.max(this.#checkpointBytes, await this.#checkpoints.lastBytes())
     const grownBytes = this.#dueBytes - this.#coveredBytes
-    const fetched = this.#fetched
-    if (grownBytes < this.#staggeredBytes && fetched.settled === fetched.tried) return this.#schedule()
+    const requests = this.#requests
+    if (grownBytes < this.#staggeredBytes && requests.settled === requests.tried) return this.#schedule()
     this.#reportIfLarge('retained', this.#journal.overdueBytes)
     const own = await this.#checkpoints.saveAutomatically(this.#attempts < QUIET_ATTEMPTS)
     const lacksState = own === 'stateless' || typeof own === 'object'
     const outcome = lacksState && this.#fetcher !== undefined ? await this.#fetcher.fetch() : own
-    if (typeof outcome === 'string' && outcome !== 'later') fetched.settled = fetched.tried
+    if (typeof outcome === 'string' && outcome !== 'later') requests.settled = requests.tried
     if (outcome === 'saved') {
       this.#isStaggered ||= grownBytes >= this.#intervalBytes
       this.#warnings.checkpointSucceeded()
@@ -107,6 +107,7 @@ export class CheckpointPolicy {
     // Soon at first: a process that has just started may be about to open its states, and may not run for long.
     this.#dueBytes += Math.min(this.#intervalBytes, RETRY_BYTES * 4 ** this.#attempts++)
     if (outcome === 'later') return
+    this.#states.release()
     if (typeof outcome === 'string') this.#reportIfLarge(outcome, grownBytes)
     else if (this.#attempts > QUIET_ATTEMPTS && grownBytes >= 2 * this.#intervalBytes)
       for (const name of outcome.pinning) this.#warnings.pinned(name)

@@ -1,18 +1,25 @@
 import type { ClockPort } from '../../base/ports.js'
 import type { Member } from '../../base/types.js'
 import { type EntryTimer, Timers } from './map-timers.js'
+import { StateSize } from './state-size.js'
+import type { StoredValue } from './stored-value.js'
 
 /** Neither an entry nor its value is ever changed in place, so a snapshot can share them with the map. */
-export interface MapEntry<V = unknown> {
-  readonly value: V
+export interface MapEntry {
+  readonly value: StoredValue
   /** The version of the state that wrote the entry. */
   readonly index: number
+  /** The decoded value, while the `ValueCache` has it. It is no part of the state. */
+  copy: unknown
   readonly timer?: EntryTimer | undefined
   /** Only an ephemeral entry has an owner. */
   readonly owner?: Member | undefined
   /** Its position among its owner's entries at this member. It is no part of the state, and does change. */
   place?: number
 }
+
+export const entryOf = (value: StoredValue, index: number, timer?: EntryTimer, owner?: Member): MapEntry =>
+  timer || owner ? { value, index, copy: undefined, timer, owner, place: 0 } : { value, index, copy: undefined }
 
 /** Entries with their keys, in parallel arrays. */
 interface EntryList {
@@ -45,6 +52,12 @@ export type MapClock = Pick<ClockPort, 'now' | 'timeOfDay'>
 
 /** How many entries a view purges at once. */
 const PURGED_MAX = 1_024
+/** What a timer, and what an owner, adds to the memory of an entry. */
+const TIMER_BYTES = 192
+const OWNER_BYTES = 48
+
+export const lifetimeBytes = ({ timer, owner }: MapEntry): number =>
+  (timer ? TIMER_BYTES : 0) + (owner ? OWNER_BYTES : 0)
 
 /**
  * The state of a map. Change it with `write` and the methods that remove, which keep the timers and the owners in step.
@@ -53,6 +66,8 @@ const PURGED_MAX = 1_024
  * them from all reads, and they are *purged* bit by bit. No result depends on how far a member has got with that.
  */
 export class MapEntries extends Map<string, MapEntry> {
+  /** It includes the hidden entries. */
+  memory = new StateSize()
   /** Undefined in a Byzantine group. */
   readonly clock: MapClock | undefined
   readonly timers = new Timers()
@@ -131,6 +146,7 @@ export class MapEntries extends Map<string, MapEntry> {
   removeAll(): void {
     if (this.effects !== undefined) this.removals.push({ ...this.capture(), cause: 'write' })
     this.clear()
+    this.memory = new StateSize()
     this.timers.clear()
     this.owned.clear()
     this.#departed = []
@@ -174,6 +190,7 @@ export class MapEntries extends Map<string, MapEntry> {
     const entry = super.get(key)
     if (entry === undefined || !this.#isHidden(entry)) return entry
     this.delete(key)
+    this.#count(key, entry, -1)
     this.#hiddenCount--
     if (entry.timer) this.timers.delete(entry.timer)
     return undefined
@@ -181,6 +198,8 @@ export class MapEntries extends Map<string, MapEntry> {
 
   #changed(key: string, entry: MapEntry | undefined, previous: MapEntry | undefined, cause: MapEffect['cause']): void {
     this.effects?.push({ key, entry, previous, cause })
+    if (entry !== undefined) this.#count(key, entry, 1)
+    if (previous !== undefined) this.#count(key, previous, -1)
     if (entry?.timer !== previous?.timer) {
       if (previous?.timer) this.timers.delete(previous.timer)
       if (entry?.timer) this.timers.add(entry.timer)
@@ -189,6 +208,11 @@ export class MapEntries extends Map<string, MapEntry> {
     // In this order, a new version takes the place of the previous one.
     if (entry?.owner) this.#list(key, entry, entry.owner)
     if (previous?.owner) this.#unlist(previous.place!, previous.owner)
+  }
+
+  #count(key: string, entry: MapEntry, times: 1 | -1): void {
+    this.memory.count(key, entry.value, times)
+    this.memory.heapBytes += times * lifetimeBytes(entry)
   }
 
   #list(key: string, entry: MapEntry, { incarnation }: Member): void {

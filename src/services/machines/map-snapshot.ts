@@ -11,8 +11,11 @@ import { collectionParts, SLICE_BYTES } from '../msgpack/slices.js'
 import { Extension } from '../msgpack/types.js'
 import type { Writer } from '../msgpack/writer.js'
 import type { SnapshotDecoder } from '../replica/options.js'
-import type { MapCapture, MapEntries, MapEntry } from './map-entries.js'
+import { entryOf, lifetimeBytes, type MapCapture, type MapEntries, type MapEntry } from './map-entries.js'
 import { type EntryTimer, leftMsAt } from './map-timers.js'
+import { SLOT_BYTES, StateSize } from './state-size.js'
+import { isSameStored } from './stored-bytes.js'
+import { readFields, storeValue, writeStored } from './stored-value.js'
 
 /** The format of a map that has had lifetimes. Format 1 has no preamble. */
 const FORMAT = 2
@@ -36,18 +39,28 @@ export function snapshotMap(map: MapEntries): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => partsOf(capture, preamble, nowMs) }
 }
 
-/** @param owners  the incarnations that earlier entries have introduced */
-function saved(entry: MapEntry, nowMs: number, owners: Set<string>): SavedEntry {
-  const { value, index, timer, owner } = entry
-  if (timer === undefined && owner === undefined) return { value, index }
-  const isKnown = owner !== undefined && owners.has(owner.incarnation)
-  if (owner !== undefined) owners.add(owner.incarnation)
-  return {
-    value,
-    index,
-    ...(timer && { timer: [timer.id, timer.ttlMs, timer.untilMs, Math.ceil(timer.dueMs - nowMs)] }),
-    ...(owner && { owner: isKnown ? owner.incarnation : owner }),
+/** Writes a `SavedEntry`. @param owners  the incarnations that earlier entries have introduced */
+function writeEntry(
+  writer: Writer,
+  { value, index, timer, owner }: MapEntry,
+  nowMs: number,
+  owners: Set<string>,
+): void {
+  writer.objectHeader(1 + Number(value !== undefined) + Number(timer !== undefined) + Number(owner !== undefined))
+  if (value !== undefined) {
+    writer.key('value')
+    writeStored(writer, value)
   }
+  writer.key('index')
+  writer.primitive(index)
+  if (timer !== undefined) {
+    writer.key('timer')
+    writer.write([timer.id, timer.ttlMs, timer.untilMs, Math.ceil(timer.dueMs - nowMs)], STATE)
+  }
+  if (owner === undefined) return
+  writer.key('owner')
+  writer.write(owners.has(owner.incarnation) ? owner.incarnation : owner, STATE)
+  owners.add(owner.incarnation)
 }
 
 function partsOf(
@@ -61,15 +74,20 @@ function partsOf(
     for (let i = 0; i < keys.length; i++) {
       if (count < keys.length && isRemoved(entries[i])) continue
       if (writer.length >= SLICE_BYTES) yield
+      writer.arrayHeader(2)
       // Release 0.1 accepts the key `undefined`, and could not read its tag.
-      writer.write([keys[i] ?? null, saved(entries[i], nowMs, owners)], STATE)
+      writer.primitive(keys[i] ?? null)
+      writeEntry(writer, entries[i], nowMs, owners)
     }
   }
   return collectionParts(Extension.map, writePairs, writer => preamble && writer.write(preamble, STATE))
 }
 
 export class MapDecoder implements SnapshotDecoder<MapEntries> {
+  readonly memory = new StateSize()
   readonly #entries: MapEntries
+  readonly #former: MapEntries | undefined
+  readonly #formerKeys: Iterator<string> | undefined
   readonly #isReplay: boolean
   /** By incarnation. */
   readonly #owners = new Map<string, Member>()
@@ -80,9 +98,12 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
 
   /**
    * @param entries  an empty map, which the decoder fills
+   * @param former  an outdated copy, with which the new one shares what has not changed
    * @param isReplay  the snapshot is from the log
    */
-  constructor(entries: MapEntries, isReplay = false) {
+  constructor(entries: MapEntries, former?: MapEntries, isReplay = false) {
+    this.#former = former
+    this.#formerKeys = former?.keys()
     this.#isReplay = isReplay
     this.#entries = entries
   }
@@ -100,7 +121,7 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
 
   #readItem(reader: ValueReader): void {
     if (this.#count === this.#header?.count) throw wrongSize()
-    if (this.#header !== undefined) return this.#add(reader.read())
+    if (this.#header !== undefined) return this.#readPair(reader)
     if (reader.nextCode === PREAMBLE_TYPE) this.#begin(reader.read() as unknown[])
     this.#header = reader.mapHeader()
   }
@@ -111,19 +132,37 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
     this.#entries.lastTimerId = lastTimerId
   }
 
-  #add(pair: unknown): void {
-    const entries = this.#entries
-    if (!Array.isArray(pair) || pair.length !== 2 || !isEntry(pair[1], entries.hasLifetimes)) throw foreign()
-    const [key, { value, index, timer, owner }] = pair as [string, SavedEntry]
+  #readPair(reader: ValueReader): void {
+    if (reader.arrayLength() !== 2) throw foreign()
+    const key = reader.read(1) as string
+    const saved = readFields(reader, 1) as SavedEntry
+    if (!isEntry(saved, this.#entries.hasLifetimes)) throw foreign()
     this.#count++
-    if (timer === undefined && owner === undefined) return void entries.set(key, { value, index })
-    entries.write(key, {
-      value,
+    this.#add(key, saved)
+  }
+
+  #add(savedKey: string, { value, index, timer, owner }: SavedEntry): void {
+    const stored = storeValue(value)
+    const known = this.#former?.get(savedKey)
+    const key = known === undefined ? savedKey : this.#formerKey(savedKey)
+    const isShared = known !== undefined && isSameStored(known.value, stored)
+    const entry = entryOf(
+      isShared ? known.value : stored,
       index,
-      timer: timer && this.#timerOf(key, timer),
-      owner: this.#ownerOf(owner),
-      place: 0,
-    })
+      timer && this.#timerOf(key, timer),
+      this.#ownerOf(owner),
+    )
+    const isSame = isShared && known.index === index && lifetimeBytes(known) + lifetimeBytes(entry) === 0
+    this.#entries.write(key, isSame ? known : entry)
+    if (!isShared) this.memory.count(key, stored, 1)
+    this.memory.heapBytes += lifetimeBytes(entry) + (isShared ? SLOT_BYTES : 0)
+  }
+
+  /** The former copy's own string for that key. Keys keep their order, unless they are deleted and added again. */
+  #formerKey(key: string): string {
+    for (let next = this.#formerKeys!.next(); !next.done; next = this.#formerKeys!.next())
+      if (next.value === key) return next.value
+    return key
   }
 
   /** The time of the transfer is not counted, so the timer ends late rather than early. */

@@ -1,10 +1,12 @@
 import type { Member } from '../../base/types.js'
 import { MACHINES, MAP_ENTRIES } from '../../wire/features.js'
+import { malformed, ValueReader } from '../msgpack/reader.js'
 import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
 import { NeedsHolder } from '../replica/options.js'
-import { type MapClock, MapEntries, type MapEntry } from './map-entries.js'
+import { entryOf, type MapClock, MapEntries, type MapEntry } from './map-entries.js'
 import { MapDecoder, snapshotMap } from './map-snapshot.js'
 import { leftMsAt } from './map-timers.js'
+import { readFields, storeValue } from './stored-value.js'
 
 export type { MapEffect, MapEntries, MapEntry } from './map-entries.js'
 
@@ -82,11 +84,13 @@ export const mapMachine = (clock: MapClock | undefined): ReplicaOptions<MapEntri
   initial: () => new MapEntries(clock),
   apply,
   snapshot: snapshotMap,
-  decoder: () => new MapDecoder(new MapEntries(clock)),
+  decoder: (former?: MapEntries) => new MapDecoder(new MapEntries(clock), former),
+  decodeChange,
+  sizeOf: ({ memory }) => memory,
   enterView,
   inReplay: {
     apply: (entries, change, { version, from }) => apply(entries, change, { version, from, isReplay: true }),
-    decoder: () => new MapDecoder(new MapEntries(clock), true),
+    decoder: (former?: MapEntries) => new MapDecoder(new MapEntries(clock), former, true),
   },
   besideHolder: {
     apply(entries, change, origin) {
@@ -123,6 +127,13 @@ function untimed(entries: MapEntries): MapEntries {
   return entries
 }
 
+function decodeChange(bytes: Uint8Array): MapChange {
+  const reader = new ValueReader(bytes, 'exact')
+  const change = readFields(reader, 0)
+  if (reader.offset < bytes.length) throw malformed('bytes follow the value')
+  return change as MapChange
+}
+
 function apply(entries: MapEntries, change: MapChange, origin: Origin): undefined {
   if (!isChange(change) || (entries.clock === undefined && neededByChange(change) !== 0))
     throw new TypeError('this is not a change of a replicated map')
@@ -145,7 +156,7 @@ function increment(entries: MapEntries, change: IncrementChange, origin: Origin)
   const sum = sumOf(previous?.value, by)
   if (sum === undefined) return
   if (previous === undefined) set(entries, { set: key, value: sum, ttl, ephemeral }, origin)
-  else entries.write(key, entryOf(sum, origin.version, previous))
+  else entries.write(key, entryOf(sum, origin.version, previous.timer, previous.owner))
 }
 
 function update(entries: MapEntries, { update: updates, ttl, ephemeral }: UpdateChange, origin: Origin): void {
@@ -171,7 +182,7 @@ function set(entries: MapEntries, change: SetChange, { version, from, isReplay }
     place: 0,
   }
   const owner = ephemeral === undefined ? kept?.owner : ephemeral ? ownerOf(from) : undefined
-  entries.write(key, entryOf(value, version, { timer: timer ?? kept?.timer, owner }))
+  entries.write(key, entryOf(storeValue(value), version, timer ?? kept?.timer, owner))
 }
 
 /** The log knows more of a member than the application does, and its metadata would bloat the snapshot. */
@@ -179,11 +190,6 @@ const ownerOf = ({ name, incarnation, endpoint, voter }: Member): Member => ({ n
 
 const isMet = ({ ifIndex }: Condition, entry: MapEntry | undefined): boolean =>
   ifIndex === undefined || (entry?.index ?? 0) === ifIndex
-
-const entryOf = (value: unknown, index: number, lifetime: Pick<MapEntry, 'timer' | 'owner'> | undefined): MapEntry =>
-  lifetime?.timer || lifetime?.owner
-    ? { value, index, timer: lifetime.timer, owner: lifetime.owner, place: 0 }
-    : { value, index }
 
 /** An incarnation never returns, so it makes no difference whether a member has seen the views between two changes. */
 function enterView(entries: MapEntries, members: readonly Member[]): boolean {

@@ -2,6 +2,8 @@ import type { Member } from '../../base/types.js'
 import { bytes, listOf, MessageFormat, objectOf, text, tupleOf } from '../formats.js'
 import { pack, unpackState } from '../msgpack/index.js'
 import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from '../replica/options.js'
+import { SLOT_BYTES, StateSize } from './state-size.js'
+import { isSameStored, loadBytes, type StoredBytes, storeBytes } from './stored-bytes.js'
 
 /** The name of the state with a bus's retained values is this prefix and the name of the bus. */
 export const TOPICS_PREFIX = 'topics '
@@ -12,23 +14,53 @@ export type TopicChange = readonly ['retain', topic: string, value: Uint8Array] 
 export const TOPIC_CHANGE = new MessageFormat<TopicChange>({ retain: [text, bytes], clear: [text] })
 
 /** A retained value is never changed in place, so snapshots and subscriptions can share it with the state. */
-export interface RetainedValue {
+export class RetainedValue {
   readonly topic: string
-  readonly value: Uint8Array
+  readonly stored: StoredBytes
   readonly from: Member
+
+  constructor(topic: string, value: Uint8Array, from: Member) {
+    this.topic = topic
+    this.stored = storeBytes(Buffer.from(value.buffer, value.byteOffset, value.length), 0, value.length, value.length)
+    this.from = from
+  }
+
+  /** The packed value. */
+  get value(): Uint8Array {
+    const { buffer, byteOffset, length } = loadBytes(this.stored)
+    return new Uint8Array(buffer, byteOffset, length)
+  }
+
+  equals(other: RetainedValue | undefined): boolean {
+    return other?.from.incarnation === this.from.incarnation && isSameStored(other.stored, this.stored)
+  }
 }
 
-/** By topic, in the order of publication. */
-export type RetainedValues = Map<string, RetainedValue>
+/** By topic, in the order of publication. Change it with `retain` and `remove`, which keep its size. */
+export class RetainedValues extends Map<string, RetainedValue> {
+  readonly memory = new StateSize()
+
+  retain(value: RetainedValue): void {
+    this.remove(value.topic)
+    this.set(value.topic, value)
+    this.memory.count(value.topic, value.stored, 1)
+  }
+
+  remove(topic: string): void {
+    const previous = this.get(topic)
+    if (this.delete(topic)) this.memory.count(topic, previous!.stored, -1)
+  }
+}
 
 export const TOPICS_MACHINE: ReplicaOptions<RetainedValues, TopicChange> = {
-  initial: () => new Map(),
+  initial: () => new RetainedValues(),
   apply,
   snapshot: values => {
     const all = [...values.values()]
     return { [Symbol.iterator]: () => blocksOf(all) }
   },
-  decoder: () => new BlockDecoder(),
+  decoder: (former?: RetainedValues) => new BlockDecoder(former),
+  sizeOf: ({ memory }) => memory,
 }
 
 const isRetain = tupleOf(kind => kind === 'retain', text, bytes)
@@ -36,8 +68,8 @@ const isClear = tupleOf(kind => kind === 'clear', text)
 
 function apply(values: RetainedValues, change: TopicChange, { from }: ChangeOrigin): undefined {
   if (!isRetain(change) && !isClear(change)) throw new TypeError('this is not a change of retained values')
-  values.delete(change[1])
-  if (change[0] === 'retain') values.set(change[1], { topic: change[1], value: change[2], from })
+  if (change[0] === 'retain') values.retain(new RetainedValue(change[1], change[2], from))
+  else values.remove(change[1])
 }
 
 /**
@@ -71,10 +103,16 @@ function* blocksOf(all: readonly RetainedValue[]): Generator<Uint8Array> {
 }
 
 class BlockDecoder implements SnapshotDecoder<RetainedValues> {
-  readonly #values: RetainedValues = new Map()
+  readonly memory = new StateSize()
+  readonly #values = new RetainedValues()
+  readonly #former: RetainedValues | undefined
   #pending: Uint8Array[] = []
   #pendingBytes = 0
   #neededBytes = SIZE_BYTES
+
+  constructor(former: RetainedValues | undefined) {
+    this.#former = former
+  }
 
   write(part: Uint8Array): void {
     this.#pending.push(new Uint8Array(part))
@@ -99,7 +137,12 @@ class BlockDecoder implements SnapshotDecoder<RetainedValues> {
   #add(block: Block): void {
     if (!isBlock(block) || block[1].some(([, , publisher]) => block[0][publisher] === undefined))
       throw new TypeError('this is not a snapshot of retained values')
-    for (const [topic, value, publisher] of block[1])
-      this.#values.set(topic, { topic, value, from: block[0][publisher] })
+    for (const [topic, value, publisher] of block[1]) {
+      const [retained, known] = [new RetainedValue(topic, value, block[0][publisher]), this.#former?.get(topic)]
+      const isShared = retained.equals(known)
+      this.#values.retain(isShared ? known! : retained)
+      if (isShared) this.memory.heapBytes += SLOT_BYTES
+      else this.memory.count(topic, retained.stored, 1)
+    }
   }
 }

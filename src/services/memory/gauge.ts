@@ -1,87 +1,70 @@
-import { messageOf } from '../../base/errors.js'
-import type { MemoryPort } from '../../base/ports.js'
-import type { MemoryUse } from '../../base/types.js'
-import type { MemberContext } from '../../runtime/context.js'
+import type { MemoryPort, MemoryReading } from '../../base/ports.js'
+import type { StateSize } from '../machines/state-size.js'
 
-/** The share of the quota from which the memory is high. */
-const HIGH = 0.8
-/** At this share of the quota, the gauge no longer waits for V8 to show that. So the warning precedes the refusal. */
-const OVERDUE = 0.9
-/** A level ends at this share of where it began. */
-const HYSTERESIS = 0.95
-/** Just below the quota, this share of the memory fills between two requested collections. */
-const STEP = 0.03
-/** A full member collects again after this time, or after this multiple of the last collection's if that is longer. */
-const RECHECK_MS = 1_000
-const RECHECK_FACTOR = 10
+/** The limit that stands in if a port knows only its share. Any state is negligible beside it. */
+const UNKNOWN_BYTES = 2 ** 80
 
-export interface GaugeListener {
-  /** Whether a refusal would protect this member. Otherwise it is never full, and requests no collection. */
-  mayRefuse(): boolean
-  onMeasured(use: MemoryUse): void
+/** One limit of the process, and how much of it is taken. */
+export interface MemoryPool {
+  readonly bytesMax: number
+  /** What the process holds besides this member's counted states and their cache. */
+  readonly restBytes: number
+  /** What those states count against the limit, and what they really take of it. */
+  readonly countedBytes: number
+  readonly takenBytes: number
 }
 
 /**
- * Measures the live memory after major collections. Those that V8 starts are not enough at the quota: the next one may
- * come only halfway to the limit, and none need come after deletes. So the gauge requests its own there.
+ * The memory of the rest of the process. A reading includes garbage, so it gives an upper bound. One after a major
+ * collection also gives a lower bound, although it may include whatever the states have dropped since the one before.
  */
-export class MemoryGauge {
-  use: MemoryUse
-  readonly stop: () => void
-  readonly #port: MemoryPort
-  readonly #context: MemberContext
-  readonly #listener: GaugeListener
-  /** The result of the last requested collection, or of a later one that was lower. */
-  #confirmedShare = 0
-  #isCollecting = false
+class RestEstimate {
+  #bytes = Number.POSITIVE_INFINITY
+  #ownPeakBytes = 0
 
-  constructor(port: MemoryPort, context: MemberContext, listener: GaugeListener) {
-    this.#port = port
-    this.#context = context
-    this.#listener = listener
-    this.use = { share: port.usedShare(), level: 'normal' }
-    this.stop = port.watch(isMajor => this.#onCollected(isMajor))
-  }
-
-  get #quota(): number {
-    const { memoryShareMax } = this.#context.options
-    return memoryShareMax < 1 ? memoryShareMax : Number.POSITIVE_INFINITY
-  }
-
-  #onCollected(isMajor: boolean): void {
-    if (this.#isCollecting || this.use.level === 'full') return
-    const share = this.#port.usedShare()
-    this.#confirmedShare = Math.min(this.#confirmedShare, share)
-    // The collection may have been early in a long turn, whose garbage must not cause a refusal.
-    if (isMajor) this.#record(share, false)
-    const dueShare = this.#quota * (this.use.level === 'normal' ? OVERDUE : 1)
-    if (share >= Math.max(dueShare, this.#confirmedShare + STEP) && this.#listener.mayRefuse()) void this.#collect()
-  }
-
-  async #collect(): Promise<void> {
-    const { clock, driver, lifecycle, reporter } = this.#context
-    const beginMs = clock.now()
-    this.#isCollecting = true
-    try {
-      await this.#port.collect()
-    } catch (error) {
-      reporter.warn('TUTTI_MEMORY', `cannot measure the memory, so this member has no quota: ${messageOf(error)}`)
-      this.stop()
-      return this.#record(this.use.share, false)
-    } finally {
-      this.#isCollecting = false
+  /** @param unsureBytes  how much more than `ownBytes` this member may hold */
+  update(usedBytes: number, ownBytes: number, unsureBytes: number, isMajor: boolean): number {
+    this.#ownPeakBytes = Math.max(this.#ownPeakBytes, ownBytes + unsureBytes)
+    if (isMajor) {
+      this.#bytes = Math.max(this.#bytes, usedBytes - this.#ownPeakBytes)
+      this.#ownPeakBytes = ownBytes + unsureBytes
     }
-    if (lifecycle.isClosed) return
-    const share = this.#port.usedShare()
-    const isFull = share >= this.#quota * (this.use.level === 'full' ? HYSTERESIS : 1) && this.#listener.mayRefuse()
-    this.#confirmedShare = Math.min(share, this.#quota)
-    this.#record(share, isFull)
-    if (isFull) driver.after(Math.max(RECHECK_MS, RECHECK_FACTOR * (clock.now() - beginMs)), () => void this.#collect())
+    this.#bytes = Math.max(0, Math.min(this.#bytes, usedBytes - ownBytes))
+    return this.#bytes
+  }
+}
+
+/** Relates the counted size of a member's states to the memory of its process. */
+export class MemoryGauge {
+  readonly #port: MemoryPort
+  readonly #heapRest = new RestEstimate()
+  readonly #bufferRest = new RestEstimate()
+
+  constructor(port: MemoryPort) {
+    this.#port = port
   }
 
-  #record(share: number, isFull: boolean): void {
-    const isHigh = share >= this.#quota * HIGH * (this.use.level === 'normal' ? 1 : HYSTERESIS)
-    this.use = { share, level: isFull ? 'full' : isHigh ? 'high' : 'normal' }
-    this.#listener.onMeasured(this.use)
+  /** False if the port knows only a share, which then has to stand for the states too. */
+  get knowsBytes(): boolean {
+    return this.#port.read !== undefined
+  }
+
+  /**
+   * @param unsureBytes  how much more than `size` this member may hold
+   * @param isMajor  a major collection has just ended
+   */
+  measure(size: StateSize, unsureBytes: number, isMajor: boolean): [heap: MemoryPool, host: MemoryPool] {
+    const { heapBytes, heapBytesMax, bufferBytes, hostBytesMax } = this.#port.read?.() ?? this.#scaledShare()
+    const restBytes = this.#heapRest.update(heapBytes, size.heapBytes, unsureBytes, isMajor)
+    const otherBuffers = this.#bufferRest.update(bufferBytes, size.bytes - size.heapBytes, unsureBytes, isMajor)
+    return [
+      { bytesMax: heapBytesMax, restBytes, countedBytes: size.bytes - size.binaryBytes, takenBytes: size.heapBytes },
+      { bytesMax: hostBytesMax, restBytes: restBytes + otherBuffers, countedBytes: size.bytes, takenBytes: size.bytes },
+    ]
+  }
+
+  #scaledShare(): MemoryReading {
+    const heapBytes = this.#port.usedShare() * UNKNOWN_BYTES
+    return { heapBytes, heapBytesMax: UNKNOWN_BYTES, bufferBytes: 0, hostBytesMax: UNKNOWN_BYTES }
   }
 }

@@ -1,15 +1,13 @@
 import type { Message } from '../../base/delivery.js'
-import { TuttiError } from '../../base/errors.js'
-import type { MemoryPort } from '../../base/ports.js'
-import type { MemoryUse, ViewEvent } from '../../base/types.js'
+import type { TuttiError } from '../../base/errors.js'
+import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { flag, MessageFormat } from '../formats.js'
 import { pack } from '../msgpack/index.js'
-import { traitsOf } from '../replica/built-in.js'
-import { type GaugeListener, MemoryGauge } from './gauge.js'
+import { refusal } from './budget.js'
 
 /** It needs no feature: older releases discard it, like any channel that they have not opened. */
 export const MEMORY_CHANNEL = 'tutti:memory'
@@ -17,39 +15,21 @@ export const MEMORY_CHANNEL = 'tutti:memory'
 type Notice = readonly ['full', isFull: boolean]
 const NOTICE = new MessageFormat<Notice>({ full: [flag] })
 
-const REMEDY = 'delete data, or provide more memory (--max-old-space-size)'
-const percent = (share: number): string => `${Math.round(100 * share)}%`
-
 /**
  * Tells the group while this voter's memory is full, and knows which voters' is. Only senders refuse: a change that was
  * sent is applied everywhere, so no copy depends on a measurement.
  */
-export class MemoryQuota implements Service, GaugeListener {
+export class MemoryQuota implements Service {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
-  readonly #heldStates: () => readonly string[]
-  readonly #gauge: MemoryGauge | undefined
-  /** By incarnation, the names of the full voters. */
+  /** By incarnation, the names of the full voters. It outlasts an exclusion, or the writes that pile up would all pass. */
   readonly #full = new Map<string, string>()
   /** Undefined if this member has never been full. */
   #isFull: boolean | undefined
-  #hasWarned = false
 
-  /** @param heldStates  returns the names of the states of which this member has a copy */
-  constructor(
-    channel: ServiceChannel,
-    context: MemberContext,
-    port: MemoryPort | undefined,
-    heldStates: () => readonly string[],
-  ) {
+  constructor(channel: ServiceChannel, context: MemberContext) {
     this.#channel = channel
     this.#context = context
-    this.#heldStates = heldStates
-    this.#gauge = port && new MemoryGauge(port, context, this)
-  }
-
-  get use(): MemoryUse | undefined {
-    return this.#gauge?.use
   }
 
   get isExceeded(): boolean {
@@ -57,23 +37,16 @@ export class MemoryQuota implements Service, GaugeListener {
   }
 
   refusal(state: string): TuttiError {
-    const problem = `the memory of ${[...this.#full.values()].sort().join(', ')} is nearly full (limits.memoryShareMax)`
-    return new TuttiError('ERR_TUTTI_MEMORY', `the ${state} cannot grow, because ${problem}: ${REMEDY}`)
+    return refusal(state, [...this.#full.values()].sort())
   }
 
-  mayRefuse(): boolean {
-    return this.#context.self.voter && this.#heldStates().some(name => traitsOf(name).grows !== undefined)
-  }
-
-  onMeasured({ share, level }: MemoryUse): void {
-    const isFull = level === 'full'
-    const hasChanged = isFull !== (this.#isFull ?? false)
-    if (hasChanged) {
-      this.#isFull = isFull
-      this.#announce()
-    }
-    if (level === 'normal') this.#hasWarned = false
-    else if (isFull ? hasChanged : !this.#hasWarned && this.#heldStates().length > 0) this.#warn(share)
+  /** This member has become full, or has room again. */
+  onFull(isFull: boolean): void {
+    const { incarnation, name } = this.#context.self
+    this.#isFull = isFull
+    if (isFull) this.#full.set(incarnation, name)
+    else this.#full.delete(incarnation)
+    this.#announce()
   }
 
   onView({ view }: ViewEvent): void {
@@ -94,21 +67,8 @@ export class MemoryQuota implements Service, GaugeListener {
     this.#channel.countMalformed()
   }
 
-  /** The refusal outlasts an exclusion, or the writes that pile up meanwhile would all pass. */
-  close(): void {
-    this.#gauge?.stop()
-  }
-
   #announce(): void {
     if (this.#isFull === undefined) return
     this.#channel.multicastFifo(pack(['full', this.#isFull] satisfies Notice), CONTROL).catch(this.#context.onSendError)
-  }
-
-  #warn(share: number): void {
-    const { reporter, options } = this.#context
-    const when = this.#isFull ? 'now' : `from ${percent(options.memoryShareMax)}`
-    const outlook = this.mayRefuse() ? `maps and retained values cannot grow ${when}` : 'no quota protects it'
-    this.#hasWarned = true
-    reporter.warn('TUTTI_MEMORY', `this member uses ${percent(share)} of its memory, and ${outlook}: ${REMEDY}`)
   }
 }

@@ -17,6 +17,8 @@ const NAMES = new Array<string>(1_024).fill('')
 
 /** Decodes what `Writer` encodes. Bytes of release 0.1 keep their meaning, because logs contain them. */
 export class ValueReader {
+  /** The size of the byte arrays and typed arrays that it has read. */
+  binaryBytes = 0
   readonly #buffer: Buffer
   readonly #binaries: Binaries
   readonly #end: number
@@ -31,6 +33,15 @@ export class ValueReader {
 
   get offset(): number {
     return this.#at
+  }
+
+  get buffer(): Buffer {
+    return this.#buffer
+  }
+
+  /** Continues at that offset. */
+  skipTo(offset: number): void {
+    this.#advance(offset - this.#at)
   }
 
   /** The only value of the input. */
@@ -188,6 +199,7 @@ export class ValueReader {
 
   #binary(size: number, asBuffer: boolean): Uint8Array {
     const view = this.#slice(size)
+    this.binaryBytes += size
     if (this.#binaries === 'view') return view
     if (!asBuffer) return new Uint8Array(view)
     // A small Buffer from the pool would keep the pool's whole block in memory.
@@ -233,6 +245,7 @@ export class ValueReader {
     if (tag === Tag.bigint) return BigInt(content.toString())
     if (tag === Tag.invalidDate) return new Date(Number.NaN)
     const { buffer } = new Uint8Array(content)
+    this.binaryBytes += content.length
     if (tag === Tag.arrayBuffer) return buffer
     const View = VIEWS[tag - Tag.view]
     if (View === undefined) throw malformed(`it has the unknown tag ${tag}`)

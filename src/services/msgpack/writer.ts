@@ -109,6 +109,13 @@ export class Writer {
     else this.#value(value)
   }
 
+  /** Appends a value that is already encoded. A string has one byte in each character. */
+  packed(bytes: Uint8Array | string): void {
+    if (typeof bytes !== 'string') return this.#raw(bytes)
+    const at = this.#advance(bytes.length)
+    this.#buffer.write(bytes, at, bytes.length, 'latin1')
+  }
+
   objectHeader(count: number): void {
     this.#count(0x80, 0xde, count)
   }

@@ -25,6 +25,8 @@ export interface StateInfo {
   readonly opening: readonly string[]
   /** Names of the holders outside the group without which the state cannot continue. */
   readonly awaited: readonly string[]
+  /** The memory of a map or of retained values with entries: at this member, or else at a holder as of the last view. */
+  readonly bytes?: number
 }
 
 /** The digests of the maps and custom states at one place in the total order. */
@@ -221,6 +223,11 @@ export class StateAdministration {
     for (const { name, version } of directory.entries.values())
       versions.set(name, Math.max(version.count, versions.get(name) ?? 0))
     const namesOf = (list: readonly { readonly name: string }[]): string[] => list.map(({ name }) => name)
+    const sizeOf = (name: string): { bytes?: number } => {
+      const reported = members.map(({ incarnation }) => directory.statusOf(name, incarnation)?.bytes ?? 0)
+      const bytes = this.#states.copy(name)?.size?.bytes ?? Math.max(...reported)
+      return bytes > 0 ? { bytes } : {}
+    }
     return [...versions.keys()].sort().map(name => ({
       name,
       version: versions.get(name)!,
@@ -229,6 +236,7 @@ export class StateAdministration {
         members.filter(({ incarnation }) => (directory.statusOf(name, incarnation)?.role ?? 'holding') !== 'holding'),
       ),
       awaited: namesOf(directory.awaited(name)),
+      ...sizeOf(name),
     }))
   }
 }

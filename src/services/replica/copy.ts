@@ -4,6 +4,8 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { hasFeature, LARGE_STATES, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
+import { StateSize } from '../machines/state-size.js'
+import type { MemoryBudget } from '../memory/budget.js'
 import { pack, packState } from '../msgpack/index.js'
 import type { Slices } from '../msgpack/slices.js'
 import { atOnce } from '../msgpack/slices.js'
@@ -17,9 +19,10 @@ import {
   type IndexedState,
   replaying,
   SKIPPED,
+  sharingDecoder,
   stepsOf,
 } from './machine.js'
-import type { ChangeOrigin, Machine } from './options.js'
+import type { ChangeOrigin, Machine, SnapshotDecoder } from './options.js'
 import { FOLLOWS, NeedsHolder } from './options.js'
 import type { Pace } from './pause-announcer.js'
 import type { ReplicaLog } from './replica-log.js'
@@ -66,6 +69,7 @@ export interface CopySetting {
   readonly position: SequencePosition
   readonly pace: Pace
   readonly reads: StateReads
+  readonly memory: MemoryBudget
 }
 
 export interface CopySnapshot extends StateSnapshot {
@@ -79,6 +83,8 @@ interface Backlog {
   readonly changes: EncodedChange[]
   /** The version after these changes. */
   version: Version
+  /** What the snapshot that is being decoded takes so far. */
+  decoded?: StateSize | undefined
 }
 
 type Source = 'snapshot' | 'log' | 'log beside a holder'
@@ -158,6 +164,15 @@ export class Copy {
 
   get state(): unknown {
     return this.#data.state
+  }
+
+  /** Undefined unless the state keeps its size. */
+  get size(): StateSize | undefined {
+    const { sizeOf } = this.machine
+    if (sizeOf === undefined) return undefined
+    const own = this.state === undefined ? new StateSize() : sizeOf(this.state)
+    const decoded = this.#state.backlog?.decoded
+    return decoded === undefined ? own : new StateSize().add(own).add(decoded)
   }
 
   get isLoading(): boolean {
@@ -300,6 +315,18 @@ export class Copy {
     this.#listener.onSuspended()
   }
 
+  /** The copy is about to close. Leaves its data to the next checkpoint. */
+  bequeath(): void {
+    const isDue = this.#context.options.log?.checkpointBytes !== Number.POSITIVE_INFINITY && this.#data.index > 0
+    if (isDue && this.machine.sizeOf && this.isInStep && this.#position.view.logged)
+      this.#log?.closedCopies.set(this.name, { ...this.#data, machine: this.machine })
+  }
+
+  /** Frees the data of a copy that is about to close. */
+  free(): void {
+    this.#data = { state: this.machine.initial(), index: 0 }
+  }
+
   /** The state was dropped, so the data must not be offered to the group again. */
   disown(): void {
     this.suspend()
@@ -331,7 +358,7 @@ export class Copy {
     const incoming = this.incoming!
     const failed = (error: unknown): void => this.fail('restore failed', error)
     void this.#load('snapshot', failed, async () => {
-      const content = await restore(this.machine, incoming, this.#host.pace)
+      const content = await restore(this.#counting(this.machine), incoming, this.#host.pace)
       return { ...content, index: incoming.index! }
     })
   }
@@ -358,7 +385,7 @@ export class Copy {
   /** Loads a state without a holder from this member's log. @param upTo  index at which the backlog begins */
   loadFromLog(upTo: number): void {
     const log = this.#log!
-    const machine = replaying(this.machine)
+    const machine = this.#counting(replaying(this.machine))
     const failed = (error: unknown): void => this.fail('initial failed, or the log cannot be read', error)
     void this.#load('log', failed, async isWanted => {
       await log.whenComplete(upTo)
@@ -395,6 +422,21 @@ export class Copy {
 
   fail(what: string, cause: unknown): void {
     this.#listener.onError(stateError(`replicated state ${this.name}: ${what}`, cause))
+  }
+
+  /** The machine for the current load. Its snapshot shares what it can with this data, and counts while it is decoded. */
+  #counting(machine: Machine): Machine {
+    const backlog = this.#state.backlog!
+    const decoder = (): SnapshotDecoder<unknown> => {
+      const sharing = sharingDecoder(machine, this.state)
+      backlog.decoded = sharing.memory
+      const write = (part: Uint8Array): void => {
+        sharing.write(part)
+        this.#host.memory.onChanged(part.length)
+      }
+      return { write, end: () => sharing.end() }
+    }
+    return machine.sizeOf ? { ...machine, decoder } : machine
   }
 
   /** Applies the changes that the copy has missed. Returns false if the log does not continue it. */
@@ -459,6 +501,7 @@ export class Copy {
     this.#stableCount = this.version.count - changes.length
     this.#hasUnstableTail = this.#needsHolder = this.#hasSkippedAhead = false
     this.#state = { is: 'current' }
+    this.#host.memory.onChanged()
     if (isReplaced) this.#listener.onReplaced()
     // A listener may close the copy.
     for (const change of changes) if (this.isCurrent) this.#apply(change, this.#liveFaults)
@@ -493,6 +536,7 @@ export class Copy {
     const change = applyChange(machine, this.#data, encoded, faults)
     if (clock !== undefined) this.#readMs += clock.now() - beginMs
     if (change === SKIPPED) return
+    if (machine.sizeOf) this.#host.memory.onChanged(encoded.bytes.length)
     this.#log?.fitFormat(this.machine, change)
     this.#listener.onChange(change, encoded.origin)
   }

@@ -5,10 +5,11 @@ import type { AgreedView } from '../../wire/view-codec.js'
 import type { MapEntries } from '../machines/map.js'
 import { MAP_MACHINE } from '../machines/map.js'
 import type { MapCapture } from '../machines/map-entries.js'
+import { writeStored } from '../machines/stored-value.js'
 import { HashSummary, summarizeGraph } from '../msgpack/graph-summary.js'
-import { packState } from '../msgpack/index.js'
 import type { Slices } from '../msgpack/slices.js'
 import { TextSummary } from '../msgpack/text-summary.js'
+import { Writer } from '../msgpack/writer.js'
 import type { Copy } from './copy.js'
 import { CustomMachine } from './custom-machine.js'
 import type { StateContent } from './machine.js'
@@ -42,6 +43,14 @@ function* partsOf(machine: Machine, content: StateContent, view: AgreedView): Sl
 
 /** Without their timers, which each member keeps by its own clock. */
 function* packedEntries({ keys, entries, size, isRemoved }: MapCapture): Generator<Uint8Array> {
-  for (const [i, entry] of entries.entries())
-    if (size === keys.length || !isRemoved(entry)) yield packState([keys[i] ?? null, entry.value, entry.index])
+  const writer = new Writer()
+  for (const [i, entry] of entries.entries()) {
+    if (size < keys.length && isRemoved(entry)) continue
+    writer.arrayHeader(3)
+    writer.primitive(keys[i] ?? null)
+    writeStored(writer, entry.value)
+    writer.primitive(entry.index)
+    yield writer.view()
+    writer.reset()
+  }
 }

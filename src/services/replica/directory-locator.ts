@@ -372,10 +372,11 @@ export class DirectoryLocator implements Locator {
     copy.loadSnapshot()
   }
 
-  #statusOf({ name, id, version, isCurrent, isLoading, traits }: Copy): ReplicaStatus {
+  #statusOf({ name, id, version, isCurrent, isLoading, traits, size }: Copy): ReplicaStatus {
     const role = isCurrent ? 'holding' : isLoading ? 'receiving' : 'seeking'
     const isUnused = traits.announcesUse && !this.#states.isUsed(name)
-    return { name, copy: id, version, role, ...(isUnused && { isUnused }) }
+    const bytes = (isCurrent && size?.bytes) || undefined
+    return { name, copy: id, version, role, ...(isUnused && { isUnused }), ...(bytes && { bytes }) }
   }
 
   #announce(name: string, notice: Notice): void {

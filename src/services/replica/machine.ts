@@ -2,7 +2,7 @@ import type { Member } from '../../base/types.js'
 import { hasFeature, LARGE_STATES } from '../../wire/features.js'
 import { unpackState } from '../msgpack/index.js'
 import { CustomMachine } from './custom-machine.js'
-import type { ChangeOrigin, Machine } from './options.js'
+import type { ChangeOrigin, Machine, SnapshotDecoder } from './options.js'
 import { type ChangeRequest, isRequest, unpackRequest } from './request.js'
 import { ResultTable } from './result-table.js'
 import { type ChangeResult, decodeResult, FAILED, failedResult, forgottenResult, RESULT_BYTES_MAX } from './results.js'
@@ -69,7 +69,7 @@ export function applyChange(
   let change: unknown
   try {
     if (custom !== undefined && isRequest(bytes)) request = unpackRequest(bytes)
-    change = request === undefined ? unpackState(bytes) : request.change
+    change = request === undefined ? (machine.decodeChange ?? unpackState)(bytes) : request.change
   } catch (error) {
     faults.onUndecodable(error, origin)
     return SKIPPED
@@ -111,6 +111,10 @@ function answerRepetition(
 
 export const replaying = (machine: Machine): Machine =>
   machine.inReplay ? { ...machine, ...machine.inReplay } : machine
+
+/** A decoder of a machine with `sizeOf`. */
+export const sharingDecoder = ({ decoder }: Machine, former: unknown): SnapshotDecoder<unknown> =>
+  (decoder as (former: unknown) => SnapshotDecoder<unknown>)(former)
 
 /** Returns whether the view has changed the state. */
 export function enterView(machine: Machine, target: IndexedState, members: readonly Member[]): boolean {

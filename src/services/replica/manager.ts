@@ -1,6 +1,7 @@
 import { type Deferred, deferred } from '../../base/async.js'
 import type { Delivery, Message } from '../../base/delivery.js'
 import { invariant, optionError, TuttiError } from '../../base/errors.js'
+import type { MemoryPort } from '../../base/ports.js'
 import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
@@ -12,6 +13,7 @@ import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksSeats, lacksVoters } from '../../wire/view-codec.js'
 import { SearchLocator } from '../compat/search-locator.js'
 import type { Durability } from '../durability.js'
+import { MemoryBudget } from '../memory/budget.js'
 import type { MemoryQuota } from '../memory/quota.js'
 import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
@@ -21,6 +23,7 @@ import type { ChangeEnvelope } from './change-envelope.js'
 import type { Copy, SequencePosition } from './copy.js'
 import { CustomMachine, machineOf } from './custom-machine.js'
 import { DirectoryLocator } from './directory-locator.js'
+import { HeldStates } from './held-states.js'
 import { Loads } from './loads.js'
 import type { Locator, StateBlocker } from './locator.js'
 import { TO_ALL, TO_ONE, type ToAll } from './messages.js'
@@ -57,6 +60,7 @@ export class ReplicaManager implements Service, StateRegistry {
   readonly channel: ServiceChannel
   readonly durability: Durability
   readonly quota: MemoryQuota
+  readonly memory: MemoryBudget
   readonly sender: SnapshotSender
   readonly loads: Loads
   readonly pace: Pace
@@ -83,7 +87,14 @@ export class ReplicaManager implements Service, StateRegistry {
   /** The envelope of the last change. The next change is probably for the same state. */
   #envelope: ChangeEnvelope | undefined
 
-  constructor(channel: ServiceChannel, context: MemberContext, durability: Durability, quota: MemoryQuota) {
+  constructor(
+    channel: ServiceChannel,
+    context: MemberContext,
+    durability: Durability,
+    quota: MemoryQuota,
+    memory: MemoryPort | undefined,
+  ) {
+    this.memory = new MemoryBudget(memory, context, new HeldStates(this.#open, this))
     this.quota = quota
     this.durability = durability
     this.channel = channel
@@ -165,10 +176,6 @@ export class ReplicaManager implements Service, StateRegistry {
     wait.abort()
   }
 
-  get heldNames(): string[] {
-    return [...this.#open.keys()]
-  }
-
   /** Whether every state that the application holds is up to date. */
   get isCurrent(): boolean {
     for (const { isUsed, isOpening, copy } of this.#open.values())
@@ -241,6 +248,8 @@ export class ReplicaManager implements Service, StateRegistry {
     this.#position ??= { view: agreed, index: 0 }
     this.#position.view = agreed
     this.loads.onView(agreed)
+    // Only a voter can be full.
+    this.memory.onChanged()
     this.pace.pauses.onView()
     if (!hasStayed) this.#position.index = 0
     this.hasEnoughVoters = !lacksVoters(agreed) && agreed.expect === 0
@@ -334,6 +343,7 @@ export class ReplicaManager implements Service, StateRegistry {
   }
 
   close(error: TuttiError): void {
+    this.memory.stop?.()
     this.reads.flush()
     this.administration.refuse(error)
     this.#borrowed.cancelAll()
@@ -393,6 +403,7 @@ export class ReplicaManager implements Service, StateRegistry {
     const { name } = state.copy
     if (this.#open.get(name) !== state) return
     this.#open.delete(name)
+    this.memory.onChanged()
     if (isBroken && this.#isKept(name)) this.#broken.add(name)
     this.locator?.reconcile(name)
   }
@@ -418,6 +429,7 @@ export class ReplicaManager implements Service, StateRegistry {
 
   #add(name: string, machine: Machine): OpenState {
     const state = new OpenState(name, machine, this)
+    this.log?.closedCopies.delete(name)
     this.#open.set(name, state)
     return state
   }

@@ -69,6 +69,8 @@ export interface ReplicaStatus {
   readonly version: Version | null
   /** Only with `announcesUse`: the member keeps the state, and its application does not have it open. */
   readonly isUnused?: true | undefined
+  /** The size of a current copy that keeps one, unless it is empty. Earlier releases ignore it. */
+  readonly bytes?: number | undefined
 }
 
 /** A process that has a copy. */
@@ -133,7 +135,7 @@ export type Notice =
 const port = (value: unknown): boolean => count(value) && (value as number) > 0 && (value as number) <= 0xffff
 const role = (value: unknown): boolean => ROLES.some(role => role === value)
 const version = objectOf({ epochs: listOf(tupleOf(text, count)), count })
-const status = objectOf({ name: text, copy: number, role, version: orNull(version) })
+const status = objectOf({ name: text, copy: number, role, version: orNull(version), bytes: optional(count) })
 const holder = objectOf({
   process: text,
   incarnation: text,

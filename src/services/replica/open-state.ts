@@ -107,6 +107,14 @@ export class OpenState implements CopyListener {
     this.#registry.remove(this, isBroken)
   }
 
+  /** Closes the copy, and frees its memory although the application may still refer to it. */
+  evict(error: TuttiError): void {
+    const { isOpening } = this
+    this.copy.free()
+    this.close(error, true)
+    if (!isOpening) this.#registry.context.reporter.alert(error)
+  }
+
   recordInitial(state: unknown): Promise<number | undefined> {
     return recordInitialState(this.copy.machine, state, this.#registry)
   }
@@ -218,8 +226,8 @@ export class OpenState implements CopyListener {
     const message = isBarrier ? pack(['barrier', name] satisfies ToAll) : this.envelope.wrap(change, { forOldMembers })
     if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
     // What may not fail is tutti's own, such as the return of an ephemeral entry.
-    if (quota.isExceeded && options.traffic?.mayFail !== false && this.copy.traits.grows?.(this.copy.state, change))
-      throw quota.refusal(name)
+    const mayRefuse = quota.isExceeded && machine.sizeOf && options.traffic?.mayFail !== false
+    if (mayRefuse && this.copy.traits.grows?.(this.copy.state, change)) throw quota.refusal(name)
     return this.writes.add(message, options)
   }
 
@@ -232,7 +240,10 @@ export class OpenState implements CopyListener {
 
   #release(handle: Handle, error: TuttiError): void {
     if (handle !== this.#handle) return
-    if (!this.#registry.keeps(this.copy)) return this.close(error)
+    if (!this.#registry.keeps(this.copy)) {
+      this.copy.bequeath()
+      return this.close(error)
+    }
     this.#detach(error)
     this.#registry.locator?.reconcile(this.copy.name)
   }

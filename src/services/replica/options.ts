@@ -1,6 +1,7 @@
 import type { Member } from '../../base/types.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import type { Traffic } from '../../runtime/traffic.js'
+import type { StateSize } from '../machines/state-size.js'
 
 /** The message that carried a change. */
 export interface ChangeOrigin {
@@ -74,6 +75,10 @@ export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
    *   and returns whether it did.
    */
   enterView?(state: State, members: readonly Member[]): boolean
+  /** @internal Default: `unpackState`. */
+  decodeChange?(bytes: Uint8Array): Change
+  /** @internal The state keeps its size. Its `decoder` then takes an outdated copy, and shares what has not changed. */
+  sizeOf?(state: State): StateSize
   /** @internal These take the place of `apply` and `decoder` for what is read from the log. */
   inReplay?: Pick<ReplicaOptions<State, Change>, 'apply' | 'decoder'>
   /** @internal Like `inReplay`, while another member holds the state. They may throw `NeedsHolder`. */
@@ -98,6 +103,8 @@ export interface Extension<State, Change> {
 
 /** Builds a state from the bytes of its snapshot, which may be split anywhere. */
 export interface SnapshotDecoder<State> {
+  /** @internal With `sizeOf`: what the state takes so far, beyond what it shares. */
+  readonly memory?: StateSize
   write(part: Uint8Array): void
   end(): State
 }

@@ -21,6 +21,7 @@ import { hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { unpackState } from '../msgpack/index.js'
 import { builtInMachine } from './built-in.js'
+import { ClosedCopies } from './closed-copies.js'
 import type { LoggedEvent } from './machine.js'
 import { type ChangeFaults, type EncodedChange, stepsOf } from './machine.js'
 import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
@@ -50,6 +51,7 @@ type LastEvent = Pick<LoggedEvent, 'kind' | 'index'>
 export class ReplicaLog {
   /** The features that a replay of the log is known to need. */
   features = 0
+  readonly closedCopies = new ClosedCopies()
   readonly #journal: Journal
   readonly #context: MemberContext
   readonly #pace: Pace
@@ -62,7 +64,7 @@ export class ReplicaLog {
   /** The log as this process has found it. Undefined if it was empty. */
   readonly #found: { readonly persisted: PersistentState; readonly lastCut: number } | undefined
   #continuedStates = 0
-  #fetchedStates = 0
+  #requests = 0
   #compaction: Promise<unknown> | undefined
 
   constructor(journal: Journal, context: MemberContext, pace: Pace) {
@@ -85,6 +87,7 @@ export class ReplicaLog {
   }
 
   onDelivered(name: string, index: number, kind: LastEvent['kind']): void {
+    if (kind === 'drop') this.closedCopies.delete(name)
     noteEvent(this.#lastEvents, name, { kind, index })
   }
 
@@ -114,6 +117,7 @@ export class ReplicaLog {
 
   /** The member has lost its view, so its log may be truncated and continued from that of another member. */
   invalidate(): void {
+    this.closedCopies.clear()
     this.#lastEvents = new Map()
     this.#isScanned = false
     this.#searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
@@ -143,14 +147,22 @@ export class ReplicaLog {
     return isWhole && this.#continuedStates < CONTINUED_STATES_MAX
   }
 
-  /** See `SnapshotSource.fetchedStates`. */
-  get fetchedStates(): number {
-    return this.#fetchedStates
+  /** See `SnapshotSource.requests`. */
+  get requests(): number {
+    return this.#requests
   }
 
   /** A custom state has come from a holder. */
   onFetched(): void {
-    if (this.#found !== undefined) this.#fetchedStates++
+    if (this.#found !== undefined) this.requestCheckpoint()
+  }
+
+  requestCheckpoint(): void {
+    this.#requests++
+  }
+
+  get isCompacting(): boolean {
+    return this.#compaction !== undefined
   }
 
   /** Like `load`, but throws `NeedsHolder` unless the result is certain to equal the copies of the others. */
@@ -281,7 +293,9 @@ export class ReplicaLog {
 
   /** Makes `load` wait while closed states are in memory for a checkpoint, so that none has two copies. */
   beforeLoads<T>(compaction: Promise<T>): Promise<T> {
-    this.#compaction = compaction.then(NOTHING, NOTHING)
+    this.#compaction = compaction.catch(NOTHING).then(() => {
+      this.#compaction = undefined
+    })
     return compaction
   }
 

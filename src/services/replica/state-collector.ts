@@ -12,7 +12,7 @@ import type { Copy } from './copy.js'
 import { CustomMachine } from './custom-machine.js'
 import type { DirectoryLocator } from './directory-locator.js'
 import type { LocalStates } from './locator.js'
-import { replaying } from './machine.js'
+import { replaying, sharingDecoder } from './machine.js'
 import type { StoredState } from './messages.js'
 import { FOLLOWS } from './options.js'
 import { mayHaveSkipped, type ReplicaLog } from './replica-log.js'
@@ -48,8 +48,12 @@ export class StateCollector implements SnapshotSource {
     return this.#states.copies().some(({ machine }) => machine instanceof CustomMachine)
   }
 
-  get fetchedStates(): number {
-    return this.#log.fetchedStates
+  get requests(): number {
+    return this.#log.requests
+  }
+
+  release(): void {
+    this.#log.closedCopies.clear()
   }
 
   fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
@@ -137,11 +141,23 @@ export class StateCollector implements SnapshotSource {
         if (hasLogFailed(error)) throw error
         builders.delete(name)
       }
-    for (const name of indexes.keys()) {
+    const closedCopies = new Map(this.#log.closedCopies)
+    this.release()
+    for (const [name, lastIndex] of indexes) {
       const machine = carriers.has(name) ? undefined : builtInMachine(name, context.clock)
+      if (machine === undefined) continue
+      const closed = closedCopies.get(name)
+      const kept = closed && { name, index: closed.index, chunks: closed.machine.snapshot!(closed.state) }
+      if (kept !== undefined && kept.index >= lastIndex) {
+        snapshots.set(name, kept)
+        continue
+      }
+      const replayed = replaying(machine)
+      const sharing = closed && { ...replayed, decoder: () => sharingDecoder(replayed, closed.state) }
       // The members that had the state open have reported a change that cannot be decoded.
-      if (machine !== undefined)
-        builders.set(name, this.#log.builderOf(replaying(machine), { onUndecodable() {}, onThrow: giveUp(name) }))
+      const builder = this.#log.builderOf(sharing ?? replayed, { onUndecodable() {}, onThrow: giveUp(name) })
+      builders.set(name, builder)
+      if (kept !== undefined) await builder.begin({ ...kept, chunks: chunksOf(kept.chunks, context) })
     }
     if (builders.size + carriers.size === 0) return snapshots
     await this.#log.visit([...builders.keys()], {

@@ -4,11 +4,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
-const { kind, ...options } = JSON.parse(process.argv[2])
-const { batch, valueAt } = {
-  'large values': { batch: 100, valueAt: i => String(i).padEnd(10_000, 'x') },
-  'small objects': { batch: 500, valueAt: i => ({ number: i, guest: `guest-${i}`, seats: 2 }) },
-}[kind]
+const { valueBytes, ...options } = JSON.parse(process.argv[2])
+const batch = Math.min(500, Math.ceil(1e6 / valueBytes))
+/** Encoding does not shrink it. */
+const valueAt = i => ({ text: String(i).padEnd(valueBytes - 8, 'x') })
 let map
 
 const inBatch = (first, call) => Promise.all(Array.from({ length: batch }, (_, i) => call(first + i)))
@@ -48,4 +47,5 @@ const commands = {
 }
 
 process.on('message', async ([command, ...range]) => process.send(await commands[command](range)))
+process.on('warning', ({ name }) => name === 'ExperimentalWarning' && process.exit(1))
 process.on('disconnect', () => process.exit())

@@ -1,0 +1,52 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { Forked } from '../../build/bench/harness/forked.js'
+import { freeGroup } from '../../build/bench/harness/ports.js'
+
+const MEMBER = new URL('./member.mjs', import.meta.url)
+const LAUNCHER = ['env', 'NODE_OPTIONS=--max-old-space-size=1024 --no-warnings']
+
+/** Passes `use` a function that starts a member of a new group, with the code of that checkout. */
+async function inGroup(checkout, use) {
+  const [{ group, port }, dir, members] = [freeGroup(1), mkdtempSync(`${tmpdir()}/tutti-memory-`), []]
+  async function start(options) {
+    const member = new Forked(MEMBER, { checkout, group, options: { port, ...options } }, LAUNCHER)
+    members.push(member)
+    await member.next()
+    return { openSeconds: await member.ask(['open']), ask: (...command) => member.ask(command) }
+  }
+  try {
+    return await use(start, dir)
+  } finally {
+    await Promise.all(members.map(member => member.stop()))
+    rmSync(dir, { recursive: true })
+  }
+}
+
+/** Each measures some of the section's columns. */
+export const TRIALS = [
+  (checkout, { orders }) =>
+    inGroup(checkout, async (start, dir) => {
+      // An automatic checkpoint would delay the one that is timed.
+      const server = await start({ servers: 1, log: { dir, checkpointBytes: 2 ** 30 } })
+      await server.ask('write', 'order', orders)
+      const checkpointSeconds = await server.ask('checkpoint')
+      const { openSeconds } = await start({ voter: false })
+      await server.ask('readOnce')
+      return { checkpointSeconds, openSeconds, readMegabytes: await server.ask('megabytes') }
+    }),
+  (checkout, { objects }) =>
+    inGroup(checkout, async start => {
+      const member = await start()
+      await member.ask('write', 'small', objects)
+      return { unreadMegabytes: await member.ask('megabytes') }
+    }),
+  (checkout, { hot }) =>
+    inGroup(checkout, async start => {
+      const [writer] = [await start(), await start()]
+      await writer.ask('write', 'small', 3 * hot, hot)
+      const sets = await writer.ask('write', 'small', 15 * hot, hot)
+      await writer.ask('readOften')
+      return { sets, gets: (await writer.ask('readOften')) / 1e6 }
+    }),
+]

@@ -1,0 +1,92 @@
+import { isAscii } from 'node:buffer'
+import { CanonicalScanner } from '../msgpack/canonical.js'
+import { packState, STATE, unpackState, withWriter } from '../msgpack/index.js'
+import { ValueReader } from '../msgpack/reader.js'
+import type { Writer } from '../msgpack/writer.js'
+import { HEAP_BYTES_MAX, loadBytes, OffHeapBytes, type StoredBytes, storeBytes } from './stored-bytes.js'
+
+/**
+ * A value as a map keeps it. Numbers, booleans and short ASCII texts stand for themselves. Any other value is *packed*:
+ * it is the bytes that `packState` writes, of which the first is never ASCII.
+ */
+export type StoredValue = undefined | null | boolean | number | StoredBytes
+
+/** Takes the place of a value in a change or a snapshot that `readFields` has decoded. */
+export class ReadValue {
+  readonly stored: StoredValue
+
+  constructor(stored: StoredValue) {
+    this.stored = stored
+  }
+}
+
+export const isPacked = (stored: StoredValue): stored is StoredBytes =>
+  typeof stored === 'string' ? stored !== '' && stored.charCodeAt(0) >= 0x80 : stored instanceof OffHeapBytes
+
+/** A new copy of the value. */
+export const loadValue = <V>(stored: StoredValue): V =>
+  isPacked(stored) ? unpackState(loadBytes(stored)) : (stored as V)
+
+export const packedLength = (stored: StoredValue): number => (isPacked(stored) ? stored : packState(stored)).length
+
+export function writeStored(writer: Writer, stored: StoredValue): void {
+  if (isPacked(stored)) writer.packed(typeof stored === 'string' ? stored : loadBytes(stored))
+  else writer.primitive(stored)
+}
+
+export function storeValue(value: unknown): StoredValue {
+  if (value instanceof ReadValue) return value.stored
+  if (value === undefined || value === null || typeof value === 'number' || typeof value === 'boolean') return value
+  return withWriter(writer => {
+    writer.write(value, STATE)
+    const bytes = writer.view() as Buffer
+    const reader = new ValueReader(bytes, 'view')
+    const scanned = readCanonical(reader)
+    if (scanned !== undefined) return scanned
+    reader.read()
+    return storeBytes(bytes, 0, bytes.length, reader.binaryBytes)
+  })
+}
+
+/**
+ * Like `reader.read`, but if that is a small object, its field `value` becomes a `ReadValue` without being decoded.
+ * @param depth  the levels of nesting around the object
+ */
+export function readFields(reader: ValueReader, depth: number): unknown {
+  const start = reader.offset
+  const count = (reader.nextCode ?? 0) - 0x80
+  if (count < 2 || count > 15) return reader.read(depth)
+  const fields: Record<string, unknown> = {}
+  reader.skipTo(start + 1)
+  for (let i = 0; i < count; i++) {
+    const key = reader.key(depth + 1)
+    if (key === '__proto__') {
+      reader.skipTo(start)
+      return reader.read(depth)
+    }
+    if (key === 'value') fields.value = new ReadValue(readCanonical(reader) ?? storeValue(reader.read(depth + 1)))
+    else fields[key] = reader.read(depth + 1)
+  }
+  return fields
+}
+
+/** Reads nothing, and returns undefined, if the next value is a scalar or has to be encoded again. */
+function readCanonical(reader: ValueReader): StoredBytes | undefined {
+  const { buffer, offset: start, nextCode: code = 0 } = reader
+  if (isScalar(code)) return undefined
+  const scanner = new CanonicalScanner(buffer)
+  const end = scanner.endOf(start)
+  if (end === undefined) return undefined
+  reader.skipTo(end)
+  const textStart = start + textHeaderBytes(code)
+  const isPlainText = textStart > start && end - start <= HEAP_BYTES_MAX && isAscii(buffer.subarray(textStart, end))
+  return storeBytes(buffer, isPlainText ? textStart : start, end, scanner.binaryBytes)
+}
+
+/** Null, a boolean or a number. */
+const isScalar = (code: number): boolean =>
+  code < 0x80 || code >= 0xe0 || (code >= 0xc0 && code <= 0xc3) || (code >= 0xca && code <= 0xd2 && code !== 0xcf)
+
+/** 0 unless it is a string of less than 64 KiB. */
+const textHeaderBytes = (code: number): number =>
+  code >= 0xa0 && code < 0xc0 ? 1 : code === 0xd9 ? 2 : code === 0xda ? 3 : 0

@@ -1,0 +1,172 @@
+import { TuttiError } from '../../base/errors.js'
+import type { MemoryPort } from '../../base/ports.js'
+import type { MemoryUse } from '../../base/types.js'
+import type { MemberContext } from '../../runtime/context.js'
+import { StateSize } from '../machines/state-size.js'
+import { MemoryGauge, type MemoryPool } from './gauge.js'
+import { CACHE_BYTES_DEFAULT, ValueCache } from './value-cache.js'
+
+/** The share of the quota from which the memory is high. */
+const HIGH = 0.8
+/** A level ends at this share of where it began. */
+const HYSTERESIS = 0.95
+/** The share of the quota that the states may have whatever the application holds. */
+const GRANTED = 0.1
+/** Shares of a limit: what the cache may take, where the process would soon die, and what counts as shrinking. */
+const CACHED = 0.1
+const CRITICAL = 0.85
+const SHRUNK = 0.075
+/** The peak of a smaller state is not remembered, because an application may open any number of them in turn. */
+const NEGLIGIBLE = SHRUNK / 10_000
+/** The sizes are added up after changes of this many bytes, or this long after a change. */
+const REVIEW_BYTES = 262_144
+const REVIEW_MS = 100
+/** About what a change adds to a state besides its own bytes. */
+const CHANGE_BYTES = 256
+/** No change or major collection need come to tell that the memory has become free. */
+const RECHECK_MS = 1_000
+
+const REMEDY = 'delete data, or provide more memory (--max-old-space-size)'
+const percent = (share: number): string => `${Math.round(100 * share)}%`
+
+/** A member's replicated states, as its budget sees them. */
+export interface BudgetedStates {
+  /** By name: the open states that keep their size. */
+  readonly sizes: ReadonlyMap<string, StateSize>
+  /** How much memory is held for a while beside them. Infinite if that is not known. */
+  readonly transientBytes: number
+  /** Whether any state is open, counted or not. */
+  readonly hasCopies: boolean
+  /** The level has become `full`, or has ceased to be. */
+  onFull?(isFull: boolean): void
+  /** The process would soon die of its states. @param name  the largest */
+  onExhausted?(name: string, error: TuttiError): void
+  /** The states have become much smaller than they each were. */
+  onShrunk?(): void
+}
+
+export function refusal(state: string, members: readonly string[]): TuttiError {
+  const problem = `the memory of ${members.join(', ')} is nearly full (limits.memoryShareMax)`
+  return new TuttiError('ERR_TUTTI_MEMORY', `the ${state} cannot grow, because ${problem}: ${REMEDY}`)
+}
+
+/** Judges whether a member's states fit into its memory, and gives the cache what is left. */
+export class MemoryBudget {
+  /** Undefined if the member cannot measure its memory. */
+  use: MemoryUse | undefined
+  readonly cache = new ValueCache()
+  readonly states: BudgetedStates
+  readonly stop: (() => void) | undefined
+  readonly #context: MemberContext
+  readonly #gauge: MemoryGauge | undefined
+  /** By name: the largest share of a limit that the state has had since the last `onShrunk`. */
+  readonly #peakShares = new Map<string, number>()
+  #unreviewedBytes = 0
+  #hasWarned = false
+
+  constructor(port: MemoryPort | undefined, context: MemberContext, states: BudgetedStates) {
+    this.#context = context
+    this.states = states
+    this.#gauge = port && new MemoryGauge(port)
+    this.use = port && { share: port.usedShare(), level: 'normal' }
+    this.stop = port?.watch(isMajor => isMajor && this.#review(true))
+  }
+
+  get isFull(): boolean {
+    return this.use?.level === 'full'
+  }
+
+  /** A counted state has taken a change or a part of a snapshot of that length, or has been loaded or closed. */
+  onChanged(bytes = REVIEW_BYTES): void {
+    if (this.#gauge === undefined) return
+    const before = this.#unreviewedBytes
+    this.#unreviewedBytes += CHANGE_BYTES + (this.isFull ? REVIEW_BYTES : bytes)
+    // Not at once, because the review may close the caller's copy.
+    if (before < REVIEW_BYTES && this.#unreviewedBytes >= REVIEW_BYTES) queueMicrotask(this.#review)
+    else if (before === 0) this.#context.driver.schedule(REVIEW_MS, this.#review)
+  }
+
+  get #quota(): number {
+    const { memoryShareMax } = this.#context.options
+    return memoryShareMax < 1 ? memoryShareMax : Number.POSITIVE_INFINITY
+  }
+
+  readonly #review = (isMajor = false): void => {
+    if (this.#context.lifecycle.isClosed) return
+    const { sizes, transientBytes } = this.states
+    const total = new StateSize()
+    for (const size of sizes.values()) total.add(size)
+    const pools = this.#gauge!.measure(total, this.cache.bytes + transientBytes, isMajor)
+    this.#unreviewedBytes = 0
+    this.#limitCache(pools)
+    this.#judge(pools, sizes.size > 0 && this.#context.self.voter)
+    this.#watchShrinking(pools, sizes)
+    this.#watchExhaustion(pools, sizes)
+    if (this.isFull) this.#context.driver.schedule(RECHECK_MS, this.#recheck)
+  }
+
+  readonly #recheck = (): void => this.#review()
+
+  #limitCache(pools: readonly MemoryPool[]): void {
+    const roomIn = ({ bytesMax, restBytes, countedBytes }: MemoryPool): number =>
+      Math.min(
+        this.#gauge!.knowsBytes ? CACHED * bytesMax : CACHE_BYTES_DEFAULT,
+        this.#quota * bytesMax - restBytes - countedBytes,
+      )
+    this.cache.limit(Math.min(...pools.map(roomIn)))
+  }
+
+  /** @param mayRefuse  a refusal would protect this member. Otherwise it is never full */
+  #judge(pools: readonly MemoryPool[], mayRefuse: boolean): void {
+    const wasFull = this.isFull
+    const fullShare = this.#quota * (wasFull ? HYSTERESIS : 1)
+    const grantedShare = this.#gauge!.knowsBytes ? GRANTED * fullShare : 0
+    const shareOf = ({ bytesMax, restBytes, countedBytes }: MemoryPool): number => (restBytes + countedBytes) / bytesMax
+    const isFull =
+      mayRefuse && pools.some(pool => shareOf(pool) >= fullShare && pool.countedBytes >= grantedShare * pool.bytesMax)
+    const share = Math.max(...pools.map(shareOf))
+    const isHigh = share >= this.#quota * HIGH * (this.use!.level === 'normal' ? 1 : HYSTERESIS)
+    this.use = { share, level: isFull ? 'full' : isHigh ? 'high' : 'normal' }
+    if (isFull !== wasFull) this.states.onFull?.(isFull)
+    if (!isHigh) this.#hasWarned = false
+    else if (isFull ? !wasFull : !this.#hasWarned && this.states.hasCopies) this.#warn(share, mayRefuse)
+  }
+
+  /** Each state is replayed by itself, so after a restart their peaks could meet. */
+  #watchShrinking([heap, host]: readonly MemoryPool[], sizes: BudgetedStates['sizes']): void {
+    const peaks = this.#peakShares
+    const shareOf = (size: StateSize | undefined): number =>
+      size ? Math.max((size.bytes - size.binaryBytes) / heap.bytesMax, size.bytes / host.bytesMax) : 0
+    let shrunk = 0
+    for (const [name, peak] of peaks) shrunk += Math.max(0, peak - shareOf(sizes.get(name)))
+    if (shrunk >= SHRUNK) {
+      peaks.clear()
+      this.states.onShrunk?.()
+    }
+    for (const [name, size] of sizes)
+      if (shareOf(size) > (peaks.get(name) ?? NEGLIGIBLE)) peaks.set(name, shareOf(size))
+  }
+
+  #watchExhaustion(pools: readonly MemoryPool[], sizes: BudgetedStates['sizes']): void {
+    const [isHeapExhausted, isHostExhausted] = pools.map(
+      ({ bytesMax, restBytes, takenBytes }) =>
+        restBytes + takenBytes >= Math.max(CRITICAL, this.#quota) * bytesMax &&
+        takenBytes >= GRANTED * this.#quota * bytesMax,
+    )
+    if (!isHeapExhausted && !isHostExhausted) return
+    const measure = isHeapExhausted ? 'heapBytes' : 'bytes'
+    const [[name]] = [...sizes].sort(([, a], [, b]) => b[measure] - a[measure])
+    const problem = `the ${name} does not fit into the memory of this member, which has given up its copy`
+    this.states.onExhausted?.(name, new TuttiError('ERR_TUTTI_MEMORY', `${problem}: ${REMEDY}`))
+  }
+
+  #warn(share: number, mayRefuse: boolean): void {
+    const when = this.isFull ? 'now' : share < this.#quota ? `from ${percent(this.#quota)}` : 'much further'
+    const outlook = mayRefuse ? `maps and retained values cannot grow ${when}` : 'no quota protects it'
+    this.#hasWarned = true
+    this.#context.reporter.warn(
+      'TUTTI_MEMORY',
+      `this member uses ${percent(share)} of its memory, and ${outlook}: ${REMEDY}`,
+    )
+  }
+}

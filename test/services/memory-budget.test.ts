@@ -1,0 +1,164 @@
+import { inspect } from 'node:util'
+import fc from 'fast-check'
+import { ReplicatedMap } from 'tutti/map'
+import { Simulation } from 'tutti/sim'
+import { afterEach, expect, test, vi } from 'vitest'
+import { metricsText } from '../../src/integrations/observe/metrics.js'
+import { MapEntries } from '../../src/services/machines/map-entries.js'
+import { loadRelease } from '../../src/sim/release.js'
+import { buildRelease, hasRelease, V0_5 } from '../compat/release.js'
+import { mapWorld } from '../setup/maps.js'
+import { SizedMemory } from '../setup/memory.js'
+import { values } from './values.js'
+
+const REFUSED = { code: 'ERR_TUTTI_MEMORY' }
+const WHOLE = { depth: null, maxArrayLength: null }
+const LOGGED = { log: { dir: 'log' } }
+/** Each takes a hundredth of the heap. */
+const [TEXT, BINARY] = ['x'.repeat(9_800), Buffer.alloc(9_800)]
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** Returns the number of entries that were accepted. */
+async function fill(sim, map, value, countMax = 400) {
+  for (let count = 0; count < countMax; count++) {
+    const error = await sim.until(map.set(`key ${count}`, value).catch(error => error))
+    if (error !== undefined) {
+      expect(error).toMatchObject(REFUSED)
+      return count
+    }
+    await sim.run(110)
+  }
+  return countMax
+}
+
+/** Adds the member d, with a heap of 1 MB of which the application has a tenth. */
+async function budgetWorld(own = {}, common = {}) {
+  const { sim, a } = await mapWorld(common)
+  const memory = new SizedMemory()
+  const group = await sim.until(sim.spawn('d', own, memory.open))
+  return { sim, a, memory, group, map: await sim.until(ReplicatedMap.open(group, 'data')) }
+}
+
+test('the quota needs no collection to begin or to end, and garbage does not count', async () => {
+  const { sim, a, memory, map } = await budgetWorld()
+  memory.garbage = 0.8
+  expect(await fill(sim, a.map, TEXT)).toBe(65)
+  await sim.until(map.clear())
+  await sim.run(10)
+  expect(await fill(sim, a.map, TEXT, 3)).toBe(3)
+})
+
+test('binary data counts against the host', { tags: 'slow' }, async () => {
+  const { sim, a } = await budgetWorld()
+  expect(await fill(sim, a.map, BINARY)).toBe(214)
+})
+
+test("a tenth of the quota is granted despite the application's own use", async () => {
+  const { sim, a, memory } = await budgetWorld()
+  memory.reach(0.9)
+  expect(await fill(sim, a.map, TEXT)).toBe(8)
+})
+
+test('entries that a major collection has just missed do not pass for the application', { tags: 'slow' }, async () => {
+  const { sim, a, memory, map } = await budgetWorld()
+  const count = await fill(sim, a.map, 'x'.repeat(4_000))
+  await sim.until(map.clear())
+  memory.garbage = 0.65
+  memory.reach(0.1)
+  await sim.run(10)
+  expect(await fill(sim, a.map, 'x'.repeat(4_000))).toBe(count)
+})
+
+test('the cache shrinks first, and overwritten values take none of it', async () => {
+  const { sim, group, memory, map } = await budgetWorld()
+  await sim.until(map.set('kept', {}))
+  const kept = map.get('kept')
+  for (let i = 0; i < 10; i++) await sim.until(map.set('busy', [TEXT]).then(() => map.get('busy')))
+  expect(map.get('kept')).toBe(kept)
+  memory.reach(0.8)
+  expect([group.memory.cache.bytes, map.get('kept'), await fill(sim, map, 1, 1)]).toEqual([0, {}, 1])
+})
+
+test('a client stops nobody, and gives up a map only when that would end it', { tags: 'slow' }, async () => {
+  const { sim, a, group, map } = await budgetWorld({ voter: false })
+  const errors = []
+  group.removeAllListeners('error').on('error', error => errors.push(error))
+  const small = await sim.until(ReplicatedMap.open(group, 'small'))
+  expect([await fill(sim, a.map, TEXT, 120), map.size]).toEqual([120, 120])
+  expect([await fill(sim, a.map, 'x'.repeat(4_000), 300), errors]).toMatchObject([300, [REFUSED]])
+  expect(() => map.get('key 0')).toThrow('does not fit into the memory')
+  await expect(sim.until(ReplicatedMap.open(group, 'data'))).rejects.toMatchObject(REFUSED)
+  expect(await fill(sim, small, 1, 1)).toBe(1)
+})
+
+test('a Byzantine sender refuses by its own budget alone', async () => {
+  const [sim, memory, members] = [new Simulation(), new SizedMemory(), { a: 'a', b: 'b', c: 'c', d: 'd' }]
+  const start = name =>
+    sim.launch(
+      name,
+      'g',
+      { name, receive: false, byzantine: { key: name, members } },
+      name === 'a' ? memory.open : undefined,
+    )
+  const [a, b] = await sim.until(Promise.all([...'abcd'].map(name => ReplicatedMap.open(start(name), 'data'))))
+  vi.spyOn(process, 'emitWarning').mockReturnValue()
+  memory.reach(0.9)
+  expect([await fill(sim, a, TEXT), await fill(sim, b, TEXT, 10)]).toEqual([8, 10])
+})
+
+test('a restart does not replay a large map that was cleared', async () => {
+  const { sim, map } = await budgetWorld({}, LOGGED)
+  await fill(sim, map, TEXT, 10)
+  await sim.until(map.clear())
+  await fill(sim, map, 1, 3)
+  sim.crash('d')
+  const write = vi.spyOn(MapEntries.prototype, 'write')
+  await sim.until(ReplicatedMap.open(sim.spawn('d'), 'data'))
+  expect(write).toHaveBeenCalledTimes(3)
+})
+
+test.each([0, 1])('a checkpoint does not rebuild a closed map, with %i later changes', async later => {
+  const { sim, a, group, map } = await budgetWorld({}, LOGGED)
+  await fill(sim, map, 1, 10)
+  await sim.until(Promise.all([map.clear(), map.set('kept', 1)]))
+  map.close()
+  await fill(sim, a.map, 2, later)
+  await sim.run(100)
+  const write = vi.spyOn(MapEntries.prototype, 'write')
+  await sim.until(group.checkpoint())
+  expect(write).toHaveBeenCalledTimes(2 * later)
+  sim.crash('d')
+  expect([...(await sim.until(ReplicatedMap.open(sim.spawn('d'), 'data')))]).toEqual([...a.map])
+})
+
+test('the metrics show the size, and so does the list of states at a joiner', async () => {
+  const { sim, group, map } = await budgetWorld()
+  await fill(sim, map, TEXT, 1)
+  const visitor = await sim.until(sim.spawn('visitor', { voter: false }))
+  expect(await sim.until(visitor.states())).toMatchObject([{ name: 'map data', bytes: 10_076 }])
+  expect(metricsText(group)).toContain('tutti_state_bytes{group="orders",state="map data"} 10076\n')
+})
+
+test.runIf(hasRelease(V0_5))(
+  'values and digests stay equal through an upgrade from 0.5',
+  { tags: 'slow' },
+  async () => {
+    const release = await loadRelease(buildRelease(V0_5))
+    const [sim, groups, maps] = [new Simulation(), {}, {}]
+    const samples = fc.sample(values(undefined, TEXT, BINARY), { seed: 1, numRuns: 600 })
+    async function start(name, code = { ReplicatedMap }) {
+      groups[name] = await sim.launch(name, 'g', { name, servers: 3, ...LOGGED }, code.openGroup)
+      maps[name] = await code.ReplicatedMap.open(groups[name], 'data')
+    }
+    await sim.until(Promise.all([...'abc'].map(name => start(name, release))))
+    for (const name of 'abc') {
+      await sim.until(groups[name].checkpoint().then(() => groups[name].leave()))
+      await sim.until(start(name))
+      await sim.until(Promise.all(samples.splice(0, 200).map((value, i) => maps['abc'[i % 3]].set(name + i, value))))
+      const { digests } = await sim.until(groups.a.verifyStates({}))
+      expect([...digests.values()]).toEqual(Array(3).fill([['map data', digests.get('c')[0][1], null]]))
+      expect(inspect([...maps.a], WHOLE)).toBe(inspect([...maps.c], WHOLE))
+    }
+  },
+)

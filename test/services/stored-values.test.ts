@@ -1,0 +1,132 @@
+import { deepStrictEqual } from 'node:assert'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { attempt } from '../../src/base/errors.js'
+import { mapMachine } from '../../src/services/machines/map.js'
+import { entryOf } from '../../src/services/machines/map-entries.js'
+import { loadValue, storeValue } from '../../src/services/machines/stored-value.js'
+import { TOPICS_MACHINE } from '../../src/services/machines/topics.js'
+import { ValueCache } from '../../src/services/memory/value-cache.js'
+import { CanonicalScanner } from '../../src/services/msgpack/canonical.js'
+import { copyValue, packState, unpackState } from '../../src/services/msgpack/index.js'
+import { byTier } from '../tier.js'
+import { nested, values } from './values.js'
+
+const MAP = mapMachine({ now: () => 0, timeOfDay: () => 0 })
+const from = { name: 'a', incarnation: 'a' }
+const RUNS = { seed: 1, numRuns: byTier(300, 10_000) }
+const anyValue = values(undefined, 'x'.repeat(5_000), Buffer.alloc(300), new Uint8Array(70_000), nested(40))
+const snapshotOf = (state, machine = MAP) => Buffer.concat([...machine.snapshot(state)])
+
+function restored(state, former = undefined, machine = MAP) {
+  const decoder = machine.decoder(former)
+  decoder.write(snapshotOf(state, machine))
+  return { state: decoder.end(), addedBytes: decoder.memory.bytes }
+}
+
+function after(changes, machine = MAP) {
+  const state = machine.initial()
+  for (const [i, change] of changes.entries()) machine.apply(state, change, { from, version: i + 1 })
+  return state
+}
+
+/** Up to 0.5, a map decoded the whole change, gave out copies of the value, and packed it for a snapshot. */
+function compareWithDecoding(valueBytes: Uint8Array) {
+  const bytes = Buffer.concat([packState({ set: 'k', value: null }).subarray(0, -1), valueBytes])
+  const decoded = attempt(() => unpackState(bytes))
+  if (decoded === undefined) return void expect(() => MAP.decodeChange(bytes)).toThrow()
+  const { value } = decoded
+  const live = after([MAP.decodeChange(bytes)])
+  bytes.fill(0)
+  for (const map of [live, restored(live).state, after([decoded])]) {
+    deepStrictEqual(packState(loadValue(map.get('k').value)), packState(copyValue(value)))
+    deepStrictEqual(snapshotOf(map), Buffer.from(packState(new Map([['k', { value, index: 1 }]]))))
+    deepStrictEqual(map.memory, live.memory)
+  }
+}
+
+test('every type of value reads back, and is saved, as if it were kept decoded', () => {
+  fc.assert(
+    fc.property(anyValue, value => compareWithDecoding(packState(value))),
+    RUNS,
+  )
+})
+
+test('so is a value with altered bytes, unless it is refused on arrival', () => {
+  const property = fc.property(fc.oneof(values(), fc.jsonValue()), fc.nat(), fc.nat(255), (value, at, byte) => {
+    const bytes = packState(value)
+    compareWithDecoding(bytes.with(at % bytes.length, byte))
+  })
+  fc.assert(property, RUNS)
+})
+
+test.each([
+  ['a long integer', '91cd0001'],
+  ['a long negative integer', '91d0ff'],
+  ['an integer as a float', '91cb3ff0000000000000'],
+  ['a long header of a text', 'd90161'],
+  ['a long header of an array', 'dc000101'],
+  ['a repeated key', '82a16101a16102'],
+  ['numeric keys out of order', '82a13201a13102'],
+  ['an undefined field', '81a16181d40400c400'],
+  ['invalid UTF-8', '91a1ff'],
+  ['the key __proto__', '81a95f5f70726f746f5f5f01'],
+  ['a false length', 'ddffffffff01'],
+])('%s is not kept as it has arrived', (_, hex) => {
+  expect(new CanonicalScanner(Buffer.from(hex, 'hex')).endOf(0)).toBeUndefined()
+  compareWithDecoding(Buffer.from(hex, 'hex'))
+})
+
+test('the size after any changes is that of a restored copy', () => {
+  const key = fc.nat(4).map(String)
+  const change = fc.oneof(
+    fc.record(
+      { set: key, value: anyValue, ephemeral: fc.boolean(), ttl: fc.constant([5, 5]) },
+      { requiredKeys: ['set'] },
+    ),
+    fc.record({ delete: key }),
+    fc.record({ increment: key, by: fc.nat(), id: fc.nat() }),
+    fc.record({ expire: fc.array(fc.nat(8)) }),
+    fc.constant({ clear: true }),
+  )
+  const property = fc.property(fc.array(change), changes => {
+    const map = after(changes.map(copyValue))
+    expect(map.memory).toEqual(restored(map).state.memory)
+    MAP.enterView(map, [])
+    for (const key of [...map.keys()]) map.remove(key, 'write')
+    expect(map.memory.bytes).toBe(0)
+  })
+  fc.assert(property, { seed: 1 })
+})
+
+test('large values and binary data lie outside the heap', () => {
+  const sizeOf = value => ({ ...after([{ set: 'k', value }]).memory })
+  expect(sizeOf('x'.repeat(88_000))).toEqual({ heapBytes: 269, largeBytes: 88_005, binaryBytes: 0 })
+  expect(sizeOf([Buffer.alloc(1_000)])).toEqual({ heapBytes: 269, largeBytes: 5, binaryBytes: 1_000 })
+})
+
+test.each([
+  ['a map', MAP, (key, text) => ({ set: key, value: text })],
+  ['retained values', TOPICS_MACHINE, (key, text) => ['retain', key, Buffer.from(text)]],
+])('a new copy of %s shares the unchanged entries with the outdated one', (_, machine, write) => {
+  const common = [write('same', 'x'.repeat(50_000)), write('changed', 'old')]
+  const [former, current] = [after(common, machine), after([...common, write('changed', 'new')], machine)]
+  const { state, addedBytes } = restored(current, former, machine)
+  expect(state.get('same')).toBe(former.get('same'))
+  expect([state.get('changed'), state.memory]).toEqual([current.get('changed'), current.memory])
+  expect(addedBytes).toBeLessThan(300)
+})
+
+test('the cache keeps the copies that were used last, within its limit', () => {
+  const cache = new ValueCache()
+  const [hot, cold, ...others] = Array.from({ length: 100 }, (_, id) => entryOf(storeValue({ id }), 1))
+  cache.limit(5_000)
+  const [hotCopy, coldCopy] = [cache.read(hot), cache.read(cold)]
+  for (const entry of others) {
+    cache.read(entry)
+    expect([cache.read(hot) === hotCopy, cache.bytes <= 5_000]).toEqual([true, true])
+  }
+  expect(cache.read(cold)).not.toBe(coldCopy)
+  cache.limit(-1)
+  expect([cache.read(hot), cache.bytes, hot.copy]).toEqual([{ id: 0 }, 0, undefined])
+})
