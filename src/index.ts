@@ -83,7 +83,12 @@ export async function openObserver(group: string, options: ObserverOptions = {})
     unresolved: problem => warn(checked, 'TUTTI_PEERS', problem),
     linkChanged: problem => problem && warn(checked, 'TUTTI_LINK', problem),
   })
-  return new Observer(group, { network, cipher, clock: new NodeClock(), random: new NodeRandom() }, checked.keyring)
+  return new Observer(
+    group,
+    { network, cipher, clock: new NodeClock(), random: new NodeRandom() },
+    checked.keyring,
+    checked.peers !== undefined,
+  )
 }
 
 /** Whoever has set the variable believes that the group is encrypted. */

@@ -5,7 +5,6 @@ metadata:
 spec:
   serviceName: orders-peers
   replicas: 3
-  minReadySeconds: 10
   podManagementPolicy: Parallel # the first pod is not ready until the others run
   selector:
     matchLabels: { app: orders }
@@ -14,19 +13,19 @@ spec:
       labels: { app: orders }
     spec:
       securityContext: { fsGroup: 1000 } # lets a user other than root write to the volume
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels: { app: orders }
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: orders }
       containers:
         - name: orders
           image: registry.example.com/orders:1
           command: [node_modules/.bin/tutti, serve, orders]
-          args: ['--peers=orders-peers', '--log=/data/log', '--http=0.0.0.0:7476']
+          args: ['--servers=$(SERVERS)', '--peers=orders-peers', '--log=/data/log', '--http=0.0.0.0:7476']
           env:
+            - { name: SERVERS, value: '3' }
             - name: TUTTI_SECRET
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }
@@ -38,6 +37,7 @@ spec:
           readinessProbe:
             httpGet: { path: /healthz, port: status }
             periodSeconds: 2
+            successThreshold: 5
           livenessProbe:
             httpGet: { path: /livez, port: status }
             timeoutSeconds: 5
@@ -81,3 +81,15 @@ spec:
           readinessProbe:
             tcpSocket: { port: http }
             periodSeconds: 2
+          lifecycle:
+            preStop: # the service needs a moment to stop sending requests here
+              exec: { command: [node, -e, 'setTimeout(() => {}, 15000)'] }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: orders-web
+spec:
+  selector: { app: orders-web }
+  ports:
+    - { name: http, port: 80, targetPort: http }

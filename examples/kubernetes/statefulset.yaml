@@ -5,7 +5,6 @@ metadata:
 spec:
   serviceName: orders-peers
   replicas: 3
-  minReadySeconds: 10
   podManagementPolicy: Parallel # the first pod is not ready until the others run
   selector:
     matchLabels: { app: orders }
@@ -14,13 +13,12 @@ spec:
       labels: { app: orders }
     spec:
       securityContext: { fsGroup: 1000 } # lets a user other than root write to the volume
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels: { app: orders }
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: orders }
       containers:
         - name: orders
           image: registry.example.com/orders:1
@@ -43,6 +41,7 @@ spec:
           readinessProbe:
             httpGet: { path: /healthz, port: status }
             periodSeconds: 2
+            successThreshold: 5
           livenessProbe:
             httpGet: { path: /livez, port: status }
             timeoutSeconds: 5

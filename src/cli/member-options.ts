@@ -86,6 +86,8 @@ export function positiveNumber(text: string): number {
   return value
 }
 
+export const zeroOrMore = (text: string): number => (/^0+(\.0+)?$/.test(text) ? 0 : positiveNumber(text))
+
 export function atLeast(min: number): (text: string) => number {
   return text => {
     const value = wholeNumber(text)

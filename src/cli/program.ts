@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander'
 import { version } from '../base/version.js'
+import { addArgumentRules } from './arguments.js'
 import { endWithReader, report, WRONG_USAGE } from './exit.js'
 
 /**
@@ -88,7 +89,11 @@ Exit codes: 0 done, 1 failed, 2 wrong usage.`,
   for (const [heading, commands] of Object.entries(GROUPS)) {
     for (const [name, load] of Object.entries(commands))
       if (name === wanted || !isKnown)
-        program.addCommand((await load()).copyInheritedSettings(program).helpGroup(heading))
+        program.addCommand(
+          addArgumentRules(await load())
+            .copyInheritedSettings(program)
+            .helpGroup(heading),
+        )
   }
   return program
     .commandsGroup('Help:')

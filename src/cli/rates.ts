@@ -3,6 +3,10 @@ import { InvalidArgumentError } from 'commander'
 const RATE = /^(?<number>\d+(?:\.\d+)?) ?(?<prefix>[kmg]i?)?(?<unit>bytes?|bits?|b)?(?:\/s|ps)?$/i
 const PREFIXES = 'kmg'
 
+/** What a prefix such as `k` or `Mi` stands for. */
+export const factorOf = (prefix: string): number =>
+  (prefix.length === 2 ? 1_024 : 1_000) ** (1 + PREFIXES.indexOf(prefix[0].toLowerCase()))
+
 /** Parses a rate such as `5000000`, `5 MB/s`, `40Mbit` or `512KiB`, and returns it in bytes per second. */
 export function bytesPerSecond(text: string): number {
   const trimmed = text.trim()
@@ -15,9 +19,7 @@ export function bytesPerSecond(text: string): number {
     const upper = prefix === undefined ? '' : prefix[0].toUpperCase() + prefix.slice(1).toLowerCase()
     throw new InvalidArgumentError(`Write ${number}${upper}B for bytes, or ${number}${upper}bit for bits.`)
   }
-  const base = prefix?.length === 2 ? 1_024 : 1_000
-  const factor = prefix === undefined ? 1 : base ** (1 + PREFIXES.indexOf(prefix[0].toLowerCase()))
-  return Math.round((Number(number) * factor) / (isBits ? 8 : 1))
+  return Math.round((Number(number) * (prefix === undefined ? 1 : factorOf(prefix))) / (isBits ? 8 : 1))
 }
 
 /** A rate in bytes per second, with at most three digits: `950 B`, `12.5 MB`. */

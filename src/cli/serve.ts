@@ -1,7 +1,8 @@
 import { hostname } from 'node:os'
 import { Command, Option } from 'commander'
-import type { JoinOptions } from 'tutti'
-import { addNetworkOptions, slowMemberPolicy, wholeNumber } from './member-options.js'
+import { type JoinOptions, TuttiError } from 'tutti'
+import { defaultLogDir, hasLogFiles, serversWithLogs } from './log-dirs.js'
+import { addNetworkOptions, atLeast, positiveNumber, slowMemberPolicy, wholeNumber } from './member-options.js'
 import { type HttpAddress, httpAddress, StatusServer } from './status-server.js'
 import { runWitness, type WitnessFlags } from './witness.js'
 
@@ -10,8 +11,12 @@ interface ServeFlags extends WitnessFlags, Pick<JoinOptions, 'slowMember'> {
   readonly http?: HttpAddress
   readonly failureTimeoutMs: number
   readonly messageBytesMax?: number
+  readonly memoryShareMax?: number
+  readonly packetBytes?: number
 }
 
+/** With less, a server can send neither its log nor a map. */
+const MESSAGE_BYTES_MIN = 64
 const NO_SECRET = 'tutti: without --secret-file or $TUTTI_SECRET, anyone on the network can read and join the group\n'
 
 export function serveCommand(): Command {
@@ -26,7 +31,13 @@ export function serveCommand(): Command {
     .addOption(confirm.default('majority'))
     .option('--failure-timeout-ms <ms>', 'how long a server or client may be silent', wholeNumber, 3_000)
     .option('--slow-member <ms>', 'at the first start: exclude a slow reader after this time', slowMemberPolicy)
-    .option('--message-bytes-max <bytes>', 'at the first start: size of the largest message', wholeNumber)
+    .option(
+      '--message-bytes-max <bytes>',
+      'at the first start: size of the largest message',
+      atLeast(MESSAGE_BYTES_MIN),
+    )
+    .option('--memory-share-max <share>', 'maps stop growing at this share of the memory (default: 0.75)', shareOf)
+    .option('--packet-bytes <bytes>', "size of the largest packet (default: from the interface's MTU)", wholeNumber)
     .option('--voters-max <voters>', 'for more than 30 members: the number of servers', wholeNumber)
     .option(
       '--http <[host:]port>',
@@ -36,24 +47,42 @@ export function serveCommand(): Command {
     .addHelpText(
       'after',
       `
-The servers keep maps, locks, shards, run-once keys and retained values on disk.
-The first start waits for all of them. Each runs until Ctrl-C or SIGTERM.
+The servers keep maps, locks, shards, run-once keys, retained values and the
+states of the adapters on disk. The first start waits for all of them. Each
+runs until Ctrl-C or SIGTERM.
 
 Example:
-  tutti serve orders --peers 10.0.0.1,10.0.0.2,10.0.0.3 --secret-file secret`,
+  tutti serve orders --name a --peers 10.0.0.1,10.0.0.2,10.0.0.3 \\
+    --secret-file secret`,
     )
   return addNetworkOptions(command).action(serve)
 }
 
-async function serve(group: string, flags: ServeFlags): Promise<void> {
-  const { name, log = `data/${name}`, http, failureTimeoutMs, slowMember, messageBytesMax, secretFile } = flags
+async function serve(group: string, flags: ServeFlags, command: Command): Promise<void> {
+  const { name, log = defaultLogDir(name), http, failureTimeoutMs, slowMember, packetBytes, secretFile } = flags
+  const { messageBytesMax, memoryShareMax } = flags
+  if (command.getOptionValueSource('name') === 'default' && flags.log === undefined) checkHostName(group, name)
   if (secretFile === undefined && process.env.TUTTI_SECRET === undefined) process.stderr.write(NO_SECRET)
   const status = http && (await StatusServer.listen(http))
   if (status) process.stdout.write(`status: ${status.url}\n`)
   try {
-    const options = { failureTimeoutMs, slowMember, limits: { messageBytesMax } }
+    const options = { failureTimeoutMs, slowMember, packetBytes, limits: { messageBytesMax, memoryShareMax } }
     await runWitness(group, { ...flags, log }, options, joining => status?.show(joining))
   } finally {
     status?.close()
   }
 }
+
+/** A container that is recreated gets another host name, and would begin an empty group beside its old log. */
+function checkHostName(group: string, name: string): void {
+  const earlier = hasLogFiles(defaultLogDir(name)) ? [] : serversWithLogs(group)
+  if (earlier.length === 0) return
+  const problem = `this host is now called ${name}, but ${earlier.map(defaultLogDir).join(', ')} has a log of ${group}`
+  const choices = earlier.map(each => `--name ${each} --log ${defaultLogDir(each)}`).join(' or ')
+  throw new TuttiError(
+    'ERR_TUTTI_OPTION',
+    `${problem}: continue it with ${choices}, or start a new server with --name ${name}`,
+  )
+}
+
+const shareOf = (text: string): number => positiveNumber(text.replace(/%$/, '')) / (text.endsWith('%') ? 100 : 1)

@@ -13,7 +13,7 @@ export interface HttpAddress {
 }
 
 export function httpAddress(text: string): HttpAddress {
-  const [, ipv6, host = ipv6 ?? '127.0.0.1', port] = /^(?:\[(.+)\]:|([^:]+):)?(\d+)$/.exec(text) ?? []
+  const [, ipv6, host = ipv6 ?? '127.0.0.1', port] = /^(?:\[(.+)\]:|([^:]+)?:)?(\d+)$/.exec(text) ?? []
   if (!(Number(port) <= 0xffff)) throw new InvalidArgumentError('It must be such as 7476, 0.0.0.0:7476 or [::]:7476.')
   return { host, port: Number(port) }
 }

@@ -29,7 +29,6 @@ import {
   LOG_TIMEOUT_MS,
   packetBytesOf,
 } from '../runtime/options.js'
-import { Reachability } from '../runtime/reachability.js'
 import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import { Stint } from '../runtime/stint.js'
@@ -105,7 +104,6 @@ export class Group extends Messenger<GroupEvents> {
   readonly #meta: MetaSupport
   readonly #mergeLosses: MergeLosses
   readonly #windDown = new WindDown()
-  readonly #reachability = new Reachability()
   /** By tag: the open channels, and the event queues of these channels and of the group (tag 0). */
   readonly #channels = new Map<number, Channel>()
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
@@ -399,7 +397,7 @@ export class Group extends Messenger<GroupEvents> {
    * needs no lease, so it gives no right to act alone.
    */
   get reachesQuorum(): boolean {
-    return !this.#lifecycle.isClosed && this.#reachability.reachesQuorum(this.#context.engine, this.#ports.clock.now())
+    return this.#context.reachesQuorum
   }
 
   /** @internal For recipes. */
@@ -642,7 +640,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#continuesApart = agreed.continues
     if (lacksVoters(agreed) || agreed.expect > 0 || !this.mayConfirm) this.#context.waits.begin()
     this.#context.install(view)
-    this.#reachability.onView(this.#ports.clock.now())
+    this.#context.reachability.onView(this.#ports.clock.now())
     const { rank } = this.#context
     this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
@@ -660,7 +658,7 @@ export class Group extends Messenger<GroupEvents> {
   #handle(event: EngineEvent): void {
     if (event.type === 'stored') return this.#services.trusting!.durability.onStored(event.tag, event.rank, event.index)
     if (event.type === 'abandoned' || event.type === 'excluded') this.#gate?.end()
-    if (event.type === 'quorum') this.#reachability.onLease(event.hasQuorum, this.#ports.clock.now())
+    if (event.type === 'quorum') this.#context.reachability.onLease(event.hasQuorum, this.#ports.clock.now())
     const lost = this.#sends.handle(event)
     if (lost.length > 0) this.#mergeLosses.onLost()
     this.#diagnostics.lost(lost, this.#ports.clock)

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events'
+import { isIP } from 'node:net'
 import { AsyncScope } from '../base/async-scope.js'
 import { Mismatches } from '../base/mismatches.js'
 import type { ClockPort, NetworkPort, Ports, RandomPort } from '../base/ports.js'
@@ -8,6 +9,7 @@ import { SealedNetwork } from '../protocol/seal/sealed-network.js'
 import { type ApprovalAnswer, type ApprovalRequest, decodeAnswer, encodeApproval } from '../wire/approval.js'
 import { hash32 } from '../wire/checksum.js'
 import { type ControlBody, ControlReader, encodeControl } from '../wire/control-codec.js'
+import { keyOf } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { CONTROL, judge, kindOf, NO_RANK, OK } from '../wire/header.js'
 import {
@@ -17,7 +19,7 @@ import {
   type InstructionOutcome,
   TICKET_BYTES,
 } from '../wire/instruction.js'
-import { CONTROL_BYTES_MAX } from '../wire/limits.js'
+import { CONTROL_BYTES_MAX, MEMBERS_MAX } from '../wire/limits.js'
 import { isSealedFor, SEAL_BYTES } from '../wire/sealed.js'
 import { Surveyor } from '../wire/survey.js'
 import { invisibleDifference } from './option-warnings.js'
@@ -44,13 +46,17 @@ export class Observer extends EventEmitter<ObserverEvents> {
   readonly #reader = new ControlReader()
   readonly #clock: ClockPort
   readonly #random: RandomPort
+  readonly #hasPeers: boolean
+  /** The last request, and the endpoints that have answered it or were sent it directly. */
+  #survey = { packets: [] as Uint8Array[], reached: new Set<string>() }
   /** Receives the answers to the current instruction. */
   #instructed: ((answer: tutti.Instructed.$Properties) => void) | undefined
   #approved: ((answer: tutti.Approved.$Properties, from: Endpoint) => void) | undefined
 
   /** @internal Use `openObserver`. */
-  constructor(group: string, { network, clock, random, cipher }: Ports, keyring?: Keyring) {
+  constructor(group: string, { network, clock, random, cipher }: Ports, keyring?: Keyring, hasPeers = false) {
     super()
+    this.#hasPeers = hasPeers
     new AsyncScope().adopt(this)
     this.name = group
     this.#clock = clock
@@ -73,9 +79,9 @@ export class Observer extends EventEmitter<ObserverEvents> {
 
   /** Requests the reports of all members, which arrive as 'report' events. A member answers at most once a second. */
   survey(): undefined {
-    for (const packet of this.#packets(this.#surveyor.request(this.#requestBytes))) {
-      this.#network.multicast(packet, 0, packet.length)
-    }
+    const packets = this.#packets(this.#surveyor.request(this.#requestBytes, this.#hasPeers ? 'wantsNext' : undefined))
+    this.#survey = { packets, reached: new Set() }
+    for (const packet of packets) this.#network.multicast(packet, 0, packet.length)
   }
 
   /**
@@ -133,6 +139,21 @@ export class Observer extends EventEmitter<ObserverEvents> {
     if (instructed) this.#instructed?.(instructed)
     if (approved) this.#approved?.(approved, from)
     const report = surveyed && this.#surveyor.read(surveyed, from)
-    if (report) this.emit('report', report)
+    if (!report) return
+    if (this.#hasPeers) this.#askNext(from, surveyed.next ?? [])
+    this.emit('report', report)
+  }
+
+  /** The option `peers` need list only the servers. */
+  #askNext(from: Endpoint, next: readonly tutti.ReportedEndpoint.$Properties[]): void {
+    const { packets, reached } = this.#survey
+    reached.add(keyOf(from))
+    for (const { address, port } of next) {
+      if (!address || isIP(address) !== isIP(from.address) || !port || port > 0xffff) continue
+      const endpoint = { address, port }
+      if (reached.size >= MEMBERS_MAX || reached.has(keyOf(endpoint))) continue
+      reached.add(keyOf(endpoint))
+      for (const packet of packets) this.#network.unicast(endpoint, packet, 0, packet.length)
+    }
   }
 }

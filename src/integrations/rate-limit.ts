@@ -2,38 +2,29 @@ import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
 import { warnOfUnknownOptions } from '../base/unknown-options.js'
-import { APPROXIMATE } from '../services/replica/options.js'
+import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
+import {
+  type Hits,
+  type LimitChange,
+  type LimitKey,
+  type LimitWindow,
+  type LimitWindows,
+  WindowRules,
+  windowsMachine,
+} from '../services/machines/rate-limit.js'
 import { hasCode, isLost, type ReportFailure, reporter } from './reporter.js'
 
 /** How long a server collects hits before it sends them to the others. */
 const INTERVAL_MS = 20
 /** The maximum number of keys in one message. */
 const KEYS_MAX = 10_000
-/** A new window drops at most this many expired ones, so that the first request after a flood stays short. */
-const EVICTIONS_MAX = 64
 /** A longer key is replaced by its hash. */
 const KEY_CHARS_MAX = 1_024
-
-type Key = string | number
-
-/** The hits of one key since `startMs`, which is by the clock of the server that started the window. */
-interface Window {
-  readonly startMs: number
-  hits: number
-}
-
-type Windows = Map<Key, Window>
 
 interface Count {
   readonly totalHits: number
   readonly resetTime: Date
 }
-
-/** Hits of a key in the window that began at `startMs`. */
-type Hits = readonly [key: Key, startMs: number, hits: number]
-
-/** Either new hits, or a reset of one key. A reset without a key applies to all keys. */
-type Change = { readonly hits: readonly Hits[] } | { readonly reset?: Key }
 
 /**
  * A store for `express-rate-limit` in which the servers of a group share the hit count of each key. No request waits
@@ -43,16 +34,17 @@ type Change = { readonly hits: readonly Hits[] } | { readonly reset?: Key }
 export class TuttiStore {
   /** Name of the limit. */
   readonly prefix: string
-  #windowMs = 60_000
-  readonly #opening: Promise<Replica<Windows, Change>>
+  /** Under the fake timers of a test, the monotonic clock must move with `Date`. */
+  readonly #rules = new WindowRules({ now: () => globalThis.performance.now(), timeOfDay: () => Date.now() })
+  /** Why the group will never share this limit. */
+  #refusal: unknown
+  readonly #opening: Promise<Replica<LimitWindows, LimitChange>>
   /** The hits that all servers share. Undefined until this server has joined. */
-  #common: Replica<Windows, Change> | undefined
+  #common: Replica<LimitWindows, LimitChange> | undefined
   /** The hits at this server that have not been shared yet. */
-  readonly #own: Windows = new Map()
+  readonly #own: LimitWindows = new Map()
   /** The resets in flight. This server already ignores the shared hits of their keys. */
-  readonly #resets = new Set<{ readonly reset?: Key }>()
-  /** When this server first saw each window, by its monotonic clock. */
-  readonly #seenAtMs = new WeakMap<Window, number>()
+  readonly #resets = new Set<{ readonly reset?: LimitKey }>()
   readonly #report: ReportFailure
   #isSharing = false
 
@@ -74,14 +66,16 @@ export class TuttiStore {
         'ERR_TUTTI_OPTION',
         `windowMs must be a positive number of milliseconds, not ${inspect(windowMs)}`,
       )
-    this.#windowMs = Math.floor(ms)
+    this.#rules.windowMs = Math.floor(ms)
   }
 
   get(key: string, nowMs = Date.now()): Count | undefined {
     return this.#count(keyOf(key), nowMs)
   }
 
+  /** @throws TuttiError if the group has refused the limit, which would otherwise count for each process alone */
   increment(key: string): Count {
+    if (this.#refusal !== undefined) throw this.#refusal
     return this.#add(keyOf(key), 1, Date.now())
   }
 
@@ -110,19 +104,19 @@ export class TuttiStore {
     )
   }
 
-  async #open(group: Group | Promise<Group>): Promise<Replica<Windows, Change>> {
+  async #open(group: Group | Promise<Group>): Promise<Replica<LimitWindows, LimitChange>> {
     const joined = await group
-    this.#common = await joined.replicate<Windows, Change>(`rate limit ${this.prefix}`, {
-      [APPROXIMATE]: true,
-      expendable: true,
-      initial: () => new Map(),
-      apply: (windows, change) => this.#apply(windows, change),
-    })
+    try {
+      this.#common = await joined.replicate(RATE_LIMIT_PREFIX + this.prefix, windowsMachine(this.#rules))
+    } catch (error) {
+      if (!hasCode(error, 'ERR_TUTTI_LEFT')) this.#refusal = error
+      throw error
+    }
     this.#share(this.#common)
     return this.#common
   }
 
-  #reset(change: { readonly reset?: Key }): Promise<void> {
+  #reset(change: { readonly reset?: LimitKey }): Promise<void> {
     this.#resets.add(change)
     const sent = this.#opening.then(common => common.send(change)).finally(() => this.#resets.delete(change))
     // `limiter.resetKey` is declared to return nothing, so callers do not wait for it.
@@ -131,96 +125,43 @@ export class TuttiStore {
   }
 
   /** Returns the shared window and the local window of a key, unless they have expired. */
-  #windowsOf(key: Key, nowMs: number): Window[] {
+  #windowsOf(key: LimitKey, nowMs: number): LimitWindow[] {
     const isReset = [...this.#resets].some(({ reset = key }) => reset === key)
     return [isReset ? undefined : this.#common?.state.get(key), this.#own.get(key)].filter(
-      window => window !== undefined && this.#endOf(window) > nowMs,
-    ) as Window[]
+      window => window !== undefined && this.#rules.endOf(window) > nowMs,
+    ) as LimitWindow[]
   }
 
-  #count(key: Key, nowMs: number): Count | undefined {
+  #count(key: LimitKey, nowMs: number): Count | undefined {
     const windows = this.#windowsOf(key, nowMs)
     if (windows.length === 0) return undefined
     const totalHits = windows.reduce((sum, { hits }) => sum + hits, 0)
-    return { totalHits, resetTime: new Date(this.#endOf(windows[0])) }
+    return { totalHits, resetTime: new Date(this.#rules.endOf(windows[0])) }
   }
 
-  /**
-   * A window seems to begin in the future if a clock was ahead, or has been set back since. If that would more than
-   * double its length, it runs from when this server first saw it. Smaller differences are left alone, so that the
-   * servers agree.
-   */
-  #endOf(window: Window): number {
-    const monotonicMs = monotonicNow()
-    if (!this.#seenAtMs.has(window)) this.#seenAtMs.set(window, monotonicMs)
-    const seenMs = Date.now() - Math.floor(monotonicMs - this.#seenAtMs.get(window)!)
-    return (window.startMs > seenMs + this.#windowMs ? seenMs : window.startMs) + this.#windowMs
-  }
-
-  #add(key: Key, hits: number, nowMs: number): Count {
+  #add(key: LimitKey, hits: number, nowMs: number): Count {
     const [present] = this.#windowsOf(key, nowMs)
-    this.#addTo(this.#own, [key, present?.startMs ?? nowMs, hits])
+    this.#rules.add(this.#own, [key, present?.startMs ?? nowMs, hits])
     if (this.#common !== undefined) this.#share(this.#common)
     // The window may have ended within this call.
     return this.#count(key, nowMs) ?? { totalHits: hits, resetTime: new Date(nowMs) }
   }
 
   /**
-   * Adds hits to the window of a key. Hits from a later window replace it, and hits from an earlier one are ignored.
-   */
-  #addTo(windows: Windows, [key, startMs, hits]: Hits): void {
-    const windowMs = this.#windowMs
-    // Hits from a clock that is ahead must not end the windows of other keys.
-    const beganMs = Math.min(startMs, Date.now())
-    const window = windows.get(key)
-    if (window !== undefined && startMs < window.startMs + windowMs && !this.#isCutShort(window, startMs)) {
-      if (startMs > window.startMs - windowMs) window.hits += hits
-      return
-    }
-    // The map is ordered by the start of the windows, so the expired ones come first.
-    const sizeMin = windows.size - EVICTIONS_MAX
-    for (const [old, window] of windows) {
-      if (windows.size <= sizeMin || this.#endOf(window) > beganMs) break
-      windows.delete(old)
-    }
-    const next = { startMs, hits }
-    this.#seenAtMs.set(next, monotonicNow())
-    windows.delete(key)
-    windows.set(key, next)
-  }
-
-  /**
-   * Whether a window that starts in the future has already run its full length, so that hits with another start belong
-   * to the next window.
-   */
-  #isCutShort(window: Window, startMs: number): boolean {
-    if (startMs === window.startMs) return false
-    const endMs = this.#endOf(window)
-    return endMs < window.startMs + this.#windowMs && endMs <= Date.now()
-  }
-
-  #apply(windows: Windows, change: Change): undefined {
-    if ('hits' in change) {
-      for (const hits of change.hits) this.#addTo(windows, hits)
-    } else if (change.reset === undefined) windows.clear()
-    else windows.delete(change.reset)
-  }
-
-  /**
    * Sends this server's hits to the others, until there are no new ones. Hits that cannot be sent count at this server
    * alone.
    */
-  async #share(common: Replica<Windows, Change>): Promise<void> {
+  async #share(common: Replica<LimitWindows, LimitChange>): Promise<void> {
     if (this.#isSharing) return
     this.#isSharing = true
     let keysMax = KEYS_MAX
     while (this.#own.size > 0) {
       await new Promise(resolve => setTimeout(resolve, INTERVAL_MS).unref())
-      const own: [Key, Window][] = []
+      const own: [LimitKey, LimitWindow][] = []
       for (const entry of this.#own) if (own.push(entry) >= keysMax) break
       const hits = own.map(([key, { startMs, hits }]): Hits => [key, startMs, hits])
       try {
-        await common.send({ hits })
+        await common.send({ hits, windowMs: this.#rules.windowMs })
       } catch (error) {
         // The hits are sent again after any error, unless this member has left the group for good.
         if (hasCode(error, 'ERR_TUTTI_LEFT')) return
@@ -234,7 +175,7 @@ export class TuttiStore {
   }
 
   /** Subtracts hits that have been shared from their local window, unless that has expired or been reset meanwhile. */
-  #shared([key, , hits]: Hits, window: Window): void {
+  #shared([key, , hits]: Hits, window: LimitWindow): void {
     if (this.#own.get(key) !== window) return
     window.hits -= hits
     if (window.hits === 0) this.#own.delete(key)
@@ -245,12 +186,9 @@ export class TuttiStore {
  * Normalises a key, because a `keyGenerator` may return any value from a request, or none. The result is short, and
  * every release decodes it unchanged.
  */
-function keyOf(key: unknown): Key {
+function keyOf(key: unknown): LimitKey {
   if (typeof key === 'number') return key
   const text = typeof key === 'string' ? key : `\0${inspect(key)}`
   if (text.length <= KEY_CHARS_MAX && !/^\ufeff|\p{Surrogate}/u.test(text)) return text
   return `\0${createHash('sha256').update(text, 'utf16le').digest('base64')}`
 }
-
-/** Under the fake timers of a test, this clock must move with `Date`. */
-const monotonicNow = (): number => globalThis.performance.now()

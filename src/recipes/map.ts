@@ -23,7 +23,6 @@ import { copyValue } from '../services/msgpack/index.js'
 import { MACHINES, MAP_ENTRIES } from '../wire/features.js'
 import { checkFunction, checkKey, wrongOption } from './arguments.js'
 import { Ephemerals } from './map/ephemerals.js'
-import { MapExpiry } from './map/expiry.js'
 import { checkKeys, checkValues, listOf, type ValuesOf } from './map/keys.js'
 import { type MapEvents, MapListeners } from './map/listeners.js'
 import {
@@ -69,7 +68,6 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   readonly #replica: Replica<MapEntries, MapChange>
   readonly #cache: ValueCache
   readonly #turns: UpdateTurns
-  readonly #expiry: MapExpiry
   readonly #ephemerals: Ephemerals
   readonly #watchers: MapWatchers
   readonly #listeners: MapListeners<V>
@@ -96,7 +94,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const map = new ReplicatedMap<V>(group, await group.replicate(MAP_PREFIX + name, { ...machine, signal }))
     // The application must not see entries that ran out while no member had the map open.
     if (map.#state.timers.firstDueMs <= group.clock.now()) {
-      await abortable(map.#expiry.sweep(), signal).catch(error => {
+      await abortable(map.#replica.expire(), signal).catch(error => {
         map.close()
         throw error
       })
@@ -111,7 +109,6 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     this.#replica = replica
     this.#cache = group.memory.cache
     this.#turns = new UpdateTurns(group, replica.name)
-    this.#expiry = new MapExpiry(group, replica)
     this.#ephemerals = new Ephemerals(group, replica)
     this.#watchers = new MapWatchers(group)
     this.#listeners = new MapListeners(group, this)
@@ -122,7 +119,6 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     replica.on('replaced', state => this.#replaced(state))
     replica.on('closed', error => this.#closed(error))
     this.#watchListeners()
-    this.#expiry.review()
     void this.#purge()
   }
 
@@ -530,7 +526,6 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       this.#ephemerals.changed(effect)
       if (effect.previous !== undefined) this.#cache.forget(effect.previous)
     }
-    this.#expiry.review()
     return effects
   }
 
@@ -556,7 +551,6 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     // A copy that has caught up in place has reported each change.
     if (state !== former) this.#watchers.replaced(former, state)
     this.#ephemerals.replaced()
-    this.#expiry.review()
     void this.#purge()
     this.#listeners.emit('replaced')
   }
@@ -568,7 +562,6 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     this.#state.effects = undefined
     this.#state = this.#replica.state
     if (error.code === 'ERR_TUTTI_MEMORY') this.#eviction = error
-    this.#expiry.close()
     this.#ephemerals.close()
     this.#watchers.close(error)
   }

@@ -8,6 +8,7 @@ import type { Driver } from './driver.js'
 import type { Journal } from './journal.js'
 import { Lifecycle } from './lifecycle.js'
 import type { CheckedOptions } from './options.js'
+import { Reachability } from './reachability.js'
 import { Stint } from './stint.js'
 import { TurnBudget } from './turn-budget.js'
 import { UnreadLedger } from './unread/ledger.js'
@@ -37,6 +38,7 @@ export class MemberContext {
   readonly tasks: TaskMonitor
   readonly budget: TurnBudget
   readonly unread: UnreadLedger
+  readonly reachability = new Reachability()
   stint = new Stint()
   /** The application's view, which outlasts its stint. The engine's view can be ahead of it. */
   view: View | null = null
@@ -82,6 +84,10 @@ export class MemberContext {
     const { name, endpoint } = this.engine.self
     const { voter = false, meta } = this.view?.members[this.rank] ?? {}
     return { name, incarnation: this.#incarnation, endpoint, voter, ...(meta && { meta }) }
+  }
+
+  get reachesQuorum(): boolean {
+    return !this.lifecycle.isClosed && this.reachability.reachesQuorum(this.engine, this.clock.now())
   }
 
   /** The engine's view; null while the member has none, and once it has closed. */

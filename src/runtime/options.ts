@@ -391,7 +391,7 @@ async function callPeers(peers: PeersFunction, signal: AbortSignal, defaultPort:
 }
 
 function endpointsOf(list: readonly unknown[], defaultPort: number): Endpoint[] {
-  const entries = list.flatMap(peer => (typeof peer === 'string' ? (peer.match(/[^\s,;]+/g) ?? []) : [peer]))
+  const entries = list.flatMap(peer => (typeof peer === 'string' ? (peer.match(/[^\s,;"']+/g) ?? []) : [peer]))
   return entries.map(peer => endpointOf(peer, defaultPort))
 }
 

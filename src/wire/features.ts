@@ -118,6 +118,12 @@ export const PARITY_REPAIRS = 1 << 30
 /** A view records since when it is a minority of `servers`, which counts in merges (minority.ts). */
 export const MINORITIES = 1 << 10
 
+/**
+ * Leases can be extended during a ballot (membership/leases/extensions.ts). Dedicated servers hold the states of the
+ * adapters, and witnesses expire the entries of maps.
+ */
+export const CLIENTS = 1 << 11
+
 /** The features of this release. */
 export const FEATURES =
   SHARED_STATE |
@@ -148,6 +154,7 @@ export const FEATURES =
   STORAGE |
   LARGE_STATES |
   MINORITIES |
+  CLIENTS |
   MAP_ENTRIES
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>

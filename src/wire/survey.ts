@@ -86,12 +86,10 @@ export class Surveyor {
   }
 
   /** @param packetBytes  the size of the request, and so of the longest answer */
-  request(packetBytes = CONTROL_BYTES_MAX, wantsVoters = false): ControlBody {
+  request(packetBytes = CONTROL_BYTES_MAX, wish?: 'wantsVoters' | 'wantsNext'): ControlBody {
     this.#nonce = this.#random()
-    const padding = new Uint8Array(
-      Math.min(packetBytes, CONTROL_BYTES_MAX) - REQUEST_BYTES - (wantsVoters ? FLAG_BYTES : 0),
-    )
-    return { survey: { nonce: this.#nonce, padding, ...(wantsVoters && { wantsVoters }) } }
+    const padding = new Uint8Array(Math.min(packetBytes, CONTROL_BYTES_MAX) - REQUEST_BYTES - (wish ? FLAG_BYTES : 0))
+    return { survey: { nonce: this.#nonce, padding, ...(wish && { [wish]: true }) } }
   }
 
   /** Returns undefined if the answer is malformed, or does not answer the last request. */
@@ -112,6 +110,7 @@ export function encodeReport(
   nonce: number,
   bytesMax: number,
   voters: readonly Peer[] = [],
+  next: readonly Endpoint[] = [],
 ): ControlBody {
   const { name, incarnation, version, voter, atMs, place, waiting, sending, laggards, counters } = report
   const surveyed: tutti.Surveyed.$Properties = {
@@ -160,6 +159,10 @@ export function encodeReport(
       room -= SEAT_OVERHEAD_BYTES + tutti.Identity.encode(voter).finish().length
       return room >= 0
     })
+  surveyed.next = next.slice(0, NAMES_BEFORE_META).filter(endpoint => {
+    room -= SEAT_OVERHEAD_BYTES + tutti.ReportedEndpoint.encode(endpoint).finish().length
+    return room >= 0
+  })
   surveyed.members = fitting(place?.next.slice(0, NAMES_BEFORE_META))
   const needed = META_OVERHEAD_BYTES + metaBytes(report.meta)
   if (report.meta !== undefined && needed <= room) {

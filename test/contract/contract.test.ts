@@ -23,7 +23,6 @@ async function check(row: Row, form: FormName, seed: number): Promise<void> {
       code: cell.code,
       message: expect.stringContaining(cell.alternative),
     })
-  if (cell.is === 'broken') return expect(await playing.catch(() => false), 'an expected failure').toBe(false)
   expect(await playing, `seed ${seed}`).toBe(cell.is === 'held')
   if (cell.is === 'reported') expect(warn.mock.calls.map(([, options]) => options?.code)).toContain(cell.code)
 }
@@ -41,7 +40,7 @@ for (const row of [...GUARANTEES, ...FEATURES])
 function textOf(cell: Cell): string {
   if (cell.is === 'refused') return `Refused: use ${cell.alternative}`
   if (cell.is === 'reported') return `No: \`${cell.code}\``
-  return cell.is === 'held' ? 'Yes' : `**Known fault:** ${cell.fault}`
+  return 'Yes'
 }
 
 function tableOf(rows: Row[]): string {

@@ -10,7 +10,7 @@ import { TuttiStore } from 'tutti/rate-limit'
 import { runOnce } from 'tutti/run-once'
 import { shards } from 'tutti/shards'
 import { transactions } from 'tutti/transactions'
-import { broken, type Row, refused } from './row.js'
+import { type Row, refused } from './row.js'
 
 const BY_REPLICATE = { byzantine: refused('`replicate`') }
 const BY_SEND = { byzantine: refused('`send`') }
@@ -165,7 +165,6 @@ export const FEATURES: Row[] = [
   },
   {
     promise: 'Processes share a [rate limit](../integrations/rate-limit.md)',
-    except: { serve: broken('each counts alone') },
     async play(site) {
       const stores = (await site.open()).map(group => new TuttiStore(group))
       const isShared = () => stores.every(store => store.get('ann')?.totalHits === stores.length)

@@ -8,8 +8,6 @@ export type Cell =
   | { readonly is: 'refused'; readonly code: string; readonly alternative: string }
   /** The promise is not kept, and a process prints that warning. */
   | { readonly is: 'reported'; readonly code: string }
-  /** An expected failure. A release has none. */
-  | { readonly is: 'broken'; readonly fault: string }
 
 export const refused = (alternative: string, code = 'ERR_TUTTI_UNSUPPORTED'): Cell => ({
   is: 'refused',
@@ -17,7 +15,6 @@ export const refused = (alternative: string, code = 'ERR_TUTTI_UNSUPPORTED'): Ce
   alternative,
 })
 export const reported = (code: string): Cell => ({ is: 'reported', code })
-export const broken = (fault: string): Cell => ({ is: 'broken', fault })
 
 export interface Row {
   /** In Markdown, as the manual's table has it. */

@@ -1,7 +1,7 @@
 import { pack } from 'tutti'
 import { expect, test } from 'vitest'
-import { BrokerDecoder, snapshotBroker } from '../../src/integrations/mqtt/broker-snapshot.js'
-import { BrokerState } from '../../src/integrations/mqtt/broker-state.js'
+import { BrokerDecoder, snapshotBroker } from '../../src/services/machines/mqtt/broker-snapshot.js'
+import { BrokerState } from '../../src/services/machines/mqtt/broker-state.js'
 
 /** The snapshot of earlier releases. */
 const packed = ({ sessions, retained, wills }) => pack([sessions, retained, wills])

@@ -385,7 +385,9 @@ describe('a retained value', () => {
       for (let at = 0; at < whole.length; at += size) decoder.write(whole.subarray(at, at + size))
       return JSON.stringify([...decoder.end()].map(([key, { value, topic, from }]) => [key, topic, from, value.length]))
     }
-    const expected = JSON.stringify([...values].map(([key, { value, topic, from }]) => [key, topic, from, value.length]))
+    const expected = JSON.stringify(
+      [...values].map(([key, { value, topic, from }]) => [key, topic, from, value.length]),
+    )
     for (const size of [3, 50_000, bytes.length]) expect(decode(bytes, size)).toBe(expected)
     expect(() => decode(bytes.subarray(0, -1), 1_000)).toThrow('incomplete')
   })

@@ -39,6 +39,18 @@ describe('members on one host with one list of peers', { tags: 'slow' }, () => {
     expect((await start(port)).view.lineage).toBe(b.view.lineage)
   })
 
+  test('name the clients that the `peers` of an observer lack', async () => {
+    const port = freeRange()
+    const peers = `127.0.0.1:${port}`
+    await start(port)
+    const client = await start(freeRange(), { voter: false, peers })
+    const observer = await openObserver('shop', { interface: '127.0.0.1', port: freeRange(), peers })
+    onTestFinished(() => observer.close())
+    const names = new Set<string>()
+    observer.on('report', ({ name }) => names.add(name)).survey()
+    await expect.poll(() => names).toContain(client.self.name)
+  })
+
   test('stay apart from a group of the same name on the next port', async () => {
     const port = freeRange()
     const [staging, production] = [await start(port + 1), await start(port)]

@@ -29,6 +29,8 @@ const frames: [name: string, from: number, to: number, body: ControlBody][] = [
   ['a status on a rank beyond the view', 0, 4, { beat: { origins: [6], received: [1], stable: [1] } }],
   ['a request for a lease to a follower', 3, 4, { renew: { stamp: 1 } }],
   ['a lease from a follower', 3, 4, { lease: { stamp: 1, ms: 1 } }],
+  ['an extension from a follower', 3, 4, { extension: { stamp: 1, ms: 1 } }],
+  ['an extension that is too long', 0, 4, { extension: { stamp: 1, ms: 1_001 } }],
   ['a lease that is too long', 0, 4, { lease: { stamp: 1, ms: 1_001 } }],
   ['a lease from the future', 0, 4, { lease: { stamp: 1e12, ms: 1 } }],
   ['a lease that is not a number', 0, 4, { lease: { stamp: 1, ms: Number.NaN } }],

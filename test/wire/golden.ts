@@ -387,6 +387,7 @@ function controls(): GoldenControl[] {
       beat: { stamp: 1234.5, received: [12], origins: [900], stable: [3], roundTrip: 1.5 },
     }),
     control('a follower asks for a lease', { renew: { stamp: 1234.5 } }),
+    control('an extension during a ballot', { extension: { stamp: 1234.5, ms: 612.25 } }),
     control('the lease', { lease: { stamp: 1234.5, ms: 612.25 } }),
     control('a voter has messages on disk', { stored: { index: 812 } }),
     control('a member has moved', { moved: { incarnation: Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8) } }),

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { TuttiError } from 'tutti'
 import { loadRelease, type Release } from 'tutti/sim'
-import { atLeast, positiveNumber, wholeNumber } from '../member-options.js'
+import { atLeast, positiveNumber, wholeNumber, zeroOrMore } from '../member-options.js'
 
 export function within(text: string, min: number, max: number): number {
   const value = wholeNumber(text)
@@ -50,7 +50,7 @@ export interface ComparisonFlags {
 export function addComparisonOptions(command: Command, warmUpSeconds: number): Command {
   return command
     .option('--baseline <dir>', 'also measure this older build of tutti')
-    .option('--warm-up <s>', 'duration of the traffic before each measurement', positiveNumber, warmUpSeconds)
+    .option('--warm-up <s>', 'duration of the traffic before each measurement', zeroOrMore, warmUpSeconds)
     .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
     .option('--repetitions <n>', 'number of runs; the result is their median', atLeast(1), 3)
     .option('--json', 'print one JSON object')

@@ -5,7 +5,14 @@ import { version } from '../../base/version.js'
 import { thousands, wrapped } from '../columns.js'
 import { FAILED } from '../exit.js'
 import { interruption } from '../files/interruption.js'
-import { addMemberOptions, atLeast, joinOptionsOf, type MemberFlags, positiveNumber } from '../member-options.js'
+import {
+  addMemberOptions,
+  atLeast,
+  joinOptionsOf,
+  type MemberFlags,
+  positiveNumber,
+  zeroOrMore,
+} from '../member-options.js'
 import { print, printable } from '../terminal.js'
 import { membersOf, SIZE_MAX, within } from './flags.js'
 import { fixed, machine, tableText, warnIfBusy } from './output.js'
@@ -32,7 +39,7 @@ export function lanCommand(): Command {
     .addOption(
       new Option('--order <order>', 'order of the messages').choices(['fifo', 'causal', 'total']).default('fifo'),
     )
-    .option('--warm-up <s>', 'duration of the traffic before the measurement', positiveNumber, 3)
+    .option('--warm-up <s>', 'duration of the traffic before the measurement', zeroOrMore, 3)
     .option('--seconds <s>', 'duration of the measurement', positiveNumber, 10)
     .option('--log <dir>', 'keep a log in a temporary folder inside this one; implies total order')
     .option('--json', 'print one JSON object')

@@ -3,7 +3,7 @@
 
 import { inspect } from 'node:util'
 import { TuttiError } from 'tutti'
-import type { PatternSyntax } from '../pattern-tree.js'
+import type { PatternSyntax } from '../../base/pattern-tree.js'
 
 export const TOPIC_PATTERNS: PatternSyntax = {
   separator: '.',

@@ -1,6 +1,6 @@
 import type { Message } from 'tutti'
+import { PatternTree } from '../../base/pattern-tree.js'
 import { unpackFirst } from '../../services/msgpack/index.js'
-import { PatternTree } from '../pattern-tree.js'
 import { TOPIC_PATTERNS } from './patterns.js'
 import type { TopicSubscription } from './subscription.js'
 import type { Subscriber } from './types.js'

@@ -1,9 +1,7 @@
 import { Readable } from 'node:stream'
 import type { Group, Replica } from 'tutti'
-import { APPROXIMATE } from '../../services/replica/options.js'
-import { PatternTree } from '../pattern-tree.js'
-import { hasCode, type ReportFailure } from '../reporter.js'
-import { BrokerDecoder, snapshotBroker } from './broker-snapshot.js'
+import { PatternTree } from '../../base/pattern-tree.js'
+import { MQTT_PREFIX } from '../../services/machines/adapters.js'
 import {
   type BrokerChange,
   BrokerState,
@@ -13,7 +11,9 @@ import {
   type MqttSubscription,
   type PacketId,
   TOPIC_FILTERS,
-} from './broker-state.js'
+} from '../../services/machines/mqtt/broker-state.js'
+import { BROKER_MACHINE } from '../../services/machines/mqtt/machine.js'
+import { hasCode, type ReportFailure } from '../reporter.js'
 
 interface Client {
   readonly id: string
@@ -66,14 +66,7 @@ export class Persistence {
   async setup(broker: Broker): Promise<void> {
     this.#broker = broker
     this.#group = await this.#joining
-    this.#replica = await this.#group.replicate<BrokerState, BrokerChange>(`mqtt ${this.#name}`, {
-      [APPROXIMATE]: true,
-      expendable: true,
-      initial: () => new BrokerState(),
-      apply: (state, change) => state.apply(change),
-      snapshot: snapshotBroker,
-      decoder: () => new BrokerDecoder(),
-    })
+    this.#replica = await this.#group.replicate<BrokerState, BrokerChange>(MQTT_PREFIX + this.#name, BROKER_MACHINE)
     this.#state = this.#replica.state
     this.#replica.on('replaced', state => {
       this.#state = state

@@ -1,7 +1,8 @@
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
 import { bound } from '../../base/async-scope.js'
+import { type ClusterCommand, decodeCommand, type Target } from '../../services/machines/socket.io/command.js'
+import { encodeValue, shareable } from '../../services/machines/socket.io/values.js'
 import type { NamespaceAdapter, Received, ServerCluster } from './cluster.js'
-import { type ClusterCommand, decodeCommand, type Target } from './command.js'
 import { corkFlushes } from './cork.js'
 import { SocketOutbox } from './outbox.js'
 import {
@@ -12,7 +13,6 @@ import {
   type SocketIoPacket,
   type SocketNamespace,
 } from './sessions.js'
-import { encodeValue, shareable } from './values.js'
 
 const FINAL_TEXT = 0x81
 /** Engine.IO's packet type 'message', the character '4'. */

@@ -1,9 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { setTimeout } from 'node:timers/promises'
-import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
-import { APPROXIMATE } from '../../services/replica/options.js'
-import { watchOutages } from '../outages.js'
-import { isLost } from '../reporter.js'
+import { type Channel, type Group, type Replica, type ReplicaOptions, TuttiError } from 'tutti'
+import { SOCKET_IO_PREFIX } from '../../services/machines/adapters.js'
 import {
   type ClusterCommand,
   decodeAnswer,
@@ -11,10 +9,13 @@ import {
   encodeAnswer,
   encodeCommand,
   type ServerAnswer,
-} from './command.js'
-import { HistoryEntry } from './entry.js'
+} from '../../services/machines/socket.io/command.js'
+import { HistoryEntry } from '../../services/machines/socket.io/entry.js'
+import type { CommandHistory } from '../../services/machines/socket.io/history.js'
+import { historyMachine } from '../../services/machines/socket.io/machine.js'
+import { watchOutages } from '../outages.js'
+import { isLost } from '../reporter.js'
 import { FifoRoute } from './fifo-route.js'
-import { CommandHistory } from './history.js'
 import { type Answered, ServerRequests } from './requests.js'
 import { CommandQueue, type EncodedCommand } from './send-queue.js'
 
@@ -251,16 +252,12 @@ export class ServerCluster {
     channel.on('view', (_, { stayed }) => this.#viewChanged(stayed.length === 0))
     this.#channel = channel
     this.#fifo?.open(group, name)
-    const replica = await group.replicate<CommandHistory, EncodedCommand>(`socket.io ${name}`, {
-      [APPROXIMATE]: true,
-      expendable: true,
-      initial: () => new CommandHistory(keepMs),
+    const replica = await group.replicate<CommandHistory, EncodedCommand>(SOCKET_IO_PREFIX + name, {
+      ...(historyMachine(performance, keepMs) as ReplicaOptions<CommandHistory, EncodedCommand>),
       apply: (history, change, { from, token }) => {
         this.#received = this.#add(history, change, from.incarnation, Number(token))
         return undefined
       },
-      snapshot: history => history.snapshot(performance.now()),
-      restore: parts => CommandHistory.restore(Buffer.concat(parts), keepMs, performance.now()),
     })
     replica.on('change', () => {
       if (this.#received !== undefined) this.#deliver(this.#received)
@@ -314,7 +311,7 @@ export class ServerCluster {
   /** Announces this server to the others, and resends the commands that may have been lost. */
   async #announce(replica: Replica<CommandHistory, EncodedCommand>): Promise<void> {
     try {
-      await replica.send([null, false, encodeCommand({ type: 'open', nsp: '' })])
+      await replica.send([null, false, encodeCommand({ type: 'open', nsp: '', keepMs: this.#options.keepMs })])
     } catch (error) {
       if (isLost(error)) return this.#announce(replica)
       throw error

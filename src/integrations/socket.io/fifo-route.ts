@@ -1,5 +1,5 @@
 import type { Channel, Group } from 'tutti'
-import { type ClusterCommand, decodeCommand, encodeCommand } from './command.js'
+import { type ClusterCommand, decodeCommand, encodeCommand } from '../../services/machines/socket.io/command.js'
 import { CommandQueue } from './send-queue.js'
 
 export interface FifoListener {

@@ -7,7 +7,7 @@
 //
 // Socket.IO offers adapters no hook for acknowledgements and disconnects, so the outbox wraps `socket.packet` and
 // `socket.conn.close` of each recipient.
-import { matches, type Target } from './command.js'
+import { matches, type Target } from '../../services/machines/socket.io/command.js'
 import type { Socket, SocketNamespace } from './sessions.js'
 
 /** The packet type that confirms a connection. */

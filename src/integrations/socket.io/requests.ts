@@ -1,4 +1,4 @@
-import type { ServerAnswer } from './command.js'
+import type { ServerAnswer } from '../../services/machines/socket.io/command.js'
 
 /**
  * Receives part of a server's answer. The value is undefined if the server has left the group, or has nothing to

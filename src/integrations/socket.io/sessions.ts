@@ -1,9 +1,9 @@
 import { performance } from 'node:perf_hooks'
+import { type ClientSession, matches, type Target } from '../../services/machines/socket.io/command.js'
+import type { HistoryEntry } from '../../services/machines/socket.io/entry.js'
+import { copyValue, shareable } from '../../services/machines/socket.io/values.js'
 import type { ServerCluster } from './cluster.js'
-import { type ClientSession, matches, type Target } from './command.js'
 import type { Corkable } from './cork.js'
-import type { HistoryEntry } from './entry.js'
-import { copyValue, shareable } from './values.js'
 
 /** A packet of Socket.IO. */
 export interface SocketIoPacket {

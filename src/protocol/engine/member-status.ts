@@ -163,7 +163,7 @@ export class MemberStatus {
   #locksEndMs(nowMs: number): number {
     if (!this.#hadLocks || !this.#receivesQuorum(nowMs)) return Number.NEGATIVE_INFINITY
     const { leadership, failureTimeoutMsMin } = this.#membership.watch!
-    const leaseEndMs = leadership.leaseEndMs(nowMs)
+    const leaseEndMs = leadership.echoedEndMs(nowMs)
     const creditMs = stallCreditMs(leaseEndMs, this.#membership.pauses, failureTimeoutMsMin)
     return Math.max(leaseEndMs + creditMs, this.#pledgedUntilMs)
   }

@@ -39,26 +39,30 @@ export abstract class SurveyProtocol {
     return false
   }
 
-  protected get otherVoters(): readonly Peer[] {
+  /** The other members of the view, from the next rank on. */
+  protected get others(): readonly Peer[] {
     return []
   }
 
   /** Requests the reports of all other members. */
   begin(): void {
-    const request = this.#surveyor.request(this.#sender.controlBytes, this.wantsVoters)
+    const request = this.#surveyor.request(this.#sender.controlBytes, this.wantsVoters ? 'wantsVoters' : undefined)
     for (const to of [null, ...this.#named.values()]) this.#sender.send(to, 0, NO_RANK, request)
     this.#named.clear()
   }
 
   /** A request arrived in a packet of `bytes`. */
-  answer({ nonce, wantsVoters }: tutti.Survey.$Properties, bytes: number, from: Endpoint, nowMs: number): void {
+  answer(
+    { nonce, wantsVoters, wantsNext }: tutti.Survey.$Properties,
+    bytes: number,
+    from: Endpoint,
+    nowMs: number,
+  ): void {
     if (!this.#isDue(from, nowMs)) return
     const bytesMax = Math.min(bytes, this.#sender.controlBytes)
-    this.#sender.reply(
-      from,
-      bytesMax,
-      encodeReport(this.report(nowMs), nonce ?? 0, bytesMax, wantsVoters ? this.otherVoters : []),
-    )
+    const voters = wantsVoters ? this.others.filter(({ voter }) => voter) : []
+    const next = wantsNext ? this.others.map(({ endpoint }) => endpoint) : []
+    this.#sender.reply(from, bytesMax, encodeReport(this.report(nowMs), nonce ?? 0, bytesMax, voters, next))
   }
 
   onReport(surveyed: tutti.Surveyed.$Properties, from: Endpoint): void {

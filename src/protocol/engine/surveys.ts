@@ -82,9 +82,11 @@ export class Surveys extends SurveyProtocol {
     return this.#engine.diskFault === 'damaged'
   }
 
-  protected override get otherVoters(): readonly Peer[] {
+  protected override get others(): readonly Peer[] {
     const { view, self } = this.#engine
-    return view?.members.filter(({ voter, incarnation }) => voter && incarnation !== self.incarnation) ?? []
+    const members = view?.members ?? []
+    const rank = members.findIndex(({ incarnation }) => incarnation === self.incarnation)
+    return [...members.slice(rank + 1), ...members.slice(0, rank)]
   }
 
   #place(nowMs: number): MemberReport['place'] {
@@ -94,7 +96,7 @@ export class Surveys extends SurveyProtocol {
     const rankOf = (incarnation: string | undefined) => members.findIndex(member => member.incarnation === incarnation)
     const rank = rankOf(self.incarnation)
     const leader = rankOf(status.leader(nowMs)?.incarnation)
-    const next = [...members.slice(rank + 1), ...members.slice(0, rank)].map(({ name }) => name)
+    const next = this.others.map(({ name }) => name)
     return { lineage, view: id, size: members.length, rank, next, leader: leader < 0 ? null : leader }
   }
 

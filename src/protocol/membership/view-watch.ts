@@ -1,7 +1,7 @@
 import type { Endpoint } from '../../base/types.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame } from '../../wire/endpoints.js'
-import { hasFeature, LINK_CHECKS, MOVES, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
+import { CLIENTS, hasFeature, LINK_CHECKS, MOVES, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { FAILURE_TIMEOUT_MS_MIN } from '../../wire/limits.js'
 import { lineageAfter } from '../../wire/lineage-id.js'
@@ -22,7 +22,8 @@ import { DiskReports } from './failure/disk-reports.js'
 import { FailureDetector, NEVER } from './failure/failure-detector.js'
 import { REPORT_MS_MAX, SuspicionReports } from './failure/suspicion-reports.js'
 import { BorrowedLease } from './leases/borrowed-lease.js'
-import { type FormerLeases, Leadership } from './leases/leadership.js'
+import { EXTENDING_VOTERS_MAX, LeaseExtensions } from './leases/extensions.js'
+import { type FormerLeases, Leadership, lendableMs } from './leases/leadership.js'
 import { Pledges } from './leases/pledges.js'
 import { QuorumLoss } from './quorum/quorum-loss.js'
 import { electorateOf, votersOf } from './quorum/voters.js'
@@ -72,7 +73,8 @@ export class ViewWatch {
   readonly isFollower: boolean
   /** Only a follower has one. */
   readonly #borrowed: BorrowedLease | undefined
-  /** By rank: the stamps of the followers that have asked for a lease in this turn. */
+  readonly #extensions: LeaseExtensions
+  /** By rank: the stamps of the members that have asked for a lease in this turn. */
   readonly #renewals = new Map<number, number>()
   readonly #pledges: Pledges
   #decisionAskedAtMs = Number.NEGATIVE_INFINITY
@@ -134,9 +136,24 @@ export class ViewWatch {
     // As for a voter, agreeing to the view begins a lease, unless that needs the echoes of `quorumMin` voters.
     const leasedUntilMs = Math.max(formerLeases.ownMs, view.quorumMin === 1 ? agreedAtMs + LEASE_MS : NEVER)
     this.#borrowed = this.isFollower ? new BorrowedLease(rank, voters, leasedUntilMs) : undefined
+    this.#agreement = new ViewAgreement(view, rank, streams, counters, {
+      profile: () => this.#encodedProfile,
+      send: (to, body) => effects.send(to, body),
+      overdue: (other, nowMs) => this.detector.watch(other, nowMs),
+      plan: (staying, cut, nowMs) => this.#plan(staying, cut, nowMs),
+      decided: (decision, nowMs) => effects.decided(decision, nowMs),
+      persistVote: (promised, vote, act) => effects.persistVote(promised, vote, act),
+    })
+    this.#extensions = new LeaseExtensions(this.#agreement, formerLeases.extendedMs)
     this.leadership = new Leadership(
       view,
-      { ...voterContacts, electorate, echoedAtMs: streams.contacts.echoedAtMs, borrowed: this.#borrowed },
+      {
+        ...voterContacts,
+        electorate,
+        echoedAtMs: streams.contacts.echoedAtMs,
+        borrowed: this.#borrowed,
+        extensions: this.#extensions,
+      },
       formerLeases,
       nowMs,
     )
@@ -159,14 +176,6 @@ export class ViewWatch {
     if (!this.isFollower) this.#changes.reviewVotes(nowMs)
     const announceAtMs = this.#isProfileInView ? Number.POSITIVE_INFINITY : nowMs
     this.#announcements = new ResendTimer(announceAtMs, WISH_MS_MIN, ANNOUNCE_MS_MAX)
-    this.#agreement = new ViewAgreement(view, rank, streams, counters, {
-      profile: () => this.#encodedProfile,
-      send: (to, body) => effects.send(to, body),
-      overdue: (other, nowMs) => this.detector.watch(other, nowMs),
-      plan: (staying, cut, nowMs) => this.#plan(staying, cut, nowMs),
-      decided: (decision, nowMs) => effects.decided(decision, nowMs),
-      persistVote: (promised, vote, act) => effects.persistVote(promised, vote, act),
-    })
     this.#frames = new AgreementFrames(this.#agreement, view, rank, streams, nowMs, (suspects, proposer, nowMs) =>
       this.#suspicions.areShared(suspects, proposer, nowMs),
     )
@@ -184,6 +193,7 @@ export class ViewWatch {
       this.#announcements.atMs,
       this.#beginAtMs,
       this.#pledges.deadlineMs,
+      this.#extensions.deadlineMs,
       this.#borrowed?.deadlineMs ?? Number.POSITIVE_INFINITY,
     )
   }
@@ -219,7 +229,7 @@ export class ViewWatch {
   /** Until when the pledges of the other servers let this member keep its locks, also in later views. */
   pledgedUntilMs(nowMs: number): number {
     if (!this.#pledges.areComplete || this.#agreement.vote !== undefined) return Number.NEGATIVE_INFINITY
-    return this.#pledges.keptUntilMs(this.leadership.leaseEndMs(nowMs), nowMs)
+    return this.#pledges.keptUntilMs(this.leadership.echoedEndMs(nowMs), nowMs)
   }
 
   /** The members that this one hears, and that hear a quorum themselves, are a quorum of the voters. */
@@ -492,6 +502,8 @@ export class ViewWatch {
     this.#pledges.due(nowMs)
     const lender = this.#borrowed?.due(nowMs, this.detector.suspects)
     if (lender !== undefined) this.#effects.send(lender, { renew: { stamp: nowMs } })
+    if (this.#hasExtensions && !this.isFollower && this.#extensions.due(nowMs))
+      for (const voter of this.#voters) if (voter !== this.rank) this.#effects.send(voter, { renew: { stamp: nowMs } })
     if (this.#renewals.size > 0) this.#lend(nowMs)
   }
 
@@ -529,22 +541,39 @@ export class ViewWatch {
     this.#agreement.due(nowMs, suspects, true)
   }
 
-  /** Queues a request for a lease. Returns false unless it goes from a follower to a voter. */
+  get #hasExtensions(): boolean {
+    return hasFeature(this.view, CLIENTS) && this.#voters.length <= EXTENDING_VOTERS_MAX
+  }
+
+  /** Queues a request for a lease. Returns false unless it goes to a voter, from a member that may ask. */
   #onRenew(rank: number, stamp: number): boolean {
-    const isValid = this.streams.topology.isFollower(rank) && this.view.members[this.rank].voter
+    const isValid =
+      (this.streams.topology.isFollower(rank) || this.#hasExtensions) && this.view.members[this.rank].voter
     if (isValid) this.#renewals.set(rank, stamp)
     return isValid
   }
 
-  /**
-   * Grants the requested leases at the end of the turn, when any pause of this host has been detected. A member that
-   * has promised a ballot grants none.
-   */
+  /** Answers the requests at the end of the turn, when any pause of this host has been detected. */
   #lend(nowMs: number): void {
-    const mayLend = !this.#agreement.isClosing && this.hasQuorum && !this.isWaking
-    const ms = mayLend ? this.leadership.lendableMs(nowMs) : 0
-    if (ms > 0) for (const [rank, stamp] of this.#renewals) this.#effects.send(rank, { lease: { stamp, ms } })
+    if (this.hasQuorum && !this.isWaking) {
+      const ms = this.#agreement.isClosing ? 0 : lendableMs(this.leadership.echoedEndMs(nowMs), nowMs)
+      for (const [rank, stamp] of this.#renewals) {
+        if (ms > 0 && this.streams.topology.isFollower(rank)) this.#effects.send(rank, { lease: { stamp, ms } })
+        else if (this.#mayExtend(rank, nowMs))
+          this.#effects.send(rank, { extension: { stamp, ms: lendableMs(this.leadership.leaseEndMs(nowMs), nowMs) } })
+      }
+    }
     this.#renewals.clear()
+  }
+
+  /** A member that the ballot will exclude should stop its work now. */
+  #mayExtend(rank: number, nowMs: number): boolean {
+    return this.#hasExtensions && this.#extensions.isOpen && !this.#suspicions.excludable(nowMs).has(rank)
+  }
+
+  #onExtension(voter: number, extension: tutti.Extension.$Properties, nowMs: number): boolean {
+    if (!this.#hasExtensions || !this.#voters.includes(voter)) return false
+    return this.#extensions.onGranted(voter, extension, this.isFollower, nowMs)
   }
 
   /**
@@ -574,6 +603,7 @@ export class ViewWatch {
     else if (body.wish) this.#onWish(rank, body.wish, nowMs)
     else if (body.pledge) return this.#pledges.onPledge(rank)
     else if (body.renew) return this.#onRenew(rank, body.renew.stamp ?? 0)
+    else if (body.extension) return this.#onExtension(rank, body.extension, nowMs)
     else if (body.lease) return this.#voters.includes(rank) && (this.#borrowed?.onGranted(body.lease, nowMs) ?? false)
     else {
       const isValid = this.#frames.receive(rank, body, nowMs)

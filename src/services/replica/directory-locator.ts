@@ -1,5 +1,5 @@
 import type { Member, View } from '../../base/types.js'
-import { FEATURES, hasFeature, LARGE_STATES, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
+import { CLIENTS, FEATURES, hasFeature, LARGE_STATES, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import { HANDOVER_MS } from '../../wire/timing.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
@@ -201,15 +201,26 @@ export class DirectoryLocator implements Locator {
 
   count(name: string, { incarnation }: Member, index: number): Version | null {
     const { logged, lineage } = this.#states.position.view
+    const counted = this.round?.directory?.change(name, incarnation, index) ?? null
+    if (counted !== null || !logged) return counted
     // A replay of the log applies every change, so none is void there.
-    return this.round?.directory?.change(name, incarnation, index) ?? (logged ? versionAt(lineage, index) : null)
+    const version = versionAt(lineage, index)
+    this.#last = {
+      ...this.#last,
+      known: this.#last.known.map(each => (each.name === name ? { ...each, version } : each)),
+    }
+    return version
   }
 
   isWritable(name: string): boolean {
     const { round } = this
+    const { logged, features } = this.#states.position.view
+    // With logs no change is void, so a joiner that is slow to report holds up nobody. Before 0.4: the reports must show
+    // who lacks a kind of change.
+    if (round && !round.directory) return logged && hasFeature({ features }, MACHINES)
     if (!round?.directory?.holds(name, round.self)) return false
     const { directory, view } = round
-    const isFirstChange = !this.#states.position.view.logged && directory.entries.get(name)!.version.count === 0
+    const isFirstChange = !logged && directory.entries.get(name)!.version.count === 0
     if (!isFirstChange || this.#states.copy(name)?.machine.apply !== builtInMachine(name)?.apply) return true
     // Otherwise the members that keep this state would lack a confirmed change if this host failed now.
     return view.members.every(
@@ -231,9 +242,11 @@ export class DirectoryLocator implements Locator {
     if (round?.directory === undefined) return false
     const { directory, self } = round
     const holders = directory.holdersOf(name).filter(({ incarnation }) => directory.hasFeature(incarnation, feature))
-    // A witness may hold the state without an application. If only witnesses hold it, any of them may act.
-    const senior = holders.find(holder => !directory.isWitness(holder))
-    return senior === undefined ? directory.holds(name, self) : senior.incarnation === self
+    // Before 0.6: a witness acts only if it has an application with the state open.
+    const senior =
+      holders.find(holder => !directory.isWitness(holder)) ??
+      holders.find(({ incarnation }) => directory.hasFeature(incarnation, CLIENTS))
+    return senior?.incarnation === self
   }
 
   stateBlocker(name: string): StateBlocker | undefined {
@@ -339,6 +352,7 @@ export class DirectoryLocator implements Locator {
     this.#absences.onDirectory(directory)
     this.#states.loads.onDirectory(directory)
     const versions = new Map(this.#last.known.map(({ name, version }) => [name, version]))
+    if (logged && this.#last.hasStayed) for (const [name, version] of versions) directory.advance(name, version)
     const copies = this.#states.copies()
     for (const copy of logged ? [] : copies) {
       const isUnmoved = isSameVersion(

@@ -148,6 +148,12 @@ export class Directory {
     return entry.version
   }
 
+  /** With logs: the state has had a change that this directory may not have counted. */
+  advance(name: string, version: Version): void {
+    const entry = this.#entries.get(name)
+    if (entry !== undefined && version.count > entry.version.count) entry.version = version
+  }
+
   update(incarnation: string, status: ReplicaStatus): void {
     const entry = this.#entryOf(status.name)
     const before = entry.statuses.get(incarnation)
@@ -203,8 +209,7 @@ export class Directory {
     entry.statuses.set(incarnation, status)
     const { role, version } = status
     if (role === 'holding') entry.isClosed = false
-    if (this.#isLogged && role === 'holding' && version !== null && version.count > entry.version.count)
-      entry.version = version
+    if (this.#isLogged && role === 'holding' && version !== null) this.advance(entry.name, version)
   }
 
   /** Merges one member's knowledge of a state. The first version wins, unless a later one extends its history. */

@@ -37,7 +37,10 @@ export class HeldStates implements BudgetedStates {
   /** The group relies on the copies of its servers, which the quota protects instead. */
   onExhausted(name: string, error: TuttiError): void {
     const { context, log } = this.#registry
-    if (log === undefined && !context.self.voter) this.#open.get(name)!.evict(error)
+    if (log !== undefined || context.self.voter) return
+    const state = this.#open.get(name)!
+    state.copy.free()
+    state.fail(error)
   }
 
   onShrunk(): void {

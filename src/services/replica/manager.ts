@@ -9,10 +9,12 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
+import { isServed } from '../../wire/served.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksSeats, lacksVoters } from '../../wire/view-codec.js'
 import { SearchLocator } from '../compat/search-locator.js'
 import type { Durability } from '../durability.js'
+import { adapterFactoryOf } from '../machines/adapters.js'
 import { MemoryBudget } from '../memory/budget.js'
 import type { MemoryQuota } from '../memory/quota.js'
 import { pack } from '../msgpack/index.js'
@@ -36,7 +38,7 @@ import { isPauseNotice, PauseAnnouncer } from './pause-announcer.js'
 import type { Replica } from './replica.js'
 import { ReplicaLog } from './replica-log.js'
 import { isRequest } from './request.js'
-import { checkServable } from './servable.js'
+import { unservable, unservedAdapter } from './servable.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import { StateCollector } from './state-collector.js'
 import { StateReads } from './state-reads.js'
@@ -119,7 +121,8 @@ export class ReplicaManager implements Service, StateRegistry {
   async open<State, Change>(name: string, options: StateMachine<State, Change>): Promise<Replica<State, Change>> {
     checkReplicaOptions(name, options as Machine)
     this.context.lifecycle.check(options.signal)
-    if (this.log === undefined) checkServable(name, this.position.view)
+    const refusal = this.log === undefined && unservable(name, options as Machine, this.position.view)
+    if (refusal) throw refusal
     const kept = this.#open.get(name)
     if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))
       throw optionError(`this member replicates ${name} already`)
@@ -253,6 +256,7 @@ export class ReplicaManager implements Service, StateRegistry {
     this.pace.pauses.onView()
     if (!hasStayed) this.#position.index = 0
     this.hasEnoughVoters = !lacksVoters(agreed) && agreed.expect === 0
+    if (this.log === undefined) this.#closeUnservable(agreed)
     this.locator = locator
     if (locator === this.directory) {
       this.#search.reset()
@@ -374,9 +378,13 @@ export class ReplicaManager implements Service, StateRegistry {
     const state = this.#open.get(name)
     if (state !== undefined && this.#isSpare(state))
       return state.close(new TuttiError('ERR_TUTTI_STATE', `a follower does not keep the replicated state ${name}`))
+    const refusal =
+      state?.isOpening && !this.log && unservedAdapter(name, this.position.view, this.directory.round!.directory!)
+    if (refusal) return state.fail(refusal)
     if (state !== undefined) return this.flush(state)
     if (!this.#isKept(name) || this.#broken.has(name)) return
-    this.#add(name, builtInMachine(name, this.context.clock)!)
+    const { clock } = this.context
+    this.#add(name, builtInMachine(name, clock) ?? adapterFactoryOf(name)!(clock))
     this.locator?.reconcile(name)
   }
 
@@ -408,8 +416,17 @@ export class ReplicaManager implements Service, StateRegistry {
     this.locator?.reconcile(name)
   }
 
+  /** Dedicated servers may have taken the seats of embedded ones. */
+  #closeUnservable(view: AgreedView): void {
+    for (const [name, state] of this.#open) {
+      const refusal = unservable(name, state.copy.machine, view)
+      if (refusal !== undefined) state.fail(refusal)
+    }
+  }
+
   #isKept(name: string): boolean {
     const { voter, witness } = this.context.options
+    if (adapterFactoryOf(name)) return witness && this.log !== undefined && isServed(this.position.view)
     return voter && isKept(name, witness, this.position.view) && !this.#leavesToCore(name)
   }
 

@@ -4,6 +4,7 @@ import { checkFlag } from '../../runtime/options.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { releaseOf } from '../compat/releases.js'
+import { MAP_MACHINE, type MapEntries } from '../machines/map.js'
 import type { MemoryQuota } from '../memory/quota.js'
 import { pack } from '../msgpack/index.js'
 import { ChangeEnvelope } from './change-envelope.js'
@@ -11,12 +12,14 @@ import { Copy, type CopyListener } from './copy.js'
 import { CustomMachine } from './custom-machine.js'
 import { recordInitialState } from './initial-state.js'
 import type { LocalStates } from './locator.js'
+import { MapExpiry } from './map-expiry.js'
 import type { ToAll } from './messages.js'
 import type { ChangeOptions, ChangeOrigin, Machine, Need } from './options.js'
 import { Replica } from './replica.js'
 import { idOf, REPETITION_BYTES } from './request.js'
 import { WriteQueue } from './write-queue.js'
 
+const PRUNE_MS = 1_000
 const NEEDS_RESULTS: Need = { feature: MACHINES, use: 'a change with an id' }
 
 /** The manager of the open states. */
@@ -45,6 +48,8 @@ export class OpenState implements CopyListener {
   readonly envelope: ChangeEnvelope
   readonly writes: WriteQueue
   readonly #registry: StateRegistry
+  /** Only a map has one. */
+  readonly #expiry: MapExpiry | undefined
   /** Undefined if the application does not use the state, and this member only keeps it for the others. */
   #handle: Handle | undefined
 
@@ -53,6 +58,13 @@ export class OpenState implements CopyListener {
     this.envelope = new ChangeEnvelope(name)
     this.copy = new Copy(name, registry.nextId(), machine, registry, this)
     this.writes = new WriteQueue(this.copy, registry)
+    if (machine.apply !== MAP_MACHINE.apply) return
+    this.#expiry = new MapExpiry(registry.context, {
+      name,
+      timers: () => (this.copy.state as MapEntries).timers,
+      isSeniorHolder: () => registry.locator?.isSeniorHolder(name) === true,
+      send: (change, options) => this.#send(change, options),
+    })
   }
 
   get isUsed(): boolean {
@@ -72,7 +84,7 @@ export class OpenState implements CopyListener {
         handle.closed === undefined ? this.#send(change, options) : Promise.reject(handle.closed),
       close: () =>
         this.#release(handle, new TuttiError('ERR_TUTTI_LEFT', `this member has closed the replicated state ${name}`)),
-      isSeniorHolder: () => this.#registry.locator?.isSeniorHolder(name) === true,
+      expire: () => this.#expiry?.sweep(),
       isCatchingUp: () => this.copy.isCatchingUp,
       inspect: () => {
         const { machine, version, isCurrent } = this.copy
@@ -101,16 +113,16 @@ export class OpenState implements CopyListener {
   /** Calls that wait, and later ones, reject with the error. */
   close(error: TuttiError, isBroken = false): void {
     this.#detach(error)
+    this.#expiry?.close()
     this.#unblockTrailing()
     this.writes.close(error)
     this.copy.close()
     this.#registry.remove(this, isBroken)
   }
 
-  /** Closes the copy, and frees its memory although the application may still refer to it. */
-  evict(error: TuttiError): void {
+  /** Closes the copy for a reason that is not the application's fault, and so must not end its process. */
+  fail(error: TuttiError): void {
     const { isOpening } = this
-    this.copy.free()
     this.close(error, true)
     if (!isOpening) this.#registry.context.reporter.alert(error)
   }
@@ -122,6 +134,7 @@ export class OpenState implements CopyListener {
   onChange(change: unknown, origin: ChangeOrigin): void {
     if (!hasFeature(this.#registry.position.view, MACHINES)) this.#reportOlderHolders()
     this.#emit(replica => replica.emit('change', change, origin))
+    this.#expiry?.review()
   }
 
   onChangeByView(): void {
@@ -164,6 +177,15 @@ export class OpenState implements CopyListener {
     this.#registry.locator?.reconcile(this.copy.name)
     this.#registry.flush(this)
     this.#registry.reviewStaleness()
+    this.#expiry?.review()
+    this.#prune()
+  }
+
+  readonly #prune = (): void => {
+    const { machine, state, isCurrent } = this.copy
+    if (machine.prune === undefined || !isCurrent || this.isUsed) return
+    machine.prune(state)
+    this.#registry.context.driver.schedule(PRUNE_MS, this.#prune)
   }
 
   onNeedsHolder(): void {

@@ -75,6 +75,8 @@ export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
    *   and returns whether it did.
    */
   enterView?(state: State, members: readonly Member[]): boolean
+  /** @internal Drops what has expired. Called now and then at a member that only keeps the state. */
+  prune?(state: State): void
   /** @internal Default: `unpackState`. */
   decodeChange?(bytes: Uint8Array): Change
   /** @internal The state keeps its size. Its `decoder` then takes an outdated copy, and shares what has not changed. */

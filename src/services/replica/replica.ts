@@ -31,8 +31,8 @@ export interface ReplicaBackend<State, Change> {
   state(): State
   send(change: Change, options: ChangeOptions): Promise<unknown>
   close(): void
-  isSeniorHolder?(): boolean
   isCatchingUp?(): boolean
+  expire?(): Promise<void> | undefined
   inspect(): Inspection | undefined
 }
 
@@ -53,14 +53,14 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
     return this.#backend.state()
   }
 
-  /** @internal See `Locator.isSeniorHolder`. */
-  get isSeniorHolder(): boolean {
-    return this.#backend.isSeniorHolder?.() ?? false
-  }
-
   /** @internal Whether the events are about what this member has missed. `replaced` follows them. */
   get isCatchingUp(): boolean {
     return this.#backend.isCatchingUp?.() ?? false
+  }
+
+  /** @internal See `MapExpiry.sweep`. */
+  async expire(): Promise<void> {
+    await this.#backend.expire?.()
   }
 
   /** @internal Undefined unless the copy is open and current. */

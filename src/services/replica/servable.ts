@@ -1,14 +1,29 @@
+// A member without a log would wait forever for a state that no server can compute.
+
 import { TuttiError } from '../../base/errors.js'
+import { CLIENTS } from '../../wire/features.js'
 import { isServed } from '../../wire/served.js'
 import type { AgreedView } from '../../wire/view-codec.js'
+import { releaseOf } from '../compat/releases.js'
+import { adapterFactoryOf } from '../machines/adapters.js'
 import { builtInMachine } from './built-in.js'
+import type { Directory } from './directory.js'
+import { APPROXIMATE, type Machine } from './options.js'
 
-/** Refuses a state for which a member without a log would wait forever, because no server can compute it. */
-export function checkServable(name: string, view: AgreedView): void {
-  if (!isServed(view) || builtInMachine(name) !== undefined) return
+/** The error for a state that needs the application's code, if all servers are dedicated ones. */
+export function unservable(name: string, machine: Machine, view: AgreedView): TuttiError | undefined {
+  if (builtInMachine(name) || (APPROXIMATE in machine && adapterFactoryOf(name)) || !isServed(view)) return undefined
   const problem = `the replicated state ${JSON.stringify(name)} needs application code at a server, and \`tutti serve\` runs none`
-  throw new TuttiError(
-    'ERR_TUTTI_UNSUPPORTED',
-    `${problem}: use a map, or a second group in which the application votes`,
-  )
+  const remedy =
+    "use a map, or a second group in which the application votes, and whose `peers` are the application's hosts"
+  return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${problem}: ${remedy}`)
+}
+
+/** The error for the state of an adapter, if dedicated servers lack its machine. Older clients do not matter. */
+export function unservedAdapter(name: string, view: AgreedView, directory: Directory): TuttiError | undefined {
+  if (!adapterFactoryOf(name) || !isServed(view)) return undefined
+  const older = view.members.filter(({ voter, incarnation }) => voter && !directory.hasFeature(incarnation, CLIENTS))
+  if (older.length === 0) return undefined
+  const problem = `the replicated state ${JSON.stringify(name)} needs tutti ${releaseOf(CLIENTS)} at all servers`
+  return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${problem}: upgrade ${older.map(server => server.name).join(', ')}`)
 }

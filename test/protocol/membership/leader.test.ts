@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { Leadership, unknownLeases } from '../../../src/protocol/membership/leases/leadership.js'
+import { LeaseExtensions } from '../../../src/protocol/membership/leases/extensions.js'
+import { Leadership, lendableMs, unknownLeases } from '../../../src/protocol/membership/leases/leadership.js'
 import { electorateOfVoters } from '../../../src/protocol/paxos/quorum.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
@@ -40,11 +41,12 @@ const THREE = viewOf(1, 'a1', 'b1', 'c1')
 function leadershipOf(reachedAtMs: (rank: number) => number, former = unknownLeases(THREE, 0)): Leadership {
   const voters = [0, 1, 2]
   const following = { self: 0, voters, reachedAtMs, electorate: electorateOfVoters(voters), echoedAtMs: [] }
-  return new Leadership(THREE, following, former, 0)
+  const extensions = new LeaseExtensions({ isClosing: false, vote: undefined }, former.extendedMs)
+  return new Leadership(THREE, { ...following, extensions }, former, 0)
 }
 
 test('a voter lends only what is left of its own lease', () => {
-  expect(leadershipOf(() => 100).lendableMs(700)).toBe(400)
+  expect(lendableMs(leadershipOf(() => 100).leaseEndMs(700), 700)).toBe(400)
 })
 
 test("a view that nobody has left inherits the wait for a former leader's lease", () => {

@@ -3,40 +3,18 @@ import { TopicBus } from 'tutti/bus'
 import { type ExportStream, exportTo } from 'tutti/export'
 import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
+import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { shards } from 'tutti/shards'
 import { expect, test } from 'vitest'
 import { removeMember } from '../../../src/cli/operator/removal.js'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
-import { type Application, votersIn } from '../../setup/logged-world.js'
-import { OperatedWorld } from '../../setup/operated-world.js'
+import { votersIn } from '../../setup/logged-world.js'
+import { SERVER, ServedWorld, WITNESS } from '../../setup/served-world.js'
 
-const SERVER = { servers: 3, confirm: 'majority', log: { dir: 'log', checkpointBytes: 3_000 } } as const
-const WITNESS = { ...SERVER, witness: true, state: undefined }
 const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
 const REFUSAL = { code: 'ERR_TUTTI_UNSUPPORTED', message: expect.stringContaining('application code at a server') }
-
-class ServedWorld extends OperatedWorld {
-  serve(names = 'abc', options: JoinOptions = {}): Promise<Application[]> {
-    return Promise.all([...names].map(name => this.spawn(name, { ...WITNESS, ...options })))
-  }
-
-  client(name: string): Promise<Application> {
-    return this.spawn(name, { voter: false, log: undefined, state: undefined })
-  }
-
-  /** Sends 60 kB of plain messages, and returns whether the logs of these servers have stayed far smaller. */
-  async trims(sender: Application, names: string): Promise<boolean[]> {
-    for (let i = 0; i < 60; i++) await this.confirm(sender, `${i}`.padEnd(1_000))
-    const bytesOf = (name: string) =>
-      [...this.disk(name, 'log').files].reduce(
-        (sum, [file, { length }]) => sum + (file.endsWith('.log') ? length : 0),
-        0,
-      )
-    return [...names].map(name => bytesOf(name) < 30_000)
-  }
-}
 
 test('witnesses found a group only once they fill all seats', { tags: 'slow' }, async () => {
   const world = new ServedWorld()
@@ -176,3 +154,41 @@ test.runIf(hasRelease(V0_4)).each([1, 2, 3])(
     expect((await world.openMap(x)).get('pears')).toBe(2)
   },
 )
+
+test('a custom state closes when the last ordinary server is replaced, and does not pin the logs', {
+  tags: 'slow',
+}, async () => {
+  const world = new ServedWorld()
+  const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
+  const x = await world.client('x')
+  const [, visits] = await world.until(Promise.all([c, x].map(({ group }) => group.replicate('visits', COUNTER))))
+  await world.until(visits.send(null))
+  await world.until(c.group.leave())
+  await world.serve('d')
+  await expect(world.until(visits.send(null))).rejects.toMatchObject(REFUSAL)
+  expect(await world.until(lock(x.group, 'stock', () => 'held'))).toBe('held')
+  expect(await world.trims(x, 'abd')).toEqual([true, true, true])
+})
+
+test('the servers remove expired entries while no client is there', async () => {
+  const world = new ServedWorld()
+  const servers = await world.serve()
+  const x = await world.client('x')
+  await world.until((await world.openMap(x)).set('k'.repeat(900), 1, { ttl: 2_000 }))
+  await world.until(x.group.leave())
+  const holdsEntry = async ({ group }) => (await group.states()).some(({ bytes }) => bytes > 900)
+  const sizes = () => world.until(Promise.all(servers.map(holdsEntry)))
+  expect(await sizes()).toEqual([true, true, true])
+  await world.run(4_000)
+  expect(await sizes()).toEqual([false, false, false])
+})
+
+test('a client of embedded servers says why it waits for a map that none of them has open', async () => {
+  const world = new ServedWorld()
+  const [a] = await Promise.all([...'abc'].map(name => world.spawn(name, SERVER)))
+  const opening = ReplicatedMap.open((await world.client('x')).group, 'stock')
+  await world.run(5_000)
+  expect(world.waits.x.remedy).toContain('open it at one of them')
+  await world.openMap(a)
+  expect((await world.until(opening)).size).toBe(0)
+})

@@ -15,15 +15,15 @@ export const followerMutants = [
   {
     name: 'followers: lends a whole lease, however little is left of its own',
     file: 'src/protocol/membership/leases/leadership.ts',
-    find: 'Math.min(this.leaseEndMs(nowMs) - nowMs, LEASE_MS)',
+    find: 'Math.min(endMs - nowMs, LEASE_MS)',
     replace: 'LEASE_MS',
     tests: ['test/protocol/membership/leader.test.ts'],
   },
   {
     name: 'followers: lends a lease after it has promised a ballot',
     file: 'src/protocol/membership/view-watch.ts',
-    find: 'const mayLend = !this.#agreement.isClosing && ',
-    replace: 'const mayLend = ',
+    find: 'this.#agreement.isClosing ? 0 : lendableMs',
+    replace: 'lendableMs',
     tests,
   },
   {

@@ -8,13 +8,6 @@ export const mapMutants = [
     tests: ['test/services/memory-quota.test.ts'],
   },
   {
-    name: 'maps: waits for V8 to end a refusal',
-    file: 'src/services/memory/gauge.ts',
-    find: 'if (isFull) driver.after',
-    replace: 'if (false) driver.after',
-    tests: ['test/services/memory-quota.test.ts'],
-  },
-  {
     name: 'maps: lets an expiry remove a renewal',
     file: 'src/services/machines/map-entries.ts',
     find: 'if (previous?.timer) this.timers.delete(previous.timer)',
@@ -212,9 +205,9 @@ export const mapMutants = [
   },
   {
     name: 'maps: waits for a lease before it expires entries',
-    file: 'src/recipes/map/expiry.ts',
-    find: '!this.#isOver && this.#group.reachesQuorum',
-    replace: '!this.#isOver && this.#group.hasQuorum',
+    file: 'src/services/replica/map-expiry.ts',
+    find: '!this.#isOver && this.#context.reachesQuorum',
+    replace: '!this.#isOver && this.#context.engine.status.hasQuorum(this.#context.clock.now())',
     tests: ['test/recipes/map/lifetimes.test.ts'],
   },
   {

@@ -1,5 +1,8 @@
 const SERVED = ['test/protocol/recovery/served-groups.test.ts']
 const STALLS = ['test/protocol/majority/roll-call.test.ts']
+const MODEL = ['test/protocol/membership/extensions.test.ts']
+const CLIENTS = ['test/protocol/recovery/served-clients.test.ts']
+const EXTENSIONS = 'src/protocol/membership/leases/extensions.ts'
 const CHANGES = 'src/protocol/membership/agreement/requested-changes.ts'
 const ROLL_CALL = 'src/protocol/membership/agreement/roll-call.ts'
 
@@ -34,4 +37,7 @@ export const serveMutants = [
   mutant('lets a joiner wait without end (M7)', STALLS, CHANGES, 'atMs + this.#view.failureTimeoutMs', 'Infinity'),
   mutant('lets a leave time out (M7)', STALLS, CHANGES, 'nowMs + patienceMs', 'Infinity'),
   mutant('delays a needed voter (M7)', STALLS, CHANGES, ' || lacksVoters(this.#view)', ''),
+  mutant('extends a lease after its vote', MODEL, EXTENSIONS, 'this.#ballot.vote === undefined', 'true'),
+  mutant('requests an extension after its vote', MODEL, EXTENSIONS, ' && this.isOpen', ''),
+  mutant('extends no lease during a ballot', CLIENTS, EXTENSIONS, 'this.#ballot.vote === undefined', 'false'),
 ]

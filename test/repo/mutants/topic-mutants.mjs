@@ -96,7 +96,7 @@ export const topicMutants = [
   {
     name: 'bus: drops a queued value without a conflict',
     file: 'src/integrations/bus/conflicts.ts',
-    find: '!isSame(known, current)',
+    find: '!current.equals(known)',
     replace: 'true',
     tests: ['test/integrations/topic-failures.test.ts'],
   },

@@ -3,6 +3,7 @@ import { CLOCK_MARGIN, HANDOVER_MS, LEASE_MS } from '../../../wire/timing.js'
 import { type AgreedView, lacksVoters } from '../../../wire/view-codec.js'
 import type { Electorate } from '../../paxos/quorum.js'
 import { NEVER } from '../failure/failure-detector.js'
+import type { LeaseExtensions } from './extensions.js'
 
 /**
  * For how long after a voter's last echo a view change counts as a further echo. Members send no echoes while the view
@@ -27,6 +28,7 @@ export interface LeaseSupport {
   readonly echoedAtMs: ArrayLike<number>
   /** The lease of a follower. */
   readonly borrowed?: { readonly untilMs: number } | undefined
+  readonly extensions: LeaseExtensions
 }
 
 /** Since when another member has shared the views of this one, and its last echo in an earlier view. */
@@ -43,6 +45,8 @@ export interface FormerLeases {
   readonly allMs: number
   /** The end of this member's own lease, if it was a follower in the view before. */
   readonly ownMs: number
+  /** The end of the extension that this member has got during the ballot. */
+  readonly extendedMs: number
   /** With seats: the last time at which `quorumMin` voters supported this member in an earlier view. */
   readonly supportedAtMs: number
   /** The tenures of the members of the view before, by incarnation. */
@@ -53,6 +57,9 @@ export interface FormerLeases {
 const leaderOf = ({ members }: AgreedView): number =>
   members.findIndex(({ voter, role }) => voter && role !== 'witness')
 
+/** How much of its lease a voter may lend. It counts itself in its quorum, and may promise or vote at any moment. */
+export const lendableMs = (endMs: number, nowMs: number): number => Math.max(0, Math.min(endMs - nowMs, LEASE_MS))
+
 /**
  * The leases that a joiner must assume, since it does not know who has left. It waits for a former leader only if
  * witnesses rank before the leader, because it may then be the leader itself.
@@ -62,6 +69,7 @@ export const unknownLeases = (view: AgreedView, nowMs: number, tenureMs = 0): Fo
   leadersMs: leaderOf(view) === 0 ? nowMs : nowMs + HANDOVER_MS,
   allMs: nowMs + HANDOVER_MS,
   ownMs: NEVER,
+  extendedMs: Number.NEGATIVE_INFINITY,
   supportedAtMs: Number.NEGATIVE_INFINITY,
   tenures: new Map(view.members.map(peer => [peer.incarnation, { sinceMs: nowMs - tenureMs, echoedAtMs: NEVER }])),
 })
@@ -69,7 +77,7 @@ export const unknownLeases = (view: AgreedView, nowMs: number, tenureMs = 0): Fo
 /**
  * Each member holds a lease while a quorum follows it (Gray and Cheriton, "Leases", 1989):
  * 1. The lease lasts for LEASE_MS after the member sent the last status message that a quorum has echoed. A member that
- *    has promised a ballot sends no more echoes in its view.
+ *    has promised a ballot sends no more echoes in its view, but may grant extensions (extensions.ts).
  * 2. A new view needs promises of a quorum, so at least one of them also had to extend the lease. HANDOVER_MS after the
  *    new view, no former member holds a lease.
  * 3. With `quorumMin`, that many voters must have echoed, each after its probation. Two majorities share a server, so
@@ -109,35 +117,49 @@ export class Leadership {
     return this.#leader === self && nowMs >= this.leaseEndMs(nowMs) ? undefined : this.#leader
   }
 
-  /** When the lease of this member ends if no further echo arrives. */
+  /** When the lease of this member ends if no further echo or extension arrives. */
   leaseEndMs(nowMs: number): number {
-    const { self, electorate, reachedAtMs, borrowed } = this.#support
+    return Math.max(this.echoedEndMs(nowMs), this.#extendedEndMs(nowMs))
+  }
+
+  /** The same without extensions. */
+  echoedEndMs(nowMs: number): number {
+    const { reachedAtMs, borrowed } = this.#support
     // A provisional lineage may be a minority beside the real group.
     if (this.#view.expect > 0) return Number.NEGATIVE_INFINITY
     if (borrowed !== undefined) return borrowed.untilMs
-    const reachedAt = (rank: number): number => (rank === self ? Number.POSITIVE_INFINITY : reachedAtMs(rank))
-    const reached = electorate.acceptors.map(reachedAt)
-    const isFollowedFrom = (atMs: number) => electorate.isQuorum(rank => reachedAt(rank) >= atMs)
-    return Math.min(Math.max(...reached.filter(isFollowedFrom)), this.#supportedAtMs(nowMs)) + LEASE_MS
+    return Math.min(this.#followedAtMs(reachedAtMs), this.#supportedAtMs(nowMs)) + LEASE_MS
   }
 
-  /**
-   * The longest lease that a follower may borrow. It is capped because this member, which counts itself in its quorum,
-   * may promise a ballot at any moment.
-   */
-  lendableMs(nowMs: number): number {
-    return Math.min(this.leaseEndMs(nowMs) - nowMs, LEASE_MS)
+  #extendedEndMs(nowMs: number): number {
+    const { extensions } = this.#support
+    if (!extensions.hasGrants || this.#view.expect > 0) return extensions.untilMs
+    const grantedAtMs = (rank: number): number => extensions.grantedAtMs(rank)
+    const fromMs = Math.min(this.#followedAtMs(grantedAtMs), this.#supportedAtMs(nowMs, grantedAtMs), nowMs)
+    return Math.max(extensions.untilMs, fromMs + LEASE_MS)
+  }
+
+  /** The last time at which a quorum, which may include this member, followed it. */
+  #followedAtMs(reachedAtMs: (rank: number) => number): number {
+    const { self, electorate } = this.#support
+    const reachedAt = (rank: number): number => (rank === self ? Number.POSITIVE_INFINITY : reachedAtMs(rank))
+    const isFollowedFrom = (atMs: number) => electorate.isQuorum(rank => reachedAt(rank) >= atMs)
+    return Math.max(...electorate.acceptors.map(reachedAt).filter(isFollowedFrom))
   }
 
   /** The last time at which `quorumMin` voters supported this member. */
-  #supportedAtMs(nowMs: number): number {
+  #supportedAtMs(nowMs: number, atMs = (rank: number) => this.#bridgedAtMs(rank)): number {
     const { quorumMin } = this.#view
     if (quorumMin === 1) return Number.POSITIVE_INFINITY
-    const { self, voters, reachedAtMs } = this.#support
+    const { self, voters } = this.#support
     const times = voters
       .filter(rank => nowMs >= this.#tenures[rank].sinceMs + PROBATION_MS)
-      .map(rank => (rank === self ? nowMs : Math.min(reachedAtMs(rank), this.#echoedAtMs(rank) + BRIDGE_MS)))
+      .map(rank => (rank === self ? nowMs : atMs(rank)))
     return Math.max(times.sort((a, b) => b - a)[quorumMin - 1] ?? Number.NEGATIVE_INFINITY, this.former.supportedAtMs)
+  }
+
+  #bridgedAtMs(rank: number): number {
+    return Math.min(this.#support.reachedAtMs(rank), this.#echoedAtMs(rank) + BRIDGE_MS)
   }
 
   #echoedAtMs(rank: number): number {
@@ -177,6 +199,11 @@ export class Leadership {
     }
     return {
       ownMs: this.#support.borrowed?.untilMs ?? NEVER,
+      // It has to last until the first echoes of the new view.
+      extendedMs:
+        view.lineage === this.#view.lineage && !lacksVoters(view)
+          ? this.#extendedEndMs(nowMs)
+          : Number.NEGATIVE_INFINITY,
       // The supporters may leave before a newcomer has echoed anything.
       supportedAtMs:
         hasSeats && !lacksVoters(view) ? Math.min(this.#supportedAtMs(nowMs), nowMs) : Number.NEGATIVE_INFINITY,

@@ -1,12 +1,16 @@
-import type { BroadcastOptions } from 'socket.io-adapter'
-import { type Check, flag, number, objectOf, optional, text } from '../../services/formats.js'
+import { type Check, flag, number, objectOf, optional, text } from '../../formats.js'
 import { decodeValue, encodeValue, isObject } from './values.js'
 
 /** The sockets to which a command applies, as `BroadcastOptions` without sets. */
 export interface Target {
   readonly rooms: readonly string[]
   readonly except: readonly string[]
-  readonly flags: NonNullable<BroadcastOptions['flags']>
+  readonly flags: {
+    readonly volatile?: boolean
+    readonly compress?: boolean
+    readonly local?: boolean
+    readonly timeout?: number
+  }
 }
 
 /** Whether the target includes a socket in these rooms. */
@@ -46,8 +50,8 @@ export type ClusterCommand = {
   /** The session's client is reconnecting, so its old connection is lost. */
   | { readonly type: 'restore'; readonly pid: string; readonly request: number }
   | { readonly type: 'forget'; readonly pid: string }
-  /** The sender enters or leaves the cluster. */
-  | { readonly type: 'open' | 'close' }
+  /** The sender enters or leaves the cluster. `keepMs` is its setting, for the dedicated servers. */
+  | { readonly type: 'open' | 'close'; readonly keepMs?: number | undefined }
 )
 
 /** A part of a server's answer to a request. */
@@ -72,7 +76,7 @@ const COMMANDS: Readonly<Record<ClusterCommand['type'], Check>> = {
   save: objectOf({ session: isSession, isConnected: flag }),
   restore: objectOf({ pid: text, request: number }),
   forget: objectOf({ pid: text }),
-  open: isObject,
+  open: objectOf({ keepMs: optional(number) }),
   close: isObject,
 }
 

@@ -1,5 +1,6 @@
 import { Decoder, Encoder } from '@msgpack/msgpack'
-import { TuttiError, unpack } from 'tutti'
+import { TuttiError } from '../../../base/errors.js'
+import { unpack } from '../../msgpack/index.js'
 
 /** The limit of `unpack`, which counts the innermost value as a level. */
 const DEPTH_MAX = 1_000

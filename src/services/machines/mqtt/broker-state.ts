@@ -1,4 +1,4 @@
-import { type PatternSyntax, PatternTree } from '../pattern-tree.js'
+import { type PatternSyntax, PatternTree } from '../../../base/pattern-tree.js'
 
 export const TOPIC_FILTERS: PatternSyntax = {
   separator: '/',

@@ -7,6 +7,8 @@ const BYTES_MAX = 64 * 1024 * 1024
 /** Each part of a snapshot is a message of its own, so entries are batched into parts of this size. */
 const PART_BYTES = 64 * 1024
 const PRUNE_INTERVAL_MS = 1_000
+/** For a dedicated server that has heard no setting: enough for the default of `connectionStateRecovery`. */
+const KEEP_MS_DEFAULT = 180_000
 
 interface SavedSession {
   readonly nsp: string
@@ -24,7 +26,9 @@ interface SavedSession {
 export class CommandHistory {
   /** Incarnations of the members that are servers. */
   readonly servers = new Set<string>()
-  readonly #keepMs: number
+  readonly #keepMs: number | undefined
+  /** The longest setting of a server since the cluster was last empty. */
+  #announcedKeepMs: number | undefined
   #entries: HistoryEntry[] = []
   #bytes = 0
   /** Id of the last entry that was dropped. */
@@ -36,8 +40,8 @@ export class CommandHistory {
   readonly #connected = new Map<string, SavedSession>()
   readonly #lost = new Map<string, SavedSession>()
 
-  /** @param keepMs  how long commands, and sessions without a connection, are kept */
-  constructor(keepMs: number) {
+  /** @param keepMs  how long commands, and sessions without a connection, are kept. Default: as announced */
+  constructor(keepMs?: number) {
     this.#keepMs = keepMs
   }
 
@@ -51,7 +55,7 @@ export class CommandHistory {
   add(entry: HistoryEntry): void {
     this.#entries.push(entry)
     this.#bytes += entry.byteLength
-    if (entry.atMs >= this.#pruneAtMs || this.#bytes > BYTES_MAX) this.#prune(entry.atMs)
+    if (entry.atMs >= this.#pruneAtMs || this.#bytes > BYTES_MAX) this.prune(entry.atMs)
   }
 
   /**
@@ -60,8 +64,11 @@ export class CommandHistory {
    */
   change(command: ClusterCommand, from: string, nowMs: number): void {
     const { type, nsp } = command
-    if (type === 'open') this.servers.add(from)
-    else if (type === 'close') this.servers.delete(from)
+    if (type === 'open') {
+      const othersMs = this.servers.size > 0 ? (this.#announcedKeepMs ?? KEEP_MS_DEFAULT) : 0
+      this.#announcedKeepMs = Math.max(othersMs, command.keepMs ?? KEEP_MS_DEFAULT)
+      this.servers.add(from)
+    } else if (type === 'close') this.servers.delete(from)
     else if (type === 'save') {
       const { session, isConnected } = command
       this.#forget(session.pid)
@@ -121,7 +128,14 @@ export class CommandHistory {
     const agesOf = (sessions: Map<string, SavedSession>) =>
       [...sessions.values()].map(saved => ({ ...saved, atMs: nowMs - saved.atMs }))
     const [connected, lost] = [agesOf(this.#connected), agesOf(this.#lost)]
-    const state: State = { before: this.#before, cut: this.#evictedToken, servers: [...this.servers], connected, lost }
+    const state: State = {
+      before: this.#before,
+      cut: this.#evictedToken,
+      servers: [...this.servers],
+      connected,
+      lost,
+      keepMs: this.#announcedKeepMs,
+    }
     const entries = [...this.#entries]
     return (function* () {
       const part = [encodeValue(state)]
@@ -140,9 +154,10 @@ export class CommandHistory {
   }
 
   /** The reverse of `snapshot`. */
-  static restore(bytes: Uint8Array, keepMs: number, nowMs: number): CommandHistory {
+  static restore(bytes: Uint8Array, keepMs: number | undefined, nowMs: number): CommandHistory {
     const history = new CommandHistory(keepMs)
     const [state, ...rows] = decodeValues(bytes) as [State, ...Row[]]
+    history.#announcedKeepMs = state.keepMs
     for (const [id, from, token, ageMs, bytes] of rows)
       history.add(new HistoryEntry(id, from, token, bytes, nowMs - ageMs))
     if (history.#before === '') history.#before = state.before
@@ -167,9 +182,10 @@ export class CommandHistory {
   }
 
   /** Drops expired entries and sessions, and the oldest entries beyond the size limit. */
-  #prune(nowMs: number): void {
+  prune(nowMs: number): void {
     this.#pruneAtMs = nowMs + PRUNE_INTERVAL_MS
-    const isOld = ({ atMs }: { readonly atMs: number }) => nowMs - atMs > this.#keepMs
+    const keepMs = this.#keepMs ?? this.#announcedKeepMs ?? KEEP_MS_DEFAULT
+    const isOld = ({ atMs }: { readonly atMs: number }) => nowMs - atMs > keepMs
     for (const [pid, saved] of this.#lost) {
       if (!isOld(saved)) break
       this.#lost.delete(pid)
@@ -195,6 +211,7 @@ export class CommandHistory {
 interface State {
   readonly before: string
   readonly cut: number
+  readonly keepMs?: number | undefined
   readonly servers: readonly string[]
   readonly connected: readonly SavedSession[]
   readonly lost: readonly SavedSession[]

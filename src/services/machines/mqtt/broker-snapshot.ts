@@ -1,12 +1,12 @@
 // The snapshot of the brokers' state is the packed list of its three tables. Both directions work in slices.
 
-import { GraphDecoder } from '../../services/msgpack/graph-reader.js'
-import { MESSAGE } from '../../services/msgpack/index.js'
-import { collectionParts, SLICE_BYTES, type Slices } from '../../services/msgpack/slices.js'
-import { Extension } from '../../services/msgpack/types.js'
-import type { Writer } from '../../services/msgpack/writer.js'
-import type { SnapshotDecoder } from '../../services/replica/options.js'
-import { PatternTree } from '../pattern-tree.js'
+import { PatternTree } from '../../../base/pattern-tree.js'
+import { GraphDecoder } from '../../msgpack/graph-reader.js'
+import { MESSAGE } from '../../msgpack/index.js'
+import { collectionParts, SLICE_BYTES, type Slices } from '../../msgpack/slices.js'
+import { Extension } from '../../msgpack/types.js'
+import type { Writer } from '../../msgpack/writer.js'
+import type { SnapshotDecoder } from '../../replica/options.js'
 import type { MqttSubscriber } from './broker-state.js'
 import { BrokerState, type Capture, type Session, type Tables, TOPIC_FILTERS } from './broker-state.js'
 

@@ -1,0 +1,12 @@
+import { APPROXIMATE, type ReplicaOptions } from '../../replica/options.js'
+import { BrokerDecoder, snapshotBroker } from './broker-snapshot.js'
+import { type BrokerChange, BrokerState } from './broker-state.js'
+
+export const BROKER_MACHINE: ReplicaOptions<BrokerState, BrokerChange> = {
+  [APPROXIMATE]: true,
+  expendable: true,
+  initial: () => new BrokerState(),
+  apply: (state, change) => state.apply(change),
+  snapshot: snapshotBroker,
+  decoder: () => new BrokerDecoder(),
+}
