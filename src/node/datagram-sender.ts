@@ -191,7 +191,7 @@ export class DatagramSender {
 
   /** dgram may read the bytes after the caller has written to them again. Returns the offset of their copy. */
   #copy(bytes: Uint8Array): number {
-    let at = this.#socket.getSendQueueCount() === 0 ? 0 : this.#copiedBytes
+    let at = this.pending === 0 ? 0 : this.#copiedBytes
     if (at + bytes.length > this.#copies.byteLength) {
       this.#copies = new ArrayBuffer(TRAIN_BYTES_MAX)
       at = 0

@@ -9,6 +9,7 @@ import { MEMBERS_MAX } from '../wire/limits.js'
 import { everySecond } from './every-second.js'
 import { addressFor, linkProblemOf, NoLink } from './interface-choice.js'
 import {
+  deviceOf,
   hostOf,
   type InterfaceAddress,
   interfaceAddresses,
@@ -185,7 +186,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   readonly #receive: NetworkHandler['datagram'] = (bytes, from, isMulticast, slab, isLast) => {
     if ((isMulticast || this.#resolver !== undefined) && from.address !== this.inner.endpoint.address) {
       // Without FFI, a socket also receives from the interfaces on which other sockets of its host listen.
-      const isSearching = this.#mayChoose && (this.#company !== 'on other hosts' || this.inner.listensElsewhere)
+      const isSearching = this.#mayChoose && (this.#company !== 'on other hosts' || this.inner.memberships?.hasOthers)
       if (isSearching && this.#isElsewhere(bytes, from)) return
       this.#quietLooks = 0
     }
@@ -211,18 +212,18 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   }
 
   #mayMoveTo(at: InterfaceAddress): boolean {
-    const { name, family } = this.inner.at
+    const current = this.inner.at
     const wouldStrand = isHostOnly(at) && this.#home !== undefined && !isHostOnly(this.#home)
-    return at.isMulticast && at.family === family && at.name !== name && !wouldStrand
+    return at.isMulticast && at.family === current.family && deviceOf(at) !== deviceOf(current) && !wouldStrand
   }
 
   #listenElsewhere(): void {
-    if (this.#mayChoose) this.inner.listenOn(interfaceAddresses().filter(at => this.#mayMoveTo(at)))
+    if (this.#mayChoose) this.inner.memberships?.setOthers(interfaceAddresses().filter(at => this.#mayMoveTo(at)))
   }
 
   #stay(): void {
     this.#next = null
-    this.inner.listenOn([])
+    this.inner.memberships?.setOthers([])
   }
 
   /** Returns the port's interface as it is now, or null if its link or address is gone, and reports a change. */
@@ -265,7 +266,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     if (isUp && quietLooks === 0 && this.#company === 'on other hosts') return this.#stay()
     const isRenewalDue = quietLooks > 0 && (quietLooks <= RESUBSCRIBE_SECONDS || second % RESUBSCRIBE_SECONDS === 0)
     // If a socket leaves by an address that is gone, Linux keeps the device in the group, and never reports it again.
-    if (isUp && isRenewalDue && this.#company !== 'on this host' && !at.loopback) this.inner.resubscribe()
+    if (isUp && isRenewalDue && this.#company !== 'on this host' && !at.loopback) this.inner.memberships?.renew()
     this.#listenElsewhere()
     if (this.#next !== null && performance.now() >= this.#next.atMs) {
       this.#home = this.#next.at

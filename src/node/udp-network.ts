@@ -10,7 +10,8 @@ import { DgramReceiver } from './dgram-receiver.js'
 import { everySecond } from './every-second.js'
 import { FailureReports } from './failure-reports.js'
 import { addressFor } from './interface-choice.js'
-import { canonical, familyOf, hostOf, type InterfaceAddress, isSameAddress, scoped } from './interfaces.js'
+import { canonical, familyOf, hostOf, type InterfaceAddress, scoped } from './interfaces.js'
+import { Memberships } from './memberships.js'
 import { readMtu } from './mtu.js'
 import { NativeReceiver } from './native-receiver.js'
 import { loadNative } from './native-socket.js'
@@ -29,8 +30,6 @@ export type { UdpNetworkOptions }
 
 const RECEIVE_BUFFER_BYTES = 8 << 20
 const RECEIVE_BUFFER_BYTES_LOW = 1 << 20
-/** How long the members of a host stay out of the multicast group, so that all of them are out at one moment. */
-const UNSUBSCRIBED_MS = 50
 /** Errors of a socket that will not work again: macOS has made it defunct, or its device was deleted. */
 const BROKEN = new Set(['EPIPE', 'EBADF', 'ENOTSOCK', 'ENOTCONN', 'ENODEV', 'ENXIO'])
 /** How long `close` waits for datagrams that are not sent yet. */
@@ -131,10 +130,8 @@ export class UdpNetwork implements NetworkPort {
   readonly #areMembersProbed: boolean
   readonly #search: PeerSearch | undefined
   #peers: readonly Endpoint[] = []
-  /** The group's multicast address; undefined: there is none, and multicasts go to the peers. */
-  readonly #group: string | undefined
-  /** Further interfaces on which the port receives the group. */
-  #listening: readonly InterfaceAddress[] = []
+  /** Undefined with `peers`. */
+  readonly memberships: Memberships | undefined
   #endpoints: readonly Endpoint[] = []
   /** The destinations of a multicast: the group's address, or the endpoint of every peer and member. */
   #targets: readonly Endpoint[]
@@ -145,7 +142,6 @@ export class UdpNetwork implements NetworkPort {
   #delivering: NativeReceiver | undefined
   #isReadByDgram: boolean
   #stopChecking: (() => void) | undefined
-  #resubscribing: NodeJS.Timeout | undefined
   /** Datagrams reported as dropped so far. */
   #overflowed = 0
   /** Whether a filter at the receiving socket drops this member's own multicasts. */
@@ -195,8 +191,9 @@ export class UdpNetwork implements NetworkPort {
     )
     this.#ownFiltered =
       receiving?.native?.dropFrom({ family: at.family, address: local, port, scopeId: at.scopeId }) ?? false
-    this.#group = options.peers ? undefined : options.address
-    this.#targets = this.#group === undefined ? [] : [{ address: scoped(this.#group, at), port: options.port }]
+    const group = options.peers ? undefined : options.address
+    this.memberships = receiving && new Memberships(receiving.promised.socket, group!, at)
+    this.#targets = group === undefined ? [] : [{ address: scoped(group, at), port: options.port }]
     this.#memberTargets = this.#targets
     if (receiving && !this.#ownFiltered) this.#route = new DataRoute(sending.promised.socket, at, this.#targets)
     const goal = options.isObserver ? 'survey' : options.findsEveryMember ? 'every' : 'any'
@@ -245,7 +242,7 @@ export class UdpNetwork implements NetworkPort {
       const sent = this.#sender.sent
       const routed = this.#route?.prepare(isData, this.#dgramReceivers.at(-1)?.backlogMs ?? 0)
       this.#sender.sendToAll(bytes, offset, length, packetBytes, routed ?? targets)
-      if (this.#ownFiltered && this.#resubscribing === undefined) this.#multicasts += this.#sender.sent - sent
+      if (this.#ownFiltered && !this.memberships?.isRenewing) this.#multicasts += this.#sender.sent - sent
       return
     }
     const nowMs = now()
@@ -290,40 +287,6 @@ export class UdpNetwork implements NetworkPort {
 
   setLinkDown(isDown: boolean): void {
     this.#silent.isLinkDown = isDown
-  }
-
-  /** Receives the group on these interfaces too, and on no others. */
-  listenOn(interfaces: readonly InterfaceAddress[]): void {
-    const before = this.#listening
-    this.#listening = interfaces
-    for (const at of before) if (!interfaces.some(each => isSameAddress(each, at))) this.#member('dropMembership', at)
-    for (const at of interfaces) if (!before.some(each => isSameAddress(each, at))) this.#member('addMembership', at)
-  }
-
-  get listensElsewhere(): boolean {
-    return this.#listening.length > 0
-  }
-
-  /**
-   * Leaves the multicast group for a moment. Unless another socket of this host stays in it, the system sends a new
-   * report (RFC 3376), from which a switch that has forgotten the host learns it again.
-   */
-  resubscribe(): void {
-    if (this.#receiving === undefined || this.#resubscribing !== undefined) return
-    this.#member('dropMembership', this.at)
-    this.#resubscribing = setTimeout(() => {
-      this.#resubscribing = undefined
-      this.#member('addMembership', this.at)
-    }, UNSUBSCRIBED_MS).unref()
-  }
-
-  #member(call: 'addMembership' | 'dropMembership', at: InterfaceAddress): void {
-    if (this.#handler === undefined || this.#receiving === undefined) return
-    try {
-      this.#receiving.promised.socket[call](this.#group!, multicastInterface(at))
-    } catch {
-      // The interface has just gone, or the system allows no more multicast groups.
-    }
   }
 
   repaired(packets: number, repeated: number): void {
@@ -376,7 +339,7 @@ export class UdpNetwork implements NetworkPort {
   async #close(): Promise<void> {
     this.isBroken = true
     this.#stopChecking?.()
-    clearTimeout(this.#resubscribing)
+    this.memberships?.close()
     this.#handler = undefined
     this.#probes.close()
     this.#sender.closed = true
