@@ -17,6 +17,7 @@ const SCRATCH = '/dev/shm'
 /** Lets the traffic of the receivers' start die down. */
 const SETTLE_MS = 500
 const POLL_MS = 10
+const TICKS_PER_SECOND = 100
 /** A sender that has transmitted this many bytes has begun to send the file. */
 const BEGUN_BYTES = 20_000
 const START_MS_MAX = 30_000
@@ -39,7 +40,7 @@ export async function* measure(names, settings) {
     for (const name of names) {
       const figures = await transfer(PROGRAMS[name], { ...settings, root, file, content }).catch(error => {
         console.error(`${name}: ${error.message}`)
-        return { seconds: null, linkPercent: null, senderMB: null, receiverMB: null }
+        return { seconds: null, linkPercent: null, receiverCpuSeconds: null, senderMB: null, receiverMB: null }
       })
       yield [name, figures]
     }
@@ -63,6 +64,8 @@ async function transfer(program, { receivers: count, mbit, queueKiB, lossPercent
     await until(() => receivers.every(({ output }) => program.ready.test(output)), START_MS_MAX, receivers)
     await sleep(SETTLE_MS)
 
+    const cpuSeconds = () => receivers.reduce((sum, each) => sum + each.sample().cpuSeconds, 0) / count
+    const idleCpuSeconds = cpuSeconds()
     const startMs = performance.now()
     const sender = new Watched([
       ...lan.launcher(0),
@@ -81,6 +84,7 @@ async function transfer(program, { receivers: count, mbit, queueKiB, lossPercent
     return {
       seconds: (sender.endMs - startMs) / 1_000,
       linkPercent: (100 * linkMs) / (sender.endMs - begunMs),
+      receiverCpuSeconds: cpuSeconds() - idleCpuSeconds,
       senderMB: sender.peakMB,
       receiverMB: Math.max(...receivers.map(({ peakMB }) => peakMB)),
     }
@@ -90,10 +94,10 @@ async function transfer(program, { receivers: count, mbit, queueKiB, lossPercent
   }
 }
 
-/** Waits for the condition, and notes the memory of the processes meanwhile. */
+/** Waits for the condition, and samples the processes meanwhile. */
 async function until(condition, msMax, processes, pollMs = POLL_MS) {
   for (const endMs = performance.now() + msMax; !condition(); await sleep(pollMs)) {
-    for (const each of processes) each.noteMemory()
+    for (const each of processes) each.sample()
     if (performance.now() > endMs) throw new Error(`it has taken too long\n${outputOf(processes)}`)
   }
 }
@@ -105,6 +109,7 @@ class Watched {
   output = ''
   /** The most resident memory that it has had. */
   peakMB = 0
+  cpuSeconds = 0
   endMs
   #pid
 
@@ -130,9 +135,12 @@ class Watched {
     return Number(counters?.[8] ?? 0)
   }
 
-  noteMemory() {
+  sample() {
     const kiB = Number(/VmHWM:\s+(\d+)/.exec(this.#proc('status'))?.[1] ?? 0)
     this.peakMB = Math.max(this.peakMB, (1_024 * kiB) / 1e6)
+    const [user = 0, system = 0] = this.#proc('stat').split(' ').slice(13).map(Number)
+    this.cpuSeconds = Math.max(this.cpuSeconds, (user + system) / TICKS_PER_SECOND)
+    return this
   }
 
   /** Reads one of its files in /proc. Returns an empty string if the process has ended. */

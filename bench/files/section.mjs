@@ -9,6 +9,7 @@ export const sectionFor = lossPercent => ({
   columns: {
     seconds: 'whole command, s',
     linkPercent: 'transfer, % of the link',
+    receiverCpuSeconds: "a receiver's CPU time, s",
     senderMB: 'sender, MB',
     receiverMB: 'largest receiver, MB',
   },

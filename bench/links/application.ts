@@ -1,14 +1,6 @@
 import type { Group, JoinOptions, Message } from 'tutti'
 import { dueMsOf, type FeedLatency, FeedMeter, feedMessage, serialOf } from './feed-meter.js'
-import {
-  Meter,
-  type MeterReading,
-  SMALL_BYTES,
-  SMALL_INTERVAL_MS,
-  SOURCES,
-  smallMessage,
-  type TrafficSource,
-} from './meter.js'
+import { Meter, type MeterReading, SMALL_BYTES, SMALL_INTERVAL_MS, smallMessage, type TrafficSource } from './meter.js'
 import { foundersOf, isFeed, LATER_MS, type LinkScenario } from './scenario.js'
 
 /** A clock that all members share. */
@@ -22,6 +14,8 @@ export interface MemberReading extends MeterReading {
   readonly removed: readonly string[]
   /** How often it was told that the group has no leader. */
   readonly leaderLosses: number
+  /** Its own bulk payload that it has delivered. */
+  readonly sentBytes?: number
   /** In a feed: the latency of the senders' messages here, or that of each member's replies. */
   readonly feeds?: readonly FeedReading[]
 }
@@ -83,6 +77,7 @@ export class LinkApplication {
   readonly #source: TrafficSource | undefined
   readonly #removed: string[] = []
   #leaderLosses = 0
+  #sentBytes = 0
   #isStopped = false
 
   /** @param startMs  when all members begin to send */
@@ -114,7 +109,9 @@ export class LinkApplication {
     this.#isStopped = true
     const views = { removed: [...this.#removed], leaderLosses: this.#leaderLosses }
     if (isFeed(this.#scenario)) return { ...this.#meter.read([]), ...views, feeds: this.#readFeeds() }
-    return { ...this.#meter.read(SOURCES.filter(source => source !== this.#source)), ...views }
+    const sources = ranksBelow(this.#scenario.members).flatMap(rank => sourceOf(this.#scenario, rank) ?? [])
+    const expected = sources.filter(source => source !== this.#source)
+    return { ...this.#meter.read(expected), ...views, sentBytes: this.#sentBytes }
   }
 
   #readFeeds(): FeedReading[] {
@@ -165,8 +162,9 @@ export class LinkApplication {
   }
 
   #receive({ from, data }: Received): void {
-    if (from.name === this.#group.self.name) return
-    if (data.length === SMALL_BYTES) this.#meter.small(data, this.#clock.now())
+    if (from.name === this.#group.self.name) {
+      if (data.length !== SMALL_BYTES && this.#meter.measures(this.#clock.now())) this.#sentBytes += data.length
+    } else if (data.length === SMALL_BYTES) this.#meter.small(data, this.#clock.now())
     else this.#meter.bulk(data.length, this.#clock.now())
   }
 

@@ -54,6 +54,8 @@ export interface LinkFigures {
   readonly otherP99Ms: number
   /** Payload of the competing flow as a share of its port's rate. It is undefined if no flow competes. */
   readonly tcpShare: number | undefined
+  /** With several senders at full rate to all: what the smallest one has sent, as a share of their mean. */
+  readonly smallestShare?: number | undefined
   /** Only in the simulator. */
   readonly packets?: PacketFigures | undefined
   /** Only for a feed. */
@@ -73,9 +75,9 @@ export interface LinkFigures {
 
 export function figuresOf(scenario: LinkScenario, counts: LinkCounts): LinkFigures {
   const { readings, rivalReadings, wireBytes, tcpBytes } = counts
-  const { senders, mode, hasPeers, hasTcp, mbit, slowdown, measureMs } = scenario
+  const { members, senders, mode, hasPeers, hasTcp, mbit, slowdown, measureMs } = scenario
   const bytesOf = (group: readonly MemberReading[]): number =>
-    Math.min(...group.slice(mode === 'direct' ? -1 : senders).map(reading => reading.bytes))
+    Math.min(...group.slice(mode === 'direct' ? -1 : senders % members).map(reading => reading.bytes))
   const bytes = bytesOf(readings)
   const rivalBytes = rivalReadings && bytesOf(rivalReadings)
   const all = [...readings, ...(rivalReadings ?? [])]
@@ -90,12 +92,18 @@ export function figuresOf(scenario: LinkScenario, counts: LinkCounts): LinkFigur
     senderP99Ms: worst('sender'),
     otherP99Ms: worst('other'),
     tcpShare: hasTcp ? tcpBytes / measureMs / bytesPerMsOf(mbit / slowdown) : undefined,
+    smallestShare: smallestShareOf(readings.slice(0, senders).map(({ sentBytes = 0 }) => sentBytes)),
     packets: counts.kinds && packetFiguresOf(scenario, counts.kinds),
     feed: isFeed(scenario) ? feedFiguresOf(scenario, readings) : undefined,
     rivalGoodput: rivalBytes && shareOf(rivalBytes),
     exclusions: new Set(all.flatMap(({ removed }) => removed)).size,
     leaderLosses: all.reduce((sum, { leaderLosses }) => sum + leaderLosses, 0),
   }
+}
+
+function smallestShareOf(bytes: readonly number[]): number | undefined {
+  const sum = bytes.reduce((a, b) => a + b, 0)
+  return bytes.length > 1 && sum > 0 ? (bytes.length * Math.min(...bytes)) / sum : undefined
 }
 
 function packetFiguresOf(scenario: LinkScenario, kinds: PacketCounts): PacketFigures {

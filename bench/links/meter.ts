@@ -39,7 +39,7 @@ export class Meter {
   }
 
   bulk(bytes: number, nowMs: number): void {
-    if (this.#measures(nowMs)) this.#bytes += bytes
+    if (this.measures(nowMs)) this.#bytes += bytes
   }
 
   small(data: Uint8Array, nowMs: number): void {
@@ -47,7 +47,7 @@ export class Meter {
     const source = SOURCES[data[8]]
     const sentMs = new DataView(data.buffer, data.byteOffset).getFloat64(0)
     this.#lastSentMs[source] = sentMs
-    if (this.#measures(nowMs)) this.#latenciesMs[source].push(nowMs - sentMs)
+    if (this.measures(nowMs)) this.#latenciesMs[source].push(nowMs - sentMs)
   }
 
   /** Call it after the period. Small messages that have not arrived count with their age at its end. */
@@ -61,7 +61,7 @@ export class Meter {
     return { bytes: this.#bytes, p99Ms: Object.fromEntries(expected.map(source => [source, p99Of(source)])) }
   }
 
-  #measures(nowMs: number): boolean {
+  measures(nowMs: number): boolean {
     return nowMs >= this.#fromMs && nowMs < this.#untilMs
   }
 }

@@ -1,4 +1,5 @@
 import { type Order, TuttiError } from 'tutti'
+import type { Processors } from '../../src/sim/cores.js'
 
 /** A group on one switch. The first `senders` members send as fast as they may, or a feed. */
 export interface LinkScenario {
@@ -27,6 +28,8 @@ export interface LinkScenario {
   /** Each member's event loop stalls for up to this long, and for that share of the time. */
   readonly stallMsMax: number
   readonly stallShare: number
+  /** As in `SimulationOptions`. */
+  readonly processors?: Processors | undefined
   /** The receive buffer that a socket is granted. Linux doubles it. */
   readonly bufferKiB: number
   /** The network has no multicast. */

@@ -54,6 +54,7 @@ const CHANGES: Readonly<Record<string, LinkChanges>> = {
   'one-1G': GIGABIT,
   'one-send-queue': { sendQueueKiB: 128 },
   'one-stalls': { stallMsMax: 30, stallShare: 1 / 3 },
+  three: { members: 3, senders: 3, messageBytes: 8_000 },
   ...withQueues('four', FOUR),
   'four-10M': { ...FOUR, mbit: 10, ...LONG },
   'four-1G': { ...FOUR, ...GIGABIT, queueKiB: 512 },

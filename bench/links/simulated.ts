@@ -114,6 +114,7 @@ function simulationOf(scenario: LinkScenario, { seed, path }: SimulatedLinkOptio
   const sim = new Simulation({
     seed,
     path,
+    processors: scenario.processors,
     latencyMs: [roundTripMs / 2, roundTripMs / 2],
     receiveBufferBytes: 2 * 1_024 * scenario.bufferKiB,
     multicast: !scenario.hasPeers,

@@ -7,6 +7,7 @@ export { type Checker, checkers, checkTrace, type Violation } from './checkers/i
 export type { ClusterOptions } from './cluster/options.js'
 export type { CutOptions, Impairment, Scope } from './conditions.js'
 export { type CongestionOptions, LINK_FAULT_KINDS } from './congestion.js'
+export type { Processors } from './cores.js'
 export { ORDERS } from './order-mix.js'
 export { SeededRandom } from './random.js'
 export { loadRelease, type Release } from './release.js'

@@ -552,6 +552,7 @@ export class SimNetworkPort implements NetworkPort {
     if (this.process.stopped || this.#isClosed) return
     // Node's pool spares most datagrams an allocation outside the heap.
     const { buffer, byteOffset } = Buffer.from(bytes.subarray(offset, offset + length))
-    this.#network.transmit(this, to, multicast, new Uint8Array(buffer, byteOffset, length), 0, length, packetBytes)
+    const copy = new Uint8Array(buffer, byteOffset, length)
+    this.process.send(length, () => this.#network.transmit(this, to, multicast, copy, 0, length, packetBytes))
   }
 }

@@ -2,6 +2,7 @@ import { invariant } from '../base/errors.js'
 import type { NetworkHandler } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
 import { Happening } from './agenda.js'
+import type { SharedCores } from './cores.js'
 import type { SeededRandom } from './random.js'
 import { type BufferedPacket, ReceiveBuffer } from './receive-buffer.js'
 import { type ClockHost, SimClock } from './sim-clock.js'
@@ -44,6 +45,11 @@ export class SimProcess implements ClockHost {
    * Time of the earliest turn that was entered for the timer. Later turns that were entered before it have no effect.
    */
   #timerTurnAtMs = Infinity
+  /** Undefined unless turns take time. */
+  readonly #cores: SharedCores | undefined
+  /** If turns take time: the datagrams that leave when this one ends, and the bytes that it has handled. */
+  readonly #unsent: (() => void)[] = []
+  #turnBytes = 0
   #isDeaf = false
   #stopped = false
 
@@ -54,7 +60,9 @@ export class SimProcess implements ClockHost {
     path: 'trains' | 'datagrams',
     receiveBufferBytes: number,
     onTurn: (process: SimProcess) => void,
+    cores?: SharedCores,
   ) {
+    this.#cores = cores
     this.name = name
     this.path = path
     this.random = random
@@ -111,6 +119,7 @@ export class SimProcess implements ClockHost {
     this.#stopped = true
     this.closeSockets()
     this.#deferred = []
+    this.#unsent.length = 0
     this.clock.disarm()
   }
 
@@ -119,6 +128,14 @@ export class SimProcess implements ClockHost {
     this.#deferred.push(turn)
     this.reschedule()
     this.#world.wake()
+  }
+
+  /** Calls `transmit` at once, or when the turn has had its time. */
+  send(bytes: number, transmit: () => void): void {
+    if (this.#cores === undefined) return transmit()
+    this.#turnBytes += bytes
+    this.#unsent.push(transmit)
+    this.reschedule()
   }
 
   arrive(packet: BufferedPacket): void {
@@ -152,12 +169,14 @@ export class SimProcess implements ClockHost {
   turnDue(turn: Turn): void {
     if (turn === this.#readyTurn) this.#isEntered = false
     else if (turn.atMs === this.#timerTurnAtMs) this.#timerTurnAtMs = Infinity
+    if (this.#unsent.length > 0 && this.#nextTurnMs() <= this.nowMs)
+      for (const transmit of this.#unsent.splice(0)) transmit()
     if (this.#nextTurnMs() <= this.nowMs) this.#turn()
     this.reschedule()
   }
 
   get #isReady(): boolean {
-    if (this.#deferred.length > 0) return true
+    if (this.#deferred.length + this.#unsent.length > 0) return true
     return (
       this.#handler !== undefined && !(this.#multicasts.empty && this.#unicasts.empty && this.#refusals.length === 0)
     )
@@ -165,7 +184,8 @@ export class SimProcess implements ClockHost {
 
   #nextTurnMs(): number {
     if (this.#stopped) return Infinity
-    return Math.max(this.#isReady ? this.nowMs : this.clock.fireAtMs, this.#busyUntilMs, this.#pausedUntilMs)
+    const coreAtMs = this.#unsent.length > 0 ? 0 : (this.#cores?.freeAtMs ?? 0)
+    return Math.max(this.#isReady ? this.nowMs : this.clock.fireAtMs, this.#busyUntilMs, this.#pausedUntilMs, coreAtMs)
   }
 
   #turn(): void {
@@ -181,6 +201,8 @@ export class SimProcess implements ClockHost {
     this.#deferred = []
     for (const turn of deferred) turn()
     this.#busyUntilMs = this.nowMs + TURN_MS + reads * DATAGRAM_MS
+    if (this.#cores) this.#busyUntilMs = this.#cores.run(this.#turnBytes, this.random, this.#busyUntilMs)
+    this.#turnBytes = 0
     this.#world.turnTaken()
   }
 
@@ -191,6 +213,7 @@ export class SimProcess implements ClockHost {
     for (; reads < READS_MAX && !buffer.empty && !this.#isDeaf; reads++) {
       const { bytes, from, multicast, slab } = buffer.take(this.#coupled)
       if (this.path === 'trains') this.waitedMs = this.nowMs - buffer.lastArrivedAtMs
+      this.#turnBytes += bytes.length
       handler.datagram(bytes, from, multicast, slab, buffer.empty)
     }
     if (buffer.dropped > 0) {

@@ -10,6 +10,7 @@ import { AgreementTap, type Voters } from './agreement-tap.js'
 import { checkTrace, type Violation } from './checkers/index.js'
 import { checkCopies, type OpenedCopy } from './cluster/copies/checkers.js'
 import { Conditions, type CutOptions, type Impairment, type Scope } from './conditions.js'
+import { type Processors, SharedCores } from './cores.js'
 import { Disks } from './disks.js'
 import { Outsider } from './outsider.js'
 import type { PacketCensus } from './packet-census.js'
@@ -58,6 +59,11 @@ export interface SimulationOptions extends Impairment {
    * waited in its socket. By default, a quarter of the members have that path.
    */
   readonly path?: 'trains' | 'datagrams' | undefined
+  /**
+   * Lets turns take time on cores that all hosts share. A turn's datagrams then leave at its end, which a pause
+   * postpones. By default they leave at once, and each host has a core of its own.
+   */
+  readonly processors?: Processors | undefined
 }
 
 export interface CrashOptions {
@@ -111,13 +117,14 @@ export class Simulation {
   readonly #lifeOf = new Map<SimNetworkPort, Life>()
   readonly #voters: Voters = new Map()
   readonly #disks: Disks
+  readonly #cores: SharedCores | undefined
   readonly #path: SimulationOptions['path']
   /** By host: see `SimClock.aheadMs`. */
   readonly #aheadMs = new Map<string, number>()
   #outsider: Outsider | undefined
 
   constructor(options: SimulationOptions = {}) {
-    const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, path, ...others } = options
+    const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, path, processors, ...others } = options
     const { packetBytes = 1400, receiveBufferBytes = 212_992, links, multicast = true, reusesPorts, ...always } = others
     if (!Number.isSafeInteger(seed) || seed < 0)
       throw new RangeError(`seed must be an integer from 0 to 2^53 - 1, not ${seed}`)
@@ -126,6 +133,7 @@ export class Simulation {
       throw new TypeError(`path must be 'trains' or 'datagrams', not ${path}`)
     preloadByzantineMode(openByzantineMode)
     this.#path = path
+    this.#cores = processors && new SharedCores(processors)
     this.seed = seed
     this.#random = new SeededRandom(seed)
     this.#world = new SimWorld(() => this.#lives.some(life => life.process.urgent))
@@ -219,7 +227,8 @@ export class Simulation {
     const path = this.#path ?? usualPath
     const { receiveBufferBytes } = this.#network.options
     const ordinal = this.#lives.length
-    const process = new SimProcess(name, this.#world, random, path, receiveBufferBytes, () => this.#turn(ordinal))
+    const onTurn = (): void => this.#turn(ordinal)
+    const process = new SimProcess(name, this.#world, random, path, receiveBufferBytes, onTurn, this.#cores)
     process.clock.aheadMs = this.#aheadMs.get(name) ?? 0
     const port = this.#network.open(process, group)
     const nth = 1 + this.#lives.filter(life => life.name === name).length

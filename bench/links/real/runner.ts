@@ -26,7 +26,7 @@ export function realScenarios(scenarios: readonly LinkScenario[], seconds: numbe
       ({ roundTripMs, multicastSlowdown, burstPackets }) =>
         roundTripMs < DELAY_MS_MIN || multicastSlowdown > 1 || burstPackets > 1,
     )
-    .filter(scenario => scenario.stallMsMax === 0 && !needsDelay(scenario))
+    .filter(scenario => scenario.stallMsMax === 0 && !scenario.processors && !needsDelay(scenario))
     .map(scenario => ({ ...scenario, roundTripMs: 0, warmUpMs: WARM_UP_MS, measureMs: 1_000 * seconds }))
 }
 

@@ -4,18 +4,23 @@ import { fixed, percent, type TableRow, tableText } from './output.js'
 const TRAFFIC_NAMES = ['Mbit/s', 'goodput %', 'wire', 'p99 sender', 'p99 other', 'TCP %']
 const FEED_NAMES = ['MB/s', 'wire', 'p99', 'max', 'straggler']
 const VIEW_NAMES = ['excluded', 'no leader']
+/** Columns that only some scenarios have. */
+const SHARES: readonly [string, 'rivalGoodput' | 'smallestShare'][] = [
+  ['rival %', 'rivalGoodput'],
+  ['smallest %', 'smallestShare'],
+]
 const REAL_NAMES = ['stall', 'in warm-up']
 
 /** Tables for senders at full rate, feeds and packets. Results of real processes have two more columns. */
 export function linksTable(results: readonly LinkResult[]): string {
   const isReal = results.some(({ stallMs }) => stallMs !== undefined)
   const lastNames = isReal ? [...VIEW_NAMES, ...REAL_NAMES] : VIEW_NAMES
-  const hasRival = results.some(({ rivalGoodput }) => rivalGoodput !== undefined)
+  const shares = SHARES.filter(([, field]) => results.some(result => result[field] !== undefined))
   const fullRate = results.filter(({ feed }) => feed === undefined)
   const tables = [
     [
-      ['links', ...TRAFFIC_NAMES, ...(hasRival ? ['rival %'] : []), ...lastNames],
-      ...fullRate.flatMap(result => fullRateRows(result, hasRival)),
+      ['links', ...TRAFFIC_NAMES, ...shares.map(([name]) => name), ...lastNames],
+      ...fullRate.flatMap(result => fullRateRows(result, shares)),
     ],
     [['feeds', ...FEED_NAMES, ...lastNames], ...results.flatMap(feedRows)],
     [['packets', 'per s', 'kB/s', 'control/data', 'per message'], ...results.flatMap(packetRows)],
@@ -27,8 +32,8 @@ export function linksTable(results: readonly LinkResult[]): string {
 }
 
 /** Real processes have a second row for TCP. */
-function fullRateRows({ scenario: { name }, overTcp, ...figures }: LinkResult, hasRival: boolean): TableRow[] {
-  const cells = (of: LinkFigures): string[] => [...trafficCells(of), ...(hasRival ? [percent(of.rivalGoodput)] : [])]
+function fullRateRows({ scenario: { name }, overTcp, ...figures }: LinkResult, shares: typeof SHARES): TableRow[] {
+  const cells = (of: LinkFigures): string[] => [...trafficCells(of), ...shares.map(([, field]) => percent(of[field]))]
   return [
     [name, ...cells(figures), figures.exclusions, figures.leaderLosses, ...stallCells(figures)],
     ...(overTcp === undefined ? [] : [['  over TCP', ...cells(overTcp), '', '', ...stallCells(overTcp)]]),
