@@ -1,3 +1,4 @@
+import { NOTHING } from '../base/async.js'
 import { BLOCK_HEADER_BYTES, type Block, blockBytes, readBlock } from './block.js'
 import { type Disk, naming } from './disk.js'
 import { FILE_HEADER_BYTES } from './segment.js'
@@ -19,16 +20,28 @@ export async function* blocksIn(
   end: () => number,
   chunkBytes = CHUNK_BYTES,
 ): AsyncGenerator<Block> {
+  const read = (at: number, length: number): Promise<Uint8Array> =>
+    naming(disk, name, () => disk.read(name, at, Math.min(length, end() - at)))
   let wanted = chunkBytes
+  let ahead: Promise<Uint8Array> | undefined
   for (let at = FILE_HEADER_BYTES; at < end(); ) {
-    const bytes = await naming(disk, name, () => disk.read(name, at, Math.min(wanted, end() - at)))
-    let used = 0
-    for (let block = readBlock(bytes, 0, salt); block !== undefined; block = readBlock(bytes, used, salt)) {
-      used += block.bytes
-      yield block
+    const bytes = await (ahead ?? read(at, wanted))
+    const whole = wholeBlockBytes(bytes)
+    // The disk reads the next chunk while this one is checked. If the caller never gets there, its error is no matter.
+    ahead = whole > 0 && at + whole + chunkBytes <= end() ? read(at + whole, chunkBytes) : undefined
+    const settled = ahead?.catch(NOTHING)
+    try {
+      for (let used = 0; used < whole; ) {
+        const block = readBlock(bytes, used, salt)
+        if (block === undefined) return
+        used += block.bytes
+        yield block
+      }
+    } finally {
+      if (settled !== undefined) await settled
     }
-    at += used
-    if (used > 0) {
+    at += whole
+    if (whole > 0) {
       wanted = chunkBytes
       continue
     }
@@ -37,4 +50,12 @@ export async function* blocksIn(
     if (needed <= wanted || at + needed > end()) return
     wanted = needed
   }
+}
+
+/** Where the last block ends that lies within `bytes`, if their headers are right. */
+function wholeBlockBytes(bytes: Uint8Array): number {
+  let at = 0
+  while (at + BLOCK_HEADER_BYTES <= bytes.length && at + blockBytes(bytes, at) <= bytes.length)
+    at += blockBytes(bytes, at)
+  return at
 }

@@ -7,7 +7,7 @@ import { messageOf, TuttiError } from '../base/errors.js'
 export interface Disk {
   /** The path, for messages. */
   readonly path: string
-  /** Whether it makes one call at a time, so that a write cannot pass a sync. */
+  /** Whether it makes one call at a time, so that a short write cannot pass a sync. */
   readonly isSerial?: boolean | undefined
   list(): Promise<readonly DiskEntry[]>
   /** Reads `length` bytes at offset `at`, or fewer at the end of the file. The memory is not used again. */
@@ -100,3 +100,6 @@ export async function naming<T>(disk: Pick<Disk, 'path'>, name: string, act: () 
     throw logError(disk, name, error)
   }
 }
+
+/** From this size on, a write gains more from running beside a sync than from sharing a trip with its own. */
+export const BACKLOG_BYTES = 262_144

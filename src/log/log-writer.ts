@@ -1,6 +1,6 @@
 import type { LogEntry, LogHandler } from '../base/ports.js'
 import { encodeBlock } from './block.js'
-import { logError, type StartTimer } from './disk.js'
+import { BACKLOG_BYTES, logError, type StartTimer } from './disk.js'
 import { DiskReserve } from './disk-reserve.js'
 import type { SegmentFiles } from './segment-files.js'
 import type { TimedDisk } from './timed-disk.js'
@@ -154,9 +154,10 @@ export class LogWriter {
   }
 
   async #writeBlock(): Promise<void> {
-    // The block would wait for that sync anyway. Even without one, the turn ends first, and may ask for a sync, which
-    // then shares the block's trip to the disk.
-    if (this.#disk.isSerial) await this.#syncing
+    const hasBacklog = this.#queue.reduce((sum, { bytes }) => sum + bytes, 0) >= BACKLOG_BYTES
+    // A short block shares its trip to the disk with its sync, which cannot begin before the last one has ended. Even
+    // without that one, the turn ends first, and may ask for a sync.
+    if (this.#disk.isSerial && !hasBacklog) await this.#syncing
     if (this.#failure !== undefined) return
     const { entries, sync } = this.#take()
     // A request for a sync needs no block of its own.
@@ -165,7 +166,7 @@ export class LogWriter {
     const marked = this.#synced
     const block = encodeBlock(entries, first, marked, this.#salt)
     this.#isMarkDue = false
-    await this.room.fit(() => this.#files.write(block, first, sync))
+    await this.room.fit(() => this.#files.write(block, first, sync && !hasBacklog))
     this.#marked = marked
     this.#written += entries.length
     if (entries.length > 0) this.#handler?.written(this.#written)

@@ -9,7 +9,6 @@ export interface PlainCalls {
   open(path: string, flags: number): number
   close(fd: number): void
   ftruncate(fd: number, bytes: number): void
-  fdatasync(fd: number): void
   fsync(fd: number): void
   fstat(fd: number): Status
   stat(path: string): Status
@@ -32,7 +31,9 @@ export interface FileCalls {
     name: Name,
     ...args: Parameters<PlainCalls[Name]>
   ): Promise<ReturnType<PlainCalls[Name]>>
-  read(fd: number, into: Uint8Array, at: number): Promise<number>
+  read(fd: number, length: number, at: number): Promise<Buffer>
+  /** As fdatasync(2). */
+  sync(fd: number): Promise<void>
   /** @param maySync  sync the file too, if all pieces were written and that saves a trip */
   write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<WriteOutcome>
   /** No call may follow. */
@@ -60,7 +61,6 @@ const HANDLE_CALLS = {
     return handle.close()
   },
   ftruncate: (fd: number, bytes: number) => handleOf(fd).truncate(bytes),
-  fdatasync: (fd: number) => handleOf(fd).datasync(),
   fsync: (fd: number) => handleOf(fd).sync(),
   fstat: (fd: number) => handleOf(fd).stat(),
 }
@@ -68,7 +68,11 @@ const HANDLE_CALLS = {
 /** Uses Node's thread pool, where calls wait behind the application's jobs. */
 export const POOL_CALLS: FileCalls = {
   call: async (name, ...args) => Reflect.get(name in HANDLE_CALLS ? HANDLE_CALLS : fs, name as string)(...args),
-  read: async (fd, into, at) => (await handleOf(fd).read(into, 0, into.length, at)).bytesRead,
+  async read(fd, length, at) {
+    const { buffer, bytesRead } = await handleOf(fd).read(Buffer.allocUnsafeSlow(length), 0, length, at)
+    return buffer.subarray(0, bytesRead)
+  },
+  sync: async fd => handleOf(fd).datasync(),
   write: async (fd, pieces, at) => ({ bytes: (await handleOf(fd).writev(pieces, at)).bytesWritten }),
   end: async () => {},
 }

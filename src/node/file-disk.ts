@@ -79,14 +79,14 @@ class FileDisk implements Disk {
   async read(name: string, at: number, length: number): Promise<Uint8Array> {
     const fd = await this.#calls.call('open', join(this.path, name), constants.O_RDONLY)
     try {
-      const bytes = Buffer.allocUnsafeSlow(length)
-      let filled = 0
-      while (filled < length) {
-        const bytesRead = await this.#calls.read(fd, bytes.subarray(filled), at + filled)
-        if (bytesRead === 0) break
-        filled += bytesRead
+      const parts: Buffer[] = []
+      for (let filled = 0; filled < length; ) {
+        const part = await this.#calls.read(fd, length - filled, at + filled)
+        if (part.length === 0) break
+        parts.push(part)
+        filled += part.length
       }
-      return bytes.subarray(0, filled)
+      return parts.length === 1 ? parts[0] : Buffer.concat(parts)
     } finally {
       await this.#calls.call('close', fd)
     }

@@ -1,8 +1,9 @@
 import { Worker } from 'node:worker_threads'
 import { type Deferred, deferred, NOTHING } from '../base/async.js'
+import { BACKLOG_BYTES } from '../log/disk.js'
 import type { FileCalls, PlainCalls, WriteOutcome } from './file-calls.js'
 
-/** Holds the largest block of small records. Longer reads and writes take several trips, and others can go between. */
+/** Holds the largest block of small records. Longer writes take several trips, and others can go between. */
 const SHARED_BYTES = 1_179_648
 
 /**
@@ -22,7 +23,10 @@ function attempt(call, args) {
 }
 
 const calls = {
-  read: (fd, length, at) => fs.readSync(fd, shared, 0, length, at),
+  read(fd, length, at) {
+    const bytes = Buffer.allocUnsafeSlow(length)
+    return bytes.subarray(0, fs.readSync(fd, bytes, 0, length, at))
+  },
   write(fd, length, at, sync) {
     const bytes = fs.writeSync(fd, shared, 0, length, at)
     return [bytes, sync && bytes === length ? attempt(fs.fdatasyncSync, [fd]) : undefined]
@@ -39,7 +43,10 @@ const calls = {
   },
 }
 
-parentPort.on('message', ([name, ...args]) => parentPort.postMessage(attempt(calls[name] ?? fs[name + 'Sync'], args)))
+parentPort.on('message', ([name, ...args]) => {
+  const answer = attempt(calls[name] ?? fs[name + 'Sync'], args)
+  parentPort.postMessage(answer, answer[0]?.buffer && [answer[0].buffer])
+})
 parentPort.postMessage([])
 `
 
@@ -57,9 +64,12 @@ export class FileThread implements FileCalls {
   readonly #shared = Buffer.from(new SharedArrayBuffer(SHARED_BYTES))
   readonly #worker: Worker
   readonly #answers: Deferred<unknown>[] = []
-  /** The reads and writes that wait for the shared memory; undefined while that is free. */
+  /** The writes that wait for the shared memory; undefined while that is free. */
   #waiting: (() => void)[] | undefined
   #failure: Error | undefined
+  /** A second thread for syncs, which starts once a long write has had to wait for one. */
+  #syncThread: Promise<FileThread | undefined> | undefined
+  #syncs = 0
 
   /** Undefined if the runtime or the system refuses a thread. */
   static async start(): Promise<FileThread | undefined> {
@@ -89,18 +99,24 @@ export class FileThread implements FileCalls {
     this.#worker.on('exit', () => this.#fail(new Error("the log's thread has ended")))
   }
 
-  call<Result>(name: keyof PlainCalls | 'read' | 'write', ...args: unknown[]): Promise<Result> {
+  call<Result>(name: keyof PlainCalls | 'read' | 'write' | 'fdatasync', ...args: unknown[]): Promise<Result> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure)
     this.#worker.postMessage([name, ...args])
     return this.#nextAnswer() as Promise<Result>
   }
 
-  read(fd: number, into: Uint8Array, at: number): Promise<number> {
-    return this.#withMemory(async () => {
-      const bytes = await this.call<number>('read', fd, Math.min(into.length, SHARED_BYTES), at)
-      into.set(this.#shared.subarray(0, bytes))
-      return bytes
-    })
+  async read(fd: number, length: number, at: number): Promise<Buffer> {
+    const bytes = await this.call<Uint8Array>('read', fd, length, at)
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  }
+
+  async sync(fd: number): Promise<void> {
+    this.#syncs++
+    try {
+      await ((this.#syncThread && (await this.#syncThread)) ?? this).call('fdatasync', fd)
+    } finally {
+      this.#syncs--
+    }
   }
 
   write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<WriteOutcome> {
@@ -113,6 +129,7 @@ export class FileThread implements FileCalls {
         length += part.length
         return part === piece
       })
+      if (this.#syncs > 0 && length >= BACKLOG_BYTES && !this.#failure) this.#syncThread ??= FileThread.start()
       const [bytes, sync] = await this.call<[number, Answer?]>('write', fd, length, at, maySync && isWhole)
       return { bytes, sync: sync && { error: sync[1] && errorOf(sync[1]) } }
     })
@@ -122,6 +139,7 @@ export class FileThread implements FileCalls {
     await this.#answers.at(-1)?.promise.catch(NOTHING)
     this.#failure ??= new Error('the log is closed')
     await this.#worker.terminate()
+    await (await this.#syncThread)?.end()
   }
 
   async #withMemory<Result>(use: () => Promise<Result>): Promise<Result> {

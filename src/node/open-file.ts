@@ -31,7 +31,7 @@ export class OpenFile implements DiskFile {
 
   async sync(): Promise<void> {
     if (this.#isSynced) this.#isSynced = false
-    else await this.#calls.call('fdatasync', this.#fd)
+    else await this.#calls.sync(this.#fd)
     if (this.#syncError !== undefined) throw this.#syncError
   }
 
