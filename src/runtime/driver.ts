@@ -103,7 +103,7 @@ export class Driver {
     this.#sink = sink
     if (ports.log === undefined || persisted === undefined) return
     this.#journal = new Journal(ports.log, persisted, heldBytesMax, {
-      progressed: () => this.wake(),
+      progressed: () => this.#defer(),
       full: isFull => sink.disk?.onFull(isFull),
       stalled: ms => sink.disk?.onStall(ms),
       damaged: error => sink.onLogDamage?.(error) ?? false,
@@ -217,6 +217,7 @@ export class Driver {
     this.#probes.add(probe)
     this.#engine.probe?.(endpoint)
     this.after(PROBE_MS, () => this.#probes.delete(probe))
+    this.wake()
   }
 
   /** @throws TuttiError if a quorum is alive, or this member never votes */
@@ -241,8 +242,15 @@ export class Driver {
 
   /** Calls `fire` in `ms`, at the beginning of a turn; never after the ports are closed. */
   after(ms: number, fire: () => void): void {
-    this.#alarms.push({ atMs: this.#ports.clock.now() + ms, fire })
-    this.wake()
+    const atMs = this.#ports.clock.now() + ms
+    this.#alarms.push({ atMs, fire })
+    if (ms <= 0) this.wake()
+    else if (!this.#isClosed) this.#arm(atMs)
+  }
+
+  /** Undoes `after`, unless the time has come in this turn. */
+  cancel(fire: () => void): void {
+    this.#alarms = this.#alarms.filter(alarm => alarm.fire !== fire)
   }
 
   /** Like `after`, but does nothing if `fire` is scheduled already. */
@@ -433,7 +441,9 @@ export class Driver {
   #log(journal: Journal): void {
     const { outbox, self } = this.#engine
     const { deliveries } = outbox
-    journal.take(deliveries.slice(outbox.logged), outbox.pendingVotes.splice(0), self.incarnation)
+    const votes = outbox.pendingVotes.splice(0)
+    journal.take(deliveries.slice(outbox.logged), votes, self.incarnation)
+    if (votes.length > 0) journal.whenSynced(() => this.wake())
     outbox.logged = deliveries.length
   }
 

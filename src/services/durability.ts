@@ -50,7 +50,8 @@ export class Durability implements Service {
   #index = -1
   /** Index of the last message that all members wait for. */
   #expected = -1
-  #isWatching = false
+  /** Set while announcements are being timed, or asked for. */
+  #alarm: (() => void) | undefined
   /** The view in which a sync for an announcement is under way. */
   #announcingIn: AgreedView | null = null
   /** The engine's view, which can be ahead of the installed one. */
@@ -196,17 +197,18 @@ export class Durability implements Service {
   /** Asks for the expected messages if their announcements are late. */
   #watch(): void {
     const index = this.#expected
-    if (this.#isWatching || index <= this.#index || this.#context.latestView === null) return
-    this.#isWatching = true
+    if (this.#alarm !== undefined || index <= this.#index || this.#context.latestView === null) return
     const again = (): void => {
-      this.#isWatching = false
+      if (this.#alarm === alarm) this.#alarm = undefined
       this.#watch()
     }
-    this.#context.driver.after(PATIENCE_MS_MIN + PATIENCE_MS_PER_MEMBER * this.#stored.length, () => {
+    const alarm = (): void => {
       if (Math.min(index, this.#expected) <= this.#index) return again()
       this.#askSoon()
       this.#whenStored(this.#expected).then(again, again)
-    })
+    }
+    this.#alarm = alarm
+    this.#context.driver.after(PATIENCE_MS_MIN + PATIENCE_MS_PER_MEMBER * this.#stored.length, alarm)
   }
 
   #whenStored(index: number): Promise<void> {
@@ -277,5 +279,8 @@ export class Durability implements Service {
     if (reached <= this.#index) return
     if (this.#expected > this.#index) this.#context.driver.requestRelease()
     this.#index = reached
+    if (this.#alarm === undefined || reached < this.#expected) return
+    this.#context.driver.cancel(this.#alarm)
+    this.#alarm = undefined
   }
 }
