@@ -177,7 +177,7 @@ describe.runIf(libc)('batched reading', () => {
     const timers = () => process.getActiveResourcesInfo().filter(kind => kind === 'Timeout').length
     const startPolling = () =>
       vi.spyOn(PollPolicy.prototype, 'read').mockImplementation(function (this: PollPolicy) {
-        this.isPolling = true
+        this.intervalMs = 1
       })
     let packets = 0
     const receiver = await open({}, bytes => {

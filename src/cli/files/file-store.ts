@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { constants } from 'node:fs'
+import { constants, createWriteStream } from 'node:fs'
 import { access, link, lstat, mkdir, open, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
@@ -68,47 +68,30 @@ async function write(
 ): Promise<Digest> {
   const hash = createHash('sha256')
   let size = 0
-  async function* measured(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    for await (const chunk of chunks) {
-      size += chunk.length
-      if (size > (meta.size ?? size)) throw new Error(`it has more than the announced ${meta.size} bytes`)
-      hash.update(chunk)
-      progress(size)
-      yield chunk
-    }
-  }
   // The umask applies too. The owner can always read and replace the file.
   const mode = ((meta.mode ?? 0o666) & 0o777) | 0o600
-  const file = await open(path, 'wx', mode)
-  try {
-    // A loop that ends early would destroy the source with an AbortError, and the sender would get that as the reason.
-    await writeFile(file, batched(measured(source.iterator({ destroyOnReturn: false }))))
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  const file = createWriteStream(path, { flags: 'wx', mode, flush: true, highWaterMark: 2 * WRITE_BYTES })
+  // A write for each chunk would wake a thread, which costs more than receiving the chunk.
+  let corkedBytes = 0
+  source.pipe(file)
+  source.on('data', (chunk: Buffer) => {
+    size += chunk.length
+    if (size > (meta.size ?? size)) file.destroy(new Error(`it has more than the announced ${meta.size} bytes`))
+    hash.update(chunk)
+    progress(size)
+    if (corkedBytes === 0) file.cork()
+    corkedBytes += chunk.length
+    if (corkedBytes < WRITE_BYTES && !file.writableNeedDrain) return
+    corkedBytes = 0
+    file.uncork()
+  })
+  // `pipeline` would also destroy the source, before the temporary file is gone.
+  finished(source).catch(error => file.destroy(error))
+  await finished(file)
   const sha256 = hash.digest('hex')
   if (size !== (meta.size ?? size) || sha256 !== (meta.sha256 ?? sha256))
     throw new Error('its size or SHA-256 differs from the announced one, perhaps because it changed while it was sent')
   return { size, sha256 }
-}
-
-/**
- * Collects chunks in one reused buffer. A write for each chunk would wake a thread, which costs more than receiving the
- * chunk.
- */
-async function* batched(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const batch = Buffer.allocUnsafeSlow(WRITE_BYTES)
-  let used = 0
-  for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
-      const copied = chunk.copy(batch, used, at)
-      at += copied
-      used = (used + copied) % WRITE_BYTES
-      if (used === 0) yield batch
-    }
-  }
-  yield batch.subarray(0, used)
 }
 
 /** Succeeds if the file at `path` is the announced one, so that a transfer can be repeated for those who lack it. */
