@@ -1,6 +1,6 @@
 import type { Figure, Recorded, Score } from './link-records.js'
 
-/** Judges a scenario against the best release, and against the trades that bench/README.md states. */
+/** Judges a scenario against the best release, and against the accepted trades. */
 
 export interface Trade {
   readonly scenario: string
@@ -24,17 +24,28 @@ export const LIMITS: Partial<Record<Figure, (best: number) => number>> = {
 export const isWorse = (figure: Figure, value: number, than: number): boolean =>
   figure === 'goodput' ? value < than : value > than
 
-/** The rows of the table under the heading "Trades". A row may name several scenarios. */
-export function tradesIn(page: string): Trade[] {
-  const section = /^### Trades\n(.*?)^#/ms.exec(page)?.[1]
-  if (section === undefined) throw new Error('the page lacks the heading "Trades"')
-  const rows = section.split('\n').filter(line => line.startsWith('|'))
-  return rows.slice(2).flatMap(row => {
-    const [, names, figure, worst, reason] = row.split('|').map(cell => cell.replaceAll('`', '').trim())
-    const trade = { figure, worst: Number.parseFloat(worst.replaceAll(',', '')), reason }
-    return names.split(/, */).map(name => ({ scenario: `${name}/8M`, ...trade }))
-  })
-}
+export const TRADES: readonly Trade[] = [
+  {
+    scenario: 'requests-loss/8M',
+    figure: 'p99',
+    worst: 80,
+    reason:
+      'A lost tail waits 10 ms for its probe, and a burst of loss takes several. Probing after 1 ms overflows slow multicast',
+  },
+  {
+    scenario: 'bursts-policer/8M',
+    figure: 'p99',
+    worst: 150,
+    reason: 'New messages keep to a window that the policer has shrunk. 0.2 puts 35 bytes on the wire for each byte',
+  },
+  {
+    scenario: 'bursts-policer/8M',
+    figure: 'wire',
+    worst: 20,
+    reason:
+      "Only a lasting backlog is limited to a policer's rate. Limiting these bursts would delay them by half a second for all receivers",
+  },
+]
 
 /** @param trades  those of this scenario */
 export function objectionsTo(score: Score, { releases }: Recorded, trades: readonly Trade[]): string[] {
@@ -45,8 +56,8 @@ export function objectionsTo(score: Score, { releases }: Recorded, trades: reado
     const best = figure === 'goodput' ? Math.max(...reached) : Math.min(...reached)
     const isBehind = value !== undefined && isWorse(figure, value, LIMITS[figure]!(best))
     const facts = `${figure} is ${value}, and the best release has ${best}`
-    if (trade === undefined) return isBehind ? `${facts}: fix it, or state the trade in bench/README.md` : []
-    if (!isBehind) return `${facts}: remove the trade from bench/README.md`
+    if (trade === undefined) return isBehind ? `${facts}: fix it, or state the trade in link-trades.ts` : []
+    if (!isBehind) return `${facts}: remove the trade from link-trades.ts`
     return isWorse(figure, value, trade.worst) ? `${facts}: the trade accepts only ${trade.worst}` : []
   })
 }

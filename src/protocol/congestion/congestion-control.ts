@@ -330,7 +330,10 @@ export class CongestionControl {
     const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
     // Pacing by the round trip to the farthest member would delay each burst of a light feed for the near ones too.
     const unpacedBytes = this.isAppLimited ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
-    this.#pacer.refill(bytesPerMs, Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, unpacedBytes), nowMs)
+    // A busy event loop comes back later than the pacer has asked for, and may make up for that time.
+    const lateMs = this.#pacer.hasCredit ? 0 : Math.min(nowMs - this.#pacer.readyAtMs - BURST_MS, pathMs)
+    const burstBytes = Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, unpacedBytes)
+    this.#pacer.refill(bytesPerMs, burstBytes, nowMs, lateMs > 0 ? lateMs * bytesPerMs : 0)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
     this.#repairPacer.refill(Math.min(windowBytes / windowMs, bytesPerMsMax), this.#flightBytesMax, nowMs)
   }

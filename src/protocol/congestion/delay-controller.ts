@@ -1,6 +1,7 @@
 import type { Controller, Round } from './controller.js'
 import { ExternalDelay } from './external-delay.js'
 import { HeavyJitter } from './heavy-jitter.js'
+import { LinkShare } from './link-share.js'
 import { type PathEstimate, STALL_MS_MAX } from './path-estimate.js'
 import { PolicerLimit } from './policer-limit.js'
 import { RandomLoss } from './random-loss.js'
@@ -10,9 +11,6 @@ const PACKETS_MIN = 8
 const SHARED_PACKETS_MIN = 0.25
 /** The target queueing delay on a LAN. */
 const QUEUE_MS = 4
-/** Bounds on the factor by which a stream's share of the link scales its target queue. */
-const TOLERANCE_MIN = 0.8
-const TOLERANCE_MAX = 1.5
 /** Queueing delay below this value cannot be distinguished from scheduling noise. */
 const NOISE_MS = 1
 /**
@@ -33,11 +31,6 @@ const AFTER_LOSS = 0.7
 const DECREASE_MAX = 0.5
 /** While window and goodput are below this fraction of their values at the last loss, the link is not full. */
 const BACKED_OFF = 0.9
-/** The burst after a host stall of this length can overflow a port, even if the round's mean rate is low. */
-const BURST_STALL_MS = 8
-/** Among hosts that stall, a round that loses more than both of these has flooded a port. */
-const FLOOD_PACKETS = 16
-const FLOOD_SHARE = 0.2
 /** Above this rate of random loss, TCP cannot fill a link, so there is no need to yield to it. */
 const LOSSY = 0.02
 /**
@@ -59,6 +52,7 @@ export class DelayController implements Controller {
   readonly #external = new ExternalDelay()
   readonly #randomLoss = new RandomLoss()
   readonly #heavyJitter = new HeavyJitter()
+  readonly #share = new LinkShare()
   readonly #policer = new PolicerLimit()
   /** The window and the goodput in the last round with congestion loss, or 0 if there was none. */
   #peakBytes = 0
@@ -69,9 +63,8 @@ export class DelayController implements Controller {
   #isSlowStart = true
   /** The window has just decreased, and the next round's measurements will still reflect the old one. */
   #isRecovering = false
-  /** Whether the previous round had a queue, and whether that exceeded the target. */
+  /** Whether the previous round had a queue. */
   #hadQueue = false
-  #wasAboveTarget = false
 
   constructor(initialBytes: number, packetBytes: number, estimate: PathEstimate) {
     this.windowBytes = initialBytes
@@ -97,6 +90,7 @@ export class DelayController implements Controller {
     this.#isRecovering = false
     const { priorWindowBytes } = this.#external
     const isJitter = this.#heavyJitter.endRound(round, this.#estimate.stallMs)
+    this.#share.endRound(round)
     this.#updateExternalDelay(round, isJitter)
     const isOverflow = this.#detectCongestionLoss(round, isRecovering)
     this.#policer.endRound(round, round.leastDelayMs - this.#estimate.leastMs, this.windowBytes <= 2 * bytesMin)
@@ -144,16 +138,15 @@ export class DelayController implements Controller {
     const { sent, lost } = round
     const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs)
     const isAlone = round.streams === 1
-    // Loss in an uncongested round is random. Only another stream or a stall could have filled a queue within it.
-    const isSteady = isAlone && round.stallMs < BURST_STALL_MS
-    const isUncongested = !isRecovering && !this.#hadQueue && (isSteady || !hasQueue) && this.#hasBackedOff(round)
+    // Loss in an uncongested round is random. Only another stream could have filled a queue within it.
+    const hasBackedOff = !isRecovering && (isAlone || !hasQueue) && this.#hasBackedOff(round)
+    // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off.
+    const isIdle = isAlone && !hasQueue && this.#randomLoss.rate > LOSSY
+    const isUncongested = !this.#hadQueue && (hasBackedOff || isIdle)
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
-    // The bursts after stalls overflow a port. If that passed for random loss, the window would grow and cause more.
-    const isFlood =
-      isAlone && this.#estimate.stallMs > BURST_STALL_MS && lost > Math.max(FLOOD_PACKETS, FLOOD_SHARE * sent)
-    this.#randomLoss.add(sent, lost, isUncongested && !isFlood)
+    this.#randomLoss.add(sent, lost, isUncongested)
     this.#hadQueue = hasQueue
-    return (isExcessive || isFlood) && !isRecovering && !(isUncongested && isSteady)
+    return isExcessive && !isRecovering && !(isUncongested && isAlone)
   }
 
   /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */
@@ -168,7 +161,8 @@ export class DelayController implements Controller {
     this.#peakSent = round.sent
     this.#peakLost = round.lost
     const mayBeBurst = this.#mayBeBurst(round.streams === 1)
-    return this.#decrease(mayBeBurst ? AFTER_LOSS : Math.min(AFTER_LOSS, 1 - round.lost / round.sent))
+    const factor = mayBeBurst ? AFTER_LOSS : Math.min(AFTER_LOSS, 1 - round.lost / round.sent)
+    return this.#decrease(factor ** (1 / Math.max(1, this.#share.weight)))
   }
 
   /** The window after a round in which the sender had a backlog and no congestion loss. */
@@ -182,29 +176,19 @@ export class DelayController implements Controller {
     const mayBeFull = round.streams === 1 && round.lost > 0 && this.#randomLoss.rate <= LOSSY
     const excessMs = mayBeFull
       ? this.#queueMs - 2 * targetMs
-      : queueMs - Math.max(targetMs, stallMs) * this.#toleranceOf(round)
+      : queueMs - Math.max(targetMs, stallMs) * Math.sqrt(this.#share.weight)
     const external = this.#external
-    // A small window has few requests per round, so one host stall can inflate the delay. Wait for a second round.
-    const mayBeStall = !this.#wasAboveTarget && round.streams > 1 && round.jitterMs > NOISE_MS
-    this.#wasAboveTarget = excessMs > 0
     if (excessMs <= 0) {
       external.endBackOff()
       return bytes + this.#increase(round, queueMs, targetMs)
     }
-    if (isRecovering || mayBeStall) return bytes
+    if (isRecovering) return bytes
     const isFutile = external.isFutile(round, bytes)
     if (!isFutile && bytes > this.#bytesMin(round)) return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
     const { priorWindowBytes } = external
     external.accept(delayMs, this.#estimate)
     // Restore the window if backing off was futile. Otherwise it is at its minimum, which may itself fill a slow link.
     return isFutile && external.ms < EXTERNAL_MS_MAX ? priorWindowBytes : bytes
-  }
-
-  /** The factor on the target queue. It is higher for a stream below its fair share, so the others back off first. */
-  #toleranceOf({ streams, bytesPerMs }: Round): number {
-    if (streams === 1) return 1
-    const fairBytes = (bytesPerMs * this.#estimate.delayMs) / streams
-    return Math.max(TOLERANCE_MIN, Math.min(Math.sqrt(fairBytes / this.windowBytes), TOLERANCE_MAX))
   }
 
   /** The delay that jitter explains, without the jitter from packet serialization and from other streams' bursts. */
@@ -233,7 +217,7 @@ export class DelayController implements Controller {
       const creepBytes = bytes * Math.max(CREEP_MIN, this.#estimate.delayMs / CREEP_MS)
       fastBytes = Math.min(fastBytes, Math.max(creepBytes, Math.abs(bytes - this.#peakBytes) / 4))
     }
-    return Math.max(this.#packetBytes / streams, fastBytes)
+    return Math.max(this.#packetBytes / streams, fastBytes) * this.#share.weight
   }
 
   /** Whether the last decrease still looks like congestion, given what is now known about random loss. */

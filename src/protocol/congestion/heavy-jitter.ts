@@ -24,12 +24,12 @@ export class HeavyJitter {
   #lastBytesPerMs = 0
 
   /** Returns whether to ignore the delay of this round. @param stallMs  see `PathEstimate` */
-  endRound({ jitterMs, delayMs, bytesPerMs, lost, streams, wasAppLimited }: Round, stallMs: number): boolean {
+  endRound({ jitterMs, delayMs, bytesPerMs, wasAppLimited }: Round, stallMs: number): boolean {
     const isSteady = Math.abs(bytesPerMs - this.#lastBytesPerMs) < STEADY * bytesPerMs
     this.#lastBytesPerMs = bytesPerMs
     if (delayMs > DELAY_MS_MAX) this.#roundsLeft = 0
     else this.#roundsLeft = wasAppLimited ? FEED_ROUNDS : this.#roundsLeft - 1
-    if (this.#roundsLeft <= 0 || lost > 0 || streams > 1 || (isSteady && !wasAppLimited)) return false
+    if (this.#roundsLeft <= 0 || (isSteady && !wasAppLimited)) return false
     return delayMs >= QUEUE_STALLS * stallMs && jitterMs >= Math.max(JITTER_MS_MIN, delayMs / JITTERS_MAX)
   }
 }

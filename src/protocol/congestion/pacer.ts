@@ -26,11 +26,16 @@ export class Pacer {
     this.#creditBytes -= bytes
   }
 
-  /** Adds the credit since the last call. @param bytesPerMs  above 0 */
-  refill(bytesPerMs: number, burstBytes: number, nowMs: number): void {
+  /**
+   * Adds the credit since the last call.
+   * @param bytesPerMs  above 0
+   * @param owedBytes  how much of it may exceed a burst. The excess lasts until it is spent
+   */
+  refill(bytesPerMs: number, burstBytes: number, nowMs: number, owedBytes = 0): void {
     // Added capacity comes filled, so that a window that has grown can be used at once.
     const grownBytes = Math.max(0, burstBytes - this.#burstBytes)
-    this.#creditBytes = Math.min(burstBytes, this.#creditBytes + grownBytes + (nowMs - this.#atMs) * bytesPerMs)
+    const bytesMax = burstBytes + Math.max(owedBytes, this.#creditBytes - this.#burstBytes)
+    this.#creditBytes = Math.min(bytesMax, this.#creditBytes + grownBytes + (nowMs - this.#atMs) * bytesPerMs)
     this.#bytesPerMs = bytesPerMs
     this.#burstBytes = burstBytes
     this.#atMs = nowMs

@@ -194,8 +194,8 @@ describe('the congestion window', () => {
     return shrinksAfter
   }
 
-  test('ignores the loss of a slow round, unless a stall has made it slow', () => {
-    expect([0, 30].map(stallMs => backedOff()(0.5, { lost: 4, bytesPerMs: 4_000, stallMs }))).toEqual([false, true])
+  test('ignores the loss of a slow round, even if a stall has made it slow', () => {
+    expect([0, 30].map(stallMs => backedOff()(0.5, { lost: 4, bytesPerMs: 4_000, stallMs }))).toEqual([false, false])
   })
 
   test('lets stalls justify no long queue in a round that loses a packet', () => {

@@ -1,8 +1,7 @@
 import { simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
 import { COMPARED, type Figure, measure, readRecords, type Score } from '../../compat/link-records.js'
-import { isWorse, LIMITS, objectionsTo, tradesIn } from '../../compat/link-trades.js'
-import { textOf } from '../../repo/docs/files.js'
+import { isWorse, LIMITS, objectionsTo, TRADES } from '../../compat/link-trades.js'
 import { byTier } from '../../tier.js'
 
 /** The worst figures that are accepted, whatever the releases reach. Every match counts. */
@@ -24,7 +23,6 @@ const TARGETS: [names: RegExp, Score][] = [
   [/^two-groups\//, { goodput: 30 }],
 ]
 
-const TRADES = tradesIn(textOf('bench/README.md'))
 const CHOSEN = byTier(/^frames-(pause|doze-pair)\//, /./)
 
 function missedTargets(name: string, score: Score): string[] {
@@ -50,35 +48,28 @@ test.each([2, 3, 4])('a new feed does not wait for a dozing member, with seed %i
   expect(feed!.p99Ms).toBeLessThan(5)
 })
 
-test('every target has a scenario, and every trade has a scenario, a figure, a bound and a reason', () => {
+test('every target has a scenario, and every trade has a scenario, a figure and a bound', () => {
   const names = COMPARED.map(({ name }) => name)
   expect(TARGETS.filter(([pattern]) => !names.some(name => pattern.test(name)))).toEqual([])
-  for (const { scenario, figure, worst, reason } of TRADES) {
+  for (const { scenario, figure, worst } of TRADES) {
     expect(names).toContain(scenario)
     expect(Object.keys(LIMITS)).toContain(figure)
     expect(worst, scenario).toBeGreaterThan(0)
-    expect(reason, scenario).toMatch(/\w+ \w+/)
   }
 })
 
 describe('the comparison with the releases', () => {
   const releases = { ebd9a3f: null, eedddce: { goodput: 90, p99: 100 }, '9a62310': { goodput: 30, p99: 2 } }
-  const page = (row: string): string => `### Trades\n\n| a | b | c | d |\n| - | - | - | - |\n${row}\n## Next\n| x |\n`
-  const TRADE = '| `one`, `two` | `p99` | 1,000 ms | It spares the port. |'
-
-  test('reads each scenario of a row', () => {
-    const trade = { figure: 'p99', worst: 1_000, reason: 'It spares the port.' }
-    expect(tradesIn(page(TRADE))).toEqual(['one/8M', 'two/8M'].map(scenario => ({ scenario, ...trade })))
-  })
+  const TRADE = [{ scenario: 'one/8M', figure: 'p99', worst: 1_000, reason: 'It spares the port.' }]
 
   test.each([
-    [{ goodput: 73, p99: 8 }, '', []],
-    [{ goodput: 71, p99: 9 }, '', [/goodput is 71.* has 90: fix it/, /p99 is 9.* has 2: fix it/]],
+    [{ goodput: 73, p99: 8 }, [], []],
+    [{ goodput: 71, p99: 9 }, [], [/goodput is 71.* has 90: fix it/, /p99 is 9.* has 2: fix it/]],
     [{ goodput: 90, p99: 1_000 }, TRADE, []],
     [{ goodput: 71, p99: 1_001 }, TRADE, [/goodput.*fix it/, /accepts only 1000/]],
     [{ goodput: 90, p99: 8 }, TRADE, [/remove the trade/]],
-  ])('judges %j with the trade %j', (score, row, objections) => {
-    expect(objectionsTo(score, { digest: '', releases }, tradesIn(page(row)))).toEqual(
+  ])('judges %j with the trade %j', (score, trades, objections) => {
+    expect(objectionsTo(score, { digest: '', releases }, trades)).toEqual(
       objections.map(pattern => expect.stringMatching(pattern)),
     )
   })

@@ -2,6 +2,7 @@
 
 import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { expect, test } from 'vitest'
+import { median } from '../../../bench/harness/figures.js'
 import { STEADY_SCENARIOS } from '../../../bench/links/scenarios.js'
 import { SOAK } from '../../tier.js'
 
@@ -60,3 +61,16 @@ test.each(CROWDS.slice(0, SOAK ? 4 : 2))(
     expect(packets!.kinds.parity.packets).toBeGreaterThan(100)
   },
 )
+
+test.each([
+  ['three', 0.8, 0.85],
+  ['four-q32-stalls', 0.75, 0.5],
+  ['eleven-loss5-pauses', 0.58, 1],
+  ['eleven-loss5-cores', 0.68, 1],
+])('%s reaches %d of the link, and each sender %d of an equal share', async (name, goodputMin, shareMin) => {
+  const scenario = LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!
+  const runs = []
+  for (const seed of [1, 2, 3]) runs.push(await simulateLinks(scenario, { seed }))
+  expect(median(runs.map(({ goodput }) => goodput))).toBeGreaterThanOrEqual(goodputMin)
+  expect(median(runs.map(({ smallestShare = 1 }) => smallestShare))).toBeGreaterThanOrEqual(shareMin)
+})

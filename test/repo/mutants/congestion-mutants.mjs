@@ -52,16 +52,16 @@ export const congestionMutants = [
   {
     name: 'congestion: takes the wait for a lost report for a queue',
     file: 'src/protocol/congestion/flight.ts',
-    find: 'missed > chanceMax && !Number.isFinite(ms)',
-    replace: 'true',
+    find: 'let ms = this.#netDelaysMs[receiver]',
+    replace: 'let ms = this.#delaysMs[receiver]',
     tests: ['test/protocol/congestion/random-loss.test.ts'],
   },
   {
-    name: 'congestion: overlooks the queue of a port that drops requests',
-    file: 'src/protocol/congestion/flight.ts',
-    find: 'missed > chanceMax && !Number.isFinite(ms)',
-    replace: 'false',
-    tests: ['test/protocol/congestion/flight.test.ts'],
+    name: 'congestion: lets the largest sender keep its share',
+    file: 'src/protocol/congestion/link-share.ts',
+    find: 'streams === 1 ||',
+    replace: 'true ||',
+    tests: ['test/protocol/congestion/targets.test.ts'],
   },
   {
     name: 'congestion: lets each tail probe delay the next one',
