@@ -51,6 +51,10 @@ export class Forked<Answer> {
     this.#process.on('message', message => receive(message as Answer))
   }
 
+  get pid(): number {
+    return this.#process.pid!
+  }
+
   /** Whether the process ended by itself. */
   get hasFailed(): boolean {
     return this.#process.exitCode !== null

@@ -1,8 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { latencyOf, median } from '../../build/bench/harness/figures.js'
-import { Forked } from '../../build/bench/harness/forked.js'
-import { LineProcess } from '../peers/line-process.mjs'
+import { cpuMicros } from '../peers/line-process.mjs'
+import { RunningStore } from './running-store.mjs'
 
 export const SETTINGS = { seconds: 0.9, warmUpSeconds: 3, inFlight: 300, keys: 1_000, valueBytes: 100 }
 
@@ -12,25 +10,17 @@ export const SETTINGS = { seconds: 0.9, warmUpSeconds: 3, inFlight: 300, keys: 1
  */
 export async function* measure(stores, settings) {
   const { seconds, warmUpSeconds, inFlight } = settings
-  const dir = mkdtempSync(`${tmpdir()}/tutti-stores-`)
-  const remove = () => rmSync(dir, { recursive: true, force: true, maxRetries: 5 })
-  const processes = []
-  const keep = child => {
-    processes.push(child)
-    return child
-  }
-  process.once('exit', remove)
+  const running = []
   try {
-    const clientsOf = new Map()
     for (const store of stores) {
-      const clients = await start(store, mkdtempSync(`${dir}/`), settings, keep)
-      clientsOf.set(store, clients)
+      running.push(new RunningStore(store))
+      const clients = await running.at(-1).start(settings)
       await rate(clients, warmUpSeconds, inFlight)
       await latency(clients, warmUpSeconds)
     }
     for (;;) {
       const round = []
-      for (const [store, clients] of clientsOf) {
+      for (const { store, clients } of running) {
         const figures = {
           ...(await latency(clients, seconds)),
           writesPerSecond: await rate(clients, seconds, inFlight),
@@ -41,20 +31,23 @@ export async function* measure(stores, settings) {
       yield round
     }
   } finally {
-    for (const child of processes.reverse()) await child.stop()
-    process.off('exit', remove)
-    remove()
+    for (const each of running) await each.stop()
   }
 }
 
-/** Returns the connected clients. `keep` takes each new process. */
-async function start({ start, library }, dir, settings, keep) {
-  const setups = await start(dir, command => keep(new LineProcess(command.map(String))))
-  const clients = setups.map((options, i) =>
-    keep(new Forked(new URL('./client.mjs', import.meta.url), { ...settings, library, options, name: `client${i}` })),
-  )
-  await Promise.all(clients.map(client => client.ask(['connect'])))
-  return clients
+/** Starts a store, and writes to it at a low rate from the first second on. */
+export async function measureCold(store, settings) {
+  const running = new RunningStore(store)
+  try {
+    const clients = await running.start(settings)
+    const before = cpuMicros(running.processes)
+    const durationsMs = await clients.at(-1).ask(['steady', settings])
+    const cpuMs = (cpuMicros(running.processes) - before) / 1_000 / durationsMs.length
+    await check(clients)
+    return { cpuMs, ...latencyOf(Float64Array.from(durationsMs)) }
+  } finally {
+    await running.stop()
+  }
 }
 
 async function rate(clients, seconds, inFlight) {

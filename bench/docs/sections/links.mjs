@@ -1,8 +1,5 @@
 import { tmpdir } from 'node:os'
-import { whyNoShapedLinks } from '../../../build/bench/harness/namespaces/availability.js'
-import { Norm } from '../../peers/norm.mjs'
-import { aptLine } from '../../peers/packages.mjs'
-import { COMPARED, compareOnLinks, TCP_WARM_UP_MS } from '../../peers/shaped.mjs'
+import { COMPARED, compareOnLinks, prepareNorm, TCP_WARM_UP_MS } from '../../peers/shaped.mjs'
 
 export default {
   roundSeconds: 93,
@@ -12,11 +9,7 @@ export default {
   method: ({ seconds }) => `Payload at the slowest receiver, in percent of the slowest link. Each run lasts ${seconds} s
     after a warm-up of 2 s, or ${TCP_WARM_UP_MS / 1_000} s for TCP.`,
   async *round({ seconds }) {
-    const obstacle = whyNoShapedLinks()
-    if (obstacle !== undefined) throw new Error(obstacle)
-    const norm = new Norm()
-    if (!norm.isInstalled) throw new Error(`packages are missing: ${aptLine(norm.packages)}`)
-    norm.prepare(tmpdir())
+    const norm = prepareNorm(tmpdir())
     for await (const [name, program, figures] of compareOnLinks(Object.keys(COMPARED), seconds, norm)) {
       const percent = key => figures && 100 * figures[key]
       yield [program, { [name]: percent('goodput'), ...(name === 'tcp' && { tcpShare: percent('tcpShare') }) }]

@@ -24,9 +24,9 @@ export interface LinkPlayer {
 
 const RESOLUTION_MS = 5
 
-/** Starts a file of this folder that calls `perform`. */
-export function forkPlayer(file: string, settings: object, launcher: readonly string[]): LinkPlayer {
-  const child = new Forked<PlayerReading>(`../links/real/${file}`, settings, launcher)
+/** Starts a file, by default of this folder, that calls `perform`. */
+export function forkPlayer(file: string | URL, settings: object, launcher: readonly string[]): LinkPlayer {
+  const child = new Forked<PlayerReading>(file instanceof URL ? file : `../links/real/${file}`, settings, launcher)
   return {
     ready: child.next(),
     play: schedule => child.ask(schedule, schedule.untilMs - schedule.startMs),
