@@ -401,7 +401,7 @@ export class Driver {
     const { hasView, events, ends } = outbox
     const batch = outbox.takeDeliveries()
     if (outbox.isUnconfirmed) this.#sink.onEvent({ type: 'unconfirmed' })
-    outbox.isUnconfirmed = false
+    outbox.onUnconfirmedReported()
     this.#isDelivering = this.#hasShortPath
     try {
       if (ends.length > 0) this.#deliverEnds(batch, outbox)

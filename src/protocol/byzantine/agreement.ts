@@ -276,6 +276,11 @@ export class Agreement {
     if (this.#setup.snapshots.download(this.#host.content)) this.#release()
   }
 
+  /** This member has voted in the epoch before. */
+  keepVote(): void {
+    this.isVoter = true
+  }
+
   /** Returns null until the bytes have arrived. */
   #fetch(offer: Offered<CheckpointId> | undefined): LedgerCheckpoint | null {
     const { content } = this.#host

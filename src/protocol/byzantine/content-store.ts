@@ -54,7 +54,7 @@ export class ContentStore {
   /** Returns whether all of the content is here, and downloads the rest. */
   want(ids: readonly ContentId[], provider: number): boolean {
     const missing = ids.filter(id => !this.has(id))
-    for (const id of missing) if (id.length > 0) this.#downloadOf(id, provider, 0).isWanted = true
+    for (const id of missing) if (id.length > 0) this.#downloadOf(id, provider, 0).want()
     return missing.length === 0
   }
 

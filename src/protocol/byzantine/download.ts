@@ -160,6 +160,10 @@ export class Download {
     return this.#request(Math.ceil(bytesMax / UNIT_BYTES))
   }
 
+  want(): void {
+    this.isWanted = true
+  }
+
   get #isServed(): boolean {
     return 2 * this.#received >= this.#requested
   }

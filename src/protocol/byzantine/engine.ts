@@ -88,6 +88,22 @@ const SUCCESSION_MS = 1_500
 const FORKED =
   'this member and others come from separate restores of one backup: choose one history, back it up, and restore that at all members'
 
+/** What depends on the list of members. Each epoch replaces it as a whole. */
+interface EpochState {
+  readonly setup: ByzantineSetup
+  readonly rank: number
+  readonly peers: Peers
+  readonly handover: Handover
+  readonly agreement: Agreement
+  readonly admission: VotingAdmission
+  readonly transmitter: Transmitter
+  readonly supplier: Supplier
+  /** By rank. */
+  readonly convictions: Map<number, Accusation>
+  windowBytes: number
+  blockBytes: number
+}
+
 /**
  * A member of a Byzantine group, as a function of its inputs, like the crash-tolerant `Engine`. This file has the
  * control flow; docs/internals/byzantine.md describes the protocol.
@@ -126,20 +142,7 @@ export class ByzantineEngine implements MemberEngine {
   /** The position that this member has read from its log. */
   readonly #recovered: CheckpointPosition
   readonly #startedMs: number
-  // Replaced at the start of each epoch.
-  #setup!: ByzantineSetup
-  #rank!: number
-  #peers!: Peers
-  #handover!: Handover
-  #agreement!: Agreement
-  #admission!: VotingAdmission
-  #transmitter!: Transmitter
-  #supplier!: Supplier
-  /** By rank. */
-  #convictions!: Map<number, Accusation>
-  #windowBytes!: number
-  #blockBytes!: number
-
+  #epoch: EpochState
   #nowMs: number
   #statusSentMs = Number.NEGATIVE_INFINITY
   #statusDueMs: number
@@ -171,9 +174,9 @@ export class ByzantineEngine implements MemberEngine {
     )
     // B27: once the group has left the list in the options, its keys may leak.
     const isPast = this.#recovered.successions.some(({ roster }) => roster === listed.digest)
-    this.#assemble(setup, isPast ? undefined : listed)
+    this.#epoch = this.#assemble(setup, isPast ? undefined : listed)
     this.#identify()
-    this.#health = new HealthWatch(roster, this.#peers, nowMs)
+    this.#health = new HealthWatch(roster, this.#epoch.peers, nowMs)
     this.surveys = new ByzantineSurveys(this, config)
   }
 
@@ -193,11 +196,11 @@ export class ByzantineEngine implements MemberEngine {
     if (this.#isClosed) return Number.POSITIVE_INFINITY
     return Math.min(
       this.#statusDueMs,
-      this.#agreement.deadlineMs,
+      this.#epoch.agreement.deadlineMs,
       this.#content.deadlineMs,
       this.#pauseEndMs,
       this.#claimant.timer.atMs,
-      this.#transmitter.deadlineMs,
+      this.#epoch.transmitter.deadlineMs,
       this.#blocks.deadlineMs,
     )
   }
@@ -212,7 +215,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane): number {
-    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#blockBytes)) {
+    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#epoch.blockBytes)) {
       if (lane !== PROTOCOL) this.#claimant.noteMessage()
       this.counters.messagesOut++
       return TAKEN
@@ -245,7 +248,7 @@ export class ByzantineEngine implements MemberEngine {
   resize(packetBytes: number): void {
     this.#config = { ...this.#config, packetBytes }
     this.#writer.resize(packetBytes)
-    this.#writer.fit(this.#peers.packetBytes)
+    this.#writer.fit(this.#epoch.peers.packetBytes)
     this.#announce()
   }
 
@@ -263,28 +266,28 @@ export class ByzantineEngine implements MemberEngine {
    * @throws TuttiError if they cannot succeed the current members
    */
   reconfigure(members: readonly ListedMember[], call: ChangeCall): void {
-    const { roster } = this.#setup
-    if (isSameList(members, this.#ledger.roster.members) && !this.#handover.isBetween) return call.resolve()
-    if (this.#handover.isRetired) throw removal(this.#config.group)
-    if (!isSameList(members, roster.members)) this.#handover.check(members)
+    const { roster } = this.#epoch.setup
+    if (isSameList(members, this.#ledger.roster.members) && !this.#epoch.handover.isBetween) return call.resolve()
+    if (this.#epoch.handover.isRetired) throw removal(this.#config.group)
+    if (!isSameList(members, roster.members)) this.#epoch.handover.check(members)
     this.changes.add(members, roster.epoch.number, call)
     this.#announce()
   }
 
   approve(request: ApprovalRequest, nowMs: number): ApprovalAnswer {
-    const answer = this.#handover.answer(request, nowMs)
-    if (this.#handover.approvals.certified?.sinceMs === nowMs) this.#announce()
+    const answer = this.#epoch.handover.answer(request, nowMs)
+    if (this.#epoch.handover.approvals.certified?.sinceMs === nowMs) this.#announce()
     return answer
   }
 
   /** Undefined unless a call of `reconfigure` waits for approvals. */
   missingApprovals(nowMs: number): { count: number; members: string[] } | undefined {
-    return this.changes.wanted && this.#handover.missingFor(this.changes.wanted.members, nowMs)
+    return this.changes.wanted && this.#epoch.handover.missingFor(this.changes.wanted.members, nowMs)
   }
 
   /** Undefined unless a call of `reconfigure` waits until more of the new members run. */
   absence(nowMs: number): Absence | undefined {
-    return this.changes.wanted && this.#handover.absenceIn(this.changes.wanted.members, nowMs)
+    return this.changes.wanted && this.#epoch.handover.absenceIn(this.changes.wanted.members, nowMs)
   }
 
   endTurn(nowMs: number): void {
@@ -294,11 +297,11 @@ export class ByzantineEngine implements MemberEngine {
     let reachable: readonly ByzantinePeer[]
     let setup: ByzantineSetup
     do {
-      setup = this.#setup
-      reachable = this.#peers.inReach(nowMs)
+      setup = this.#epoch.setup
+      reachable = this.#epoch.peers.inReach(nowMs)
       this.#order(reachable)
       if (this.#isClosed) return
-    } while (this.#setup !== setup)
+    } while (this.#epoch.setup !== setup)
     this.#join(reachable)
     this.#repair(reachable)
     if (nowMs >= this.#statusDueMs) {
@@ -307,11 +310,11 @@ export class ByzantineEngine implements MemberEngine {
     }
     if (this.view !== null) this.#report(reachable)
     this.#depart(reachable)
-    this.#meter.endTurn(this.#sendLimit(reachable), this.#setup.roster.size, nowMs)
+    this.#meter.endTurn(this.#sendLimit(reachable), this.#epoch.setup.roster.size, nowMs)
   }
 
   sending(nowMs: number): Sending {
-    return { ...this.#meter.read(nowMs), roundTripMs: this.#transmitter.roundTripMs }
+    return { ...this.#meter.read(nowMs), roundTripMs: this.#epoch.transmitter.roundTripMs }
   }
 
   health(nowMs: number): Health {
@@ -319,64 +322,62 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   /** Builds the parts that depend on the members. @param listed  see `Lookout` */
-  #assemble(setup: ByzantineSetup, listed?: Roster): void {
+  #assemble(setup: ByzantineSetup, listed?: Roster, before?: EpochState): EpochState {
     const { roster, signatures } = setup
     const config = this.#config
     const rank = roster.names.indexOf(config.name)
-    const before = this.#peers && { peers: this.#peers, isVoter: this.#agreement.isVoter }
-    this.#setup = setup
-    this.#rank = rank
-    this.#convictions = new Map()
     setup.upgrade.enter(roster, rank)
-    this.#peers = new Peers(roster, rank, signatures)
-    if (before) this.#peers.succeed(before.peers)
-    this.#handover = new Handover(roster, rank, this.#ledger, this.#peers, listed)
-    this.#windowBytes = this.#window()
-    this.#transmitter = new Transmitter(config, roster, this.#peers, this.#writer, peer => this.#isFarBehind(peer))
-    this.#supplier = new Supplier(this.#ledger, this.#content, setup.snapshots, this.#transmitter, this.counters)
-    this.#blockBytes = this.#blockSize([])
-    this.#agreement = new Agreement(
+    const peers = new Peers(roster, rank, signatures)
+    if (before) peers.succeed(before.peers)
+    const handover = new Handover(roster, rank, this.#ledger, peers, listed)
+    const windowBytes = this.#window({ peers, setup })
+    const transmitter = new Transmitter(config, roster, peers, this.#writer, peer => this.#isFarBehind(peer))
+    const supplier = new Supplier(this.#ledger, this.#content, setup.snapshots, transmitter, this.counters)
+    const blockBytes = this.#blockSize([], { transmitter, windowBytes })
+    const agreement = new Agreement(
       setup,
       {
         rank,
         session: this.#session,
-        peers: this.#peers,
+        peers,
         content: this.#content,
         ledger: this.#ledger,
-        approvals: this.#handover.approvals,
-        send: (to, frame) => this.#send(to, frame),
+        approvals: handover.approvals,
+        send: (to, frame) => this.#send(to, frame, roster),
         reject: signer => this.#reject(signer),
         accuse: accusation => this.#convict(accusation, accusation.member),
-        isAbreast: () => this.#admission.isAbreast,
+        isAbreast: () => this.#epoch.admission.isAbreast,
         skips: primary => this.#skips(primary),
         forked: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
-        windowBytes: () => this.#windowBytes,
+        windowBytes: () => this.#epoch.windowBytes,
         pushedBytes: claim => this.#pushedBytes(claim),
-        traffic: () => ({ carriedBytes: this.#transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
+        traffic: () => ({ carriedBytes: this.#epoch.transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
       },
       this.#nowMs,
     )
-    if (before?.isVoter) this.#agreement.isVoter = true
-    const hasRecord = before ? !this.#admission.isStandingBy : this.#agreement.isVoter
-    const hasRestarted = before ? !this.#admission.isAbreast : hasRecord
-    const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expect }
-    this.#admission = new VotingAdmission(setup, candidate, this.#nowMs)
+    if (before?.agreement.isVoter) agreement.keepVote()
+    const hasRecord = before ? !before.admission.isStandingBy : agreement.isVoter
+    const hasRestarted = before ? !before.admission.isAbreast : hasRecord
+    const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expectedIn(roster) }
+    const admission = new VotingAdmission(setup, candidate, this.#nowMs)
+    const parts = { peers, handover, agreement, admission, transmitter, supplier }
+    return { setup, rank, convictions: new Map(), windowBytes, blockBytes, ...parts }
   }
 
   /** Moves on to a later epoch, which has this member. */
   #enter(roster: Roster): void {
     const { signatures } = roster
     this.#content.retain([])
-    this.#assemble({ ...this.#setup, roster, signatures })
-    this.#transmitter.refit()
-    this.#claimant.reopen(this.#rank)
+    this.#epoch = this.#assemble({ ...this.#epoch.setup, roster, signatures }, undefined, this.#epoch)
+    this.#epoch.transmitter.refit()
+    this.#claimant.reopen(this.#epoch.rank)
     this.#pauseEndMs = Number.POSITIVE_INFINITY
-    this.#health.enter(roster, this.#peers)
+    this.#health.enter(roster, this.#epoch.peers)
     this.#announce()
   }
 
   #isIn(roster: Roster): boolean {
-    return roster.keeps(this.#setup.roster, this.self.name)
+    return roster.keeps(this.#epoch.setup.roster, this.self.name)
   }
 
   /**
@@ -391,33 +392,33 @@ export class ByzantineEngine implements MemberEngine {
 
   #endpointOf({ name, incarnation }: Pick<Member, 'name' | 'incarnation'>): Endpoint | undefined {
     if (incarnation === this.self.incarnation) return this.self.endpoint
-    return this.#peers.all.find(peer => peer.name === name)?.endpoints[0]
+    return this.#epoch.peers.all.find(peer => peer.name === name)?.endpoints[0]
   }
 
-  get #expect(): number {
-    return Math.min(this.#config.expect ?? 1, this.#setup.roster.size)
+  #expectedIn({ size }: Roster): number {
+    return Math.min(this.#config.expect ?? 1, size)
   }
 
   /** Extends the ledger as far as it can within one epoch. */
   #order(reachable: readonly ByzantinePeer[]): void {
-    const setup = this.#setup
+    const setup = this.#epoch.setup
     this.#reportArrivals(reachable)
     if (setup.journal?.damage !== undefined) {
-      if (!this.#follow() && this.#admission.isDispensable(reachable)) setup.journal.replace()
+      if (!this.#follow() && this.#epoch.admission.isDispensable(reachable)) setup.journal.replace()
       return
     }
-    if (this.#admission.takeOver(reachable, this.#nowMs)) this.#announce()
+    if (this.#epoch.admission.takeOver(reachable, this.#nowMs)) this.#announce()
     if (!this.#follow()) this.#skip(reachable)
     do {
-      if (this.#setup !== setup || this.#isClosed) return
+      if (this.#epoch.setup !== setup || this.#isClosed) return
       this.#advance(reachable)
-      this.#transmitter.transmit(this.#nowMs)
+      this.#epoch.transmitter.transmit(this.#nowMs)
     } while (this.#submitPushed())
   }
 
   /** Goes to the later epoch that the others report, if batches do not lead there. Returns whether it did. */
   #follow(): boolean {
-    const roster = this.#handover.destination(this.#isBusy, this.view !== null, this.#nowMs)
+    const roster = this.#epoch.handover.destination(this.#isBusy, this.view !== null, this.#nowMs)
     if (roster === undefined) return false
     if (this.#isIn(roster)) this.#enter(roster)
     else {
@@ -435,9 +436,9 @@ export class ByzantineEngine implements MemberEngine {
       const lists = position.successions.slice(wanted.epoch).map(({ members }) => members)
       this.changes.reached(roster.epoch.number, [...lists, roster.members])
     }
-    if (roster.epoch.number === this.#setup.roster.epoch.number) return
+    if (roster.epoch.number === this.#epoch.setup.roster.epoch.number) return
     if (this.#isIn(roster)) return this.#enter(roster)
-    this.#handover.retire()
+    this.#epoch.handover.retire()
     this.#announce()
   }
 
@@ -448,19 +449,19 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   get #ownState(): OwnState {
-    const { primary } = this.#agreement
+    const { primary } = this.#epoch.agreement
     const isVoter = this.#isVoting
-    const convicted = [...this.#convictions.keys()]
+    const convicted = [...this.#epoch.convictions.keys()]
     return { height: this.#ledger.height, isVoter, isStalled: this.#isBusy, primary, convicted }
   }
 
   get #isVoting(): boolean {
-    return this.#agreement.isVoter && this.#agreement.isOpen
+    return this.#epoch.agreement.isVoter && this.#epoch.agreement.isOpen
   }
 
   #read(bytes: Uint8Array, from: Endpoint): void {
     const { counters } = this
-    const peer = this.#peers.at(from)
+    const peer = this.#epoch.peers.at(from)
     const member = peer?.mismatch === undefined ? peer : undefined
     if (member !== undefined) member.heardAtMs = this.#nowMs
     for (let at = 0; at < bytes.length; at += lengthOf(bytes, at)) {
@@ -481,7 +482,7 @@ export class ByzantineEngine implements MemberEngine {
     const isRequest = (flagsOf(bytes, at) & ARRIVAL_REQUEST) !== 0
     if (stream !== 0) arrivals[stream - 1]?.add(numberOf(bytes, at), isRequest)
     if (lengthOf(bytes, at) === HEADER_BYTES) return
-    this.#transmitter.noteArrival(rank, lengthOf(bytes, at), isRequest, this.#nowMs)
+    this.#epoch.transmitter.noteArrival(rank, lengthOf(bytes, at), isRequest, this.#nowMs)
     if (this.#content.receive(rank, bytes, at)) this.isTurnDue = true
   }
 
@@ -500,38 +501,38 @@ export class ByzantineEngine implements MemberEngine {
     else if (frame.status) this.#hear(frame.status, from)
     else if (frame.succession) this.#hearSuccession(frame.succession, peer)
     else if (peer === undefined) countDrop(this.counters, 'source')
-    else if (frame.report) this.#transmitter.reported(peer, frame.report, this.#nowMs)
-    else if (frame.fetch) this.#supplier.data(frame.fetch, peer, from, this.#nowMs)
-    else if (frame.sync) this.#supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
+    else if (frame.report) this.#epoch.transmitter.reported(peer, frame.report, this.#nowMs)
+    else if (frame.fetch) this.#epoch.supplier.data(frame.fetch, peer, from, this.#nowMs)
+    else if (frame.sync) this.#epoch.supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
     // Ranks differ between epochs. A decision is sent only to a member of its epoch.
-    else if (!frame.decision && frame.epoch !== this.#setup.roster.epoch.number) this.counters.duplicates++
-    else if (frame.claim) this.#agreement.claim(frame.claim, peer.rank)
+    else if (!frame.decision && frame.epoch !== this.#epoch.setup.roster.epoch.number) this.counters.duplicates++
+    else if (frame.claim) this.#epoch.agreement.claim(frame.claim, peer.rank)
     else if (frame.accusation) this.#convict(frame.accusation, peer.rank)
     else if (frame.decision && this.#ledger.height === 1 && frame.decision.batch.height > 1) {
-      if (!this.#admission.hearHistory(frame.decision, peer)) this.#reject(peer.rank)
-    } else this.#agreement.receive(frame, peer)
+      if (!this.#epoch.admission.hearHistory(frame.decision, peer)) this.#reject(peer.rank)
+    } else this.#epoch.agreement.receive(frame, peer)
   }
 
   #hearSuccession(succession: Succession, peer: ByzantinePeer | undefined): void {
-    const handover = this.#handover
+    const handover = this.#epoch.handover
     if (peer !== undefined && handover.isOpenFor(succession)) {
       const wasCertified = handover.approvals.certified !== undefined
       if (!handover.add(succession, this.#nowMs)) this.#reject(peer.rank)
       else if (!wasCertified && handover.approvals.certified !== undefined) this.#announce()
-    } else if (handover.lookout.learn(succession, this.#ledger.position.lineage)) this.#admission.noteSuccession()
+    } else if (handover.lookout.learn(succession, this.#ledger.position.lineage)) this.#epoch.admission.noteSuccession()
   }
 
   #hear(signed: SignedStatus, from: Endpoint): void {
     const status = STATUS.decode(signed.status)
     if (status === null || !isSame(status, from)) return countDrop(this.counters, 'signature')
     const { position } = this.#ledger
-    const { roster, upgrade } = this.#setup
-    const mismatch = this.#handover.judge(status)
-    const heard = this.#peers.hear(signed, status, mismatch, position, this.#nowMs)
+    const { roster, upgrade } = this.#epoch.setup
+    const mismatch = this.#epoch.handover.judge(status)
+    const heard = this.#epoch.peers.hear(signed, status, mismatch, position, this.#nowMs)
     const peer = heard === 'key' ? undefined : heard.peer
     const isOtherEpoch = epochOf(status).number !== roster.epoch.number
-    this.#handover.lookout.hear(signed, status, position.lineage)
-    if (mismatch === 'roster') this.#handover.applicants.hear(signed, status, this.#nowMs)
+    this.#epoch.handover.lookout.hear(signed, status, position.lineage)
+    if (mismatch === 'roster') this.#epoch.handover.applicants.hear(signed, status, this.#nowMs)
     this.#sendMissed(status, peer, from)
     const cause = heard === 'key' ? heard : peer?.mismatch
     // Another epoch has other keys.
@@ -545,27 +546,27 @@ export class ByzantineEngine implements MemberEngine {
     this.#collectProofs(signed, status)
     if (peer.mismatch !== undefined) this.#checkDissent()
     else if (!isOtherEpoch) upgrade.hear(peer.rank, status)
-    if (this.#ledger.height === 1 && this.#admission.wantsHistory(peer))
+    if (this.#ledger.height === 1 && this.#epoch.admission.wantsHistory(peer))
       this.#send(peer, { sync: { height: peer.status!.height - 1 } })
-    this.#writer.fit(this.#peers.packetBytes)
+    this.#writer.fit(this.#epoch.peers.packetBytes)
     if (!heard.isNew) return
-    this.#windowBytes = this.#window()
-    this.#transmitter.refit()
-    const endpoints = this.#peers.all.flatMap(peer => peer.endpoints)
+    this.#epoch.windowBytes = this.#window()
+    this.#epoch.transmitter.refit()
+    const endpoints = this.#epoch.peers.all.flatMap(peer => peer.endpoints)
     this.outbox.events.push({ type: 'reach', endpoints, packetBytes: this.#writer.fullBytes })
     this.#announce()
   }
 
   /** @param signed  a status with a valid signature */
   #collectProofs(signed: SignedStatus, status: ByzantineStatus): void {
-    const { journal, roster } = this.#setup
+    const { journal, roster } = this.#epoch.setup
     if (journal === undefined) return
     for (const proof of this.#proofs.hear(signed, status, roster, this.#ledger.checkpoints)) journal.prove(proof)
   }
 
   /** Sends a process of an earlier epoch the successions that lead to this one. */
   #sendMissed(status: ByzantineStatus, peer: ByzantinePeer | undefined, from: Endpoint): void {
-    const successions = this.#handover.missedBy(status, peer, from, this.#nowMs)
+    const successions = this.#epoch.handover.missedBy(status, peer, from, this.#nowMs)
     for (const succession of successions) this.#writer.frame(from, { succession })
     // With `peers`, this member's multicasts may not reach it.
     if (successions.length > 0) this.#writer.frame(from, this.#statusFrame())
@@ -573,26 +574,29 @@ export class ByzantineEngine implements MemberEngine {
 
   #hearOwnKey(status: ByzantineStatus, from: Endpoint): void {
     const isRival = status.session !== this.#session && !isSame(from, this.self.endpoint)
-    if (!isRival || status.roster !== this.#setup.roster.digest) return
-    const error = this.#admission.hearRival(status, { address: from.address, port: from.port }, this.#nowMs)
+    if (!isRival || status.roster !== this.#epoch.setup.roster.digest) return
+    const error = this.#epoch.admission.hearRival(status, { address: from.address, port: from.port }, this.#nowMs)
     if (error !== undefined) this.#close(error)
     // With `peers`, this member's multicasts may not reach the new process.
-    else if (status.isStandingBy && !this.#admission.isStandingBy) this.#writer.frame(from, this.#statusFrame())
+    else if (status.isStandingBy && !this.#epoch.admission.isStandingBy) this.#writer.frame(from, this.#statusFrame())
   }
 
   /** The members that keep this one from joining, because they have another roster. */
   get #strangers(): string[] | undefined {
     const nowMs = this.#nowMs
-    if (this.view !== null || this.#setup.roster.epoch.number > 0) return undefined
+    if (this.view !== null || this.#epoch.setup.roster.epoch.number > 0) return undefined
     // Some members may have begun this member's epoch while the others have not yet.
-    if (this.#peers.inReach(nowMs).some(({ status }) => status!.epoch)) return undefined
+    if (this.#epoch.peers.inReach(nowMs).some(({ status }) => status!.epoch)) return undefined
     const isOverdue = nowMs - this.#startedMs >= 2 * SUCCESSION_MS
-    return this.#peers.dissenters('roster', nowMs) ?? (isOverdue ? this.#peers.dissenters('epoch', nowMs) : undefined)
+    return (
+      this.#epoch.peers.dissenters('roster', nowMs) ??
+      (isOverdue ? this.#epoch.peers.dissenters('epoch', nowMs) : undefined)
+    )
   }
 
   #checkDissent(): void {
-    const strangers = this.#setup.isFirstStart ? undefined : this.#strangers
-    const refounders = this.#peers.dissenters('lineage', this.#nowMs)
+    const strangers = this.#epoch.setup.isFirstStart ? undefined : this.#strangers
+    const refounders = this.#epoch.peers.dissenters('lineage', this.#nowMs)
     if (strangers !== undefined) {
       const shared =
         'byzantine.members, byzantine.checkpointBytes, limits.messageBytesMax, and the use of `state` and `log`'
@@ -612,14 +616,15 @@ export class ByzantineEngine implements MemberEngine {
 
   #reject(rank: number): void {
     countDrop(this.counters, 'signature')
-    this.#peers.ofRank(rank)?.penalize(this.#nowMs)
+    this.#epoch.peers.ofRank(rank)?.penalize(this.#nowMs)
   }
 
   /** @param source  the member that is at fault if the accusation proves nothing */
   #convict(accusation: Accusation, source: number): void {
-    if (this.#convictions.has(accusation.member) || this.#ledger.height === 1 || !this.#agreement.isOpen) return
-    if (!this.#agreement.notary.proves(accusation)) return this.#reject(source)
-    this.#convictions.set(accusation.member, accusation)
+    if (this.#epoch.convictions.has(accusation.member) || this.#ledger.height === 1 || !this.#epoch.agreement.isOpen)
+      return
+    if (!this.#epoch.agreement.notary.proves(accusation)) return this.#reject(source)
+    this.#epoch.convictions.set(accusation.member, accusation)
     const member = this.#publisher.membersAfter(this.#ledger.position)[accusation.member]
     this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
     this.#send(null, { accusation })
@@ -629,28 +634,30 @@ export class ByzantineEngine implements MemberEngine {
     const nowMs = this.#nowMs
     const isSilent = (peer: ByzantinePeer | undefined): boolean =>
       peer?.isSilent(nowMs) === true && (peer.status !== undefined || nowMs - this.#startedMs >= SILENCE_MS)
-    if (!this.#convictions.has(primary) && !isSilent(this.#peers.ofRank(primary))) return false
-    const silent = this.#peers.all.filter(isSilent).map(({ rank }) => rank)
-    return skippedPrimaries(silent, [...this.#convictions.keys()], this.#setup.roster.faultsMax).includes(primary)
+    if (!this.#epoch.convictions.has(primary) && !isSilent(this.#epoch.peers.ofRank(primary))) return false
+    const silent = this.#epoch.peers.all.filter(isSilent).map(({ rank }) => rank)
+    return skippedPrimaries(silent, [...this.#epoch.convictions.keys()], this.#epoch.setup.roster.faultsMax).includes(
+      primary,
+    )
   }
 
   /** The application or the disk is behind, so this member takes no further batch. */
   get #isBusy(): boolean {
-    return this.#publisher.unreadBytes > 4 * this.#config.windowBytesMax || this.#setup.journal?.isBehind === true
+    return this.#publisher.unreadBytes > 4 * this.#config.windowBytesMax || this.#epoch.setup.journal?.isBehind === true
   }
 
   get #isBacklogFull(): boolean {
-    const bytesMax = 2 * this.#setup.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
+    const bytesMax = 2 * this.#epoch.setup.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
     return this.view === null && this.#ledger.weight > bytesMax
   }
 
   /** Whether the sender of a block that is under way fills a link. */
   get #isLinkFull(): boolean {
-    if (this.#transmitter.limit !== null) return this.#transmitter.fillsLink
+    if (this.#epoch.transmitter.limit !== null) return this.#epoch.transmitter.fillsLink
     const { pushers } = this.#content
     return (
       pushers.size > 0 &&
-      this.#peers.inReach(this.#nowMs).some(({ rank, status }) => status!.fillsLink && pushers.has(rank))
+      this.#epoch.peers.inReach(this.#nowMs).some(({ rank, status }) => status!.fillsLink && pushers.has(rank))
     )
   }
 
@@ -660,31 +667,31 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #skip(reachable: readonly ByzantinePeer[]): void {
-    if (this.#isBusy || this.#handover.isRetired) return
-    const checkpoint = this.#agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
+    if (this.#isBusy || this.#epoch.handover.isRetired) return
+    const checkpoint = this.#epoch.agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
     // A member that has joined must be able to deliver what it decides.
-    if (checkpoint === null && (this.view !== null || !this.#agreement.open(reachable, this.#nowMs))) return
+    if (checkpoint === null && (this.view !== null || !this.#epoch.agreement.open(reachable, this.#nowMs))) return
     this.#noteEpoch()
-    if (this.#handover.isRetired || !this.#identify()) return this.#closeRemoved()
+    if (this.#epoch.handover.isRetired || !this.#identify()) return this.#closeRemoved()
     this.#claimant.settle(this.#ledger.position, this.#nowMs)
     if (this.view !== null) this.#publisher.skip(this.self.incarnation, this.#claimant.decided | 0, checkpoint!)
   }
 
   #advance(reachable: readonly ByzantinePeer[]): void {
-    while (this.#agreement.isOpen) {
-      if (!this.#agreement.isVoter && this.#mayVote(reachable)) {
-        this.#agreement.admit(this.#nowMs)
+    while (this.#epoch.agreement.isOpen) {
+      if (!this.#epoch.agreement.isVoter && this.#mayVote(reachable)) {
+        this.#epoch.agreement.admit(this.#nowMs)
         this.#announce()
       }
-      this.#admission.compareHeights(this.#ledger.height, reachable)
+      this.#epoch.admission.compareHeights(this.#ledger.height, reachable)
       this.#claim(reachable)
-      const isStalled = this.#isBusy || (this.#isBacklogFull && this.#agreement.isSkipping)
-      const entry = isStalled ? null : this.#agreement.step(this.#nowMs)
-      if (isStalled) this.#agreement.pause()
+      const isStalled = this.#isBusy || (this.#isBacklogFull && this.#epoch.agreement.isSkipping)
+      const entry = isStalled ? null : this.#epoch.agreement.step(this.#nowMs)
+      if (isStalled) this.#epoch.agreement.pause()
       if (entry === null) return
       if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
       this.#claimant.settle(entry.position, this.#nowMs)
-      this.#transmitter.rests.advanced(entry.position.height, this.#nowMs)
+      this.#epoch.transmitter.rests.advanced(entry.position.height, this.#nowMs)
       this.#claimant.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
       if (this.view !== null) this.#deliver(entry, 'live')
     }
@@ -692,34 +699,34 @@ export class ByzantineEngine implements MemberEngine {
 
   #endEpoch(entry: ParsedEntry): void {
     this.#noteEpoch()
-    if (this.#handover.isRetired) return
+    if (this.#epoch.handover.isRetired) return
     this.#identify()
     if (this.view !== null) this.#deliver(entry, 'live')
   }
 
   #mayVote(reachable: readonly ByzantinePeer[]): boolean {
-    return this.#admission.mayVote(this.#claimant.decided > 0, this.#ledger.position, reachable, this.#nowMs)
+    return this.#epoch.admission.mayVote(this.#claimant.decided > 0, this.#ledger.position, reachable, this.#nowMs)
   }
 
   #claim(reachable: readonly ByzantinePeer[]): void {
-    if (this.#admission.isStandingBy) return
+    if (this.#epoch.admission.isStandingBy) return
     const { height, position } = this.#ledger
     const claimant = this.#claimant
-    const isLarge = claimant.open === null && claimant.writer.length > this.#blockBytes / 8
+    const isLarge = claimant.open === null && claimant.writer.length > this.#epoch.blockBytes / 8
     const pauseEndMs = isLarge ? claimant.pauses.endMs(this.#surroundings(reachable), this.#nowMs) : 0
     const isPausing = isLarge && this.#nowMs < pauseEndMs
     this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
-    const open = height === 1 || isPausing ? null : claimant.claim(position, this.#agreement.notary, this.#nowMs)
+    const open = height === 1 || isPausing ? null : claimant.claim(position, this.#epoch.agreement.notary, this.#nowMs)
     if (open === null) return
     const { claim, bytes } = open
     this.#send(null, { claim })
     // A member that misses the claim drops the whole block.
     if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
-    this.#transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
+    this.#epoch.transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
     // A block that leaves at once can be part of the next proposal.
-    this.#transmitter.transmit(this.#nowMs)
+    this.#epoch.transmitter.transmit(this.#nowMs)
     this.#submitPushed()
-    this.#blockBytes = this.#blockSize(reachable)
+    this.#epoch.blockBytes = this.#blockSize(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
   }
@@ -727,9 +734,9 @@ export class ByzantineEngine implements MemberEngine {
   #surroundings(reachable: readonly ByzantinePeer[]): Surroundings {
     const { height } = this.#ledger
     const lowestHeight = Math.min(height, ...reachable.map(peer => peer.height))
-    const { isLinkLimited } = this.#transmitter
-    const isCrowded = isLinkLimited && this.#content.pushers.size >= 2 * this.#setup.roster.faultsMax
-    const lagBlocks = isLinkLimited ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#blockBytes : 0
+    const { isLinkLimited } = this.#epoch.transmitter
+    const isCrowded = isLinkLimited && this.#content.pushers.size >= 2 * this.#epoch.setup.roster.faultsMax
+    const lagBlocks = isLinkLimited ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#epoch.blockBytes : 0
     return { height, lowestHeight, lagBlocks, isLinkLimited, isCrowded }
   }
 
@@ -739,24 +746,29 @@ export class ByzantineEngine implements MemberEngine {
    */
   #submitPushed(): boolean {
     const { open } = this.#claimant
-    if (open === null || open.isVoid || open.sentAtMs !== undefined || this.#transmitter.isPushing(open.claim.digest))
+    if (
+      open === null ||
+      open.isVoid ||
+      open.sentAtMs !== undefined ||
+      this.#epoch.transmitter.isPushing(open.claim.digest)
+    )
       return false
     open.sentAtMs = this.#nowMs
     this.#content.put(open.claim.digest, open.bytes)
-    this.#agreement.claim(open.claim, this.#rank)
+    this.#epoch.agreement.claim(open.claim, this.#epoch.rank)
     return true
   }
 
   /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
   #join(reachable: readonly ByzantinePeer[]): void {
-    if (this.view !== null || !this.#agreement.isOpen || this.#ledger.lacksState) return
-    const hasCaughtUp = this.#claimant.decided > 0 && 1 + reachable.length >= this.#expect
+    if (this.view !== null || !this.#epoch.agreement.isOpen || this.#ledger.lacksState) return
+    const hasCaughtUp = this.#claimant.decided > 0 && 1 + reachable.length >= this.#expectedIn(this.#epoch.setup.roster)
     if (!hasCaughtUp && !this.#owesCheckpoint(reachable)) return
-    const { journal, roster, listed } = this.#setup
+    const { journal, roster, listed } = this.#epoch.setup
     const ledger = this.#ledger
     const checkpoint = ledger.checkpoints.at(-1)
     const index = checkpoint?.position.index ?? 0
-    if (this.#setup.isFirstStart && ledger.position.numbers[this.#rank] > this.#claimant.decided)
+    if (this.#epoch.setup.isFirstStart && ledger.position.numbers[this.#epoch.rank] > this.#claimant.decided)
       this.outbox.events.push({ type: 'started-before' })
     if (roster.digest !== listed.digest) this.outbox.events.push({ type: 'relisted', names: roster.names })
     // A restored log begins in the old group's lineage.
@@ -779,9 +791,9 @@ export class ByzantineEngine implements MemberEngine {
    * newcomer vote without it, and a quorum may need the newcomers, so beside them this member joins without a quorum.
    */
   #owesCheckpoint(reachable: readonly ByzantinePeer[]): boolean {
-    const { epoch, faultsMax } = this.#setup.roster
+    const { epoch, faultsMax } = this.#epoch.setup.roster
     const { checkpoints, height } = this.#ledger
-    if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || this.#admission.isStandingBy) return false
+    if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || this.#epoch.admission.isStandingBy) return false
     if (reachable.every(({ status }) => status!.level >= OPENING_LEVEL)) return false
     const passed = reachable.filter(peer => peer.height > epoch.base)
     const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
@@ -795,7 +807,7 @@ export class ByzantineEngine implements MemberEngine {
     if (opensEpoch) this.#publisher.succeed(position)
     if (position.weight > 0) return
     // B37: without `state`, only the messages can rebuild the application, and a change of members must keep them.
-    const trimsLog = !opensEpoch || this.#setup.roster.settings.hasState || isJustRestored(position)
+    const trimsLog = !opensEpoch || this.#epoch.setup.roster.settings.hasState || isJustRestored(position)
     this.#publisher.checkpoint(
       {
         head: checkpointHead(position),
@@ -809,19 +821,19 @@ export class ByzantineEngine implements MemberEngine {
 
   #save(position: CheckpointPosition, checkpoint: LedgerCheckpoint | null, trimsLog: boolean): void {
     if (!this.#ledger.addCheckpoint(position.height, checkpoint)) return
-    if (checkpoint !== null && trimsLog) this.#setup.journal?.save(checkpoint)
+    if (checkpoint !== null && trimsLog) this.#epoch.setup.journal?.save(checkpoint)
     this.#announce()
   }
 
   #repair(reachable: readonly ByzantinePeer[]): void {
     const { open, timer } = this.#claimant
-    if (timer.poll(open !== null && !open.isVoid && this.#agreement.isOpen, this.#nowMs))
+    if (timer.poll(open !== null && !open.isVoid && this.#epoch.agreement.isOpen, this.#nowMs))
       this.#send(null, { claim: open!.claim })
-    this.#supplier.expire(this.#nowMs)
-    this.#agreement.repair(reachable, this.#nowMs)
-    this.#content.poll(this.#nowMs, this.#windowBytes, {
+    this.#epoch.supplier.expire(this.#nowMs)
+    this.#epoch.agreement.repair(reachable, this.#nowMs)
+    this.#content.poll(this.#nowMs, this.#epoch.windowBytes, {
       after: rank => nextAfter(reachable, rank)?.rank ?? rank,
-      request: (rank, fetch) => this.#send(this.#peers.ofRank(rank), { fetch }),
+      request: (rank, fetch) => this.#send(this.#epoch.peers.ofRank(rank), { fetch }),
     })
   }
 
@@ -830,7 +842,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #statusFrame(): ByzantineFrame {
-    const { roster, signatures, upgrade, journal } = this.#setup
+    const { roster, signatures, upgrade, journal } = this.#epoch.setup
     const { position, height, oldest, checkpoints, opening } = this.#ledger
     const status = {
       ...this.self.endpoint,
@@ -840,20 +852,20 @@ export class ByzantineEngine implements MemberEngine {
       lineage: position.lineage,
       height,
       oldest,
-      founders: this.#peers.all.flatMap(({ founder }) => founder ?? []),
+      founders: this.#epoch.peers.all.flatMap(({ founder }) => founder ?? []),
       checkpoints: journal?.isEndingEpoch ? [] : checkpoints,
-      opening: journal?.isEndingEpoch || !this.#agreement.isOpen ? undefined : opening,
-      convicted: [...this.#convictions.keys()],
+      opening: journal?.isEndingEpoch || !this.#epoch.agreement.isOpen ? undefined : opening,
+      convicted: [...this.#epoch.convictions.keys()],
       isVoter: this.#isVoting,
       isStalled: this.#isBusy,
       packetBytes: this.#config.packetBytes,
       reportsArrivals: true,
-      fillsLink: this.#transmitter.fillsLink,
+      fillsLink: this.#epoch.transmitter.fillsLink,
       level: LEVEL,
-      ...upgrade.announce(this.#admission.isStandingBy, this.#nowMs),
-      isStandingBy: this.#admission.isStandingBy,
-      incumbents: this.#peers.incumbents,
-      hasLeft: this.#isClosed || this.#handover.isRetired,
+      ...upgrade.announce(this.#epoch.admission.isStandingBy, this.#nowMs),
+      isStandingBy: this.#epoch.admission.isStandingBy,
+      incumbents: this.#epoch.peers.incumbents,
+      hasLeft: this.#isClosed || this.#epoch.handover.isRetired,
       epoch: roster.epoch.number > 0 ? roster.epoch : undefined,
     }
     const signed = signStatus(this.self.name, status, signatures)
@@ -864,8 +876,8 @@ export class ByzantineEngine implements MemberEngine {
   #sendStatus(reachable: readonly ByzantinePeer[]): void {
     this.#send(null, this.#statusFrame())
     this.#statusSentMs = this.#nowMs
-    this.#statusDueMs = this.#nowMs + (this.#setup.journal?.isEndingEpoch ? STATUS_MS_MIN : STATUS_MS)
-    for (const [member, accusation] of this.#convictions)
+    this.#statusDueMs = this.#nowMs + (this.#epoch.setup.journal?.isEndingEpoch ? STATUS_MS_MIN : STATUS_MS)
+    for (const [member, accusation] of this.#epoch.convictions)
       if (reachable.some(peer => !peer.status!.convicted.includes(member))) this.#send(null, { accusation })
     this.#compareCheckpoints(reachable)
     this.#sendApprovals(reachable)
@@ -873,12 +885,12 @@ export class ByzantineEngine implements MemberEngine {
 
   #sendApprovals(reachable: readonly ByzantinePeer[]): void {
     try {
-      this.#handover.approve(this.changes.wanted?.members, this.#nowMs)
+      this.#epoch.handover.approve(this.changes.wanted?.members, this.#nowMs)
     } catch (error) {
       if (!(error instanceof TuttiError)) throw error
       this.changes.fail(error)
     }
-    for (const succession of this.#handover.news(this.#nowMs))
+    for (const succession of this.#epoch.handover.news(this.#nowMs))
       for (const peer of reachable) if (peer.status!.level > 0) this.#send(peer, { succession })
   }
 
@@ -887,7 +899,7 @@ export class ByzantineEngine implements MemberEngine {
       const others = reachable.filter(({ status }) =>
         status!.checkpoints.some(each => each.height === height && each.digest !== digest),
       )
-      if (this.#hasDiverged || others.length <= this.#setup.roster.faultsMax) continue
+      if (this.#hasDiverged || others.length <= this.#epoch.setup.roster.faultsMax) continue
       this.#hasDiverged = true
       this.outbox.events.push({ type: 'diverged', index: position.index, members: others.map(({ name }) => name) })
     }
@@ -895,7 +907,7 @@ export class ByzantineEngine implements MemberEngine {
 
   #report(reachable: readonly ByzantinePeer[]): void {
     const { events } = this.outbox
-    const hasQuorum = 1 + reachable.length >= this.#setup.roster.quorum
+    const hasQuorum = 1 + reachable.length >= this.#epoch.setup.roster.quorum
     if (hasQuorum !== this.#hasQuorum) events.push({ type: 'quorum', hasQuorum })
     this.#hasQuorum = hasQuorum
     const blocker = this.#blocker(this.#nowMs)
@@ -906,30 +918,30 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #sendLimit(reachable: readonly ByzantinePeer[]): SendLimit | null {
-    if (this.#transmitter.limit !== null || !this.#isRefusing) return this.#transmitter.limit
+    if (this.#epoch.transmitter.limit !== null || !this.#isRefusing) return this.#epoch.transmitter.limit
     const stalled = reachable.filter(({ status }) => status!.isStalled).length
-    return this.#isBusy || stalled > this.#setup.roster.faultsMax ? 'reader' : 'network'
+    return this.#isBusy || stalled > this.#epoch.setup.roster.faultsMax ? 'reader' : 'network'
   }
 
   #blocker(nowMs: number): Blocker | null {
-    const between = this.#handover.blocker
+    const between = this.#epoch.handover.blocker
     if (between !== null) return between
     const strangers = this.#strangers
     if (strangers !== undefined) {
       const remedy = `${strangers.join(', ')} have other members or options: call reconfigure there to add this member, or compare byzantine.members`
       return { reason: 'refused', members: strangers, remedy }
     }
-    const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#transmitter.pushedAtMs)
+    const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#epoch.transmitter.pushedAtMs)
     if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
-    const { isVoter, primary } = this.#agreement
-    const reachable = this.#peers.inReach(nowMs)
-    const unadmitted = isVoter ? null : this.#admission.blocker(this.#ledger.position, reachable, nowMs)
+    const { isVoter, primary } = this.#epoch.agreement
+    const reachable = this.#epoch.peers.inReach(nowMs)
+    const unadmitted = isVoter ? null : this.#epoch.admission.blocker(this.#ledger.position, reachable, nowMs)
     if (unadmitted !== null) return unadmitted
     return blockerOf({
-      roster: this.#setup.roster,
+      roster: this.#epoch.setup.roster,
       reachable,
       self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
-      expect: this.view !== null ? 0 : this.#expect,
+      expect: this.view !== null ? 0 : this.#expectedIn(this.#epoch.setup.roster),
       primary,
     })
   }
@@ -937,8 +949,8 @@ export class ByzantineEngine implements MemberEngine {
   #depart(reachable: readonly ByzantinePeer[]): void {
     const departure = this.#departure
     const waitedMs = this.#nowMs - (departure?.sinceMs ?? this.#nowMs)
-    if (this.#handover.isRetired) {
-      if (this.#handover.isRelieved || waitedMs >= LEAVE_MS_MAX) this.#closeRemoved()
+    if (this.#epoch.handover.isRetired) {
+      if (this.#epoch.handover.isRelieved || waitedMs >= LEAVE_MS_MAX) this.#closeRemoved()
       return
     }
     if (departure === undefined) return
@@ -959,21 +971,24 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   /** All members can send a block at once without overflowing the receive buffers. */
-  #window(): number {
+  #window({ peers, setup }: Pick<EpochState, 'peers' | 'setup'> = this.#epoch): number {
     const { receiveBufferBytes, windowBytesMax } = this.#config
-    const share = this.#peers.bufferBytes(receiveBufferBytes) / this.#setup.roster.size
+    const share = peers.bufferBytes(receiveBufferBytes) / setup.roster.size
     const bytes = Math.max(BLOCK_BYTES_MIN, Math.min(share, windowBytesMax / 2, BLOCK_BYTES))
     return Math.floor(bytes / UNIT_BYTES) * UNIT_BYTES
   }
 
-  #blockSize(reachable: readonly ByzantinePeer[]): number {
+  #blockSize(
+    reachable: readonly ByzantinePeer[],
+    { transmitter, windowBytes }: Pick<EpochState, 'transmitter' | 'windowBytes'> = this.#epoch,
+  ): number {
     const { windowBytesMax, bytesPerSecondMax } = this.#config
-    const { isControlled } = this.#transmitter
-    if (!isControlled && bytesPerSecondMax === undefined) return this.#windowBytes
+    const { isControlled } = transmitter
+    if (!isControlled && bytesPerSecondMax === undefined) return windowBytes
     // An older member requests the rest of a block that arrives slowly, so it gets small ones from senders that
     // compete.
-    const isSmall = !isControlled || (this.#transmitter.hasRivals && reachable.some(peer => peer.isExempt))
-    const bytesMax = isSmall ? this.#windowBytes : windowBytesMax / 2
+    const isSmall = !isControlled || (transmitter.hasRivals && reachable.some(peer => peer.isExempt))
+    const bytesMax = isSmall ? windowBytes : windowBytesMax / 2
     return Math.max(BLOCK_BYTES_MIN, Math.min(this.#claimant.sizer.bytes, bytesMax))
   }
 
@@ -981,14 +996,14 @@ export class ByzantineEngine implements MemberEngine {
    * How much of a block its sender multicasts. Without congestion control, the others must fetch what exceeds a window.
    */
   #pushedBytes({ sender, length }: Claim): number {
-    const isPaced = this.#transmitter.isControlled && this.#peers.ofRank(sender)?.isExempt !== true
-    return isPaced ? length : Math.min(length, this.#windowBytes)
+    const isPaced = this.#epoch.transmitter.isControlled && this.#epoch.peers.ofRank(sender)?.isExempt !== true
+    return isPaced ? length : Math.min(length, this.#epoch.windowBytes)
   }
 
   /** @param to  null for all members */
-  #send(to: ByzantinePeer | null | undefined, frame: ByzantineFrame): void {
+  #send(to: ByzantinePeer | null | undefined, frame: ByzantineFrame, roster = this.#epoch.setup.roster): void {
     const endpoint = to === null ? null : to?.endpoints[0]
-    const epoch = this.#setup.roster.epoch.number
+    const epoch = roster.epoch.number
     if (endpoint !== undefined) this.#writer.frame(endpoint, epoch === 0 ? frame : { ...frame, epoch })
   }
 }

@@ -168,7 +168,7 @@ export class BatchPublisher {
     const left = before.filter(member => !members.includes(member))
     const departures = left.map(member => ({ member, reason: 'removed' as const }))
     const stayed = isSeamless ? members.filter(member => before.includes(member)) : []
-    this.#outbox.hasView = true
+    this.#outbox.onView()
     this.#counters.views++
     return viewEvent(view, { joined, left, departures, stayed, promoted: [], isFounder: false }, this.view, [])
   }

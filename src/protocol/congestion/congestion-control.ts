@@ -64,7 +64,7 @@ export class CongestionControl {
   /** Number of streams at the receiver, if there is only one and it has reported that. */
   streamsAtReceiver = 1
   /** Some receiver's application blocks its event loop. More packets would only bury the heartbeats in its socket. */
-  hasBlockingReader = false
+  #hasBlockingReader = false
   readonly #options: CongestionControlOptions
   readonly #packets: SentPackets
   readonly #packetBytes: number
@@ -150,6 +150,10 @@ export class CongestionControl {
   get awaitsReports(): boolean {
     const roomBytes = this.#packedBytesMax + this.#packetBytes - this.#packets.packedBytes
     return roomBytes < this.#wakeBytes
+  }
+
+  onBlockingReader(isBlocking: boolean): void {
+    this.#hasBlockingReader = isBlocking
   }
 
   get #wakeBytes(): number {
@@ -298,7 +302,7 @@ export class CongestionControl {
   /** The time after which an unanswered report request is overdue. */
   get #overdueMs(): number {
     const { delayMs, stallMs } = this.path.estimate
-    if (!this.#options.isTrusting || this.hasBlockingReader) return Number.POSITIVE_INFINITY
+    if (!this.#options.isTrusting || this.#hasBlockingReader) return Number.POSITIVE_INFINITY
     // Several streams can overflow a port, which then drops their requests. Sending more would make that worse.
     if (delayMs === 0) return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
     return OVERDUE_DELAYS * delayMs + (this.#streams > 1 && stallMs < OVERDUE_MS ? SHARED_OVERDUE_MS : OVERDUE_MS)

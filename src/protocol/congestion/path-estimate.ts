@@ -31,4 +31,8 @@ export class PathEstimate {
     const riseMs = Math.min(stallMs, STALL_MS_MAX) - this.stallMs
     this.stallMs += riseMs / (riseMs > 0 ? 4 : 16)
   }
+
+  onBottleneck(isCpuBound: boolean): void {
+    this.isCpuBound = isCpuBound
+  }
 }

@@ -68,6 +68,6 @@ export class Path {
     this.isSlow = this.#slowShare > (this.isSlow ? 0.2 : 0.5)
     this.#cpuBoundShare += ((isCpuBound ? 1 : 0) - this.#cpuBoundShare) / 8
     this.isLinkLimited = this.#linkShare > (this.isLinkLimited ? 0.2 : 0.5)
-    this.estimate.isCpuBound = !this.isLinkLimited && this.#cpuBoundShare > 0.3
+    this.estimate.onBottleneck(!this.isLinkLimited && this.#cpuBoundShare > 0.3)
   }
 }

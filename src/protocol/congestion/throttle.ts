@@ -59,6 +59,10 @@ export class Throttle {
     return !this.isBandwidthLimited || (this.isLocal && this.allowance === null && bytes <= SHORT_PADDING_BYTES)
   }
 
+  onViewClosing(): void {
+    this.isClosing = true
+  }
+
   #askForPacket(): boolean {
     this.#grant()
     return this.#askAllowance() && this.congestion?.admitsPacket() !== false

@@ -90,4 +90,16 @@ export class Outbox {
   get isEmpty(): boolean {
     return this.bytes.length + this.probes.length === 0 && this.deliveries.length === 0 && this.events.length === 0
   }
+
+  onView(): void {
+    this.hasView = true
+  }
+
+  onUnconfirmed(): void {
+    this.isUnconfirmed = true
+  }
+
+  onUnconfirmedReported(): void {
+    this.isUnconfirmed = false
+  }
 }

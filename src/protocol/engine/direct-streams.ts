@@ -196,7 +196,7 @@ export class DirectStreams {
   /** The application has read parked messages of that member. */
   onUnparked(incarnation: string): void {
     const stream = this.#streams.get(incarnation)
-    if (stream !== undefined) stream.incoming.isReportWanted = true
+    if (stream !== undefined) stream.incoming.onReportWanted()
     this.#wakeSelf()
   }
 

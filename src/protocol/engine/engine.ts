@@ -187,9 +187,7 @@ export class Engine {
           outbox.deliveries.push({ type: 'merged', lineage, won })
         },
         warn: warning => outbox.events.push(warning),
-        unconfirmed: () => {
-          outbox.isUnconfirmed = true
-        },
+        unconfirmed: () => outbox.onUnconfirmed(),
         abandon: () => this.#abandon(),
         persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
         excluded: cut => this.#onExcluded(cut),
@@ -277,7 +275,7 @@ export class Engine {
     if (to === this.self.incarnation) return this.#direct.sendToSelf(data, messageClass, lane) ? TAKEN : REFUSED
     const out = to === null ? this.#views.current?.out : this.#direct.to(to)?.out
     if (out === undefined) {
-      if (to === null) this.#views.isAwaited = true
+      if (to === null) this.#views.onRefused()
       return REFUSED
     }
     const wasHeld = out.isHeld
@@ -418,7 +416,7 @@ export class Engine {
 
   endTurn(nowMs: number): void {
     this.#shortPath = null
-    this.#router.needsFullTurn = false
+    this.#router.onTurn(true)
     if (this.#isClosed) return
     this.#nowMs = nowMs
     this.#eventLoop.beginTurn(nowMs)
@@ -427,17 +425,13 @@ export class Engine {
     if (this.#isClosed) return
     this.#bulkStreams.endTurn()
     const current = this.#current
-    if (current !== null) {
-      current.out.isPaused = !this.#membership.hasQuorum
-      current.out.throttle.isClosing = current.isWedged
-      current.isTotalHeld = this.#membership.watch?.isWaking ?? false
-      current.endTurn(nowMs)
-    }
+    current?.onMembership(this.#membership.hasQuorum, this.#membership.watch?.isWaking ?? false)
+    current?.endTurn(nowMs)
     for (const stream of this.#direct.all) {
       stream.endTurn(nowMs, this.#departure.hasBegun)
       stream.out.emitDrain()
       // A direct stream outlasts views and keeps its packet size, which may no longer reach this member.
-      if (stream.isStarved && current !== null && this.self.packetBytes < this.#packetBytesMax) current.isBroken = true
+      if (stream.isStarved && this.self.packetBytes < this.#packetBytesMax) current?.onDirectStreamStarved()
     }
     this.#current?.out.emitDrain()
     this.#watchBlocks(nowMs)
@@ -495,7 +489,7 @@ export class Engine {
     if (this.#isClosed || this.#departure.hasBegun || !this.status.isSettled) return false
     this.#eventLoop.beginTurn(nowMs)
     this.status.onTurn(nowMs)
-    this.#router.needsFullTurn = !this.#membership.probe(nowMs)
+    this.#router.onTurn(this.#membership.probe(nowMs))
     return !this.#router.needsFullTurn
   }
 

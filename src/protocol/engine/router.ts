@@ -41,7 +41,7 @@ export interface RouterOptions {
 export class Router {
   /** Whether the last datagram was nothing but a probe or the answer to one. */
   wasProbe = false
-  /** Whether a packet has arrived that concerns more than the current view's streams. The engine resets this. */
+  /** Whether a packet has arrived that concerns more than the current view's streams. */
   needsFullTurn = false
   readonly #options: RouterOptions
   readonly #to: Destinations
@@ -79,6 +79,11 @@ export class Router {
     this.#datagramBytes = datagram.length
     this.wasProbe = false
     this.#parser.take(datagram, slab, from)
+  }
+
+  /** @param isComplete  the turn has left nothing for a full one */
+  onTurn(isComplete: boolean): void {
+    this.needsFullTurn = !isComplete
   }
 
   #isAllowed(bytes: Uint8Array, at: number, from: Endpoint): boolean {

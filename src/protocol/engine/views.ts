@@ -94,7 +94,7 @@ export class Views {
     this.#isFirst = false
     this.changes.add(streams.published, change, nowMs)
     outbox.deliveries.push(viewEvent(streams.published, change, view, gone))
-    outbox.hasView = true
+    outbox.onView()
     const endpoints = view.members.map(member => member.endpoint)
     outbox.events.push({
       type: 'reach',
@@ -104,10 +104,14 @@ export class Views {
     })
     this.#direct.install(view, streams.published, streams.roundTrip)
     this.#resume(before?.out.pending ?? this.#pending, streams)
-    streams.out.flow.isAwaited ||= this.isAwaited || (last?.out.flow.isAwaited ?? false)
+    if (this.isAwaited || last?.out.flow.isAwaited) streams.out.flow.onRefused()
     this.isAwaited = false
     this.#last = null
     return streams
+  }
+
+  onRefused(): void {
+    this.isAwaited = true
   }
 
   /** The messages before the view are in the state that its joiners receive; those after it are not. */

@@ -35,6 +35,14 @@ export class FlowControl {
   isOpen(packedBytes: number): boolean {
     return this.room(packedBytes) >= this.windowBytes / 4
   }
+
+  onRefused(): void {
+    this.isAwaited = true
+  }
+
+  onDrained(): void {
+    this.isAwaited = false
+  }
 }
 
 /**

@@ -219,7 +219,7 @@ export class NackScheduler {
           room -= ranges.length / 2
         }
         if (!stretch.isWaiting) {
-          stretch.isToRepeat = false
+          stretch.onRepeated()
           stretches.push(stretch)
           first = plus(last, 1)
           continue
@@ -245,7 +245,7 @@ export class NackScheduler {
   #rearm(): void {
     this.deadlineMs = Number.POSITIVE_INFINITY
     for (const origin of this.#active) {
-      if (origin.stretches.length === 0) origin.isActive = false
+      if (origin.stretches.length === 0) origin.deactivate()
       for (const { isWaiting, deadlineMs } of origin.stretches) {
         this.deadlineMs = Math.min(this.deadlineMs, isWaiting ? this.#waitMs : deadlineMs)
       }
@@ -279,6 +279,16 @@ class MissingStretch {
     this.askedMs = askedMs
     this.untilMs = deadlineMs
     this.deadlineMs = deadlineMs
+  }
+
+  onRepeated(): void {
+    this.isToRepeat = false
+  }
+
+  onExpired(): void {
+    this.isWaiting = true
+    this.isToRepeat = false
+    this.deadlineMs = Number.POSITIVE_INFINITY
   }
 }
 
@@ -340,9 +350,7 @@ class Origin {
       if (stretch.deadlineMs <= nowMs) {
         if (!misses(window, first, stretch.last)) continue
         if (stretch.untilMs <= nowMs) hasTimedOut = true
-        stretch.isWaiting = true
-        stretch.isToRepeat = false
-        stretch.deadlineMs = Number.POSITIVE_INFINITY
+        stretch.onExpired()
         if (stretch.round !== PATIENT_ROUND || nowMs - this.arrivedAtMs > PATIENCE_MS)
           stretch.round = Math.max(stretch.round + 1, this.firstRound)
       }
@@ -351,6 +359,10 @@ class Origin {
     }
     stretches.length = kept
     return hasTimedOut
+  }
+
+  deactivate(): void {
+    this.isActive = false
   }
 }
 

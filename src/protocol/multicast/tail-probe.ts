@@ -17,7 +17,7 @@ export class TailProbe {
   /** The number of probes that have been due since the last packet, without the early ones. */
   count = 0
   /** A NACK has arrived since the last packet. */
-  hasLost = false
+  #hasLost = false
   #stepMs = 1
   /** When packets were last sent, and the interval between the last two sends. */
   #sentAtMs = Number.NEGATIVE_INFINITY
@@ -43,8 +43,8 @@ export class TailProbe {
     this.#intervalMs = nowMs - this.#sentAtMs
     this.#sentAtMs = nowMs
     // A policer cuts the tail off every train. If the next train revealed that, the repair would be cut off too.
-    const mayBeCut = this.hasLost && packets > 1
-    this.hasLost = false
+    const mayBeCut = this.#hasLost && packets > 1
+    this.#hasLost = false
     if (isHeld || mayBeCut) this.#stepMs = 1
     else this.#stepMs = feedMs > FEED_PROBE_MS_MAX ? FIRST_PROBE_MS : Math.max(FIRST_PROBE_MS, feedMs)
     this.deadlineMs = nowMs + Math.max(this.#stepMs, reportsMs)
@@ -61,5 +61,9 @@ export class TailProbe {
 
   stop(): void {
     this.deadlineMs = Number.POSITIVE_INFINITY
+  }
+
+  onNack(): void {
+    this.#hasLost = true
   }
 }

@@ -30,6 +30,16 @@ class CausalQueue {
   constructor(members: number) {
     this.needs = new Float64Array(members)
   }
+
+  onVectorRead(): void {
+    this.isRead = true
+  }
+
+  shift(): void {
+    this.queue.shift()
+    this.isRead = false
+    this.past = null
+  }
 }
 
 /**
@@ -100,10 +110,8 @@ export class CausalOrder implements OrderClass {
     const { queue } = lane
     while (queue.length > 0 && this.#isCovered(rank, lane) && this.#mayDeliver(rank, lane)) {
       const { first, isFirstSafe } = queue
-      queue.shift()
+      lane.shift()
       this.waiting--
-      lane.isRead = false
-      lane.past = null
       this.#delivered[rank]++
       this.deliveredCount++
       this.#last[rank] = first
@@ -116,7 +124,7 @@ export class CausalOrder implements OrderClass {
     const delivered = this.#delivered
     if (!lane.isRead) {
       this.#effects.addVector(rank, lane.queue.first, needs)
-      lane.isRead = true
+      lane.onVectorRead()
     } else if (lane.missingRank < 0 || needs[lane.missingRank] <= delivered[lane.missingRank]) lane.missingRank = -1
     else return false
     for (let other = 0; other < needs.length; other++) {

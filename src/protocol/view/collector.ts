@@ -12,7 +12,7 @@ import type { SafeReports } from './safe-reports.js'
  */
 export class Collector {
   /** At rank 0: some stream may have become stable. */
-  hasNews = false
+  #hasNews = false
   readonly #options: FeedbackOptions
   readonly #safe: SafeReports
   /** By origin: the last number that this member has sent. */
@@ -27,7 +27,7 @@ export class Collector {
   /** Reports the streams that are not known to be stable. */
   report(): void {
     const { rank: self, incoming, stability, contacts, received, control } = this.#options
-    this.hasNews = self === 0
+    this.#hasNews = self === 0
     if (self === 0) return
     const unstable = incoming.all.filter(({ rank, window }) => distance(window.received, stability.of(rank)) > 0)
     const origins = unstable.map(({ rank }) => rank)
@@ -45,15 +45,15 @@ export class Collector {
       if (stable) this.#onStable(origin, seq)
       else stability.onReport(rank, origin, seq)
     }
-    this.hasNews = true
+    this.#hasNews = true
     return true
   }
 
   /** Rank 0 announces what has become stable. It must not be wedged, because it speaks for its own packets too (C1). */
   endTurn(): void {
     const { rank, incoming, stability, control } = this.#options
-    if (rank !== 0 || !this.hasNews) return
-    this.hasNews = false
+    if (rank !== 0 || !this.#hasNews) return
+    this.#hasNews = false
     const origins: number[] = []
     for (const origin of [rank, ...incoming.all.map(stream => stream.rank)]) {
       const stable = earlier(later(stability.of(origin), stability.reportedOf(origin)), this.#options.received(origin))
@@ -64,6 +64,11 @@ export class Collector {
     }
     if (origins.length > 0)
       control(null, { ack: { origins, received: origins.map(each => this.#told[each]), stable: true } })
+  }
+
+  /** A status message has arrived, which reports on all streams too. */
+  onStatus(): void {
+    this.#hasNews = true
   }
 
   #onStable(origin: number, seq: number): void {

@@ -3,7 +3,7 @@ import type { Endpoint } from '../../base/types.js'
 import { fromHex } from '../../wire/bytes.js'
 import { hash32 } from '../../wire/checksum.js'
 import type { ControlBody } from '../../wire/control-codec.js'
-import { CHANNEL_SWITCHES, CONGESTION, hasFeature, PARKING } from '../../wire/features.js'
+import { CONGESTION, hasFeature } from '../../wire/features.js'
 import type { DeliverySink } from '../../wire/fragments.js'
 import type { tutti } from '../../wire/generated/control.js'
 import {
@@ -149,8 +149,7 @@ export class DirectStream {
   /** Switches on the features that the view shows the peer to support. */
   adopt(view: AgreedView): void {
     this.#peerRank = view.members.findIndex(({ incarnation }) => incarnation === this.peer.incarnation)
-    this.out.writesSwitches = hasFeature(view, CHANNEL_SWITCHES)
-    this.out.expectsParking = hasFeature(view, PARKING)
+    this.out.adopt(view, false)
     const { throttle, window: packets, flow } = this.out
     if (throttle.congestion !== null || !hasFeature(view, CONGESTION)) return
     const { packetBytes, bulkStreams } = this.#environment
@@ -194,7 +193,7 @@ export class DirectStream {
     if (tag === this.inTag) {
       if (announce == null) return
       this.incoming.onAnnounced(serial(announce.last ?? 0), true)
-      this.incoming.isReportWanted = true
+      this.incoming.onReportWanted()
       this.#watchGap(nowMs)
     } else if (report != null) {
       const { received, consumed, streams } = report
@@ -204,7 +203,7 @@ export class DirectStream {
       const promptAtMs = this.#environment.hostDelay.promptAtMs(report.waited, nowMs)
       if (this.out.acknowledge(0, serial(received ?? 0), serial(consumed ?? 0), report, promptAtMs)) this.#onPacked()
     } else if (nack != null) {
-      this.#tailProbe.hasLost = true
+      this.#tailProbe.onNack()
       this.#recovery.onNack(PEER, nack, nowMs)
     }
   }

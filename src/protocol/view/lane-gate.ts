@@ -79,7 +79,7 @@ export class LaneGate {
 
   /** Records that a message of that lane was refused. */
   await(lane: Lane): void {
-    if (lane === APPLICATION) this.#stream.flow.isAwaited = true
+    if (lane === APPLICATION) this.#stream.flow.onRefused()
     else this.#awaited |= 1 << lane
   }
 
@@ -87,7 +87,7 @@ export class LaneGate {
   wake(): Lane {
     const lane = this.#firstReopened!
     this.#awaited &= (1 << lane) - 1
-    if (lane === APPLICATION) this.#stream.flow.isAwaited = false
+    if (lane === APPLICATION) this.#stream.flow.onDrained()
     return lane
   }
 

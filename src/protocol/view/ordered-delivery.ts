@@ -131,6 +131,10 @@ export class OrderedDelivery implements DeliverySink {
     return this.#readers[rank] ?? this.#addReader(rank)
   }
 
+  onSafeReported(): void {
+    this.hasSafeNews = false
+  }
+
   #addReader(rank: number): StreamReader {
     const { firstSeq, capacity, messageBytesMax, assembly, readsSwitches } = this.#options
     this.#readers[rank] = new StreamReader({ rank, firstSeq, capacity, messageBytesMax, assembly, readsSwitches }, this)

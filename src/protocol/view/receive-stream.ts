@@ -33,7 +33,7 @@ export class ReceiveStream {
   readonly window: ReceiveWindow
   readonly reader: StreamReader
   /** A packet arrived after a later one, and no message has been assembled since. */
-  wasRepaired = false
+  #wasRepaired = false
   /** The sender waits for a report. */
   isReportWanted = false
   /** This member's part in the sender's `LimitingReceivers`. It is `equal` until the sender names any. */
@@ -102,6 +102,16 @@ export class ReceiveStream {
     this.#requestGaps()
   }
 
+  onReportWanted(): void {
+    this.isReportWanted = true
+  }
+
+  /** A message was assembled from several packets. */
+  onAssembled(): void {
+    if (this.#wasRepaired) this.#options.counters.fragmentsRepaired++
+    this.#wasRepaired = false
+  }
+
   #insert(seq: number, slab: Slab, offset: number, nowMs: number): void {
     const { rank, recovery, counters } = this.#options
     const isLate = distance(this.window.last, seq) >= 0
@@ -117,7 +127,7 @@ export class ReceiveStream {
     }
     if (seq === 0) counters.sequenceWraps++
     if (!isLate) return
-    this.wasRepaired = true
+    this.#wasRepaired = true
     recovery.onFilled(rank, seq, nowMs)
   }
 

@@ -67,7 +67,7 @@ export class Reports implements Feedback {
   }
 
   reportNow(origin: number): void {
-    this.#options.incoming.open(origin).isReportWanted = true
+    this.#options.incoming.open(origin).onReportWanted()
   }
 
   isExact(): boolean {
@@ -85,10 +85,10 @@ export class Reports implements Feedback {
       const promptAtMs = hostDelay.promptAtMs(report.waited, nowMs)
       acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0), report, promptAtMs)
       this.#options.out.setBlocking(rank, report.busy === true)
-      if (report.asks) this.#safe.isStableWanted = true
+      if (report.asks) this.#safe.onStableRequest()
     } else if (announce) {
       exists(rank, serial(announce.last ?? 0), rank)
-      if (announce.waiting?.includes(this.#options.rank)) incoming.open(rank).isReportWanted = true
+      if (announce.waiting?.includes(this.#options.rank)) incoming.open(rank).onReportWanted()
       if (announce.stable != null) stability.onStable(rank, serial(announce.stable))
     } else if (beat) this.#onStatus(rank, beat, nowMs)
     else if (ack || tally) {
@@ -113,8 +113,8 @@ export class Reports implements Feedback {
     const promptAtMs = hostDelay.promptAtMs(waited?.[self], nowMs)
     acknowledge(rank, serial(received[self]), serial(consumed[self]), arrivals, promptAtMs)
     this.#options.out.setBlocking(rank, status.busy === true)
-    if (this.#collector && this.#options.delivery.awaitsStability) this.#collector.hasNews = true
-    if (status.asks) this.#safe.isRequested = true
+    if (this.#collector && this.#options.delivery.awaitsStability) this.#collector.onStatus()
+    if (status.asks) this.#safe.onReportRequest()
     this.#heartbeats.onHeartbeat(rank, status, nowMs)
   }
 
@@ -148,7 +148,8 @@ export class Reports implements Feedback {
     if (!out.isWedged) {
       this.#report(nowMs)
       this.#collector?.endTurn()
-      if (!this.#areToAll && this.#safe.isStableDue(out.received.min, out.lastSafe)) this.probeTail()
+      const isWanted = this.#safe.takeStableRequest()
+      if (!this.#areToAll && (this.#safe.advanceStable(out.received.min, out.lastSafe) || isWanted)) this.probeTail()
     }
     if (this.#heartbeats.isDue(nowMs)) this.#heartbeats.send(() => this.#digest(nowMs), nowMs)
   }
@@ -159,7 +160,7 @@ export class Reports implements Feedback {
     const isSafeReport = safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
     if (isSafeReport && !safe.asks) this.#collector?.report()
     const isSafeDue = isSafeReport && (safe.asks || !(this.#isPiggybacked || this.#collector))
-    delivery.hasSafeNews = false
+    delivery.onSafeReported()
     this.#isPiggybacked = false
     let due = 0
     for (const each of incoming.all) if (each.isReportDue) due++

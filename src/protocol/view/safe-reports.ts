@@ -20,7 +20,7 @@ export class SafeReports {
   /** Whether the next report asks the other members for theirs. */
   asks = false
   /** Whether another member has asked for the stable number of this member's stream. */
-  isStableWanted = false
+  #isStableWanted = false
   readonly #roundTrip: RoundTrip
   readonly #firstMsMin: number
   #intervalMs = 0
@@ -55,17 +55,27 @@ export class SafeReports {
     this.#sentUpTo = later(this.#sentUpTo, stable)
   }
 
-  /**
-   * Whether to send the number up to which all members hold this one's stream. Up to packet `lastSafe` it is sent
-   * whenever it has risen. Beyond that it is sent on request: a safe message of another sender may depend on those
-   * packets.
-   */
-  isStableDue(stable: number, lastSafe: number): boolean {
-    const { isStableWanted } = this
-    this.isStableWanted = false
+  /** Returns whether the stable number has risen within the safe packets, in which case the caller sends it. */
+  advanceStable(stable: number, lastSafe: number): boolean {
     const upTo = earlier(stable, lastSafe)
-    if (distance(upTo, this.#sentUpTo) <= 0) return isStableWanted
+    if (distance(upTo, this.#sentUpTo) <= 0) return false
     this.#sentUpTo = upTo
     return true
+  }
+
+  onReportRequest(): void {
+    this.isRequested = true
+  }
+
+  /** A safe message of another sender may depend on packets of this one that are not safe themselves. */
+  onStableRequest(): void {
+    this.#isStableWanted = true
+  }
+
+  /** Returns whether there was a request, which the caller then answers. */
+  takeStableRequest(): boolean {
+    const isWanted = this.#isStableWanted
+    this.#isStableWanted = false
+    return isWanted
   }
 }

@@ -3,6 +3,7 @@ import type { Slab, SlabPool } from '../../base/slab.js'
 import type { Endpoint, View } from '../../base/types.js'
 import { entriesIn, vectorBytes } from '../../wire/causal-vector.js'
 import { areAlikeButForChannel, SWITCH_BYTES, TAG_BYTES, writeTag } from '../../wire/channel-tags.js'
+import { CHANNEL_SWITCHES, hasFeature, PARKING } from '../../wire/features.js'
 import { ARRIVAL_REQUEST, BULK, HEADER_BYTES, POLL, REPORT_REQUEST } from '../../wire/header.js'
 import { CAUSAL, CHANNEL_CLASS, FIFO, ORDER_RUNS, orderOfClass, SAFE_CLASS, TOTAL } from '../../wire/order.js'
 import { runsBytes, runsIn, writeRuns } from '../../wire/order-runs.js'
@@ -177,7 +178,7 @@ export class SendStream {
     if (isBlocked) this.#blocking.add(rank)
     else if (this.hasBlockingReader) this.#blocking.delete(rank)
     const { congestion } = this.throttle
-    if (congestion !== null) congestion.hasBlockingReader = this.hasBlockingReader
+    congestion?.onBlockingReader(this.hasBlockingReader)
   }
 
   /** The bytes that some receiver is not known to have read. */
@@ -270,6 +271,17 @@ export class SendStream {
     const isTaken = this.submit(data, messageClass, PROTOCOL) === TAKEN
     this.#pending &&= { ...this.#pending, isOfApplication }
     return isTaken
+  }
+
+  /** Switches on what the receivers in that view support. */
+  adopt(view: { readonly features: number }, commitsByMajority: boolean): void {
+    this.commitsByMajority = commitsByMajority
+    this.writesSwitches = hasFeature(view, CHANNEL_SWITCHES)
+    this.expectsParking = hasFeature(view, PARKING)
+  }
+
+  onQuorum(hasQuorum: boolean): void {
+    this.isPaused = !hasQuorum
   }
 
   #refuse(lane: Lane): number {

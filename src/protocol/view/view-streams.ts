@@ -1,7 +1,7 @@
 import { Slab } from '../../base/slab.js'
 import type { Endpoint, View } from '../../base/types.js'
 import { type Control, type ControlBody, encodeControl } from '../../wire/control-codec.js'
-import { CHANNEL_SWITCHES, hasFeature, PARITY_REPAIRS, PARKING, SHORT_PACKETS } from '../../wire/features.js'
+import { CHANNEL_SWITCHES, hasFeature, PARITY_REPAIRS, SHORT_PACKETS } from '../../wire/features.js'
 import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, REPORT_REQUEST, rankOf } from '../../wire/header.js'
 import { restoreFrom } from '../../wire/parity.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../../wire/seqno.js'
@@ -73,7 +73,7 @@ export class ViewStreams {
   /** This member sends and delivers nothing more in this view until it is closed. */
   isWedged = false
   /** Messages of total order wait until this member has heard from a quorum. */
-  isTotalHeld = false
+  #isTotalHeld = false
   /** So much has arrived that the turn should end before more is read. */
   isTurnDue = false
   /** Packets are missing that no member can resend, so this member cannot stay. */
@@ -138,7 +138,7 @@ export class ViewStreams {
       source: rank => this.#windowOf(rank),
       isCommitted: (rank, seq) => this.#isStable(rank, seq) || this.#commits?.has(rank, seq) === true,
       onPlaced: (rank, seq) => this.#commits?.onHeld(0, rank, seq),
-      assembled: rank => this.#onAssembled(rank),
+      assembled: rank => this.incoming.of(rank)?.onAssembled(),
       requested: (rank, seq) => this.#feedback.reportWhenConsumed(rank, seq),
     })
     const reader = this.delivery.reader(this.rank)
@@ -155,9 +155,7 @@ export class ViewStreams {
       },
       new CausalStamp(this.delivery.causal, this.rank),
     )
-    this.out.commitsByMajority = majority !== undefined
-    this.out.writesSwitches = hasSwitches
-    this.out.expectsParking = hasFeature(view, PARKING)
+    this.out.adopt(view, majority !== undefined)
     throttle.congestion = congestionControlOf(view, this.rank, this.out.window, windows, environment)
     if (throttle.congestion && size > SMALL_GROUP && hasFewReports(view)) {
       const seats = majority?.ranks.filter(rank => rank !== this.rank)
@@ -321,10 +319,21 @@ export class ViewStreams {
     // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
     if (beat) this.out.throttle.congestion?.path.estimate.updateMin(this.#reportTrips * this.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
-    this.#tailProbe.hasLost ||= nack.gaps?.some(gap => gap.rank === this.rank) === true
+    if (nack.gaps?.some(gap => gap.rank === this.rank)) this.#tailProbe.onNack()
     this.contacts.stuck.onNack(rank, nack, nowMs)
     this.recovery.onNack(rank, nack, nowMs)
     return true
+  }
+
+  /** The membership has run. @param isWaking  this member has stalled, and has not heard from a quorum since */
+  onMembership(hasQuorum: boolean, isWaking: boolean): void {
+    this.out.onQuorum(hasQuorum)
+    if (this.isWedged) this.out.throttle.onViewClosing()
+    this.#isTotalHeld = isWaking
+  }
+
+  onDirectStreamStarved(): void {
+    this.isBroken = true
   }
 
   #onStored(rank: number, index: number, isLatest: boolean, nowMs: number): void {
@@ -405,7 +414,7 @@ export class ViewStreams {
       // no report would do that later.
       for (let last = Number.NaN; last !== out.window.last; ) {
         this.#sendTrain(nowMs)
-        delivery.drain(this.isTotalHeld)
+        delivery.drain(this.#isTotalHeld)
         last = out.window.last
         this.#acknowledgeOwn()
       }
@@ -573,14 +582,6 @@ export class ViewStreams {
 
   #isStable(rank: number, seq: number): boolean {
     return this.view.members.length === 1 || this.#stability.isStable(rank, seq)
-  }
-
-  /** A message of `rank` was assembled from several packets. */
-  #onAssembled(rank: number): void {
-    const incoming = this.incoming.of(rank)
-    if (!incoming?.wasRepaired) return
-    incoming.wasRepaired = false
-    this.#environment.counters.fragmentsRepaired++
   }
 
   #acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport, promptAtMs?: number): void {

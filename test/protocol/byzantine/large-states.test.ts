@@ -303,7 +303,7 @@ test('B13: a provider cannot change bytes that have been hashed', () => {
   const bytes = new Uint8Array(2_000_000).fill(7)
   const download = new Download({ digest: digestOf(bytes), length: bytes.length }, 0, 0)
   const half = 1_280_000
-  download.isWanted = true
+  download.want()
   download.poll(0, half, () => 0)
   download.add(0, 0, bytes.subarray(0, half))
   download.poll(1, half, () => 0)

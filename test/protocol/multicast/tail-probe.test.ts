@@ -69,7 +69,7 @@ test.each([
   [3, [1, 110]],
 ])('a NACK brings the probes of only the next train forward: %i packets', (packets, probedAtMs) => {
   const probe = new TailProbe()
-  probe.hasLost = true
+  probe.onNack()
   for (const [i, atMs] of [0, 100].entries()) {
     probe.onSent(atMs, false, 0, packets)
     expect(probe.deadlineMs).toBe(probedAtMs[i])

@@ -74,18 +74,17 @@ describe('a member says what it holds', () => {
 describe('a sender tells all that they hold its stream', () => {
   test('once for each packet that is to be safe', () => {
     const watch = new SafeReports(BEFORE, roundTripOf(0.2))
-    expect(watch.isStableDue(plus(BEFORE, 5), BEFORE)).toBe(false)
-    expect(watch.isStableDue(plus(BEFORE, 5), plus(BEFORE, 3))).toBe(true)
-    expect(watch.isStableDue(plus(BEFORE, 9), plus(BEFORE, 3))).toBe(false)
-    expect(watch.isStableDue(plus(BEFORE, 9), plus(BEFORE, 12))).toBe(true)
-    expect(watch.isStableDue(plus(BEFORE, 20), plus(BEFORE, 12))).toBe(true)
-    expect(watch.isStableDue(plus(BEFORE, 20), plus(BEFORE, 12))).toBe(false)
+    expect(watch.advanceStable(plus(BEFORE, 5), BEFORE)).toBe(false)
+    expect(watch.advanceStable(plus(BEFORE, 5), plus(BEFORE, 3))).toBe(true)
+    expect(watch.advanceStable(plus(BEFORE, 9), plus(BEFORE, 3))).toBe(false)
+    expect(watch.advanceStable(plus(BEFORE, 9), plus(BEFORE, 12))).toBe(true)
+    expect(watch.advanceStable(plus(BEFORE, 20), plus(BEFORE, 12))).toBe(true)
+    expect(watch.advanceStable(plus(BEFORE, 20), plus(BEFORE, 12))).toBe(false)
   })
 
   test('and whenever somebody asks, also of packets that need not be safe themselves', () => {
     const watch = new SafeReports(BEFORE, roundTripOf(0.2))
-    watch.isStableWanted = true
-    expect(watch.isStableDue(plus(BEFORE, 5), BEFORE)).toBe(true)
-    expect(watch.isStableDue(plus(BEFORE, 5), BEFORE)).toBe(false)
+    watch.onStableRequest()
+    expect([watch.takeStableRequest(), watch.takeStableRequest()]).toEqual([true, false])
   })
 })

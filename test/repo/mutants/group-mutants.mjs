@@ -87,8 +87,8 @@ export const groupMutants = [
   {
     name: 'delivers total order at once after a pause',
     file: 'src/protocol/engine/engine.ts',
-    find: 'current.isTotalHeld = this.#membership.watch?.isWaking ?? false',
-    replace: 'current.isTotalHeld = false',
+    find: 'this.#membership.watch?.isWaking ?? false',
+    replace: 'false',
     tests: ['test/protocol/membership/leader.test.ts'],
   },
   {

@@ -283,7 +283,7 @@ export const mutants = [
   {
     name: 'delivers its own ordered messages only once a turn, even if it is alone',
     file: 'src/protocol/view/view-streams.ts',
-    find: '        delivery.drain(this.isTotalHeld)\n        last = out.window.last\n        this.#acknowledgeOwn()\n      }\n',
+    find: '        delivery.drain(this.#isTotalHeld)\n        last = out.window.last\n        this.#acknowledgeOwn()\n      }\n',
     replace: '        last = out.window.last\n        this.#acknowledgeOwn()\n      }\n      delivery.drain(false)\n',
     tests: ['test/group/sending.test.ts'],
   },

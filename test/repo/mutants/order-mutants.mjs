@@ -223,8 +223,8 @@ export const orderMutants = [
   {
     name: 'orders: never repeats in a large group which of its packets are stable',
     file: 'src/protocol/view/safe-reports.ts',
-    find: 'if (distance(upTo, this.#sentUpTo) <= 0) return isStableWanted',
-    replace: 'if (distance(upTo, this.#sentUpTo) <= 0) return isStableWanted && false',
+    find: 'return isWanted',
+    replace: 'return isWanted && false',
     tests: ['test/protocol/scenarios/safe.test.ts'],
   },
   {

@@ -104,7 +104,7 @@ export class Commits {
   endTurn(nowMs: number): void {
     const { delivery, contacts, rank } = this.#options
     const isDue = this.#timing.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
-    delivery.hasSafeNews = false
+    delivery.onSafeReported()
     if (this.#timing.asks) {
       const origins = this.#unstable()
       for (const seat of this.#majority.ranks) if (seat !== rank) this.#send(contacts.endpoints[seat], origins, true)

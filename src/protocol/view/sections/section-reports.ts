@@ -152,7 +152,7 @@ export class SectionReports implements Feedback {
       acknowledge(rank, received, consumed, report, hostDelay.promptAtMs(report.waited, nowMs))
       this.#options.out.setBlocking(rank, report.busy === true)
       this.#overdue.onDirectReport(rank, received, consumed, report.asks === true)
-      if (report.asks) this.#safe.isStableWanted = true
+      if (report.asks) this.#safe.onStableRequest()
     }
     return true
   }
@@ -182,7 +182,7 @@ export class SectionReports implements Feedback {
   #onStatus(rank: number, beat: tutti.Beat.$Properties, nowMs: number): boolean {
     const { origins, received, stable, roundTrip } = beat
     if (!this.#areStreams(origins!, received!, stable!)) return false
-    if (this.#unstable.merge(rank, origins!, received!, stable!) && this.#isDrained) this.#safe.isStableWanted = true
+    if (this.#unstable.merge(rank, origins!, received!, stable!) && this.#isDrained) this.#safe.onStableRequest()
     if (this.#options.topology.isFollower(rank)) return true
     if (!this.#isFollower) this.#heartbeats.onHeartbeat(rank, beat, nowMs)
     else if (roundTrip! > 0) this.#options.roundTrip.adopt(rank, Math.min(roundTrip!, STATUS_MS))
@@ -226,10 +226,9 @@ export class SectionReports implements Feedback {
     if (out.isWedged) return
     this.#head?.endTurn(nowMs)
     this.#overdue.update(nowMs)
-    const { isStableWanted } = this.#safe
-    this.#safe.isStableWanted = false
+    const isStableWanted = this.#safe.takeStableRequest()
     const isLast = this.#isDrained && this.#announced !== out.received.min
-    if (this.#safe.isStableDue(out.received.min, out.lastSafe) || isLast) this.#announce({}, nowMs)
+    if (this.#safe.advanceStable(out.received.min, out.lastSafe) || isLast) this.#announce({}, nowMs)
     else if (isStableWanted) this.probeTail(nowMs)
   }
 
@@ -251,7 +250,7 @@ export class SectionReports implements Feedback {
     const endsPause = nowMs - this.#talliedAtMs > STATUS_MS && !delivery.isSafeWaiting
     if (delivery.hasSafeNews || endsPause) for (const origin of this.#fresh) due.add(origin)
     this.#safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
-    delivery.hasSafeNews = false
+    delivery.onSafeReported()
     // The core asks on behalf of all, and its heartbeats pass the answers on.
     if (this.#safe.asks && !this.#isFollower) this.#askOrigins(nowMs)
     if (reportsDirectly) for (const origin of due) this.#limited.add(origin)
