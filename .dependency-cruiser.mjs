@@ -36,11 +36,11 @@ const LAYERS = {
   mismatches: { layers: ['types', 'ports', 'wire'] },
   wire: { layers: ['types', 'health', 'slab'], packages: ['lru-cache', 'protobufjs'] },
 
-  multicast: { layers: ['types', 'slab', 'wire'], packages: ['lru-cache'] },
-  congestion: { layers: ['wire', 'multicast'] },
-  ordering: { layers: ['wire'] },
+  multicast: { layers: ['errors', 'types', 'slab', 'wire'], packages: ['lru-cache'] },
+  congestion: { layers: ['errors', 'wire', 'multicast'] },
+  ordering: { layers: ['errors', 'wire'] },
   paxos: { layers: ['errors'] },
-  commit: { layers: ['recent'] },
+  commit: { layers: ['errors', 'recent'] },
   seal: {
     layers: ['types', 'errors', 'slab', 'ports', 'network-decorator', 'mismatches', 'wire'],
     node: ['crypto'],

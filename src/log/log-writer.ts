@@ -1,3 +1,4 @@
+import { invariant } from '../base/errors.js'
 import type { LogEntry, LogHandler } from '../base/ports.js'
 import { encodeBlock } from './block.js'
 import { BACKLOG_BYTES, logError, type StartTimer } from './disk.js'
@@ -169,6 +170,7 @@ export class LogWriter {
     await this.room.fit(() => this.#files.write(block, first, sync && !hasBacklog))
     this.#marked = marked
     this.#written += entries.length
+    this.#checkOrder()
     if (entries.length > 0) this.#handler?.written(this.#written)
     if (sync || this.#files.isSyncDue || this.#syncWaits.length > 0) this.#sync()
     else if (entries.length > 0 && this.#level === 'interval') this.#syncSoon()
@@ -211,10 +213,16 @@ export class LogWriter {
   #hasSynced(upTo: number): void {
     if (this.#failure !== undefined) return
     this.#synced = upTo
+    this.#checkOrder()
     this.#handler?.synced(upTo)
     for (const { resolve } of this.#syncWaits.filter(wait => wait.upTo <= upTo)) resolve()
     this.#syncWaits = this.#syncWaits.filter(wait => wait.upTo > upTo)
     this.#markSoon()
+  }
+
+  #checkOrder(): void {
+    invariant(this.#marked <= this.#synced, 'a block marks only synced records')
+    invariant(this.#synced <= this.#written && this.#written <= this.#last, 'synced <= written <= last')
   }
 
   #syncSoon(): void {

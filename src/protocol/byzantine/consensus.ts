@@ -1,5 +1,6 @@
 // PBFT for one height. The primary proposes a batch; 2k + 1 prepares lock it; 2k + 1 commits decide it. If a round
 // fails, the next primary collects 2k + 1 round changes and must propose the latest lock among them.
+import { invariant } from '../../base/errors.js'
 import type {
   ByzantineFrame,
   Certified,
@@ -215,6 +216,9 @@ export class Consensus {
     const sent = this.#votes
     this.#votes = votesIn(record, this.#notary, sent)
     for (const vote of this.#votes.filter(each => !sent.includes(each))) {
+      const isLater = ({ round, isCommit }: SignedVote): boolean =>
+        vote.round > round || (vote.round === round && vote.isCommit && !isCommit)
+      invariant(sent.every(isLater), 'a member votes once for each height, round and phase')
       this.tally.add(vote, true)
       const proposal = justification && { vote, batch: batch!, ...justification }
       if (proposal && vote.round > (this.#proposal?.vote.round ?? -1)) this.#proposal = proposal

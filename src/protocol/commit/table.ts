@@ -1,3 +1,4 @@
+import { invariant } from '../../base/errors.js'
 import { evictOldest } from '../../base/recent.js'
 import { type Decision, departureOf, type Outcome, outcomeOf, type Protocol } from './decision.js'
 import { isBusy, type Site, siteOf, type TransactionEntry } from './entry.js'
@@ -223,6 +224,7 @@ export class TransactionTable {
 
   #decide(entry: TransactionEntry, decision: Decision): void {
     if (entry.decision !== null) return
+    invariant(this.entries.get(entry.id) === entry, 'the decision on a finished transaction never changes')
     entry.decision = decision
     entry.token = this.#token
     this.observer?.decided(entry)

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/errors.js'
 import { type Abort, type Decision, departureOf } from './decision.js'
 
 /** `ready` is a yes. `ask` requests a site's state, which is `ready`, `precommitted` or the decision. */
@@ -78,6 +79,7 @@ export class TwoPhaseCommit {
   }
 
   protected collect(phase: 'states' | 'acks', request: CommitStep): void {
+    invariant(this.decision === undefined, 'a decided transaction is never put to a vote again')
     this.phase = phase
     this.answers.clear()
     for (const site of this.peers) this.output.send(site, request)

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/errors.js'
 import type { Slab } from '../../base/slab.js'
 import { PacketRing } from '../../wire/packet-ring.js'
 import { distance, plus } from '../../wire/seqno.js'
@@ -43,6 +44,7 @@ export class ReceiveWindow extends PacketRing {
     slab.hold(appended)
     this.next = plus(first, appended)
     this.last = plus(this.next, -1)
+    this.#checkRange()
     return appended
   }
 
@@ -59,6 +61,7 @@ export class ReceiveWindow extends PacketRing {
       do this.next = plus(this.next, 1)
       while (distance(this.last, this.next) >= 0 && this.isTaken(this.next))
     }
+    this.#checkRange()
     return FRESH
   }
 
@@ -81,5 +84,15 @@ export class ReceiveWindow extends PacketRing {
   /** Releases every packet up to `seq`. Packets behind a gap stay. */
   release(seq: number): void {
     this.releaseUpTo(seq, this.received)
+    this.#checkRange()
+  }
+
+  #checkRange(): void {
+    const { released, next, last } = this
+    invariant(
+      distance(next, released) > 0 && distance(next, last) <= 1,
+      'released <= received <= the last known packet',
+    )
+    invariant(distance(last, released) <= this.capacity, 'the receive window spans at most its ring')
   }
 }

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/errors.js'
 import type { Slab } from '../../base/slab.js'
 import { PacketRing } from '../../wire/packet-ring.js'
 import { plus } from '../../wire/seqno.js'
@@ -21,6 +22,7 @@ export class SendWindow extends PacketRing {
   /** Adds the next packet, of which `counted` bytes count. The caller has checked that the ring has room. */
   push(slab: Slab, offset: number, counted: number): void {
     this.last = plus(this.last, 1)
+    invariant(!this.isTaken(this.last), 'the send window has room for each new packet')
     this.packedBytes += counted
     this.put(this.last, slab, offset)
     slab.hold()

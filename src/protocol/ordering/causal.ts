@@ -1,3 +1,4 @@
+import { invariant } from '../../base/errors.js'
 import { later } from '../../wire/seqno.js'
 import type { OrderClass, OrderingEffects } from './order-class.js'
 import { PacketQueue } from './packet-queue.js'
@@ -39,6 +40,12 @@ class CausalQueue {
     this.queue.shift()
     this.isRead = false
     this.past = null
+  }
+
+  follows(delivered: Float64Array, sender: number): boolean {
+    const { needs } = this
+    for (let rank = 0; rank < needs.length; rank++) if (rank !== sender && needs[rank] > delivered[rank]) return false
+    return this.isRead
   }
 }
 
@@ -110,6 +117,7 @@ export class CausalOrder implements OrderClass {
     const { queue } = lane
     while (queue.length > 0 && this.#isCovered(rank, lane) && this.#mayDeliver(rank, lane)) {
       const { first, isFirstSafe } = queue
+      invariant(lane.follows(this.#delivered, rank), 'a causal packet follows all that its vector names')
       lane.shift()
       this.waiting--
       this.#delivered[rank]++

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/errors.js'
 import { type Ballot, NO_BALLOT } from './ballot.js'
 
 export interface Vote<V> {
@@ -46,6 +47,10 @@ export class Acceptor<V> {
     // ballot 3 and votes in it; 3. its vote in ballot 5, which may have decided, is forgotten.
     if (!this.prepare(ballot)) return false
     // A ballot has one value. If the same ballot arrives again, its value is the same, even if it is a new object.
+    invariant(
+      ballot === this.#promised && ballot >= (this.#accepted?.ballot ?? ballot),
+      'neither promise nor vote ever falls',
+    )
     if (this.#accepted?.ballot !== ballot) this.#accepted = { ballot, value }
     return true
   }

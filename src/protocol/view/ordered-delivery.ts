@@ -335,7 +335,7 @@ export class OrderedDelivery implements DeliverySink {
     const order = ORDERS[this.#order]
     const safe = this.#safe
     const index = this.#order === TOTAL ? this.index + 1 : undefined
-    invariant(count >= 0, 'the delivered index never falls')
+    invariant(count > 0, 'a delivery has a message')
     if (index !== undefined) this.index += count
     counters.messagesIn += count
     if (isAssembled) this.#options.assembled(rank)
@@ -343,6 +343,10 @@ export class OrderedDelivery implements DeliverySink {
     const { channel, hasSwitched } = reader
     const before = this.#open.of(channel)
     if (before?.mayAdd(rank, order, safe, channel, slab)) {
+      invariant(
+        index === undefined || before.index! + before.count === index,
+        'the indexes of the total order rise by one',
+      )
       return before.add(seq, offset, end, count)
     }
     const delivery = new Delivery({

@@ -210,6 +210,7 @@ export class ReceiveStream {
   /** Passes packets in sequence, up to packet `limit`, to their orders. */
   handOver(limit: number, delivery: OrderedDelivery): void {
     delivery.packets(this.#options.rank, earlier(this.window.received, limit), this.window)
+    invariant(distance(this.window.received, this.reader.upTo) >= 0, 'a member delivers only what it has received')
   }
 
   /** Releases the packets up to the stable number `seq`, as far as the application has read them. */

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/errors.js'
 import { Slab } from '../../base/slab.js'
 import type { Endpoint, View } from '../../base/types.js'
 import { type Control, type ControlBody, encodeControl } from '../../wire/control-codec.js'
@@ -586,6 +587,7 @@ export class ViewStreams {
 
   #acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport, promptAtMs?: number): void {
     const isPacked = this.out.acknowledge(rank, received, consumed, arrivals, promptAtMs)
+    invariant(distance(this.out.window.last, this.out.received.min) >= 0, 'only a packet that was sent becomes stable')
     this.#stability.onStable(this.rank, this.out.received.min)
     if (rank !== this.rank) this.#commits?.onReport(rank)
     if (isPacked) this.#onPacked()
