@@ -25,16 +25,17 @@ const LAYERS = {
   'async-scope': { node: true },
   'unknown-options': { layers: ['errors'], node: true },
   slab: { layers: ['errors'] },
-  types: { layers: ['wire'] },
+  members: {},
+  'agreed-view': { layers: ['members'] },
+  types: { layers: ['members', 'agreed-view'] },
   health: { layers: ['types'] },
   reports: { layers: ['types'] },
   'view-cause': { layers: ['types'] },
   message: { layers: ['types', 'inspect', 'copies'] },
-  delivery: { layers: ['types', 'message', 'inspect', 'slab', 'wire'] },
+  delivery: { layers: ['types', 'message', 'inspect', 'slab', 'agreed-view'] },
   ports: { layers: ['types', 'errors', 'slab'] },
   'network-decorator': { layers: ['types', 'ports'] },
-  mismatches: { layers: ['types', 'ports', 'wire'] },
-  wire: { layers: ['types', 'health', 'slab'], packages: ['lru-cache', 'protobufjs'] },
+  wire: { layers: ['members', 'agreed-view', 'types', 'health', 'slab'], packages: ['lru-cache', 'protobufjs'] },
 
   multicast: { layers: ['errors', 'types', 'slab', 'wire'], packages: ['lru-cache'] },
   congestion: { layers: ['errors', 'wire', 'multicast'] },
@@ -42,7 +43,7 @@ const LAYERS = {
   paxos: { layers: ['errors'] },
   commit: { layers: ['errors', 'recent'] },
   seal: {
-    layers: ['types', 'errors', 'slab', 'ports', 'network-decorator', 'mismatches', 'wire'],
+    layers: ['types', 'errors', 'slab', 'ports', 'network-decorator', 'wire'],
     node: ['crypto'],
     packages: ['lru-cache'],
   },
@@ -89,7 +90,7 @@ const LAYERS = {
     packages: ['@msgpack/msgpack', 'lru-cache'],
   },
   group: {
-    layers: [...BELOW_RUNTIME, 'mismatches', 'seal', 'engine', 'byzantine', 'runtime', 'services', 'compat'],
+    layers: [...BELOW_RUNTIME, 'seal', 'engine', 'byzantine', 'runtime', 'services', 'compat'],
     node: true,
   },
 
@@ -113,7 +114,6 @@ const LAYERS = {
   sim: {
     layers: [
       ...BELOW_RUNTIME,
-      'mismatches',
       'seal',
       'paxos',
       'commit',
@@ -205,8 +205,8 @@ const LAYERS = {
       'log/segment',
       'wire/instruction',
       'wire/approval',
-      'node/approver',
-      'node/backup-files',
+      'node/crypto/approver',
+      'node/files/backup-files',
       'services/msgpack',
       'services/replica/administration',
       'services/replica/messages',

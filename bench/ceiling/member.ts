@@ -1,5 +1,5 @@
 import type { NetworkPort } from '../../src/base/ports.js'
-import { openUdpNetwork } from '../../src/node/udp-network.js'
+import { openUdpNetwork } from '../../src/node/network/udp-network.js'
 import {
   CONTROL,
   DATA,

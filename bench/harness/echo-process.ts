@@ -1,4 +1,4 @@
-import { openUdpNetwork } from '../../src/node/udp-network.js'
+import { openUdpNetwork } from '../../src/node/network/udp-network.js'
 import type { EchoSettings } from './settings.js'
 
 const PACKET_BYTES = 132

@@ -1,9 +1,9 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { getHeapSpaceStatistics } from 'node:v8'
 import { type Group, type JoinOptions, join, openGroup } from 'tutti'
-import { openMovingNetwork } from '../../src/node/moving-network.js'
-import { NodeClock } from '../../src/node/node-clock.js'
-import { NodeRandom } from '../../src/node/node-random.js'
+import { openMovingNetwork } from '../../src/node/network/moving-network.js'
+import { NodeClock } from '../../src/node/process/node-clock.js'
+import { NodeRandom } from '../../src/node/process/node-random.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { type Program, programOf, type RunSettings, type Sample } from './settings.js'
 

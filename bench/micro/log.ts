@@ -5,7 +5,7 @@ import { columns } from '../../src/base/columns.js'
 import type { LogPort } from '../../src/base/ports.js'
 import type { SyncLevel } from '../../src/log/log-writer.js'
 import { messagesRecord } from '../../src/log/messages-record.js'
-import { openFileLog } from '../../src/node/file-log.js'
+import { openFileLog } from '../../src/node/files/file-log.js'
 import { HEADER_BYTES } from '../../src/wire/header.js'
 
 /**

@@ -1,4 +1,4 @@
-import type { AgreedView } from '../wire/view-codec.js'
+import type { AgreedView } from './agreed-view.js'
 import { INSPECT, type Inspect, print } from './inspect.js'
 import { lengthAt, Message, MessageReader, PREFIX_BYTES, type Safe } from './message.js'
 import type { SizeClassPool, Slab } from './slab.js'

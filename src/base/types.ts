@@ -1,10 +1,12 @@
 /** Values that cross layers: members, views, events and counters. */
 
-import type { Endpoint, Member, MemberMeta, View } from '../wire/members.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import type { AgreedView } from './agreed-view.js'
+import type { Endpoint, Member, MemberMeta, View } from './members.js'
 
-export type { Endpoint, Member, MemberMeta, View } from '../wire/members.js'
-export type { Order } from '../wire/order.js'
+export type { Endpoint, Member, MemberMeta, View } from './members.js'
+
+/** The order in which a message is delivered relative to others. */
+export type Order = 'fifo' | 'causal' | 'total'
 
 /**
  * Why a member is no longer in the view.

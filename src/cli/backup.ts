@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import { type Group, TuttiError } from 'tutti'
 import { type BackupSummary, type ByzantineBackupOptions, backupLog } from 'tutti/log'
-import { writeBackupFile } from '../node/backup-files.js'
+import { writeBackupFile } from '../node/files/backup-files.js'
 import { thousands, wrapped } from './columns.js'
 import { readPublicKeys } from './key-files.js'
 import { addNetworkOptions, type NetworkFlags, positiveNumber, wholeNumber } from './member-options.js'

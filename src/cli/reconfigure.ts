@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { openApprover } from '../node/approver.js'
+import { openApprover } from '../node/crypto/approver.js'
 import { wrapped } from './columns.js'
 import { readBytes, readPublicKeys } from './key-files.js'
 import { addNetworkOptions, type NetworkFlags, positiveNumber } from './member-options.js'

@@ -192,7 +192,7 @@ function unanswered(call: Waiting['call'], { driver, options }: MemberContext, s
 const isReceiving = (name: string, { view }: MemberEngine): boolean =>
   view?.members.some(member => member.name === name && member.state === 'awaited') ?? false
 
-/** The number of ports from which the members of one host take theirs; see src/node/udp-network.ts. */
+/** The number of ports from which the members of one host take theirs; see src/node/network/udp-network.ts. */
 const PORTS = 16
 
 /**

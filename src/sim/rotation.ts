@@ -1,7 +1,7 @@
-import { Mismatches } from '../base/mismatches.js'
 import type { NetworkPort, Ports } from '../base/ports.js'
 import type { openGroup } from '../group/open-group.js'
 import { checkKeyring } from '../protocol/seal/keyring.js'
+import { Mismatches } from '../protocol/seal/mismatches.js'
 import { SealedNetwork } from '../protocol/seal/sealed-network.js'
 import type { Release } from './release.js'
 import type { Simulation } from './simulation.js'

@@ -1,5 +1,5 @@
+import type { MemberMeta } from '../base/members.js'
 import { META_BYTES_MAX } from './limits.js'
-import type { MemberMeta } from './members.js'
 
 const utf8 = new TextEncoder()
 

@@ -1,11 +1,12 @@
+import type { Order } from '../base/types.js'
+
 /**
  * The order classes. The place of a name in this list is its code on the wire, so the list only grows at its end. The
  * class that implements an order is in src/protocol/ordering, and `OrderedDelivery` has an entry for each name.
  */
-export const ORDERS = ['fifo', 'causal', 'total'] as const
+export const ORDERS = ['fifo', 'causal', 'total'] as const satisfies readonly Order[]
 
-/** The order in which a message is delivered relative to others. */
-export type Order = (typeof ORDERS)[number]
+export type { Order }
 
 /** Codes of the orders that the engine treats differently from others. */
 export const FIFO = 0

@@ -1,3 +1,5 @@
+import type { Role } from '../base/agreed-view.js'
+import type { MemberMeta } from '../base/members.js'
 import type { tutti } from './generated/control.js'
 import {
   FAILURE_TIMEOUT_MS_MAX,
@@ -7,15 +9,10 @@ import {
   SERVERS_MAX,
   VOTERS_MAX_MIN,
 } from './limits.js'
-import type { MemberMeta } from './members.js'
 import { decodeMeta, encodeMeta } from './meta.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 
-/**
- * A witness votes, but does not lead, and founds only a served group (served.ts). A non-voter does none of the three.
- * Ordinary members have no role.
- */
-export type Role = 'witness' | 'non-voter'
+export type { Role }
 
 /** By number on the wire. */
 const ROLES = [undefined, 'witness', 'non-voter'] as const

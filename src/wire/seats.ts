@@ -1,22 +1,9 @@
+import type { Seat, Seating } from '../base/agreed-view.js'
 import { fromHex, toHex } from './bytes.js'
 import type { tutti } from './generated/control.js'
 import { NAME_BYTES_MAX, SERVERS_MAX } from './limits.js'
 
-/** A vote that belongs to a log, also while its member is absent (docs/internals/seats.md). */
-export interface Seat {
-  /** The random number in the log. */
-  readonly id: string
-  /** The name under which its member was last seen. */
-  readonly name: string
-}
-
-/** The seats of a view. */
-export interface Seating {
-  /** Undefined: the quorum is that of the view's voters. */
-  readonly seats?: readonly Seat[] | undefined
-  /** The seats before a change. They count too, until a quorum has stored it. */
-  readonly formerSeats?: readonly Seat[] | undefined
-}
+export type { Seat, Seating }
 
 /** A member or a joiner, which holds a seat if its log has the seat's id. */
 export interface SeatHolder {

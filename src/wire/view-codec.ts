@@ -1,93 +1,14 @@
+import type { AgreedView, GroupRules, Peer } from '../base/agreed-view.js'
 import { fromHex, toHex } from './bytes.js'
 import { tutti } from './generated/control.js'
 import { VERSION } from './header.js'
 import { FAILURE_TIMEOUT_MS_MIN, isPacketSize, MEMBERS_MAX, MESSAGE_BYTES_MAX, NAME_BYTES_MAX } from './limits.js'
-import type { Member, View } from './members.js'
 import { decodeMeta, encodeMeta } from './meta.js'
-import { decodeRole, decodeServers, decodeVotersMax, encodeRole, type Role } from './profile.js'
-import { decodeSeatId, decodeSeating, encodeSeatId, encodeSeating, isSeatMajority, type Seating } from './seats.js'
+import { decodeRole, decodeServers, decodeVotersMax, encodeRole } from './profile.js'
+import { decodeSeatId, decodeSeating, encodeSeatId, encodeSeating, isSeatMajority } from './seats.js'
 import { serial } from './seqno.js'
 
-/** A member, with the data that others need to send to it. */
-export interface Peer extends Member {
-  readonly receiveBufferBytes: number
-  /** The largest packet that the member can send. */
-  readonly packetBytes: number
-  /** Whether the member has the state of the group's application. 'none': its application has no state. */
-  readonly state: 'none' | 'held' | 'awaited'
-  /** Incarnation of the member that sends the state to this one, or null. */
-  readonly provider: string | null
-  /** The member keeps a message log. */
-  readonly hasLog: boolean
-  /** Known in views with the feature SHARED_STATE. */
-  readonly role?: Role | undefined
-  /** The random id of the member's log. Known in logged views with `servers`. */
-  readonly seat?: string | undefined
-  /** Present if the member states that option. Known in views with the feature MAJORITY. */
-  readonly confirm?: 'majority' | undefined
-}
-
-/** The rules that the founder sets for all views of its group. */
-export interface GroupRules {
-  /** Shortest silence after which a member is suspected, in milliseconds. */
-  readonly failureTimeoutMs: number
-  /** How long a member may keep the window of a sender closed because its application does not read; 0: forever. */
-  readonly slowMs: number
-  /** A side of a network partition without a quorum continues in a new lineage. */
-  readonly continues: boolean
-  /** The members keep message logs, and only those with a log vote. All messages are safe and in total order. */
-  readonly logged: boolean
-}
-
-/**
- * A view with everything that its members must read in the same way. It is part of the decision that makes the view.
- */
-export interface AgreedView extends View, GroupRules, Seating {
-  /**
-   * 32 random bits that the proposer draws. Packets carry the tag, because the id alone could mean two views of two
-   * lineages.
-   */
-  readonly tag: number
-  readonly members: readonly Peer[]
-  /** The first lineage of this history: a member that re-forms the group (`reform`) keeps it. */
-  readonly origin: string
-  /** How often, in the history of this lineage, a side of a partition continued without a quorum. */
-  readonly forks: number
-  readonly checkBodies: boolean
-  readonly messageBytesMax: number
-  /** The fencing token of a message in total order is this number plus the message's index. */
-  readonly tokenBase: number
-  /** The ballot of the latest restart in the history of this lineage (group-restart.ts), or 0 if there was none. */
-  readonly era: number
-  /** If a restart founded this view: the views whose quorums had to agree. */
-  readonly replaced: readonly AgreedView[]
-  /** Size of a full packet: the largest that every member can send. */
-  readonly packetBytes: number
-  /** The features that all members have (features.ts). */
-  readonly features: number
-  /** A view with fewer voters grants no lease and confirms no write. */
-  readonly quorumMin: number
-  /** Members from this rank on are followers (topology.ts). Undefined: there is no limit. */
-  readonly votersMax?: number | undefined
-  /** The number of voters that the deployment has. Known in views with the feature SEATS, if a member states it. */
-  readonly servers?: number | undefined
-  /** The lineage is provisional until it has this many members; 0: it is established. */
-  readonly expect: number
-  /** In a minority of `servers`: the id of the last view that was none. Known in views with the feature MINORITIES. */
-  readonly minoritySince?: number | undefined
-  /** See `weightOf`; this view does not count yet. Known in views with the feature WEIGHT. */
-  readonly weight?: number | undefined
-  /** The number of re-forms that count; see `reformsOf`. */
-  readonly reforms?: number | undefined
-  /** Index of the last message before the latest re-form, until that one counts. */
-  readonly reformedAt?: number | undefined
-  /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
-  readonly hasMessages?: true | undefined
-  /** A member has parked more than its limit, so the window of a new stream is closed until its receivers report. */
-  readonly isBacklogged?: true | undefined
-  /** See `isServed`. Known in views with the feature SERVED. */
-  readonly served?: true | undefined
-}
+export type { AgreedView, GroupRules, Peer }
 
 /** The number of members that count for `expect`. */
 export const headcount = ({ members }: Pick<AgreedView, 'members'>): number =>

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import type { LogPort } from '../../src/base/ports.js'
-import { openFileLog } from '../../src/node/file-log.js'
+import { openFileLog } from '../../src/node/files/file-log.js'
 import { type SimHost, simHost } from './hosts.js'
 import { entry, Progress, readAll, textsOf } from './log-suite.js'
 

@@ -2,7 +2,7 @@ import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { toolWriter } from '../../src/log/tool-writer.js'
-import { openFileLog } from '../../src/node/file-log.js'
+import { openFileLog } from '../../src/node/files/file-log.js'
 
 const SEGMENT = '0000000000000001.log'
 let root: string

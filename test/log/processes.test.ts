@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { openFileLog } from '../../src/node/file-log.js'
+import { openFileLog } from '../../src/node/files/file-log.js'
 import { fileHost } from './hosts.js'
 import { readAll, textsOf } from './log-suite.js'
 

@@ -1,5 +1,5 @@
 // A process that writes a log until it is killed. It prints the number of each record that is written.
-import { openFileLog } from '../../build/src/node/file-log.js'
+import { openFileLog } from '../../build/src/node/files/file-log.js'
 
 const log = await openFileLog({ dir: process.argv[2], group: 'orders', segmentBytes: 100_000 })
 const append = () => {

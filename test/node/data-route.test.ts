@@ -1,7 +1,7 @@
 import type { Socket } from 'node:dgram'
 import { expect, onTestFinished, test } from 'vitest'
-import { DataRoute } from '../../src/node/data-route.js'
-import { chooseInterface } from '../../src/node/interfaces.js'
+import { chooseInterface } from '../../src/node/addresses/interfaces.js'
+import { DataRoute } from '../../src/node/network/data-route.js'
 
 const at = await chooseInterface('127.0.0.1', 4)
 const [GROUP, HERE, ALIAS, FAR] = ['239.1.1.1', '127.0.0.1', '127.0.0.2', '203.0.113.9'].map(address => ({

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:dgram'
 import { constants } from 'node:os'
 import { beforeEach, describe, expect, it, vi } from 'vitest'
-import { DatagramSender, QUEUED_MAX } from '../../src/node/datagram-sender.js'
-import type { NativeSocket } from '../../src/node/native-socket.js'
+import { DatagramSender, QUEUED_MAX } from '../../src/node/sockets/datagram-sender.js'
+import type { NativeSocket } from '../../src/node/sockets/native-socket.js'
 
 const { EAGAIN, EINVAL, EPERM } = constants.errno
 const at = {

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
-import { DgramReceiver } from '../../src/node/dgram-receiver.js'
+import { DgramReceiver } from '../../src/node/sockets/dgram-receiver.js'
 import { LENGTH_AT } from '../../src/wire/header.js'
 
 const [A, B] = [1, 2].map(port => ({ address: '127.0.0.1', port }))

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import type { NetworkHandler, NetworkPort } from '../../src/base/ports.js'
-import { FaultyNetwork, parseFaults } from '../../src/node/faulty-network.js'
+import { FaultyNetwork, parseFaults } from '../../src/node/network/faulty-network.js'
 import { CONTROL, finishPacket, HEADER_BYTES, judge, lengthOf, OK, seqOf, writeHeader } from '../../src/wire/header.js'
 import { pairOf } from './loopback.js'
 import { networkPortSuite } from './network-suite.js'

@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { openDirectory } from '../../src/node/file-disk.js'
-import { openFileLog } from '../../src/node/file-log.js'
-import { FileThread } from '../../src/node/file-thread.js'
-import { OpenFile } from '../../src/node/open-file.js'
+import { openDirectory } from '../../src/node/files/file-disk.js'
+import { openFileLog } from '../../src/node/files/file-log.js'
+import { FileThread } from '../../src/node/files/file-thread.js'
+import { OpenFile } from '../../src/node/files/open-file.js'
 
 let dir: string
 beforeEach(() => {

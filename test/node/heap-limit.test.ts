@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { oldGenerationBytesMax } from '../../src/node/heap-limit.js'
+import { oldGenerationBytesMax } from '../../src/node/process/heap-limit.js'
 
 const MIB = 2 ** 20
 

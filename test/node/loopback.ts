@@ -1,6 +1,6 @@
 import { readdirSync, readlinkSync } from 'node:fs'
-import { interfaceAddresses } from '../../src/node/interfaces.js'
-import { openUdpNetwork, type UdpNetworkOptions } from '../../src/node/udp-network.js'
+import { interfaceAddresses } from '../../src/node/addresses/interfaces.js'
+import { openUdpNetwork, type UdpNetworkOptions } from '../../src/node/network/udp-network.js'
 import { freePort } from '../ports.js'
 import type { PortPair } from './network-suite.js'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Memberships } from '../../src/node/memberships.js'
+import { Memberships } from '../../src/node/sockets/memberships.js'
 
 test('a socket joins and leaves once for each device, by an address that still exists', () => {
   const calls: string[] = []

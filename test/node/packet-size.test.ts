@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { chooseInterface } from '../../src/node/interfaces.js'
-import { readMtu } from '../../src/node/mtu.js'
-import { loadNative, NativeSocket } from '../../src/node/native-socket.js'
-import { PacketSize } from '../../src/node/packet-size.js'
-import { openUdpNetwork } from '../../src/node/udp-network.js'
-import type { UdpNetworkOptions } from '../../src/node/udp-options.js'
+import { chooseInterface } from '../../src/node/addresses/interfaces.js'
+import { readMtu } from '../../src/node/addresses/mtu.js'
+import { PacketSize } from '../../src/node/addresses/packet-size.js'
+import { openUdpNetwork } from '../../src/node/network/udp-network.js'
+import type { UdpNetworkOptions } from '../../src/node/network/udp-options.js'
+import { loadNative, NativeSocket } from '../../src/node/sockets/native-socket.js'
 import { freePort } from '../ports.js'
 
 const loopback = await chooseInterface('127.0.0.1', 4)

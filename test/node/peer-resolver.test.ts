@@ -1,7 +1,7 @@
 import type { JoinOptions, PeerList, PeersFunction } from 'tutti'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { deferred } from '../../src/base/async.js'
-import { PeerResolver, type PeerResolverOptions } from '../../src/node/peer-resolver.js'
+import { PeerResolver, type PeerResolverOptions } from '../../src/node/addresses/peer-resolver.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { fakeDns } from './fake-dns.js'
 

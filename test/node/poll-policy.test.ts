@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { PollPolicy } from '../../src/node/poll-policy.js'
+import { PollPolicy } from '../../src/node/sockets/poll-policy.js'
 
 const PACKET = 1_400
 const BUFFER = 16 << 20

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { DgramAsPromised } from 'dgram-as-promised'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import type { Endpoint } from '../../src/base/types.js'
-import { ProbeSockets } from '../../src/node/probe-sockets.js'
+import { ProbeSockets } from '../../src/node/sockets/probe-sockets.js'
 import { freePort } from '../ports.js'
 import { sockets } from './loopback.js'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { SilentHosts } from '../../src/node/silent-hosts.js'
+import { SilentHosts } from '../../src/node/network/silent-hosts.js'
 
 const at = (host: number) => ({ address: `10.0.0.${host}`, port: 7475 })
 const open = () => new SilentHosts('10.0.0.1')

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TrainWatch } from '../../src/node/train-watch.js'
+import { TrainWatch } from '../../src/node/network/train-watch.js'
 
 /** Offers 100 trains a second. Returns how many left whole in each second, and how often the watch reported. */
 function run(watch: TrainWatch, seconds: number, onTrain: () => void) {

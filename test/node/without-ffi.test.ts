@@ -7,7 +7,7 @@ vi.doMock('koffi', () => {
   throw new Error('not installed')
 })
 const { pairOf, sockets } = await import('./loopback.js')
-const { openUdpNetwork } = await import('../../src/node/udp-network.js')
+const { openUdpNetwork } = await import('../../src/node/network/udp-network.js')
 afterAll(() => {
   vi.doUnmock('koffi')
   vi.resetModules()

@@ -1,4 +1,3 @@
-import type { Mismatch, Mismatches } from '../../base/mismatches.js'
 import { forwardingTo, NetworkDecorator } from '../../base/network-decorator.js'
 import type { CipherPort, ClockPort, NetworkHandler, NetworkPort } from '../../base/ports.js'
 import { SlabPool } from '../../base/slab.js'
@@ -37,6 +36,7 @@ import {
 } from '../../wire/sealed.js'
 import { portableCipher } from './cipher.js'
 import type { Keyring } from './keyring.js'
+import type { Mismatch, Mismatches } from './mismatches.js'
 import { Notices } from './notices.js'
 import { type Held, SenderEpoch, TOKEN_BYTES } from './sender.js'
 import { Senders } from './senders.js'

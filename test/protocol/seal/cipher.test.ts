@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { agrees, loadCipher } from '../../../src/node/native-cipher.js'
+import { agrees, loadCipher } from '../../../src/node/crypto/native-cipher.js'
 import { portableCipher } from '../../../src/protocol/seal/cipher.js'
 import { GroupSecret } from '../../../src/protocol/seal/keyring.js'
 import { ReplayWindow } from '../../../src/protocol/seal/replay-window.js'

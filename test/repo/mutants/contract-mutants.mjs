@@ -86,7 +86,7 @@ export const contractMutants = [
   },
   {
     name: 'contract: a refusal on this host proves a death',
-    file: 'src/node/probe-sockets.ts',
+    file: 'src/node/sockets/probe-sockets.ts',
     find: 'if (this.#isLocal(to)) this.#bindAfter(0',
     replace: 'if (false) this.#bindAfter(0',
     tests: ['test/node/probe-sockets.test.ts'],

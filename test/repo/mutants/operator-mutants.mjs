@@ -69,7 +69,7 @@ export const operatorMutants = [
   },
   {
     name: 'backup: restores over a log',
-    file: 'src/node/backup-files.ts',
+    file: 'src/node/files/backup-files.ts',
     find: '(await readdir(disk.path)).some(isLogFile)',
     replace: 'false',
     tests: ['test/log/backup.test.ts'],

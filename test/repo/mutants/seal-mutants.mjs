@@ -86,7 +86,7 @@ export const sealMutants = [
   },
   {
     name: "sealing: leaves an error in OpenSSL's queue",
-    file: 'src/node/native-cipher.ts',
+    file: 'src/node/crypto/native-cipher.ts',
     find: 'if (!isDone) clearErrors()',
     replace: '',
     tests: ['test/protocol/seal/cipher.test.ts'],

@@ -64,7 +64,7 @@ export const shortPathMutants = [
   },
   {
     name: 'short path: joins the packets of two senders',
-    file: 'src/node/native-receiver.ts',
+    file: 'src/node/sockets/native-receiver.ts',
     find: 'if (!this.#sources.isSame(words, name, words, reader.nameAt(last + 1))) break',
     replace: '',
     tests: ['test/node/native-receiver.test.ts'],

@@ -1,0 +1,94 @@
+import { randomBytes } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { lstat, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { optionError, TuttiError } from '../../base/errors.js'
+import { type BackupSummary, verifyBackup } from '../../log/backup/reader.js'
+import { type Disk, naming } from '../../log/disk.js'
+import { isLogFile } from '../../log/segment.js'
+import { openDirectory, readDirectory } from './file-disk.js'
+
+const READ_BYTES = 1_048_576
+/** The folder in a log's directory in which a restored log is built. */
+const DRAFT = 'restoring'
+
+export async function* readBackupFile(path: string): AsyncGenerator<Uint8Array> {
+  try {
+    yield* createReadStream(path, { highWaterMark: READ_BYTES })
+  } catch (cause) {
+    const problem = `The backup ${path} cannot be read (${(cause as NodeJS.ErrnoException).code}).`
+    throw new TuttiError('ERR_TUTTI_OPTION', problem, { cause })
+  }
+}
+
+/**
+ * Writes a new file that only its owner can read. The file gets its name only once it is on disk and has been checked,
+ * so it is never incomplete.
+ */
+export async function writeBackupFile(
+  path: string,
+  bytes: AsyncIterable<Uint8Array>,
+  verify = verifyBackup,
+): Promise<BackupSummary> {
+  await refuseExisting(path)
+  const draft = `${path}.${randomBytes(4).toString('hex')}.tmp`
+  const file = await open(draft, 'wx', 0o600).catch(cause => Promise.reject(unwritable(path, cause)))
+  try {
+    await writeFile(file, bytes)
+      .then(() => file.sync())
+      .finally(() => file.close())
+    const summary = await verify(readBackupFile(draft), path)
+    await refuseExisting(path)
+    await rename(draft, path)
+    const parent = await readDirectory(dirname(path))
+    await parent.sync().finally(() => parent.release())
+    return summary
+  } catch (error) {
+    await rm(draft, { force: true })
+    throw (error as NodeJS.ErrnoException).syscall === undefined ? error : unwritable(path, error)
+  }
+}
+
+async function refuseExisting(path: string): Promise<void> {
+  if (await lstat(path).catch(() => undefined))
+    throw optionError(`${path} exists already, and a backup overwrites nothing.`)
+}
+
+const unwritable = (path: string, cause: unknown): TuttiError =>
+  new TuttiError('ERR_TUTTI_LOG', `The backup ${path} cannot be written (${(cause as NodeJS.ErrnoException).code}).`, {
+    cause,
+  })
+
+/**
+ * Creates a log in a directory that has none. `fill` writes it in a folder there, so a failure leaves no part of it.
+ * @throws TuttiError  ERR_TUTTI_OPTION if there is a log, ERR_TUTTI_LOG_LOCKED if a member uses it
+ */
+export async function createLogDirectory(dir: string, fill: (draft: string) => Promise<void>): Promise<void> {
+  const disk = await naming({ path: dir }, '', () => openDirectory(dir))
+  const draft = join(disk.path, DRAFT)
+  try {
+    if ((await readdir(disk.path)).some(isLogFile)) {
+      const remedy = `Use another directory, or move that log aside with \`tutti log ${dir} --adopt\`.`
+      throw optionError(`${dir} has a log already, which is never overwritten. ${remedy}`)
+    }
+    // An earlier attempt may have been killed.
+    await rm(draft, { recursive: true, force: true })
+    await mkdir(draft)
+    await fill(draft)
+      .then(() => moveUp(disk, draft))
+      .finally(() => rm(draft, { recursive: true, force: true }))
+  } finally {
+    await disk.release()
+  }
+}
+
+/**
+ * The first segment comes last. Until then the log counts as damaged, so a crash meanwhile leaves none that looks
+ * whole.
+ */
+async function moveUp(disk: Disk, draft: string): Promise<void> {
+  for (const name of (await readdir(draft)).filter(isLogFile).sort().reverse()) {
+    await disk.rename(join(DRAFT, name), name)
+    await disk.sync()
+  }
+}

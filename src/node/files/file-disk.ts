@@ -1,0 +1,148 @@
+import { constants } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { type Disk, type DiskEntry, type DiskFile, logError } from '../../log/disk.js'
+import { isLogFile } from '../../log/segment.js'
+import { lockDirectory } from './directory-lock.js'
+import { type FileCalls, POOL_CALLS } from './file-calls.js'
+import { FileThread } from './file-thread.js'
+import { OpenFile } from './open-file.js'
+
+/**
+ * Opens a directory for one log, creates it if necessary, and locks it until `release`.
+ * @param wantsThread  whether to use a thread of its own, if there is one to be had, instead of Node's pool
+ */
+export async function openDirectory(dir: string, wantsThread = false): Promise<FileDisk> {
+  // Absolute, because the process may change its working directory.
+  const path = resolve(dir)
+  const calls = (wantsThread && (await FileThread.start())) || POOL_CALLS
+  let fd: number | undefined
+  try {
+    await mkdir(path, { recursive: true })
+    fd = await calls.call('open', path, constants.O_DIRECTORY)
+    return new FileDisk(path, fd, await lockDirectory(path, fd), calls)
+  } catch (error) {
+    if (fd !== undefined) await calls.call('close', fd)
+    await calls.end()
+    throw error
+  }
+}
+
+/** Opens a directory to read the log in it, which another process may be writing. */
+export async function readDirectory(dir: string): Promise<FileDisk> {
+  const path = resolve(dir)
+  return new FileDisk(path, await POOL_CALLS.call('open', path, constants.O_DIRECTORY), async () => {}, POOL_CALLS)
+}
+
+class FileDisk implements Disk {
+  readonly path: string
+  readonly #fd: number
+  readonly #unlock: () => Promise<void>
+  readonly #calls: FileCalls
+  #isReleased = false
+
+  constructor(path: string, fd: number, unlock: () => Promise<void>, calls: FileCalls) {
+    this.path = path
+    this.#fd = fd
+    this.#unlock = unlock
+    this.#calls = calls
+  }
+
+  get isSerial(): boolean {
+    return this.#calls instanceof FileThread
+  }
+
+  async list(): Promise<DiskEntry[]> {
+    const names = await this.#calls.call('readdir', this.path)
+    return (await Promise.all(names.map(name => this.#examine(name)))).flat()
+  }
+
+  /**
+   * Follows links. A file of the log that cannot be examined is an error: without it, the log would look shorter or
+   * empty.
+   */
+  async #examine(name: string): Promise<DiskEntry[]> {
+    const path = join(this.path, name)
+    try {
+      const stats = await this.#calls.call('stat', path)
+      if ((stats.mode & constants.S_IFMT) !== constants.S_IFREG) throw new Error('it is not a regular file')
+      return [{ name, bytes: stats.size }]
+    } catch (error) {
+      if (!isLogFile(name)) return []
+      if (!isMissing(error)) throw logError(this, name, error)
+      if (await this.#isLink(path)) throw logError(this, name, 'it is a link to a file that does not exist')
+      // The owner of the log has deleted the file meanwhile.
+      return []
+    }
+  }
+
+  async read(name: string, at: number, length: number): Promise<Uint8Array> {
+    const fd = await this.#calls.call('open', join(this.path, name), constants.O_RDONLY)
+    try {
+      const parts: Buffer[] = []
+      for (let filled = 0; filled < length; ) {
+        const part = await this.#calls.read(fd, length - filled, at + filled)
+        if (part.length === 0) break
+        parts.push(part)
+        filled += part.length
+      }
+      return parts.length === 1 ? parts[0] : Buffer.concat(parts)
+    } finally {
+      await this.#calls.call('close', fd)
+    }
+  }
+
+  async open(name: string, bytes: number): Promise<DiskFile> {
+    const path = join(this.path, name)
+    // A new file replaces a link, not the file that the link points to.
+    if (bytes === 0 && (await this.#isLink(path))) await this.remove(name)
+    const fd = await this.#calls.call('open', path, constants.O_RDWR | constants.O_CREAT)
+    const file = new OpenFile(this.#calls, fd)
+    try {
+      if ((await this.#calls.call('fstat', fd)).size > bytes) await this.#calls.call('ftruncate', fd, bytes)
+      return file
+    } catch (error) {
+      await file.close()
+      throw error
+    }
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    if (dirname(to) !== '.') await this.#calls.call('mkdir', join(this.path, dirname(to)), { recursive: true })
+    return this.#calls.call('rename', join(this.path, from), join(this.path, to))
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#calls.call('unlink', join(this.path, name))
+  }
+
+  async sync(): Promise<void> {
+    // Windows cannot sync a directory, and needs no such call.
+    if (process.platform !== 'win32') await this.#calls.call('fsync', this.#fd)
+  }
+
+  async release(): Promise<void> {
+    if (this.#isReleased) return
+    this.#isReleased = true
+    try {
+      await this.#unlock()
+      await this.#calls.call('close', this.#fd)
+    } finally {
+      await this.#calls.end()
+    }
+  }
+
+  async #isLink(path: string): Promise<boolean> {
+    try {
+      return ((await this.#calls.call('lstat', path)).mode & constants.S_IFMT) === constants.S_IFLNK
+    } catch (error) {
+      if (isMissing(error)) return false
+      throw error
+    }
+  }
+}
+
+const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT'
+
+/** The time of day, as a part of a file's name. */
+export const fileStamp = (): string => new Date().toISOString().replaceAll(/[:.]/g, '-')

@@ -1,0 +1,68 @@
+import { type ErrorCode, TuttiError } from '../../base/errors.js'
+import type { InterfaceAddress } from '../addresses/interfaces.js'
+import { remedies } from '../network/remedies.js'
+
+/** The socket that could not be opened. */
+export interface Opening {
+  readonly at: InterfaceAddress
+  readonly group: string | undefined
+  readonly port: number
+}
+
+/** Turns the system's error into a TuttiError that names the remedy. */
+export function explain(cause: unknown, { at, group, port }: Opening): TuttiError {
+  if (cause instanceof TuttiError) return cause
+  const [code, sentence] = sentenceFor((cause as NodeJS.ErrnoException).code ?? '', at, group, port)
+  return new TuttiError(code, sentence ?? `The socket could not be opened: ${(cause as Error).message}.`, { cause })
+}
+
+function sentenceFor(
+  code: string,
+  at: InterfaceAddress,
+  group: string | undefined,
+  port: number,
+): [code: ErrorCode, sentence?: string] {
+  const where = `${group ?? at.address} port ${port}`
+  switch (code) {
+    case 'EADDRINUSE':
+      return [
+        'ERR_TUTTI_ADDRESS_IN_USE',
+        `Another process uses ${where} and does not share it: stop that process, or choose another \`port\`.`,
+      ]
+    case 'EADDRNOTAVAIL':
+      if (process.platform === 'darwin' && at.loopback && at.family === 4 && at.address !== '127.0.0.1')
+        return [
+          'ERR_TUTTI_INTERFACE',
+          `macOS needs an alias for ${at.address}: run \`sudo ifconfig ${at.name} alias ${at.address}\`, or use 127.0.0.1.`,
+        ]
+      return [
+        'ERR_TUTTI_INTERFACE',
+        `Interface ${at.name} no longer has the address ${at.address}, or cannot join ${group}: check ${remedies().showInterface(at.name)}.`,
+      ]
+    case 'ENETUNREACH':
+    case 'EHOSTUNREACH':
+    case 'ENODEV':
+    case 'ENETDOWN':
+      return ['ERR_TUTTI_NO_ROUTE', `There is no route to ${where} through interface ${at.name}: ${remedy(at, group)}.`]
+    case 'ENOBUFS':
+    case 'ENOMEM':
+      return [
+        'ERR_TUTTI_NETWORK',
+        `The system allows no more multicast groups on ${at.name}: ${remedies().allowMoreGroups}.`,
+      ]
+    case 'EACCES':
+    case 'EPERM':
+      return ['ERR_TUTTI_NETWORK', `This process is not allowed to use ${where}: ${remedies().allowPort}.`]
+    default:
+      return ['ERR_TUTTI_NETWORK']
+  }
+}
+
+function remedy(at: InterfaceAddress, group: string | undefined): string {
+  if (!group) return `check ${remedies().showRoutes}`
+  // A route would not help: sends would succeed, but nothing would arrive.
+  if (process.platform === 'linux' && at.family === 6 && at.loopback) {
+    return 'Linux has no IPv6 multicast on loopback, so choose another `interface`, an IPv4 `address`, or `peers`'
+  }
+  return `${remedies().addRoute(at.name, at.family)}, or choose another \`interface\``
+}

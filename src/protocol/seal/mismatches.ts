@@ -1,0 +1,54 @@
+import type { ClockPort } from '../../base/ports.js'
+import type { Endpoint } from '../../base/types.js'
+import { textOf } from '../../wire/endpoints.js'
+
+const SECRET = {
+  missing: 'uses a secret, and this process has none: pass the option `secret`, or for a command --secret-file',
+  different: 'uses a different secret, so it is ignored: give all members the same one',
+  plain: 'sends without a secret: give it the secret, or pass `plaintext` here until all members have one',
+  refused: "refuses this process's packets: it has a different secret, or no longer accepts plaintext",
+}
+const BYZANTINE = {
+  byzantine: 'uses the Byzantine mode, and this process does not: pass `byzantine`, or --key and --members',
+  ordinary: 'does not use the Byzantine mode, so it is ignored: give it `byzantine`, or --key and --members',
+  key: 'signs with a key that byzantine.members does not list under its name, so it is ignored: compare the lists',
+  roster: 'has a different byzantine.members or other shared options, so it is ignored: use the same everywhere',
+}
+const TEXTS = { ...SECRET, ...BYZANTINE }
+const REPEAT_MS = 60_000
+const RECENT_MS = 5_000
+
+export type Mismatch = keyof typeof TEXTS
+
+/**
+ * Warns of processes with this group's name but not its secret, mode or keys. Anyone can cause that, so each cause is
+ * reported once a minute.
+ */
+export class Mismatches {
+  readonly #clock: Pick<ClockPort, 'now'>
+  readonly #warn: (code: string, text: string) => void
+  readonly #quietUntilMs = new Map<string, number>()
+  #secretsDifferedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(clock: Pick<ClockPort, 'now'>, warn: (code: string, text: string) => void) {
+    this.#clock = clock
+    this.#warn = warn
+  }
+
+  /** Whether a process with another secret, or with none, has been heard recently. */
+  get secretsDiffer(): boolean {
+    return this.#clock.now() - this.#secretsDifferedAtMs < RECENT_MS
+  }
+
+  /** @param name  the listed member that the process claims to be */
+  report(mismatch: Mismatch, from: Endpoint, name?: string): void {
+    const nowMs = this.#clock.now()
+    if (mismatch in SECRET) this.#secretsDifferedAtMs = nowMs
+    const claim = name === undefined ? '' : `, which claims to be ${name},`
+    const cause = mismatch + claim
+    if (nowMs < (this.#quietUntilMs.get(cause) ?? nowMs)) return
+    this.#quietUntilMs.set(cause, nowMs + REPEAT_MS)
+    const code = mismatch in SECRET ? 'TUTTI_SECRET_MISMATCH' : 'TUTTI_BYZANTINE_MISMATCH'
+    this.#warn(code, `the process at ${textOf(from)}${claim} ${TEXTS[mismatch]}`)
+  }
+}
