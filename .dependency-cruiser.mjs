@@ -48,7 +48,7 @@ const LAYERS = {
     packages: ['lru-cache'],
   },
   membership: { layers: ['recent', 'types', 'errors', 'wire', 'paxos'], packages: ['lru-cache'] },
-  log: { layers: ['types', 'errors', 'ports', 'wire'], node: ['zlib'] },
+  log: { layers: ['types', 'errors', 'async', 'ports', 'wire'], node: ['zlib'] },
   contract: { layers: [...BASICS, 'membership'] },
   view: { layers: [...BASICS, 'contract', 'multicast', 'congestion', 'ordering', 'membership'] },
   engine: { layers: [...BASICS, 'contract', 'multicast', 'congestion', 'membership', 'view'] },

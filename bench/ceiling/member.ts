@@ -5,12 +5,12 @@ import {
   DATA,
   finishPacket,
   HEADER_BYTES,
-  judge,
   kindOf,
   lengthOf,
   OK,
   rankOf,
   readU32,
+  validateHeader,
   writeHeader,
   writeU32,
 } from '../../src/wire/header.js'
@@ -99,7 +99,7 @@ class CeilingMember {
     const end = bytes.length
     let reader: PacketReader | undefined
     for (let at = 0; at < end; ) {
-      if (judge(bytes, at, end, GROUP_TAG) !== OK) return
+      if (validateHeader(bytes, at, end, GROUP_TAG) !== OK) return
       const length = lengthOf(bytes, at)
       const rank = rankOf(bytes, at)
       if (kindOf(bytes, at) === DATA) {

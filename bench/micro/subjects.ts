@@ -1,5 +1,13 @@
 import type { Order } from 'tutti'
-import { BODY_CHECKED, DATA, finishPacket, HEADER_BYTES, judge, OK, writeHeader } from '../../src/wire/header.js'
+import {
+  BODY_CHECKED,
+  DATA,
+  finishPacket,
+  HEADER_BYTES,
+  OK,
+  validateHeader,
+  writeHeader,
+} from '../../src/wire/header.js'
 import { Packer, trainSlabs } from '../../src/wire/packer.js'
 import { type ListenerKind, openPair, type Pair } from './pair.js'
 import type { Subject } from './stopwatch.js'
@@ -19,7 +27,7 @@ export function judging(isBodyChecked: boolean): Subject {
   const perRound = isBodyChecked ? CALLS / 10 : CALLS
   const round = () => {
     for (let i = 0; i < perRound; i++) {
-      if (judge(packet, 0, PACKET_BYTES, GROUP_TAG) !== OK) throw new Error('a valid packet was refused')
+      if (validateHeader(packet, 0, PACKET_BYTES, GROUP_TAG) !== OK) throw new Error('a valid packet was refused')
     }
   }
   return { name, perRound, round }

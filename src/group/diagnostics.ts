@@ -15,7 +15,7 @@ import type {
 } from '../base/types.js'
 import type { EngineEvent } from '../protocol/contract/events.js'
 import type { Reporter } from '../runtime/context.js'
-import { isBlocking } from '../runtime/disk-watch.js'
+import { isBlocking } from '../runtime/disk-monitor.js'
 import type { Lost } from '../runtime/in-flight.js'
 import { warn } from '../runtime/logger.js'
 import type { CheckedOptions } from '../runtime/options.js'

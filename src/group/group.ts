@@ -14,7 +14,7 @@ import { SealedNetwork } from '../protocol/seal/sealed-network.js'
 import type { Secret } from '../protocol/seal/secrets.js'
 import type { ReconfigureOptions } from '../runtime/byzantine-options.js'
 import { MemberContext, type Reporter } from '../runtime/context.js'
-import { DiskWatch } from '../runtime/disk-watch.js'
+import { DiskMonitor } from '../runtime/disk-monitor.js'
 import { Dispatcher } from '../runtime/dispatcher.js'
 import { Driver, type DriverSink } from '../runtime/driver.js'
 import type { EventQueue } from '../runtime/event-queue.js'
@@ -87,7 +87,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #diagnostics: Diagnostics
   readonly #mismatches: Mismatches
   readonly #sealed: SealedNetwork | undefined
-  readonly #disk: DiskWatch
+  readonly #disk: DiskMonitor
   readonly #driver: Driver
   readonly #context: MemberContext
   readonly #lifecycle: Lifecycle
@@ -112,7 +112,7 @@ export class Group extends Messenger<GroupEvents> {
   /** The installed view gives this member a vote, or makes it a follower. */
   #isEnrolled = false
   #continuesApart = false
-  #lapsed = (): void => {}
+  #onLeaseExpired = (): void => {}
 
   /** @internal Use `join`, or `openGroup` with your own ports. */
   constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, mode: Mode) {
@@ -135,7 +135,7 @@ export class Group extends Messenger<GroupEvents> {
         mismatches: this.#mismatches,
         dropped: (cause, from) => this.#driver.countDrop(cause, from),
       })
-    this.#disk = new DiskWatch(options.log?.timeoutMs ?? LOG_TIMEOUT_MS, {
+    this.#disk = new DiskMonitor(options.log?.timeoutMs ?? LOG_TIMEOUT_MS, {
       now: () => ports.clock.now(),
       after: (ms, fire) => this.#driver.after(ms, fire),
       onFault: (fault, before) => this.#lifecycle.isClosed || this.#diagnostics.disk(fault, before),
@@ -435,7 +435,7 @@ export class Group extends Messenger<GroupEvents> {
    * quorum.
    */
   onLapse(lapsed: () => void): void {
-    this.#lapsed = lapsed
+    this.#onLeaseExpired = lapsed
   }
 
   /** @internal For recipes: `stop` is called when this member leaves or closes. See `WindDown`. */
@@ -668,7 +668,7 @@ export class Group extends Messenger<GroupEvents> {
     else if (event.type === 'report') {
       this.#messaging.releases.onReport(event.report)
       this.#services.trusting?.healer?.onReport(event.report)
-    } else if (event.type === 'lapsed') this.#lapsed()
+    } else if (event.type === 'lease-expired') this.#onLeaseExpired()
     else if (event.type === 'abandoned') this.#endStint(event.lineage)
     else if (event.type === 'excluded') this.#rejoin(event.lineage, event.reason)
     else if (event.type === 'closed') this.#close(event.error)

@@ -5,7 +5,7 @@ import type { EngineConfig } from '../protocol/contract/config.js'
 import type { MemberEngine } from '../protocol/engine/member-engine.js'
 import { type Untrusted, untrusted } from '../runtime/byzantine-options.js'
 import type { MemberContext } from '../runtime/context.js'
-import type { DiskWatch } from '../runtime/disk-watch.js'
+import type { DiskMonitor } from '../runtime/disk-monitor.js'
 import type { EventQueue } from '../runtime/event-queue.js'
 import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
@@ -48,7 +48,7 @@ export interface ModeHost {
   readonly releases: ReleaseSurvey
   readonly events: EventQueue
   readonly diagnostics: Diagnostics
-  readonly disk: DiskWatch
+  readonly disk: DiskMonitor
   readonly memory: MemoryPort | undefined
   readonly transferListener: TransferListener
   /** Passes a request to the group or channel with that tag. Returns false if nothing listens there. */

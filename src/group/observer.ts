@@ -11,7 +11,7 @@ import { hash32 } from '../wire/checksum.js'
 import { type ControlBody, ControlReader, encodeControl } from '../wire/control-codec.js'
 import { keyOf } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
-import { CONTROL, judge, kindOf, NO_RANK, OK } from '../wire/header.js'
+import { CONTROL, kindOf, NO_RANK, OK, validateHeader } from '../wire/header.js'
 import {
   decodeOutcome,
   encodeInstruction,
@@ -134,7 +134,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
 
   #receive(bytes: Uint8Array, from: Endpoint): void {
     if (isSealedFor(this.name, bytes)) return this.#mismatches.report('missing', from)
-    if (judge(bytes, 0, bytes.length, this.#groupTag) !== OK || kindOf(bytes, 0) !== CONTROL) return
+    if (validateHeader(bytes, 0, bytes.length, this.#groupTag) !== OK || kindOf(bytes, 0) !== CONTROL) return
     const { surveyed, instructed, approved } = this.#reader.read(bytes, 0, from) ?? {}
     if (instructed) this.#instructed?.(instructed)
     if (approved) this.#approved?.(approved, from)

@@ -4,7 +4,7 @@ import { byzantineTagOf } from '../protocol/byzantine/group-tag.js'
 import type { Mismatches } from '../protocol/seal/mismatches.js'
 import { Notices } from '../protocol/seal/notices.js'
 import type { CheckedOptions } from '../runtime/options.js'
-import { judge, kindOf, OK } from '../wire/header.js'
+import { kindOf, OK, validateHeader } from '../wire/header.js'
 import { HAS_NO_SECRET, isSealedFor, NOTICE, sealedTagOf } from '../wire/sealed.js'
 
 /**
@@ -23,6 +23,6 @@ export function watchStrangers(
     if (isSealedFor(group, bytes)) {
       mismatches.report('missing', from)
       if (kindOf(bytes, 0) !== NOTICE) notices.send(from)
-    } else if (judge(bytes, 0, bytes.length, otherTag) === OK) mismatches.report(otherMode, from)
+    } else if (validateHeader(bytes, 0, bytes.length, otherTag) === OK) mismatches.report(otherMode, from)
   }
 }

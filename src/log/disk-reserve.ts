@@ -10,7 +10,7 @@ const ATTEMPTS_MAX = 30
 /** Handles a full disk: gives up the reserve, tries again, and recreates the reserve once there is room. */
 export class DiskReserve {
   /** Whether a write waits for disk space without a time limit. */
-  isPatient = false
+  toleratesStalls = false
   readonly #disk: TimedDisk
   readonly #timer: StartTimer
   readonly #reserveBytes: number
@@ -69,7 +69,7 @@ export class DiskReserve {
       if (this.#hasReserve) {
         this.#hasReserve = false
         await this.#disk.remove(RESERVE_NAME)
-      } else if (this.#isClosed || !isNeeded() || (!this.isPatient && ++attempts > ATTEMPTS_MAX)) throw error
+      } else if (this.#isClosed || !isNeeded() || (!this.toleratesStalls && ++attempts > ATTEMPTS_MAX)) throw error
       else await new Promise<void>(resolve => void this.#timer(RETRY_MS, resolve))
       try {
         return await write()

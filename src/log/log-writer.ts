@@ -99,7 +99,7 @@ export class LogWriter {
   start(handler: LogHandler): void {
     this.#handler = handler
     this.#disk.onStall = ms => handler.stalled?.(ms)
-    this.room.isPatient = handler.stalled !== undefined
+    this.room.toleratesStalls = handler.stalled !== undefined
     this.room.start().catch(error => this.#fail(error))
     // With this block after it, a damaged last block does not look like a torn write at the next start.
     this.#markSoon()

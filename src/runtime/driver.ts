@@ -15,8 +15,8 @@ import { type Lane, PROTOCOL, SERVICE } from '../protocol/multicast/lane.js'
 import { isSame } from '../wire/endpoints.js'
 import { DATA, kindOf, lengthOf } from '../wire/header.js'
 import { isSafeClass } from '../wire/order.js'
-import type { DiskWatch } from './disk-watch.js'
-import { isBlocking } from './disk-watch.js'
+import type { DiskMonitor } from './disk-monitor.js'
+import { isBlocking } from './disk-monitor.js'
 import { Journal } from './journal.js'
 
 /** A shorter suspension of the host does not matter: every timeout is longer. */
@@ -47,7 +47,7 @@ export interface DriverSink {
   /** The packet size of the network port may have changed. */
   onResize?(): void
   /** Receives the log's reports of a full or stalled disk. */
-  readonly disk?: DiskWatch
+  readonly disk?: DiskMonitor
   /** See `JournalHost.damaged`. */
   onLogDamage?(error: TuttiError): boolean
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */

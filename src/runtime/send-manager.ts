@@ -91,10 +91,10 @@ export class SendManager {
         this.#queues.get(event.to ?? TO_GROUP)?.onPacked(event.progress)
         this.pump()
         return []
-      case 'unfit':
+      case 'too-large':
       case 'withheld': {
         const error =
-          event.type === 'unfit' ? tooLarge(event.bytes, this.#context.engine.messageBytesMax) : unconfirmed()
+          event.type === 'too-large' ? tooLarge(event.bytes, this.#context.engine.messageBytesMax) : unconfirmed()
         if (!this.toGroup.onPartialFailure(error)) this.#context.reporter.alert(error)
         return []
       }
@@ -105,7 +105,7 @@ export class SendManager {
         return this.#lost({ ...event, upTo: event.stable, isKnown: false, isCausalKnown: true })
       case 'excluded':
         return this.#lost(event)
-      case 'parted':
+      case 'receiver-left':
         return this.#onParted(event.incarnation, event.stable)
       default:
         return []

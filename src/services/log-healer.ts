@@ -4,7 +4,7 @@ import type { MemberReport } from '../base/types.js'
 import { withoutRemedy } from '../log/disk.js'
 import { PersistentState } from '../log/persistent-state.js'
 import type { MemberContext, Reporter } from '../runtime/context.js'
-import type { DiskWatch, LogCondition } from '../runtime/disk-watch.js'
+import type { DiskMonitor, LogCondition } from '../runtime/disk-monitor.js'
 import { hasFeature, STORAGE } from '../wire/features.js'
 import { isSeatMajority } from '../wire/seats.js'
 import type { Checkpointer } from './checkpoint/checkpointer.js'
@@ -47,14 +47,19 @@ const CONDITIONS: Readonly<Record<Phase['is'], LogCondition>> = {
 export class LogHealer {
   readonly #context: MemberContext
   readonly #checkpoints: Checkpointer
-  readonly #disk: DiskWatch
+  readonly #disk: DiskMonitor
   readonly #failed: (error: TuttiError) => void
   #phase: Phase = { is: 'sound' }
   /** By seat: the last report of its server. */
   readonly #reports = new Map<string, { readonly report: MemberReport; readonly atMs: number }>()
 
   /** @param failed  ends the member */
-  constructor(context: MemberContext, checkpoints: Checkpointer, disk: DiskWatch, failed: (error: TuttiError) => void) {
+  constructor(
+    context: MemberContext,
+    checkpoints: Checkpointer,
+    disk: DiskMonitor,
+    failed: (error: TuttiError) => void,
+  ) {
     this.#context = context
     this.#checkpoints = checkpoints
     this.#disk = disk

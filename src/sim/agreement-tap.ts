@@ -4,7 +4,7 @@ import { toHex } from '../wire/bytes.js'
 import { hash32 } from '../wire/checksum.js'
 import { type Control, ControlReader } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
-import { CONTROL, HEADER_BYTES, judge, kindOf, OK, rankOf, stableOf, viewTagOf } from '../wire/header.js'
+import { CONTROL, HEADER_BYTES, kindOf, OK, rankOf, stableOf, validateHeader, viewTagOf } from '../wire/header.js'
 import type { AgreementEvent, TraceSeats } from './trace.js'
 
 /** The ranks of the voters, the seats, the lineage and the id of each view, by its tag. */
@@ -43,7 +43,7 @@ export class AgreementTap {
   /** Returns the events in a datagram. */
   read(bytes: Uint8Array): readonly AgreementEvent[] {
     if (kindOf(bytes, 0) !== CONTROL || isRoutine(bytes)) return []
-    if (judge(bytes, 0, bytes.length, this.#groupTag) !== OK) return []
+    if (validateHeader(bytes, 0, bytes.length, this.#groupTag) !== OK) return []
     const body = this.#reader.read(bytes, 0, NOBODY)
     return body == null ? [] : this.#events(body, viewTagOf(bytes, 0), rankOf(bytes, 0))
   }

@@ -1,7 +1,7 @@
 import type { NetworkHandler, NetworkPort } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
-import { Happening } from './agenda.js'
 import type { Conditions, PathFaults } from './conditions.js'
+import { SimEvent } from './event-heap.js'
 import type { PacketCensus } from './packet-census.js'
 import type { SeededRandom } from './random.js'
 import type { BufferedPacket } from './receive-buffer.js'
@@ -457,7 +457,7 @@ export class SimNetwork {
 }
 
 /** A packet on its way to a process. */
-class ArrivalEvent extends Happening implements BufferedPacket {
+class ArrivalEvent extends SimEvent implements BufferedPacket {
   readonly bytes: Uint8Array
   readonly offset: number
   readonly length: number
@@ -475,7 +475,7 @@ class ArrivalEvent extends Happening implements BufferedPacket {
     this.#to = to
   }
 
-  happen(): void {
+  fire(): void {
     this.#to.arrive(this)
   }
 }

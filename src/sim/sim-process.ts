@@ -1,8 +1,8 @@
 import { invariant } from '../base/errors.js'
 import type { NetworkHandler } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
-import { Happening } from './agenda.js'
 import type { SharedCores } from './cores.js'
+import { SimEvent } from './event-heap.js'
 import type { SeededRandom } from './random.js'
 import { type BufferedPacket, ReceiveBuffer } from './receive-buffer.js'
 import { type ClockHost, SimClock } from './sim-clock.js'
@@ -38,7 +38,7 @@ export class SimProcess implements ClockHost {
   #deferred: (() => void)[] = []
   #busyUntilMs = 0
   #pausedUntilMs = 0
-  /** The turn for work that is ready. It is in the agenda at most once. */
+  /** The turn for work that is ready. It is in the heap at most once. */
   readonly #readyTurn = new Turn(this)
   #isEntered = false
   /**
@@ -226,7 +226,7 @@ export class SimProcess implements ClockHost {
   readonly #coupled = (): boolean => this.path === 'trains' && this.random.chance(COUPLING)
 }
 
-class Turn extends Happening {
+class Turn extends SimEvent {
   readonly #process: SimProcess
 
   constructor(process: SimProcess) {
@@ -234,7 +234,7 @@ class Turn extends Happening {
     this.#process = process
   }
 
-  happen(): void {
+  fire(): void {
     this.#process.turnDue(this)
   }
 }

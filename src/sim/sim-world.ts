@@ -1,4 +1,4 @@
-import { Agenda, Happening } from './agenda.js'
+import { EventHeap, SimEvent } from './event-heap.js'
 
 const RESTS_A_YIELD = 256
 
@@ -6,13 +6,13 @@ const RESTS_A_YIELD = 256
  * Simulated time, and the loop that advances it.
  *
  * Time advances only while a caller waits for it, and no real clock is read. The application's code runs in promises,
- * outside the agenda. So after each turn of a simulated process the loop waits until all promise callbacks have run,
- * and the agenda is complete again. Application code that waits for real time or real I/O breaks this, and equal seeds
+ * outside the heap. So after each turn of a simulated process the loop waits until all promise callbacks have run,
+ * and the heap is complete again. Application code that waits for real time or real I/O breaks this, and equal seeds
  * then no longer give equal runs.
  */
 export class SimWorld {
   #nowMs = 0
-  readonly #agenda = new Agenda()
+  readonly #heap = new EventHeap()
   #waits: Wait[] = []
   #looping = false
   #turnTaken = false
@@ -30,8 +30,8 @@ export class SimWorld {
   }
 
   /** Enters an event. A time in the past means now. */
-  at(atMs: number, happening: Happening): void {
-    this.#agenda.enter(Math.max(atMs, this.#nowMs), happening)
+  at(atMs: number, event: SimEvent): void {
+    this.#heap.enter(Math.max(atMs, this.#nowMs), event)
   }
 
   /** Must be called when application code may have run: the loop then waits for its promises before it continues. */
@@ -86,7 +86,7 @@ export class SimWorld {
     for (const wait of this.#waits) untilMs = Math.min(untilMs, wait.untilMs)
     this.#turnTaken = false
     while (!this.#turnTaken) {
-      const nextMs = this.#agenda.nextAtMs
+      const nextMs = this.#heap.nextAtMs
       if (nextMs > untilMs) {
         this.#nowMs = untilMs
         return
@@ -98,7 +98,7 @@ export class SimWorld {
       }
       this.#nowMs = nextMs
       try {
-        this.#agenda.take().happen()
+        this.#heap.take().fire()
       } catch (error) {
         this.#failure = error
         return
@@ -135,7 +135,7 @@ export class SimWorld {
 }
 
 /** An event that calls a function. */
-export class CallbackEvent extends Happening {
+export class CallbackEvent extends SimEvent {
   readonly #act: () => void
 
   constructor(act: () => void) {
@@ -143,7 +143,7 @@ export class CallbackEvent extends Happening {
     this.#act = act
   }
 
-  happen(): void {
+  fire(): void {
     this.#act()
   }
 }

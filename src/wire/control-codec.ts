@@ -99,7 +99,7 @@ export class ControlReader {
   readonly #shares = new Shares<string>(this.#partials, ENDPOINT_PARTIALS_MAX)
 
   /**
-   * Reads the control packet at `at`, which `judge` has accepted. Returns the message if it is complete, undefined
+   * Reads the control packet at `at`, which `validateHeader` has accepted. Returns the message if it is complete, undefined
    * while fragments are missing, and null if it is malformed.
    * @param members  size of this member's view, if it has one
    */

@@ -37,7 +37,7 @@ export const BULK = 64
 /** DATA, with the feature FEW_REPORTS: its ARRIVAL_REQUEST is for all receivers, and not only the limiting ones. */
 export const POLL = 128
 
-/** Results of `judge`, as an index of DROP_CAUSES. */
+/** Results of `validateHeader`, as an index of DROP_CAUSES. */
 export const OK = 0
 export const TRUNCATED = 1
 export const FOREIGN = 2
@@ -170,7 +170,7 @@ export const headerChecksumOf = (view: DataView, at: number): number =>
  * Checks the packet at `at` in a datagram that ends at `end`. Returns OK, or why the packet must be dropped. After OK,
  * `lengthOf` is at least HEADER_BYTES and does not exceed the datagram.
  */
-export function judge(b: Uint8Array, at: number, end: number, groupTag: number): number {
+export function validateHeader(b: Uint8Array, at: number, end: number, groupTag: number): number {
   if (end - at < HEADER_BYTES) return TRUNCATED
   if (readU16(b, at) !== MAGIC || groupTagOf(b, at) !== (groupTag | 0)) return FOREIGN
   const length = lengthOf(b, at)

@@ -2,7 +2,16 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import type { NetworkHandler, NetworkPort } from '../../src/base/ports.js'
 import { FaultyNetwork, parseFaults } from '../../src/node/network/faulty-network.js'
-import { CONTROL, finishPacket, HEADER_BYTES, judge, lengthOf, OK, seqOf, writeHeader } from '../../src/wire/header.js'
+import {
+  CONTROL,
+  finishPacket,
+  HEADER_BYTES,
+  lengthOf,
+  OK,
+  seqOf,
+  validateHeader,
+  writeHeader,
+} from '../../src/wire/header.js'
 import { pairOf } from './loopback.js'
 import { networkPortSuite } from './network-suite.js'
 
@@ -52,7 +61,7 @@ function trainsOf(packets: number, packetBytes: number): Uint8Array[] {
 function numbersIn(train: Uint8Array): (number | null)[] {
   const numbers: (number | null)[] = []
   for (let at = 0; at < train.length; at += lengthOf(train, at)) {
-    if (judge(train, at, train.length, GROUP_TAG) !== OK) return [...numbers, null]
+    if (validateHeader(train, at, train.length, GROUP_TAG) !== OK) return [...numbers, null]
     numbers.push(seqOf(train, at))
   }
   return numbers

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Control, type ControlBody, ControlReader, encodeControl } from '../../src/wire/control-codec.js'
-import { finishPacket, HEADER_BYTES, judge, OK, writeU32 } from '../../src/wire/header.js'
+import { finishPacket, HEADER_BYTES, OK, validateHeader, writeU32 } from '../../src/wire/header.js'
 import { CONTROL_BYTES_MAX, CONTROL_FRAGMENTS_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from '../../src/wire/limits.js'
 import { encodeView } from '../../src/wire/view-codec.js'
 
@@ -34,7 +34,7 @@ test('a message of any size is complete after its fragments arrive, in any order
   fc.assert(
     fc.property(fc.string({ maxLength: 6000, size: 'max' }), fc.infiniteStream(fc.nat()), (reason, draws) => {
       const packets = encode(refuse(reason))
-      expect(packets.every(packet => judge(packet, 0, packet.length, GROUP_TAG) === OK)).toBe(true)
+      expect(packets.every(packet => validateHeader(packet, 0, packet.length, GROUP_TAG) === OK)).toBe(true)
       expect(packets.every(({ length }) => length <= 512)).toBe(true)
       const reader = new ControlReader()
       const missing = new Set(packets)

@@ -12,7 +12,6 @@ import {
   flagsOf,
   groupTagOf,
   HEADER_BYTES,
-  judge,
   kindOf,
   lengthOf,
   OK,
@@ -21,6 +20,7 @@ import {
   seqOf,
   stableOf,
   TRUNCATED,
+  validateHeader,
   viewTagOf,
   writeHeader,
 } from '../../src/wire/header.js'
@@ -49,7 +49,7 @@ test('every field is read as it was written, at any offset in the buffer', () =>
       const bytes = new Uint8Array(at + HEADER_BYTES + body + 9).fill(0xee)
       writeHeader(bytes, at, kind, groupTag, viewTag, rank, seq, stable, first, order, flags)
       finishPacket(bytes, at, HEADER_BYTES + body)
-      expect(judge(bytes, at, bytes.length, groupTag)).toBe(OK)
+      expect(validateHeader(bytes, at, bytes.length, groupTag)).toBe(OK)
       const unsignedGroupTagOf = (b: Uint8Array, at: number) => groupTagOf(b, at) >>> 0
       const readers = [kindOf, unsignedGroupTagOf, viewTagOf, rankOf, seqOf, stableOf, firstOf, orderOf, flagsOf]
       expect(readers.map(read => read(bytes, at))).toEqual(written)
@@ -77,7 +77,7 @@ test('every flipped bit in a header is detected', () => {
   for (let bit = 0; bit < 8 * HEADER_BYTES; bit++) {
     const copy = bytes.slice()
     copy[bit >> 3] ^= 1 << (bit & 7)
-    expect(judge(copy, 0, copy.length, GROUP_TAG), `bit ${bit}`).not.toBe(OK)
+    expect(validateHeader(copy, 0, copy.length, GROUP_TAG), `bit ${bit}`).not.toBe(OK)
   }
 })
 
@@ -86,24 +86,24 @@ test('a flipped bit in the body is detected if the checksum covers the body', ()
     const [covered, bare] = [finished(BODY_CHECKED), finished(0)]
     covered[bit >> 3] ^= 1 << (bit & 7)
     bare[bit >> 3] ^= 1 << (bit & 7)
-    expect(judge(covered, 0, covered.length, GROUP_TAG)).toBe(CORRUPT)
-    expect(judge(bare, 0, bare.length, GROUP_TAG)).toBe(OK)
+    expect(validateHeader(covered, 0, covered.length, GROUP_TAG)).toBe(CORRUPT)
+    expect(validateHeader(bare, 0, bare.length, GROUP_TAG)).toBe(OK)
   }
 })
 
 test('a packet without its end is dropped as truncated', () => {
   const bytes = finished(0)
-  for (let end = 0; end < bytes.length; end++) expect(judge(bytes, 0, end, GROUP_TAG)).toBe(TRUNCATED)
+  for (let end = 0; end < bytes.length; end++) expect(validateHeader(bytes, 0, end, GROUP_TAG)).toBe(TRUNCATED)
 })
 
 test('a packet of another group is dropped as foreign before any other check', () => {
-  expect(judge(finished(0), 0, HEADER_BYTES + BODY, GROUP_TAG + 1)).toBe(FOREIGN)
+  expect(validateHeader(finished(0), 0, HEADER_BYTES + BODY, GROUP_TAG + 1)).toBe(FOREIGN)
 })
 
 test('random bytes are never accepted as a packet', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
-      expect(judge(bytes, 0, bytes.length, GROUP_TAG)).not.toBe(OK)
+      expect(validateHeader(bytes, 0, bytes.length, GROUP_TAG)).not.toBe(OK)
     }),
   )
 })

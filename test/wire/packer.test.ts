@@ -7,11 +7,11 @@ import {
   finishPacket,
   firstOf,
   HEADER_BYTES,
-  judge,
   lengthOf,
   NO_FIRST,
   OK,
   readU32,
+  validateHeader,
   writeU16,
   writeU32,
 } from '../../src/wire/header.js'
@@ -143,7 +143,7 @@ describe('packing and reading', () => {
           next += sizes.length
         }
         expect(next).toBe(packets.length)
-        expect(packets.every(packet => judge(packet, 0, packet.length, GROUP_TAG) === OK)).toBe(true)
+        expect(packets.every(packet => validateHeader(packet, 0, packet.length, GROUP_TAG) === OK)).toBe(true)
       }),
     )
   })

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Slab } from '../../src/base/slab.js'
 import { ReceiveWindow } from '../../src/protocol/multicast/receive-window.js'
-import { DATA, finishPacket, HEADER_BYTES, judge, OK, writeHeader, writeU32 } from '../../src/wire/header.js'
+import { DATA, finishPacket, HEADER_BYTES, OK, validateHeader, writeHeader, writeU32 } from '../../src/wire/header.js'
 import { PARITY_SPAN, parityOf, restoreFrom } from '../../src/wire/parity.js'
 import { FIRST_SEQ, plus } from '../../src/wire/seqno.js'
 import { Story } from '../protocol/scenarios/story.js'
@@ -38,7 +38,7 @@ test('parity restores any one of packets of any sizes, also where numbers wrap',
       ringOf(packets),
       packets.map(([seq]) => seq),
     )
-    expect(judge(parity, 0, parity.length, 1)).toBe(OK)
+    expect(validateHeader(parity, 0, parity.length, 1)).toBe(OK)
     expect(parity.length).toBe(Math.max(...packets.map(([, bytes]) => bytes.length)))
     expect(restoreFrom(parity, 0, ringOf(packets))).toBeUndefined()
     const [[, lost]] = packets.splice(pick % packets.length, 1)

@@ -23,7 +23,7 @@ import { DataRoute } from './data-route.js'
 import { FailureReports } from './failure-reports.js'
 import { remedies } from './remedies.js'
 import { SilentHosts } from './silent-hosts.js'
-import { TrainWatch } from './train-watch.js'
+import { TrainLossDetector } from './train-loss-detector.js'
 import { checkUdpOptions, type UdpNetworkOptions } from './udp-options.js'
 
 export type { UdpNetworkOptions }
@@ -124,7 +124,7 @@ export class UdpNetwork implements NetworkPort {
   readonly #failures: FailureReports
   readonly #probes: ProbeSockets
   readonly #warn: UdpNetworkOptions['warn']
-  readonly #trains = new TrainWatch()
+  readonly #trains = new TrainLossDetector()
   readonly #silent: SilentHosts
   /** A Byzantine group has no failure detector, and keeps its absent members. */
   readonly #areMembersProbed: boolean

@@ -12,17 +12,17 @@ import {
   DROP_CAUSES,
   flagsOf,
   HEADER_BYTES,
-  judge,
   kindOf,
   lengthOf,
   OK,
+  validateHeader,
 } from '../../wire/header.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { EngineConfig } from '../contract/config.js'
 import { countDrop, newCounters, noteSource } from '../contract/counters.js'
 import type { SendBlockReason, SendProgress } from '../contract/events.js'
 import { Outbox } from '../contract/outbox.js'
-import { BlockWatch } from '../engine/block-watch.js'
+import { BlockageReporter } from '../engine/blockage-reporter.js'
 import { LEAVE_MS_MAX } from '../engine/leave-procedure.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
@@ -40,7 +40,7 @@ import { Claimant } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { byzantineTagOf } from './group-tag.js'
 import { type Absence, Handover, removal } from './handover.js'
-import { HealthWatch, type OwnState } from './health-watch.js'
+import { HealthMonitor, type OwnState } from './health-monitor.js'
 import {
   checkpointHead,
   checkpointOf,
@@ -136,8 +136,8 @@ export class ByzantineEngine implements MemberEngine {
   readonly #claimant: Claimant
   readonly #publisher: BatchPublisher
   readonly #meter: SendMeter
-  readonly #health: HealthWatch
-  readonly #blocks = new BlockWatch()
+  readonly #health: HealthMonitor
+  readonly #blocks = new BlockageReporter()
   readonly #proofs = new ProofCollector()
   /** The position that this member has read from its log. */
   readonly #recovered: CheckpointPosition
@@ -176,7 +176,7 @@ export class ByzantineEngine implements MemberEngine {
     const isPast = this.#recovered.successions.some(({ roster }) => roster === listed.digest)
     this.#epoch = this.#assemble(setup, isPast ? undefined : listed)
     this.#identify()
-    this.#health = new HealthWatch(roster, this.#epoch.peers, nowMs)
+    this.#health = new HealthMonitor(roster, this.#epoch.peers, nowMs)
     this.surveys = new ByzantineSurveys(this, config)
   }
 
@@ -321,7 +321,7 @@ export class ByzantineEngine implements MemberEngine {
     return this.#health.read(this.#ownState, nowMs)
   }
 
-  /** Builds the parts that depend on the members. @param listed  see `Lookout` */
+  /** Builds the parts that depend on the members. @param listed  see `EpochDiscovery` */
   #assemble(setup: ByzantineSetup, listed?: Roster, before?: EpochState): EpochState {
     const { roster, signatures } = setup
     const config = this.#config
@@ -466,7 +466,7 @@ export class ByzantineEngine implements MemberEngine {
     if (member !== undefined) member.heardAtMs = this.#nowMs
     for (let at = 0; at < bytes.length; at += lengthOf(bytes, at)) {
       if (peer !== undefined && this.#nowMs < peer.ignoredUntilMs) return countDrop(counters, 'source')
-      const verdict = judge(bytes, at, bytes.length, this.#groupTag)
+      const verdict = validateHeader(bytes, at, bytes.length, this.#groupTag)
       if (verdict !== OK && at === 0 && this.surveys.take(bytes, from, this.#nowMs)) return
       if (verdict !== OK) return countDrop(counters, DROP_CAUSES[verdict])
       counters.packetsIn++
@@ -519,7 +519,8 @@ export class ByzantineEngine implements MemberEngine {
       const wasCertified = handover.approvals.certified !== undefined
       if (!handover.add(succession, this.#nowMs)) this.#reject(peer.rank)
       else if (!wasCertified && handover.approvals.certified !== undefined) this.#announce()
-    } else if (handover.lookout.learn(succession, this.#ledger.position.lineage)) this.#epoch.admission.noteSuccession()
+    } else if (handover.discovery.learn(succession, this.#ledger.position.lineage))
+      this.#epoch.admission.noteSuccession()
   }
 
   #hear(signed: SignedStatus, from: Endpoint): void {
@@ -531,7 +532,7 @@ export class ByzantineEngine implements MemberEngine {
     const heard = this.#epoch.peers.hear(signed, status, mismatch, position, this.#nowMs)
     const peer = heard === 'key' ? undefined : heard.peer
     const isOtherEpoch = epochOf(status).number !== roster.epoch.number
-    this.#epoch.handover.lookout.hear(signed, status, position.lineage)
+    this.#epoch.handover.discovery.hear(signed, status, position.lineage)
     if (mismatch === 'roster') this.#epoch.handover.applicants.hear(signed, status, this.#nowMs)
     this.#sendMissed(status, peer, from)
     const cause = heard === 'key' ? heard : peer?.mismatch

@@ -6,11 +6,11 @@
 
 import { distance } from '../../wire/seqno.js'
 import { BulkStreams, streamOfRank } from '../congestion/bulk-streams.js'
-import { Floor } from './floor.js'
 import type { ByzantineReport } from './messages.js'
+import { MinimumRate } from './minimum-rate.js'
 import { aheadOf } from './packets.js'
 import type { ByzantinePeer } from './peers.js'
-import { StragglerWatch } from './straggler-watch.js'
+import { StragglerDetector } from './straggler-detector.js'
 import type { PacketStream } from './stream.js'
 
 /**
@@ -50,8 +50,8 @@ interface Straggler {
 export class GroupStream {
   readonly #quorum: PacketStream
   readonly #host: GroupStreamHost
-  readonly #watch = new StragglerWatch()
-  readonly #floor: Floor
+  readonly #watch = new StragglerDetector()
+  readonly #floor: MinimumRate
   /** The stragglers' windows see the rate of their ports, and not of the quorum's. */
   readonly #streams = new BulkStreams()
   /** By rank. */
@@ -66,7 +66,7 @@ export class GroupStream {
 
   constructor(quorum: PacketStream, packetBytes: number, host: GroupStreamHost) {
     this.#quorum = quorum
-    this.#floor = new Floor(packetBytes)
+    this.#floor = new MinimumRate(packetBytes)
     this.#host = host
   }
 

@@ -2,7 +2,7 @@
 //
 //   approvals ─▶ 2k + 1 ─▶ last batch ─┬─▶ a member that stays makes a checkpoint, and votes in the next epoch
 //                                      └─▶ a removed one serves the batch until the next epoch has it
-//   a newcomer, or a member that has missed the batch ─▶ lookout ─▶ takes a checkpoint of the new members
+//   a newcomer, or a member that has missed the batch ─▶ discovery ─▶ takes a checkpoint of the new members
 
 import { TuttiError } from '../../base/errors.js'
 import type { Endpoint } from '../../base/types.js'
@@ -11,8 +11,8 @@ import { keyOf } from '../../wire/endpoints.js'
 import type { Blocker } from '../engine/member-status.js'
 import { Applicants } from './applicants.js'
 import { Approvals } from './approvals.js'
+import { EpochDiscovery } from './epoch-discovery.js'
 import type { Ledger } from './ledger.js'
-import { Lookout } from './lookout.js'
 import type { ByzantineStatus, ListedMember, Succession } from './messages.js'
 import type { ByzantinePeer, Peers } from './peers.js'
 import { epochOf, FIRST_EPOCH, isSameList, isSameMember, type Roster } from './roster.js'
@@ -35,7 +35,7 @@ export interface Absence {
 export class Handover {
   readonly applicants = new Applicants()
   readonly approvals: Approvals
-  readonly lookout: Lookout
+  readonly discovery: EpochDiscovery
   readonly #roster: Roster
   readonly #rank: number
   readonly #ledger: Ledger
@@ -48,10 +48,10 @@ export class Handover {
   /** The later epoch to which no batches have led this member in time. */
   #missed: Roster | undefined
 
-  /** @param listed  see `Lookout` */
+  /** @param listed  see `EpochDiscovery` */
   constructor(roster: Roster, rank: number, ledger: Ledger, peers: Peers, listed: Roster | undefined) {
     this.approvals = new Approvals(roster)
-    this.lookout = new Lookout(roster, listed)
+    this.discovery = new EpochDiscovery(roster, listed)
     this.#roster = roster
     this.#rank = rank
     this.#ledger = ledger
@@ -75,8 +75,8 @@ export class Handover {
   }
 
   #isEstablished(next: Roster): boolean {
-    const latest = this.lookout.latest?.epoch.number ?? 0
-    return latest > this.#roster.epoch.number + 1 || this.lookout.holdersIn(next).length >= next.quorum
+    const latest = this.discovery.latest?.epoch.number ?? 0
+    return latest > this.#roster.epoch.number + 1 || this.discovery.holdersIn(next).length >= next.quorum
   }
 
   #staysIn(next: Roster): boolean {
@@ -90,7 +90,7 @@ export class Handover {
       return { reason: 'view-change', members: [], remedy }
     }
     if (next === undefined) return null
-    const holders = this.lookout.holdersIn(next)
+    const holders = this.discovery.holdersIn(next)
     const members = next.names.filter(name => !holders.includes(name))
     const remedy = `this member has been removed, and stays until ${next.quorum} of the new members have the state: start ${members.join(', ')}`
     return { reason: 'view-change', members, remedy }
@@ -98,7 +98,7 @@ export class Handover {
 
   retire(): void {
     const { successions, lineage } = this.#ledger.position
-    this.lookout.learn(successions.at(-1)!, lineage)
+    this.discovery.learn(successions.at(-1)!, lineage)
   }
 
   /** @throws TuttiError if the group cannot change to these members */
@@ -212,7 +212,7 @@ export class Handover {
   add(approvals: Pick<Succession, 'members' | 'approvals' | 'lineage'>, nowMs: number): boolean {
     const isValid = this.approvals.add(approvals, nowMs)
     const { certified } = this.approvals
-    if (certified !== undefined) this.lookout.learn(certified.succession, approvals.lineage)
+    if (certified !== undefined) this.discovery.learn(certified.succession, approvals.lineage)
     return isValid
   }
 
@@ -225,7 +225,7 @@ export class Handover {
   judge(status: ByzantineStatus): ByzantinePeer['mismatch'] {
     const ahead = epochOf(status).number - this.#roster.epoch.number
     if (status.roster === this.#roster.digest) return undefined
-    if (ahead > 0) return this.lookout.trusts(status.roster) ? undefined : 'epoch'
+    if (ahead > 0) return this.discovery.trusts(status.roster) ? undefined : 'epoch'
     return this.#ledger.position.successions.some(({ roster }) => roster === status.roster) ? undefined : 'roster'
   }
 
@@ -255,7 +255,7 @@ export class Handover {
    * @param isBusy  this member takes no batches at the moment
    */
   destination(isBusy: boolean, hasJoined: boolean, nowMs: number): Roster | undefined {
-    const { latest } = this.lookout
+    const { latest } = this.discovery
     const { height } = this.#ledger
     if (latest === undefined || this.isBetween || height === 1) return latest
     if (this.isRetired) return latest.epoch.number > this.#ledger.roster.epoch.number ? latest : undefined
@@ -263,7 +263,7 @@ export class Handover {
     this.#missed = nowMs - this.#stuck.sinceMs >= PATIENCE_MS ? latest : undefined
     // Perhaps only one honest member has the last batch. The way to a second one then leads through this epoch.
     const mayGo = (next: Roster): boolean =>
-      this.#staysIn(next) ? !hasJoined || this.lookout.hasCheckpoint(next) : this.#isEstablished(next)
+      this.#staysIn(next) ? !hasJoined || this.discovery.hasCheckpoint(next) : this.#isEstablished(next)
     return this.#missed !== undefined && mayGo(latest) ? latest : undefined
   }
 }

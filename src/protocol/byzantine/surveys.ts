@@ -8,7 +8,7 @@ import {
 } from '../../wire/approval.js'
 import { hash32 } from '../../wire/checksum.js'
 import { ControlReader } from '../../wire/control-codec.js'
-import { CONTROL, judge, kindOf, lengthOf, OK, stableOf } from '../../wire/header.js'
+import { CONTROL, kindOf, lengthOf, OK, stableOf, validateHeader } from '../../wire/header.js'
 import { PACKAGE_VERSION, reportedCounters } from '../../wire/survey.js'
 import type { EngineConfig } from '../contract/config.js'
 import { ControlSender } from '../engine/control-sender.js'
@@ -48,7 +48,7 @@ export class ByzantineSurveys extends SurveyProtocol {
 
   /** Returns whether the datagram is a survey, an answer to one, or a part of an operator's approvals. */
   take(bytes: Uint8Array, from: Endpoint, nowMs: number): boolean {
-    const isControl = judge(bytes, 0, bytes.length, this.#groupTag) === OK && kindOf(bytes, 0) === CONTROL
+    const isControl = validateHeader(bytes, 0, bytes.length, this.#groupTag) === OK && kindOf(bytes, 0) === CONTROL
     const body = isControl && (stableOf(bytes, 0) & 0xffff) <= FRAGMENTS_MAX ? this.#reader.read(bytes, 0, from) : null
     const { survey, surveyed, approve } = body ?? {}
     if (survey) this.answer(survey, lengthOf(bytes, 0), from, nowMs)

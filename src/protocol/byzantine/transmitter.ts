@@ -17,7 +17,7 @@ import type { ByzantineReport } from './messages.js'
 import { DIRECT_STREAM, type Gate, GROUP_STREAM, type PacketWriter, type Part, stamp } from './packets.js'
 import type { ByzantinePeer, Peers } from './peers.js'
 import { QuorumReports } from './quorum-reports.js'
-import { RepairRests } from './repair-rests.js'
+import { RepairPauses } from './repair-pauses.js'
 import type { Roster } from './roster.js'
 import { PacketStream } from './stream.js'
 
@@ -34,7 +34,7 @@ const FIRST_WINDOW_BYTES = 16_384
 export class Transmitter {
   /** When a part of this member's block last left. */
   pushedAtMs = Number.NEGATIVE_INFINITY
-  readonly rests = new RepairRests()
+  readonly rests = new RepairPauses()
   readonly #config: EngineConfig
   readonly #roster: Roster
   readonly #peers: Peers

@@ -32,7 +32,7 @@ export type EngineEvent =
    * The rest of such a message is not sent, because the lineage that this member has joined has a lower limit than its
    * `bytes`.
    */
-  | { readonly type: 'unfit'; readonly bytes: number }
+  | { readonly type: 'too-large'; readonly bytes: number }
   /** The rest of such a message is not sent, because it is safe and the new view is a minority. */
   | { readonly type: 'withheld' }
   /** See `Outbox.isUnconfirmed`. Unlike the other events, it precedes the deliveries of its turn. */
@@ -51,7 +51,7 @@ export type EngineEvent =
   /** This member has lost the quorum, or has it again. */
   | { readonly type: 'quorum'; readonly hasQuorum: boolean }
   /** This member has lost the quorum, and no stall of its own explains that. Its locks end. */
-  | { readonly type: 'lapsed' }
+  | { readonly type: 'lease-expired' }
   | { readonly type: 'faulty'; readonly fault: FaultyEvent }
   /** In a Byzantine group: the checkpoint of these members at that index differs from this member's. */
   | { readonly type: 'diverged'; readonly index: number; readonly members: readonly string[] }
@@ -86,7 +86,7 @@ export type EngineEvent =
       readonly reason: ExclusionReason
     }
   /** The receiver of direct messages has gone. It had received them up to packet `stable`. */
-  | { readonly type: 'parted'; readonly incarnation: string; readonly stable: number }
+  | { readonly type: 'receiver-left'; readonly incarnation: string; readonly stable: number }
   /** This member has left its view without a decision on its packets. All members had them up to `stable`. */
   | { readonly type: 'abandoned'; readonly lineage: string; readonly stable: number }
   /** This member has left the group, as requested or because of `error`. This is its last event. */

@@ -4,7 +4,7 @@ import { fromHex } from '../../wire/bytes.js'
 import { type ControlBody, ControlReader, encodeControl } from '../../wire/control-codec.js'
 import { keyOf } from '../../wire/endpoints.js'
 import type { tutti } from '../../wire/generated/control.js'
-import { CONTROL, groupTagOf, HEADER_BYTES, judge, kindOf, NO_RANK, OK, viewTagOf } from '../../wire/header.js'
+import { CONTROL, groupTagOf, HEADER_BYTES, kindOf, NO_RANK, OK, validateHeader, viewTagOf } from '../../wire/header.js'
 import { controlBytesOf } from '../../wire/limits.js'
 import type { EngineConfig } from '../contract/config.js'
 import type { Outbox } from '../contract/outbox.js'
@@ -118,7 +118,7 @@ export class ControlSender {
   answerForeign(bytes: Uint8Array, at: number, end: number, incarnation: string, to: Endpoint): void {
     if (end - at < HEADER_BYTES || end - at > PROBE_BYTES_MAX) return
     const groupTag = groupTagOf(bytes, at)
-    if (judge(bytes, at, end, groupTag) !== OK || kindOf(bytes, at) !== CONTROL) return
+    if (validateHeader(bytes, at, end, groupTag) !== OK || kindOf(bytes, at) !== CONTROL) return
     const probe = new ControlReader().read(bytes, at, to)?.probe
     if (!probe) return
     const frame = { groupTag, viewTag: viewTagOf(bytes, at), rank: NO_RANK, packetBytes: this.#packetBytes }

@@ -144,7 +144,7 @@ export class DirectStreams {
     throttle.allowance?.release()
     this.#streams.delete(incarnation)
     this.#byTag.clear()
-    this.#options.outbox.events.push({ type: 'parted', incarnation, stable: received.min })
+    this.#options.outbox.events.push({ type: 'receiver-left', incarnation, stable: received.min })
   }
 
   /** The stream to the member with that incarnation, if it is in the view. */

@@ -33,12 +33,12 @@ import { highestBallot } from '../membership/restart/restart-rules.js'
 import { Sightings } from '../membership/sightings.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { environmentOf } from '../view/environment.js'
-import type { EventLoopWatch } from '../view/event-loop-watch.js'
+import type { EventLoopMonitor } from '../view/event-loop-monitor.js'
 import { ParkedBytes } from '../view/parked-bytes.js'
 import { blockReasonOf, type WaitReason, waitReasonOf } from '../view/send-limit.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import type { ViewStreams } from '../view/view-streams.js'
-import { BlockWatch } from './block-watch.js'
+import { BlockageReporter } from './blockage-reporter.js'
 import { ControlSender } from './control-sender.js'
 import { DirectStreams } from './direct-streams.js'
 import { Instructions } from './instructions.js'
@@ -46,7 +46,7 @@ import { LEAVE_MS_MAX, LeaveProcedure, UNSENT_ON_LEAVE } from './leave-procedure
 import { MemberStatus } from './member-status.js'
 import { Router } from './router.js'
 import { SendMeter } from './send-meter.js'
-import { SendWatch } from './send-watch.js'
+import { SendMonitor } from './send-monitor.js'
 import { Surveys } from './surveys.js'
 import { type CarriedOver, Views } from './views.js'
 
@@ -81,11 +81,11 @@ export class Engine {
   readonly #views: Views
   readonly #direct: DirectStreams
   readonly #bulkStreams: BulkStreams
-  readonly #eventLoop: EventLoopWatch
+  readonly #eventLoop: EventLoopMonitor
   readonly #router: Router
   readonly #sender: ControlSender
-  readonly #sends: SendWatch
-  readonly #blocks = new BlockWatch()
+  readonly #sends: SendMonitor
+  readonly #blocks = new BlockageReporter()
   readonly #departure = new LeaveProcedure()
   /** The largest packet size that this member has had. */
   #packetBytesMax: number
@@ -197,7 +197,7 @@ export class Engine {
     )
     const [views, direct, membership] = [this.#views, this.#direct, this.#membership]
     this.status = new MemberStatus(membership, views)
-    this.#sends = new SendWatch(new SendMeter(config, counters, outbox.tally, nowMs), direct)
+    this.#sends = new SendMonitor(new SendMeter(config, counters, outbox.tally, nowMs), direct)
     this.surveys = new Surveys(this, this.#blocks, views.changes, sender, random)
     const instructions = new Instructions(this, membership, sender, random)
     this.#router = new Router(
@@ -529,7 +529,7 @@ export class Engine {
     this.#current!.announceStored(index)
   }
 
-  /** See `ViewWatch`. */
+  /** See `ViewChangeCoordinator`. */
   handOverJoiners(nowMs: number): void {
     this.#membership.watch?.handOverJoiners(nowMs)
   }

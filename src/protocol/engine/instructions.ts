@@ -16,7 +16,7 @@ import { isEnrolled } from '../../wire/topology.js'
 import type { Peer } from '../../wire/view-codec.js'
 import type { Outbox } from '../contract/outbox.js'
 import type { Membership } from '../membership/membership.js'
-import type { ViewWatch } from '../membership/view-watch.js'
+import type { ViewChangeCoordinator } from '../membership/view-change-coordinator.js'
 import type { ControlSender } from './control-sender.js'
 
 /** The parts of the engine that instructions use. */
@@ -134,7 +134,7 @@ export class Instructions {
 }
 
 /** Whether the group could not write without this member: too few voters would be left, or it is the last to lead. */
-function isNeeded({ view, rank: self, detector }: ViewWatch): boolean {
+function isNeeded({ view, rank: self, detector }: ViewChangeCoordinator): boolean {
   const others = view.members.filter(
     (_, rank) => rank !== self && isEnrolled(view, rank) && !detector.suspects.has(rank),
   )

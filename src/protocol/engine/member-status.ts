@@ -150,7 +150,7 @@ export class MemberStatus {
     const isAwaiting = !this.#isComplete && this.#receivesQuorum(nowMs) && view!.members.length > 1
     if (isAwaiting) this.deadlineMs = this.#updateAtMs
     const events: EngineEvent[] = []
-    if (this.#hadLocks && !hasLocks) events.push({ type: 'lapsed' })
+    if (this.#hadLocks && !hasLocks) events.push({ type: 'lease-expired' })
     if (hasQuorum !== this.#hadQuorum) events.push({ type: 'quorum', hasQuorum })
     if (leader?.incarnation !== this.#leader?.incarnation) events.push({ type: 'leader', leader })
     this.#leader = leader

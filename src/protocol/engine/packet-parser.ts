@@ -8,12 +8,12 @@ import {
   DROP_CAUSES,
   FOREIGN,
   flagsOf,
-  judge,
   kindOf,
   lengthOf,
   OK,
   OTHER_VERSION,
   PARITY,
+  validateHeader,
   versionOf,
 } from '../../wire/header.js'
 import { Train } from '../../wire/train.js'
@@ -69,7 +69,7 @@ export class PacketParser {
     const train = this.#train
     train.begin(slab)
     for (let at = begin, packet = 0; at < end; packet++) {
-      const verdict = judge(bytes, at, end, groupTag)
+      const verdict = validateHeader(bytes, at, end, groupTag)
       if (verdict !== OK) {
         countDrop(counters, DROP_CAUSES[verdict])
         if (verdict === FOREIGN) this.#options.foreign(bytes, at, end, from)

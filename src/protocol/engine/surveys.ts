@@ -3,7 +3,7 @@ import { PACKAGE_VERSION, reportedCounters } from '../../wire/survey.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
 import type { Counters } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
-import type { BlockWatch } from './block-watch.js'
+import type { BlockageReporter } from './blockage-reporter.js'
 import type { ControlSender } from './control-sender.js'
 import type { Blocker, MemberStatus } from './member-status.js'
 import type { RecentChanges } from './recent-changes.js'
@@ -31,12 +31,12 @@ interface SurveyedEngine {
 /** The surveys of a crash-tolerant member. */
 export class Surveys extends SurveyProtocol {
   readonly #engine: SurveyedEngine
-  readonly #blocks: BlockWatch
+  readonly #blocks: BlockageReporter
   readonly #changes: RecentChanges
 
   constructor(
     engine: SurveyedEngine,
-    blocks: BlockWatch,
+    blocks: BlockageReporter,
     changes: RecentChanges,
     sender: ControlSender,
     random: () => number,

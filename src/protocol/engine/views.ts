@@ -128,7 +128,7 @@ export class Views {
     const { events } = this.#environment.outbox
     this.#pending = null
     if (pending === null) return
-    if (pending.data.length > view.messageBytesMax) events.push({ type: 'unfit', bytes: pending.data.length })
+    if (pending.data.length > view.messageBytesMax) events.push({ type: 'too-large', bytes: pending.data.length })
     else if (pending.isOfApplication && isSafeClass(pending.class) && !mayConfirm(view))
       events.push({ type: 'withheld' })
     else if (out.resume(pending)) events.push({ type: 'packed', progress: streams.progress, to: null })

@@ -63,11 +63,11 @@ export const FOUNDING = [
   // A lineage that was given up is over, but only a restart or a re-form can continue the messages in a log.
   ['wait', 'log', s => s.log === 'messages' || (s.log === 'views' && s.past !== 'given up')],
   ['found', 'heir', isHeirDue],
-  // Its lineage continues (C7).
+  // The others have excluded it, so their lineage continues. If it founded another, two groups would act at once (C7).
   ['wait', 'excluded', s => s.past === 'excluded' && !s.mayStartOver],
   ['wait', 'search', s => s.fromMs + (s.past === 'new' ? SEARCH_MS : GIVEN_UP_MS)],
   ['wait', 'better founder', (s, seen) => seen.untilMs('better founder', s.past === 'new' ? undefined : GIVEN_UP_MS)],
-  // Others may have founded the group meanwhile. Their packets are still to be read.
+  // Others may have founded the group meanwhile. Without time to read their packets, it would found a second one.
   ['wait', 'pause', (_, seen) => seen.untilMs('own pause')],
   ['found', 'alone', () => true],
 ] as const satisfies Rules<Searcher>
@@ -92,7 +92,8 @@ export const JOINING = [
   // 4. They confirm writes, which the merge with the group discards.
   ['wait', 'just excluded', s => s.rejoinAtMs !== undefined && s.rejoinAtMs + OWN_LINEAGE_MS],
   ['wait', 'own lineage', (s, seen) => s.rejoinAtMs !== undefined && seen.untilMs('own quorum')],
-  // An invitation does not show whether newcomers have sent it. With `peers`, their beacons may never arrive.
+  // An invitation does not show whether newcomers have sent it, and joining those would discard this member's state.
+  // So it waits for a beacon of that group, but not for ever: with `peers`, none may arrive.
   [
     'wait',
     'heir',
@@ -191,7 +192,9 @@ export const MEETING = [
   ['wait', 'no quorum there', s => !isHeeded(s)],
   ['wait', 'conflict', s => isForeign(s) && s.hasHistory && !!s.beacon.hasHistory],
   ['wait', 'own history', s => isForeign(s) && s.hasHistory],
-  // The later era began with the vote of a copy.
+  // Two eras hold leases at once only if a server's log was copied, and the copy has voted for the later one. Without
+  // this rule, both sides would go on confirming writes at the same indexes. The later era rests on that false vote,
+  // so it is the one that stops (S7).
   ['stop', 'copied log', (s, seen, nowMs) => eraLead(s) > 0 && seen.hasLasted('rival', RIVAL_MS.stop, nowMs)],
   ['wait', 'rival', hasRival],
   ['start over', 'left behind', (s, seen, nowMs) => isLater(s) && seen.hasLasted('later view', LEFT_BEHIND_MS, nowMs)],
@@ -202,7 +205,8 @@ export const MEETING = [
   ['join', 'precedence', s => decides(s) && precedes(s.theirs, s.ours())],
   ['wait', 'quorum', s => s.hasQuorum],
   ['join', 'voter has moved', (s, seen, nowMs) => hasConfirmed(s) && seen.has('voter elsewhere', nowMs)],
-  // It may consist of restarted servers, whose state would replace the group's.
+  // The other lineage may consist of servers that have restarted empty. If this member joined them, their state would
+  // replace the last copy of the group's.
   ['wait', 'lighter', s => leadIn(s) > 0],
   // 1. A partition separates {a, b}, and a continues. 2. c starts, and waits for a second member. 3. b joins c.
   // 4. Both sides lead.

@@ -36,7 +36,7 @@ import { MoveAnnouncer } from './move-announcer.js'
 import { checkTransition, type Phase } from './phase.js'
 import { weightOf } from './quorum/precedence.js'
 import { reportedSeats, standingOf } from './standing.js'
-import { ViewWatch } from './view-watch.js'
+import { ViewChangeCoordinator } from './view-change-coordinator.js'
 
 const ANSWERING_FOLLOWERS = 8
 /** How long a leaving member stays for joiners that can get the state from nobody else. */
@@ -79,7 +79,7 @@ export class Membership {
   }
 
   /** The watch of the current view, or null without a view. */
-  get watch(): ViewWatch | null {
+  get watch(): ViewChangeCoordinator | null {
     const phase = this.#phase
     return phase.is === 'discovering' || phase.is === 'lingering' ? null : phase.watch
   }
@@ -254,7 +254,7 @@ export class Membership {
     return this.#phase.is === 'in view' && this.#phase.watch.probeSilent(nowMs)
   }
 
-  #watchDue(watch: ViewWatch, nowMs: number): void {
+  #watchDue(watch: ViewChangeCoordinator, nowMs: number): void {
     watch.due(nowMs)
     if (this.#phase.is !== 'in view' || this.#phase.watch !== watch) return
     if (watch.mustDropOut(nowMs)) return this.#onExcluded(null, null, nowMs)
@@ -356,7 +356,7 @@ export class Membership {
   }
 
   /** Searches for a group again: as a new incarnation if the application or the log may have seen this view. */
-  #startOver(watch: ViewWatch, nowMs: number): void {
+  #startOver(watch: ViewChangeCoordinator, nowMs: number): void {
     if (watch.view.logged || this.#options.decisions.wasEnrolled || this.#options.profile.role === 'non-voter') {
       this.#enter({ is: 'gone', watch })
       this.#options.exclusions.holdsState = watch.holdsState
@@ -385,7 +385,7 @@ export class Membership {
     const streams = this.#effects.install(view, index, departures)
     this.#options.restartDelay.onInstalled(view, streams.contacts.receivedAtMs, nowMs)
     const endpointOf = (rank: number) => streams.contacts.endpoints[rank]
-    const watch: ViewWatch = new ViewWatch(
+    const watch: ViewChangeCoordinator = new ViewChangeCoordinator(
       { view, rank, streams, joiners: this.#admission.invitations, agreedAtMs, formerLeases, ...this.#options },
       {
         send: (to, body) => this.#effects.send(to === null ? null : endpointOf(to), view.tag, rank, body),
@@ -416,7 +416,7 @@ export class Membership {
     watch.leave(this.#hasLateJoiners || isProviding ? this.#leavingFromMs + LATE_JOINERS_MS : nowMs, this.#leaveByMs)
   }
 
-  #carryOut(watch: ViewWatch, decision: ViewDecision, nowMs: number): void {
+  #carryOut(watch: ViewChangeCoordinator, decision: ViewDecision, nowMs: number): void {
     this.#relay.onClosed(watch, nowMs)
     if (!isConfirming(watch.view, decision)) this.#effects.unconfirmed()
     const closing = new Closing(watch, decision, this.#options.self.incarnation, this.#options.decisions, nowMs)

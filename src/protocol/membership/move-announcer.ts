@@ -4,7 +4,7 @@ import { hasFeature, MOVES } from '../../wire/features.js'
 import type { Peer } from '../../wire/view-codec.js'
 import type { MembershipEffects } from './effects.js'
 import { ResendTimer } from './resend-timer.js'
-import type { ViewWatch } from './view-watch.js'
+import type { ViewChangeCoordinator } from './view-change-coordinator.js'
 
 const ANNOUNCE_MS_MIN = 25
 const ANNOUNCE_MS_MAX = 200
@@ -26,20 +26,20 @@ export class MoveAnnouncer {
     return this.#timer.atMs
   }
 
-  onMoved(watch: ViewWatch | null, nowMs: number): void {
+  onMoved(watch: ViewChangeCoordinator | null, nowMs: number): void {
     this.#hasMoved = true
     watch?.relocate(watch.rank, this.#self.endpoint, nowMs)
     this.#timer.restart(nowMs)
   }
 
-  onInstalled(watch: ViewWatch, nowMs: number): void {
+  onInstalled(watch: ViewChangeCoordinator, nowMs: number): void {
     const { view, rank } = watch
     const isStale = this.#hasMoved && !isSame(view.members[rank].endpoint, this.#self.endpoint)
     if (isStale && hasFeature(view, MOVES)) this.onMoved(watch, nowMs)
     else this.#timer.stop()
   }
 
-  due({ view, rank, streams }: ViewWatch, nowMs: number): void {
+  due({ view, rank, streams }: ViewChangeCoordinator, nowMs: number): void {
     if (!this.#timer.due(nowMs, streams.roundTrip.typicalMs)) return
     // Members of this host that have yet to move get no multicast from the new interface, and find the old port closed.
     const { address } = view.members[rank].endpoint

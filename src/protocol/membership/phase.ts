@@ -1,19 +1,19 @@
 import { invariant } from '../../base/errors.js'
 import type { Closing } from './agreement/closing.js'
 import type { Discovery } from './discovery/discovery.js'
-import type { ViewWatch } from './view-watch.js'
+import type { ViewChangeCoordinator } from './view-change-coordinator.js'
 
 /** The state of one incarnation. docs/internals/membership.md has the diagram. */
 export type Phase =
   /** Looks for a group. An invited joiner that wants to leave waits until `giveUpAtMs` to be admitted first. */
   | { readonly is: 'discovering'; readonly discovery: Discovery; giveUpAtMs: number }
-  | { readonly is: 'in view'; readonly watch: ViewWatch }
+  | { readonly is: 'in view'; readonly watch: ViewChangeCoordinator }
   /** Knows the decision about its view, and fetches the packets up to the cut. */
-  | { readonly is: 'closing'; readonly watch: ViewWatch; readonly closing: Closing }
+  | { readonly is: 'closing'; readonly watch: ViewChangeCoordinator; readonly closing: Closing }
   /** Has left its view, but stays until the others have learnt the decision. */
   | { readonly is: 'lingering' }
   /** Has left, or was excluded from the view of `watch`. */
-  | { readonly is: 'gone'; readonly watch: ViewWatch | null }
+  | { readonly is: 'gone'; readonly watch: ViewChangeCoordinator | null }
 
 const SUCCESSORS: Record<Phase['is'], readonly Phase['is'][]> = {
   discovering: ['in view', 'lingering', 'gone'],

@@ -2,13 +2,17 @@ import type { MemberReport, ReportedSeat, Standing } from '../../base/types.js'
 import { allSeats } from '../../wire/seats.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { MembershipOptions } from './effects.js'
-import type { ViewWatch } from './view-watch.js'
+import type { ViewChangeCoordinator } from './view-change-coordinator.js'
 
 /**
  * What an operator must know of a member to choose the one that re-forms the group.
  * @param lineage  the last one that it was in
  */
-export function standingOf(options: MembershipOptions, watch: ViewWatch | null, lineage: string | null): Standing {
+export function standingOf(
+  options: MembershipOptions,
+  watch: ViewChangeCoordinator | null,
+  lineage: string | null,
+): Standing {
   const isProvisional = watch !== null && isUnused(watch.view, watch.streams.index)
   // A provisional lineage can still have state, which an excluded member has brought along.
   const isBlank = isProvisional && !options.hasChanges()
@@ -21,7 +25,7 @@ export function standingOf(options: MembershipOptions, watch: ViewWatch | null, 
 
 function historyOf(
   { self, persisted, decisions }: MembershipOptions,
-  watch: ViewWatch | null,
+  watch: ViewChangeCoordinator | null,
   lineage: string | null,
 ): Standing['history'] {
   if (persisted !== undefined) {
@@ -42,7 +46,7 @@ const isUnused = ({ expect, logged }: AgreedView, index: number): boolean => exp
 /** The seats of this member's view, or of the last view in its log. */
 export function reportedSeats(
   { persisted, profile }: MembershipOptions,
-  watch: ViewWatch | null,
+  watch: ViewChangeCoordinator | null,
 ): Pick<MemberReport, 'seat' | 'seats'> {
   const view = watch?.view ?? persisted?.last?.view
   if (view?.seats === undefined) return {}

@@ -5,11 +5,11 @@ import type { Endpoint, Sealing } from '../../base/types.js'
 import {
   groupTagOf,
   HEADER_BYTES,
-  judge,
   kindOf,
   lengthOf,
   OK,
   readU32,
+  validateHeader,
   versionOf,
   writeU32,
 } from '../../wire/header.js'
@@ -217,7 +217,7 @@ export class SealedNetwork extends NetworkDecorator {
 
   /** Like `#takeSealed`, it returns the number of bytes to pass on from the slab, or STOP. */
   #takePlain(bytes: Uint8Array, at: number, from: Endpoint): number {
-    if (judge(bytes, at, bytes.length, this.#options.plainTag ?? this.#groupTag) !== OK)
+    if (validateHeader(bytes, at, bytes.length, this.#options.plainTag ?? this.#groupTag) !== OK)
       return this.#drop('foreign', from, STOP)
     if (this.isSealed) return this.#refuse('plain', from)
     const length = lengthOf(bytes, at)

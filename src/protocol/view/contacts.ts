@@ -2,7 +2,7 @@ import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { NEVER, type SignsOfLife } from '../membership/failure/failure-detector.js'
-import { StuckWatch } from './stuck-watch.js'
+import { StuckReceiverDetector } from './stuck-receiver-detector.js'
 
 /** By rank: where each member of a view receives packets, and when this member last received something from it. */
 export class Contacts implements SignsOfLife {
@@ -11,7 +11,7 @@ export class Contacts implements SignsOfLife {
   readonly receivedAtMs: Float64Array
   readonly multicastAtMs: Float64Array
   readonly echoedAtMs: Float64Array
-  readonly stuck: StuckWatch
+  readonly stuck: StuckReceiverDetector
 
   /** @param has  whether this member holds packet `seq` of `origin` */
   constructor({ members }: AgreedView, has: (origin: number, seq: number) => boolean) {
@@ -19,7 +19,7 @@ export class Contacts implements SignsOfLife {
     this.receivedAtMs = new Float64Array(members.length).fill(NEVER)
     this.multicastAtMs = this.receivedAtMs.slice()
     this.echoedAtMs = this.receivedAtMs.slice()
-    this.stuck = new StuckWatch(members.length, has)
+    this.stuck = new StuckReceiverDetector(members.length, has)
   }
 
   /**

@@ -15,7 +15,7 @@ import type { Counters } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
 import type { WindowShape } from '../multicast/flow-control.js'
 import type { SendWindow } from '../multicast/send-window.js'
-import { EventLoopWatch } from './event-loop-watch.js'
+import { EventLoopMonitor } from './event-loop-monitor.js'
 import type { ParkedBytes } from './parked-bytes.js'
 
 /** Size and number of the slabs in which messages are assembled that arrive in several packets. */
@@ -44,7 +44,7 @@ export interface Environment {
   readonly counters: Counters
   readonly outbox: Outbox
   readonly parked: ParkedBytes
-  readonly eventLoop: EventLoopWatch
+  readonly eventLoop: EventLoopMonitor
   /** Slabs for packets that are sent. */
   readonly pool: SlabPool
   readonly assembly: Assembly
@@ -70,7 +70,7 @@ export function environmentOf(
     counters,
     outbox,
     parked,
-    eventLoop: new EventLoopWatch(),
+    eventLoop: new EventLoopMonitor(),
     pool: trainSlabs(),
     assembly: new Assembly(assembled),
     random,

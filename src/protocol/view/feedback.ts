@@ -9,7 +9,7 @@ import type { RoundTrip } from '../multicast/round-trip.js'
 import type { Stability } from '../multicast/stability.js'
 import type { TailProbe } from '../multicast/tail-probe.js'
 import type { Contacts } from './contacts.js'
-import type { EventLoopWatch } from './event-loop-watch.js'
+import type { EventLoopMonitor } from './event-loop-monitor.js'
 import type { OrderedDelivery } from './ordered-delivery.js'
 import type { ReceiveStreams } from './receive-stream.js'
 import type { ArrivalReport, SendStream } from './send-stream.js'
@@ -64,7 +64,7 @@ export interface FeedbackOptions {
   readonly roundTrip: RoundTrip
   readonly bulkStreams: BulkStreams
   readonly hostDelay: HostDelay
-  readonly eventLoop: EventLoopWatch
+  readonly eventLoop: EventLoopMonitor
   readonly counters: Counters
   readonly random: () => number
   /** The last packet of `origin` that this member holds in sequence. */

@@ -6,7 +6,7 @@ import { beatPositionsOf } from '../../wire/short-beat.js'
 import type { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { countDrop } from '../contract/counters.js'
-import { Collector } from './collector.js'
+import { AckAggregator } from './ack-aggregator.js'
 import type { Feedback, FeedbackOptions } from './feedback.js'
 import { Heartbeats } from './heartbeats.js'
 import { SafeReports } from './safe-reports.js'
@@ -37,7 +37,7 @@ export const hasFewReports = (view: AgreedView): boolean =>
 export class Reports implements Feedback {
   readonly #options: FeedbackOptions
   readonly #safe: SafeReports
-  readonly #collector: Collector | undefined
+  readonly #aggregator: AckAggregator | undefined
   readonly #areToAll: boolean
   readonly #heartbeats: Heartbeats
   /** The report of this turn has left with a train. */
@@ -47,7 +47,7 @@ export class Reports implements Feedback {
     this.#options = options
     this.#areToAll = hearsAll(options.topology) && !options.hasFewReports
     this.#safe = new SafeReports(options.out.window.last, options.roundTrip, 3 * options.spacingMs)
-    this.#collector = options.hasFewReports ? new Collector(options, this.#safe) : undefined
+    this.#aggregator = options.hasFewReports ? new AckAggregator(options, this.#safe) : undefined
     this.#heartbeats = new Heartbeats(options, nowMs)
   }
 
@@ -92,7 +92,7 @@ export class Reports implements Feedback {
       if (announce.stable != null) stability.onStable(rank, serial(announce.stable))
     } else if (beat) this.#onStatus(rank, beat, nowMs)
     else if (ack || tally) {
-      if (!(ack && this.#collector?.onAck(rank, ack))) countDrop(this.#options.counters, 'malformed')
+      if (!(ack && this.#aggregator?.onAck(rank, ack))) countDrop(this.#options.counters, 'malformed')
     } else return false
     return true
   }
@@ -113,7 +113,7 @@ export class Reports implements Feedback {
     const promptAtMs = hostDelay.promptAtMs(waited?.[self], nowMs)
     acknowledge(rank, serial(received[self]), serial(consumed[self]), arrivals, promptAtMs)
     this.#options.out.setBlocking(rank, status.busy === true)
-    if (this.#collector && this.#options.delivery.awaitsStability) this.#collector.onStatus()
+    if (this.#aggregator && this.#options.delivery.awaitsStability) this.#aggregator.onStatus()
     if (status.asks) this.#safe.onReportRequest()
     this.#heartbeats.onHeartbeat(rank, status, nowMs)
   }
@@ -147,7 +147,7 @@ export class Reports implements Feedback {
     const { out } = this.#options
     if (!out.isWedged) {
       this.#report(nowMs)
-      this.#collector?.endTurn()
+      this.#aggregator?.endTurn()
       const isWanted = this.#safe.takeStableRequest()
       if (!this.#areToAll && (this.#safe.advanceStable(out.received.min, out.lastSafe) || isWanted)) this.probeTail()
     }
@@ -158,8 +158,8 @@ export class Reports implements Feedback {
     const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
     const safe = this.#safe
     const isSafeReport = safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
-    if (isSafeReport && !safe.asks) this.#collector?.report()
-    const isSafeDue = isSafeReport && (safe.asks || !(this.#isPiggybacked || this.#collector))
+    if (isSafeReport && !safe.asks) this.#aggregator?.report()
+    const isSafeDue = isSafeReport && (safe.asks || !(this.#isPiggybacked || this.#aggregator))
     delivery.onSafeReported()
     this.#isPiggybacked = false
     let due = 0

@@ -103,7 +103,7 @@ export class SendStream {
   readonly #lanes: LaneGate
   /** Class of the last message in the open packet. */
   #class = 0
-  /** Ranks of the members that have reported a blocked event loop: see `EventLoopWatch`. */
+  /** Ranks of the members that have reported a blocked event loop: see `EventLoopMonitor`. */
   readonly #blocking = new Set<number>()
   readonly #packer: Packer
   readonly #packetBytes: number

@@ -30,7 +30,7 @@ import { beatsInPhase } from './heartbeats.js'
 import { LossRecovery } from './loss-recovery.js'
 import { Commits } from './majority/commits.js'
 import { LagMeter } from './majority/lag-meter.js'
-import { LaggardWatch } from './majority/laggard-watch.js'
+import { LaggardDetector } from './majority/laggard-detector.js'
 import { SeatMajority } from './majority/seat-majority.js'
 import { OrderedDelivery } from './ordered-delivery.js'
 import { publish } from './published.js'
@@ -40,7 +40,7 @@ import { RunSpacing } from './run-spacing.js'
 import { SectionReports } from './sections/section-reports.js'
 import { SharedWindow } from './sections/shared-window.js'
 import { type ArrivalReport, SendStream } from './send-stream.js'
-import { type SlowCounts, SlowWatch } from './slow-watch.js'
+import { type SlowCounts, SlowReaderDetector } from './slow-reader-detector.js'
 
 /** The position of a stream without packets. */
 const BEFORE = plus(FIRST_SEQ, -1)
@@ -91,14 +91,14 @@ export class ViewStreams {
   readonly #feedback: Feedback
   /** These three exist in a view with `confirm: 'majority'`. */
   readonly #commits: Commits | undefined
-  readonly #laggards: LaggardWatch | undefined
+  readonly #laggards: LaggardDetector | undefined
   readonly #lags: LagMeter | undefined
   /** The streams that have received packets in this turn. */
   readonly #receiving: ReceiveStream[] = []
   /** Ranks of the members whose packets have requested a report on their arrival. */
   readonly #requesting: number[] = []
   readonly recovery: LossRecovery
-  readonly slow: SlowWatch
+  readonly slow: SlowReaderDetector
   readonly #environment: ViewEnvironment
 
   /** @param index  index of the last total-order message before this view */
@@ -226,9 +226,9 @@ export class ViewStreams {
     }
     this.#feedback = new (topology.hasFollowers ? SectionReports : Reports)(parts, nowMs)
     const isExact = (member: number): boolean => this.#feedback.isExact(member)
-    this.slow = new SlowWatch(view, rank, out, isExact, environment.slowCounts)
+    this.slow = new SlowReaderDetector(view, rank, out, isExact, environment.slowCounts)
     this.#commits = majority && new Commits(parts, majority)
-    this.#laggards = majority && new LaggardWatch(view, parts, majority, isExact)
+    this.#laggards = majority && new LaggardDetector(view, parts, majority, isExact)
     this.#lags = majority && new LagMeter(parts, nowMs)
   }
 

@@ -50,9 +50,9 @@ export interface SnapshotSource {
   /**
    * Snapshots of all states in the log. Those that are not `pinning` contain every change that this member had
    * delivered at the call.
-   * @param isPatient  gives up, with only `pinning`, rather than carry a state that may be about to be opened
+   * @param mayPostpone  gives up, with only `pinning`, rather than carry a state that may be about to be opened
    */
-  collect(isPatient: boolean): Promise<CollectedStates>
+  collect(mayPostpone: boolean): Promise<CollectedStates>
   /** See `ReplicaLog.fitting`. */
   fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
 }
@@ -198,9 +198,9 @@ export class Checkpointer {
 
   /**
    * Writes a checkpoint if that loses nothing and lets the log be trimmed. Calls `state.snapshot` only if it must.
-   * @param isPatient  see `SnapshotSource`
+   * @param mayPostpone  see `SnapshotSource`
    */
-  async saveAutomatically(isPatient: boolean): Promise<CheckpointOutcome> {
+  async saveAutomatically(mayPostpone: boolean): Promise<CheckpointOutcome> {
     if (this.isClosed) return 'later'
     const { persisted } = this.#journal
     const hasState = this.#options.state !== undefined
@@ -214,7 +214,7 @@ export class Checkpointer {
       if (this.#isExplicit || (hasState && wasExplicit)) return 'explicit'
       const dropsMessages = persisted.applicationIndex > (before?.states.index ?? 0)
       if (dropsMessages && (hasState || !this.#isServing)) return hasState ? undefined : 'stateless'
-      return this.#writeIfUseful({ index: this.#deliveredIndex, dropsMessages }, before, isPatient)
+      return this.#writeIfUseful({ index: this.#deliveredIndex, dropsMessages }, before, mayPostpone)
     })
     if (outcome !== undefined) return outcome
     // Outside the queue: an application that does not read must not hold up `checkpoint`, `leave` or a transfer.
@@ -222,7 +222,7 @@ export class Checkpointer {
     if (draft === undefined || this.isClosed) return 'later'
     return this.inTurn(async () => {
       const before = await this.#last()
-      return this.#isExplicit || persisted.lastCut > lastCut ? 'later' : this.#writeIfUseful(draft, before, isPatient)
+      return this.#isExplicit || persisted.lastCut > lastCut ? 'later' : this.#writeIfUseful(draft, before, mayPostpone)
     })
   }
 
@@ -311,14 +311,18 @@ export class Checkpointer {
     return this.#journal.recordOf(index) > (before?.number ?? 0)
   }
 
-  async #writeIfUseful(draft: Draft, before: LoadedState | undefined, isPatient: boolean): Promise<CheckpointOutcome> {
+  async #writeIfUseful(
+    draft: Draft,
+    before: LoadedState | undefined,
+    mayPostpone: boolean,
+  ): Promise<CheckpointOutcome> {
     if (this.#replicas.isLoading || !this.#context.lifecycle.hasJoined) return 'later'
     const { isIncomplete, persisted } = this.#journal
     const isNewer = draft.index >= (before?.states.index ?? 0) && this.#advances(draft.index, before)
     if (this.isClosed || isIncomplete || persisted.last === undefined || !isNewer) return 'later'
     // The application's state can come from a checkpoint that is ahead of the replicated ones.
     if (draft.index > this.#deliveredIndex) return 'later'
-    const replicas = await this.#replicas.collect(isPatient)
+    const replicas = await this.#replicas.collect(mayPostpone)
     if (replicas.pinning.length > 0) return this.#replicas.isLoading ? 'later' : replicas
     return (await this.#write(draft, replicas, before)) ? 'saved' : 'later'
   }

@@ -60,7 +60,7 @@ export class StateCollector implements SnapshotSource {
     return this.#log.fitting(chunks)
   }
 
-  async collect(isPatient: boolean): Promise<CollectedStates> {
+  async collect(mayPostpone: boolean): Promise<CollectedStates> {
     const [states, log] = [this.#states, this.#log]
     const { port, persisted } = states.context.journal!
     const stored = await log.list()
@@ -71,7 +71,7 @@ export class StateCollector implements SnapshotSource {
     const isDue = ([name, index]: StoredState): boolean =>
       mayHaveSkipped(checkpoint, name) || (saved.get(name)?.index !== index && !isLoading(states.copy(name)))
     const carried = stored.filter(isDue).flatMap(([name]) => (this.#mayCarry(name) && !log.isInitial(name) ? name : []))
-    if (carried.length > 0 && isPatient) return { snapshots: [], pinning: carried, features }
+    if (carried.length > 0 && mayPostpone) return { snapshots: [], pinning: carried, features }
     if (carried.length > 0) log.require(LARGE_STATES)
 
     const own = await Promise.all(states.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])))

@@ -98,11 +98,13 @@ export class SnapshotTransfer implements Transfer {
     const { provider, receivers, view, isFirst } = event
     const incoming = this.#incoming
     if (provider === null) {
-      // The state that this member gives to others contains the messages that it has held.
+      // This member may now provide the state. Unless it delivers its held messages first, its snapshots lack them.
       if (!incoming?.isWhole) this.#beginWithOwn(incoming?.event.view.lineage === view.lineage)
-      // The others can agree on a view before they learn that this member has the state.
+      // The others can agree on a view before they learn that this member has the state. If it began again for
+      // such a view, it would drop a whole state that the old provider may no longer have.
     } else if (isFirst || (incoming !== null && !incoming.isWhole && incoming.from.incarnation !== provider)) {
-      // The new state contains the messages to the group so far, but not those to this member alone.
+      // The new state contains the messages to the group so far, which would otherwise be applied twice. It lacks
+      // those to this member alone, which nobody would send again.
       const told = isFirst ? [] : this.#held.filter(isTold)
       if (!isFirst) this.#held = this.#held.filter(event => !isTold(event))
       this.#drop()
@@ -137,7 +139,7 @@ export class SnapshotTransfer implements Transfer {
     // before the provider's own read-ahead has ended.
     const bytesMax = this.#incoming.isTaken ? heldBytesMax : Math.max(heldBytesMax, this.#channel.readAhead.bytesMax)
     for (const event of batch) {
-      // The sequence begins with a view.
+      // Otherwise the application's first event would be a tell from a member of which it knows nothing.
       if (event.type === 'view' && this.#held.every(isTold)) this.#held.unshift(event)
       else this.#held.push(event)
       // Beyond the bound the messages keep the senders' windows closed, because this member could never catch up.
@@ -205,7 +207,7 @@ export class SnapshotTransfer implements Transfer {
 
   /** @param isAwaited  whether the receiver still needs this transfer */
   async #send(to: string, isAwaited: () => boolean): Promise<void> {
-    // The receiver knows the limit too, and reports it.
+    // No part of a snapshot fits into a message. The receiver does not wait, because it knows the limit too.
     if (this.#channel.payloadBytesMax < PAYLOAD_BYTES_MIN) return
     const sender = new TransferSender(this.#channel, to, FORMAT, isAwaited)
     const pacing = { nextTurn: this.#context.nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN }

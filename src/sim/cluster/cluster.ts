@@ -7,10 +7,10 @@ import { type CrashOptions, Simulation, type SimulationOptions } from '../simula
 import type { Verdict } from '../workload.js'
 import { type Judgement, judge } from './checker.js'
 import { describe, type Observation, type Recorded } from './history.js'
-import { LOCK_CHECKERS, LockWatch } from './lock-watch.js'
+import { LOCK_CHECKERS, LockMonitor } from './lock-monitor.js'
 import type { ClusterOptions, DeployedOptions } from './options.js'
 import { type Application, type ClusterSite, HostProcess } from './process.js'
-import { LAGGARD_CHECKERS, PROGRESS_CHECKERS, ProgressWatch, type TimedWrite } from './progress.js'
+import { LAGGARD_CHECKERS, PROGRESS_CHECKERS, ProgressMonitor, type TimedWrite } from './progress.js'
 import { Timeline } from './timeline.js'
 
 /** What a workload decides about its cluster. */
@@ -66,8 +66,8 @@ const LOOK_MS = 50
 export class SimCluster<App extends Application = Application> {
   readonly sim: Simulation
   readonly timeline: Timeline
-  readonly progress = new ProgressWatch(this)
-  readonly locks: LockWatch
+  readonly progress = new ProgressMonitor(this)
+  readonly locks: LockMonitor
   readonly timedWrites: TimedWrite[] = []
   /** Whether the run began with `confirm: 'majority'`. */
   readonly usesMajority: boolean
@@ -87,7 +87,7 @@ export class SimCluster<App extends Application = Application> {
     const { group, hosts, network } = plan
     this.sim = new Simulation({ ...network, seed })
     this.timeline = new Timeline(this.sim)
-    this.locks = new LockWatch(this.sim)
+    this.locks = new LockMonitor(this.sim)
     this.usesMajority = options.confirm === 'majority'
     this.#plan = plan
     this.#site = { sim: this.sim, group, options, sharesClock: plan.sharesClock }

@@ -52,7 +52,7 @@ export const LAGGARD_CHECKERS: WorkloadCheckers<readonly TimedWrite[]> = {
   },
 }
 
-/** What a `ProgressWatch` needs of a cluster. */
+/** What a `ProgressMonitor` needs of a cluster. */
 interface Watched {
   readonly sim: { readonly nowMs: number; at(atMs: number, act: () => void): unknown }
   readonly processes: readonly HostProcess[]
@@ -63,7 +63,7 @@ const PROBE_MS = 200
 export const probeChannelOf = ({ group }: HostProcess): Channel => group!.channel('progress', { receive: false })
 
 /** Lets the members send safe messages, which wait for the same acknowledgements and disks as writes do. */
-export class ProgressWatch {
+export class ProgressMonitor {
   readonly periods: WatchedPeriod[] = []
   /** Whether each probe of the last round has ended before the next round. */
   isPrompt = false

@@ -1,4 +1,4 @@
-import { Happening } from '../agenda.js'
+import { SimEvent } from '../event-heap.js'
 import type { SimWorld } from '../sim-world.js'
 
 /** Frames that have left are removed from the array in batches of this size. */
@@ -18,8 +18,8 @@ export interface QueueWire {
   lateness(): number
 }
 
-/** Frames that leave in order, at the rate of a wire. Only the first one is in the agenda. */
-export class FrameQueue extends Happening {
+/** Frames that leave in order, at the rate of a wire. Only the first one is in the heap. */
+export class FrameQueue extends SimEvent {
   /** The size of all frames that have not completely left. */
   bytes = 0
   readonly #world: SimWorld
@@ -52,7 +52,7 @@ export class FrameQueue extends Happening {
     return waiting.length
   }
 
-  happen(): void {
+  fire(): void {
     const frame = this.#frames[this.#left++]
     this.bytes -= frame.bytes
     if (this.bytes === 0 || this.#left === LEFT_MAX) {

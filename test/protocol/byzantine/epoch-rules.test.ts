@@ -2,10 +2,10 @@
 import { expect, test, vi } from 'vitest'
 import { Approvals } from '../../../src/protocol/byzantine/approvals.js'
 import { ClaimPool } from '../../../src/protocol/byzantine/claim-pool.js'
+import { EpochDiscovery } from '../../../src/protocol/byzantine/epoch-discovery.js'
 import { contradict } from '../../../src/protocol/byzantine/equivocation.js'
 import { ByzantineJournal } from '../../../src/protocol/byzantine/journal.js'
 import { Ledger } from '../../../src/protocol/byzantine/ledger.js'
-import { Lookout } from '../../../src/protocol/byzantine/lookout.js'
 import type { ByzantineStatus, ClaimBatch, RosterEpoch, Succession } from '../../../src/protocol/byzantine/messages.js'
 import { signStatus } from '../../../src/protocol/byzantine/peers.js'
 import { digestOf, FIRST_EPOCH, Roster } from '../../../src/protocol/byzantine/roster.js'
@@ -54,11 +54,11 @@ const isValid = (succession: Succession, roster = first): boolean =>
     new Notary(roster, 0, roster.signatures, LINEAGE),
   )
 
-function report(lookout: Lookout, names: string, epoch: number, reporters: string): void {
+function report(discovery: EpochDiscovery, names: string, epoch: number, reporters: string): void {
   for (const name of reporters) {
     const roster = rosterOf(names, epoch, name)
     const status = { roster: roster.digest, lineage: LINEAGE, epoch: roster.epoch } as ByzantineStatus
-    lookout.hear(signStatus(name, status, roster.signatures), status, LINEAGE)
+    discovery.hear(signStatus(name, status, roster.signatures), status, LINEAGE)
   }
 }
 
@@ -101,23 +101,23 @@ test('B25: not even 2k + 1 approvals replace more members than can be handed the
 })
 
 test('B26: a member follows k + 1 members of a list that its own has approved', () => {
-  const lookout = new Lookout(first, undefined)
-  report(lookout, 'abce', 1, 'abce')
-  expect(lookout.learn(successionOf('abcd', 'abce', 'aaa'), LINEAGE)).toBe(false)
-  expect(lookout.learn(successionOf('abcd', 'abce', 'abc'), LINEAGE)).toBe(true)
-  report(lookout, 'abce', 1, 'e')
-  report(lookout, 'abce', 7, 'a')
+  const discovery = new EpochDiscovery(first, undefined)
+  report(discovery, 'abce', 1, 'abce')
+  expect(discovery.learn(successionOf('abcd', 'abce', 'aaa'), LINEAGE)).toBe(false)
+  expect(discovery.learn(successionOf('abcd', 'abce', 'abc'), LINEAGE)).toBe(true)
+  report(discovery, 'abce', 1, 'e')
+  report(discovery, 'abce', 7, 'a')
   const status = { roster: rosterOf('abce').digest, lineage: LINEAGE, epoch: epochAt(1) } as ByzantineStatus
-  lookout.hear(signStatus('b', status, first.signatures), status, LINEAGE)
-  expect(lookout.latest).toBeUndefined()
-  report(lookout, 'abce', 1, 'c')
-  expect(lookout.latest?.scope).toBe(rosterOf('abce', 1).scope)
+  discovery.hear(signStatus('b', status, first.signatures), status, LINEAGE)
+  expect(discovery.latest).toBeUndefined()
+  report(discovery, 'abce', 1, 'c')
+  expect(discovery.latest?.scope).toBe(rosterOf('abce', 1).scope)
 })
 
 test('B27: a member trusts no list that an earlier epoch has approved', () => {
-  const lookout = new Lookout(rosterOf('abcd', 2), undefined)
-  expect(lookout.learn(successionOf('abcd', 'abce', 'abc'), LINEAGE)).toBe(false)
-  expect(lookout.learn(successionOf('abcd', 'abce', 'abc', 2), LINEAGE)).toBe(true)
+  const discovery = new EpochDiscovery(rosterOf('abcd', 2), undefined)
+  expect(discovery.learn(successionOf('abcd', 'abce', 'abc'), LINEAGE)).toBe(false)
+  expect(discovery.learn(successionOf('abcd', 'abce', 'abc', 2), LINEAGE)).toBe(true)
 })
 
 test('B28: the last batch of an epoch is synced, in a log that earlier releases refuse', async () => {

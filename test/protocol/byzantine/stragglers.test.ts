@@ -1,7 +1,7 @@
 import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { Floor } from '../../../src/protocol/byzantine/floor.js'
 import { STATUS } from '../../../src/protocol/byzantine/messages.js'
+import { MinimumRate } from '../../../src/protocol/byzantine/minimum-rate.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
@@ -105,7 +105,7 @@ describe('a faulty member that poses as a straggler', { tags: 'slow' }, () => {
 
 describe('the floor', () => {
   /** The bytes that it admits in a second of its term. */
-  function bytesOf(floor: Floor): number {
+  function bytesOf(floor: MinimumRate): number {
     let bytes = 0
     for (let ms = 0; ms < 1_000; ms++) {
       floor.beginTurn(true, 1, ms)
@@ -115,14 +115,14 @@ describe('the floor', () => {
   }
 
   test('does not sink with an outage of the quorum', () => {
-    const floor = new Floor(1_000)
+    const floor = new MinimumRate(1_000)
     floor.measured(0, 1_000, 60_000)
     floor.measured(160_000, 0, 10)
     expect(bytesOf(floor)).toBeGreaterThan(100_000)
   })
 
   test('keeps no debt of packets above it', () => {
-    const floor = new Floor(1_000)
+    const floor = new MinimumRate(1_000)
     floor.measured(160_000, 0, 10)
     floor.beginTurn(true, 1, 0)
     for (let i = 0; i < 10_000; i++) floor.spend(1_000)
@@ -130,7 +130,7 @@ describe('the floor', () => {
   })
 
   test('is measured again after a term', () => {
-    const floor = new Floor(1_000)
+    const floor = new MinimumRate(1_000)
     floor.measured(160_000, 0, 10)
     const isMeasuringAt = (ms: number): boolean => {
       floor.beginTurn(true, 1, ms)

@@ -55,10 +55,10 @@ export class SentMessages {
     if (event.type === 'packed') {
       const waiting = this.#partialOf(event.to).shift()
       if (waiting !== undefined) this.#unconfirmedOf(event.to).add(waiting, event.progress)
-    } else if (event.type === 'unfit') this.#partialOf(null).shift()
+    } else if (event.type === 'too-large') this.#partialOf(null).shift()
     else if (event.type === 'excluded') this.#lose(null, event)
     else if (event.type === 'abandoned') this.#lose(null, { ...event, upTo: event.stable, ...UNKNOWN })
-    else if (event.type === 'parted') {
+    else if (event.type === 'receiver-left') {
       this.#partial.delete(event.incarnation)
       this.#lose(event.incarnation, { lineage: null, upTo: event.stable, ...UNKNOWN })
     } else if (event.type === 'closed') this.#unconfirmedOf(null).abandon()

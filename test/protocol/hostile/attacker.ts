@@ -8,13 +8,13 @@ import {
   CONTROL,
   DATA,
   HEADER_BYTES,
-  judge,
   kindOf,
   lengthOf,
   OK,
   rankOf,
   seqOf,
   stableOf,
+  validateHeader,
   viewTagOf,
 } from '../../../src/wire/header.js'
 import { groupTag, NONE } from '../../wire/reference.js'
@@ -170,7 +170,11 @@ export class Attacker {
     this.captured[index] = Buffer.from(datagram)
     const bytes = this.#wiretap?.open(datagram) ?? datagram
     const group = groupTag(this.#group)
-    for (let at = 0; at < bytes.length && judge(bytes, at, bytes.length, group) === OK; at += lengthOf(bytes, at)) {
+    for (
+      let at = 0;
+      at < bytes.length && validateHeader(bytes, at, bytes.length, group) === OK;
+      at += lengthOf(bytes, at)
+    ) {
       if (kindOf(bytes, at) === DATA) this.#noteData(bytes, at, from)
       else if (kindOf(bytes, at) === CONTROL && stableOf(bytes, at) === 1) this.#noteControl(bytes, at, from)
     }

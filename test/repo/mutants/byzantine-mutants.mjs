@@ -345,7 +345,7 @@ export const byzantineMutants = [
   },
   {
     name: 'byzantine: a straggler can stop a sender',
-    file: 'src/protocol/byzantine/floor.ts',
+    file: 'src/protocol/byzantine/minimum-rate.ts',
     find: 'this.#pacer?.hasCredit ?? !this.#isGathering',
     replace: 'this.#pacer === null && !this.#isGathering',
     tests: ['test/protocol/byzantine/stragglers.test.ts'],

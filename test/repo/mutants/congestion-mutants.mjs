@@ -2,17 +2,17 @@
 export const congestionMutants = [
   {
     name: 'collector: takes any member for the sequencer',
-    file: 'src/protocol/view/collector.ts',
+    file: 'src/protocol/view/ack-aggregator.ts',
     find: '(stable ? rank : self) !== 0',
     replace: 'false',
-    tests: ['test/protocol/scenarios/collector.test.ts'],
+    tests: ['test/protocol/scenarios/ack-aggregator.test.ts'],
   },
   {
     name: 'collector: announces packets that the sequencer lacks',
-    file: 'src/protocol/view/collector.ts',
+    file: 'src/protocol/view/ack-aggregator.ts',
     find: 'this.#options.received(origin))',
     replace: 'stability.reportedOf(origin))',
-    tests: ['test/protocol/scenarios/collector.test.ts'],
+    tests: ['test/protocol/scenarios/ack-aggregator.test.ts'],
   },
   {
     name: 'congestion: ignores the congestion window',

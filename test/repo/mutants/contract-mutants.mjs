@@ -44,7 +44,7 @@ export const contractMutants = [
   },
   {
     name: 'contract: survivors believe another host',
-    file: 'src/protocol/membership/view-watch.ts',
+    file: 'src/protocol/membership/view-change-coordinator.ts',
     find: 'areSurvivors && this.quorumLoss.mayBeMisled',
     replace: 'false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],

@@ -90,21 +90,21 @@ export const epochMutants = [
   },
   {
     name: 'epochs: B26 a member follows one report of a later epoch',
-    file: 'src/protocol/byzantine/lookout.ts',
+    file: 'src/protocol/byzantine/epoch-discovery.ts',
     find: 'reporters > roster.faultsMax',
     replace: 'reporters > 0',
     tests: RULES,
   },
   {
     name: 'epochs: B26 a report counts without its signature',
-    file: 'src/protocol/byzantine/lookout.ts',
+    file: 'src/protocol/byzantine/epoch-discovery.ts',
     find: ' && signatures.verify(name, statusText(bytes), signature)',
     replace: '',
     tests: RULES,
   },
   {
     name: 'epochs: B27 a member trusts the lists of earlier epochs',
-    file: 'src/protocol/byzantine/lookout.ts',
+    file: 'src/protocol/byzantine/epoch-discovery.ts',
     find: ' || succession.epoch.number < from.epochMin',
     replace: '',
     tests: RULES,
@@ -119,7 +119,7 @@ export const epochMutants = [
   {
     name: 'epochs: B26 a member gives up its epoch before the next one has a checkpoint',
     file: 'src/protocol/byzantine/handover.ts',
-    find: '!hasJoined || this.lookout.hasCheckpoint(next)',
+    find: '!hasJoined || this.discovery.hasCheckpoint(next)',
     replace: 'true',
     tests: SCENARIOS,
   },

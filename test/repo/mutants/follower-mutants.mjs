@@ -21,7 +21,7 @@ export const followerMutants = [
   },
   {
     name: 'followers: lends a lease after it has promised a ballot',
-    file: 'src/protocol/membership/view-watch.ts',
+    file: 'src/protocol/membership/view-change-coordinator.ts',
     find: 'this.#agreement.isClosing ? 0 : lendableMs',
     replace: 'lendableMs',
     tests,

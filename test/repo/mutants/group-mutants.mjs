@@ -107,7 +107,7 @@ export const groupMutants = [
   },
   {
     name: 'blames a reader for packets that wait for their order',
-    file: 'src/protocol/view/slow-watch.ts',
+    file: 'src/protocol/view/slow-reader-detector.ts',
     find: 'this.#isStalled ? slowReadersOf(out) : laggingReadersOf(out)',
     replace: 'slowReadersOf(out)',
     tests: ['test/group/slow-readers.test.ts'],

@@ -1,6 +1,6 @@
 const MOVES = ['test/group/address-changes.test.ts']
 const DEAF = ['test/protocol/scenarios/deaf-members.test.ts']
-const WATCH = 'src/protocol/membership/view-watch.ts'
+const WATCH = 'src/protocol/membership/view-change-coordinator.ts'
 const REPORTS = 'src/protocol/membership/failure/suspicion-reports.ts'
 
 const mutant = (name, tests, file, find, replace) => ({ name: `hosts: ${name}`, file, find, replace, tests })

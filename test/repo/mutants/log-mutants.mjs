@@ -17,14 +17,14 @@ export const logMutants = [
   },
   mutant(
     'forgets a sync that has failed together with its write',
-    'node/open-file.ts',
+    'node/files/open-file.ts',
     'this.#syncError ??= sync?.error',
     '',
     'node/file-thread',
   ),
   mutant(
     'lets the sync of one write stand for the next',
-    'node/open-file.ts',
+    'node/files/open-file.ts',
     'this.#isSynced = sync',
     'this.#isSynced ||= sync',
     'node/file-thread',
@@ -94,7 +94,7 @@ export const logMutants = [
   ),
   mutant(
     'gives a slow disk no more time after it has returned',
-    'runtime/disk-watch.ts',
+    'runtime/disk-monitor.ts',
     'Math.min(2 * this.#timeoutFactor, TIMEOUT_FACTOR_MAX)',
     '1',
     'protocol/recovery/failed-disks',

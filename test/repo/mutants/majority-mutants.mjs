@@ -58,14 +58,14 @@ export const majorityMutants = [
   },
   {
     name: 'excludes a distant member at once (M4)',
-    file: 'src/protocol/view/majority/laggard-watch.ts',
+    file: 'src/protocol/view/majority/laggard-detector.ts',
     find: '>= this.#view.failureTimeoutMs',
     replace: '>= 0',
     tests: ['test/protocol/majority/laggards.test.ts'],
   },
   {
     name: 'excludes a laggard although the majority is slow too (M4)',
-    file: 'src/protocol/view/majority/laggard-watch.ts',
+    file: 'src/protocol/view/majority/laggard-detector.ts',
     find: ' || !this.#majority.passes(keepsUp)',
     replace: '',
     tests: ['test/protocol/majority/laggards.test.ts'],

@@ -331,7 +331,7 @@ export const mutants = [
   },
   {
     name: 'excludes members that return just after the quorum',
-    file: 'src/protocol/membership/view-watch.ts',
+    file: 'src/protocol/membership/view-change-coordinator.ts',
     find: 'this.#graceUntilMs = nowMs + GRACE_MS',
     replace: 'this.#graceUntilMs = nowMs',
     tests: ['test/protocol/scenarios/decision.test.ts'],

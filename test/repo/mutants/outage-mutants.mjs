@@ -10,7 +10,7 @@ const mutant = (name, file, find, replace) => ({ name: `outages: ${name}`, file,
 export const outageMutants = [
   mutant(
     'survivors keep their lineage',
-    'src/protocol/membership/view-watch.ts',
+    'src/protocol/membership/view-change-coordinator.ts',
     'areSurvivors && next !== null',
     'false',
   ),

@@ -28,14 +28,14 @@ export const scalingMutants = [
   ),
   mutant(
     'a server pledges before the view is on disk',
-    'protocol/membership/view-watch',
+    'protocol/membership/view-change-coordinator',
     'act => effects.persistVote(0, null, act)',
     'act => act()',
     PLEDGES,
   ),
   mutant(
     'a holder relies on pledges after its vote',
-    'protocol/membership/view-watch',
+    'protocol/membership/view-change-coordinator',
     ' || this.#agreement.vote !== undefined',
     '',
     PLEDGES,
@@ -77,7 +77,7 @@ export const scalingMutants = [
   ),
   mutant(
     'a stalled holder relies on a timeout that the next view may lower',
-    'protocol/membership/view-watch',
+    'protocol/membership/view-change-coordinator',
     'if (!this.#agreement.isClosing) return failureTimeoutMs',
     'if (true) return failureTimeoutMs',
     MOVES,

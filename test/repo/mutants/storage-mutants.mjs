@@ -121,7 +121,7 @@ export const storageMutants = [
   mutant(
     'lets a joiner stop a majority (M4)',
     JOINER,
-    'src/protocol/view/majority/laggard-watch.ts',
+    'src/protocol/view/majority/laggard-detector.ts',
     '!hasFeature(this.#view, STORAGE)',
     'true',
   ),

@@ -291,7 +291,7 @@ export const viewMutants = [
   },
   {
     name: 'sets its timer for a change that another member must begin',
-    file: 'src/protocol/membership/view-watch.ts',
+    file: 'src/protocol/membership/view-change-coordinator.ts',
     find: 'if (!isCoordinator) return Number.POSITIVE_INFINITY',
     replace: 'if (!isCoordinator) return this.#changes.dueAtMs(nowMs)',
     tests: [
@@ -319,7 +319,7 @@ export const viewMutants = [
   },
   {
     name: 'claims a quorum though it has received nothing since its pause',
-    file: 'src/protocol/membership/view-watch.ts',
+    file: 'src/protocol/membership/view-change-coordinator.ts',
     find: ' && this.detector.isHeardSincePause(rank))',
     replace: ')',
     tests: ['test/group/membership.test.ts'],
@@ -382,7 +382,7 @@ export const viewMutants = [
   },
   {
     name: 'keeps a member that receives no full-size packets',
-    file: 'src/protocol/view/stuck-watch.ts',
+    file: 'src/protocol/view/stuck-receiver-detector.ts',
     find: 'return this.sinceMs(rank, nowMs) !== undefined',
     replace: 'return false',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
@@ -396,7 +396,7 @@ export const viewMutants = [
   },
   {
     name: 'never announces its features',
-    file: 'src/protocol/membership/view-watch.ts',
+    file: 'src/protocol/membership/view-change-coordinator.ts',
     find: 'if (this.#announcements.due(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)',
     replace: 'this.#announcements.due(nowMs)',
     tests: ['test/protocol/scenarios/features.test.ts'],

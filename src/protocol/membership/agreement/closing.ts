@@ -1,6 +1,6 @@
 import type { ViewDecision } from '../../../wire/view-codec.js'
 import type { ClosableStreams } from '../effects.js'
-import type { ViewWatch } from '../view-watch.js'
+import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
 import type { DecisionLog, PastRank } from './decision-log.js'
 
 /** How long a member fetches the packets up to the cut before it gives up its place in the next view. */
@@ -22,7 +22,13 @@ export class Closing {
   readonly #isNext: boolean
 
   /** @param incarnation  this member's */
-  constructor(watch: ViewWatch, decision: ViewDecision, incarnation: string, decisions: DecisionLog, nowMs: number) {
+  constructor(
+    watch: ViewChangeCoordinator,
+    decision: ViewDecision,
+    incarnation: string,
+    decisions: DecisionLog,
+    nowMs: number,
+  ) {
     const { view, rank, streams } = watch
     this.decision = decision
     this.closed = { tag: view.tag, rank }

@@ -3,7 +3,7 @@ import type { Topology } from '../../../wire/topology.js'
 import type { ViewDecision } from '../../../wire/view-codec.js'
 import type { MembershipEffects } from '../effects.js'
 import { ResendTimer } from '../resend-timer.js'
-import type { ViewWatch } from '../view-watch.js'
+import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
 import { type DecisionLog, decideFrame, type PastRank, REPEAT_MS } from './decision-log.js'
 
 const DECISION_MS_MIN = 15
@@ -65,7 +65,7 @@ export class DecisionRelay {
   }
 
   /** This member has learnt the decision about the view of `watch`. */
-  onClosed({ view, streams }: ViewWatch, nowMs: number): void {
+  onClosed({ view, streams }: ViewChangeCoordinator, nowMs: number): void {
     this.#closed = { tag: view.tag, topology: streams.topology, atMs: nowMs }
   }
 
@@ -80,7 +80,7 @@ export class DecisionRelay {
   }
 
   /** Returns whether a lingering member may now exit. @param watch  of the current view, or null */
-  due(watch: ViewWatch | null, nowMs: number): boolean {
+  due(watch: ViewChangeCoordinator | null, nowMs: number): boolean {
     if (this.#resend?.timer.due(nowMs, watch?.streams.roundTrip.typicalMs)) this.#resendDue(this.#resend, watch, nowMs)
     const lingering = this.#lingering
     if (lingering === null) return false
@@ -96,7 +96,7 @@ export class DecisionRelay {
    * Sends the decision about the view with that tag to its member `rank`, unless it is unknown or was sent there just
    * before.
    */
-  answer(viewTag: number, rank: number, watch: ViewWatch | null, nowMs: number): void {
+  answer(viewTag: number, rank: number, watch: ViewChangeCoordinator | null, nowMs: number): void {
     const closed = this.#closed
     if (closed?.tag === viewTag && closed.topology.isFollower(rank) && nowMs < closed.atMs + MULTICAST_ONLY_MS) {
       if (rank < closed.topology.size && nowMs >= closed.atMs + IN_FLIGHT_MS) this.#onMissed(nowMs)
@@ -108,7 +108,7 @@ export class DecisionRelay {
   }
 
   /** Sends the decision about the view with that tag to a member that has moved since. */
-  forward(viewTag: number, to: Endpoint, watch: ViewWatch | null): void {
+  forward(viewTag: number, to: Endpoint, watch: ViewChangeCoordinator | null): void {
     const known = this.#decisions.about(viewTag)
     this.#send(to, viewTag, known.rank, decideFrame(known, isSettled(known.decision, watch)))
   }
@@ -120,7 +120,7 @@ export class DecisionRelay {
     resend.timer.atMs = Math.min(resend.timer.atMs, nowMs + REPEAT_MS)
   }
 
-  #resendDue(resend: DecisionResend, watch: ViewWatch | null, nowMs: number): void {
+  #resendDue(resend: DecisionResend, watch: ViewChangeCoordinator | null, nowMs: number): void {
     const { tag, rank, decision } = resend
     resend.times++
     const isInstalled = watch !== null && watch.view.tag === decision.next?.tag && watch.isInstalledByCore
@@ -153,6 +153,6 @@ interface Lingering extends PastRank {
 }
 
 /** Whether the next view is established, so that departed members need no longer relay the decision. */
-function isSettled({ next }: ViewDecision, watch: ViewWatch | null): boolean {
+function isSettled({ next }: ViewDecision, watch: ViewChangeCoordinator | null): boolean {
   return watch !== null && (next?.tag !== watch.view.tag || watch.isSettled)
 }

@@ -132,7 +132,8 @@ function successor(
   const voting = isSeated ? votesBySeats(seating, entering) : assignVotes(view, entering, mayVote, votersMax)
   const members = voting ?? [withRole(last)]
   const terms = nextTerms(view, members, profiles, joining)
-  // A logged group that states its size is provisional until all its servers have seats.
+  // A logged group that states its size is provisional until all its servers have seats. Otherwise two servers with
+  // new disks could found an empty group, and confirm writes beside the log of the third.
   const isFounding = view.logged && servers !== undefined && view.expect > 0
   const expect = isSeated ? 0 : isFounding ? servers : terms.expect
   const checkBodies = view.checkBodies || joining.some(joiner => joiner.checkBodies)
@@ -140,8 +141,8 @@ function successor(
   merged.delete(view.lineage)
   const packetBytes = Math.min(...members.map(peer => peer.packetBytes))
   const seen = Math.max(0, ...joining.map(({ token }) => token))
-  // With `quorumMin`, lineages can take turns, and a restarted member that moves the majority remembers no token. So
-  // tokens follow the clock.
+  // With `quorumMin`, lineages can take turns, and a restarted member that moves the majority remembers no token. Its
+  // lineage could then issue a lower fencing token than the last holder of a lock has. So tokens follow the clock.
   const floor = terms.quorumMin > 1 ? Math.max(seen, knowledge.token) - knowledge.index : seen
   const tokenBase = Math.max(view.tokenBase, floor)
   const hasMessages = (isShared && (view.hasMessages || !knowledge.isEmpty)) || undefined
@@ -233,7 +234,7 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
   // after. 3. Its second request must not bring this same incarnation back: it would believe that it had stayed, though
   // its messages do not count. It must learn that it is excluded.
   const present = new Set(view.members.map(({ incarnation }) => incarnation))
-  // Two members must not share a seat.
+  // A joiner with a copy of a member's log would give that seat two votes, so that two majorities need not overlap.
   const seats = new Set(staying.map(({ seat }) => seat))
   const isNew = ({ incarnation }: Peer) => !present.has(incarnation)
   let metaRoom = VIEW_META_BYTES_MAX - totalMetaBytes(staying)

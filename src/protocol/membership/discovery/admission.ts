@@ -17,7 +17,7 @@ import { missingFeature } from '../agreement/negotiation.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import type { Outage } from '../quorum/quorum-loss.js'
 import { originIn } from '../restart/restart-rules.js'
-import type { ViewWatch } from '../view-watch.js'
+import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
 import { isProvisional } from './beacons.js'
 import { UNREACHED_MAX } from './exclusions.js'
 import { Invitations } from './invitations.js'
@@ -103,7 +103,7 @@ export class Admission {
     this.#namesakes = new Namesakes(options.random)
   }
 
-  onJoin(join: tutti.Join.$Properties, from: Endpoint, watch: ViewWatch, nowMs: number): void {
+  onJoin(join: tutti.Join.$Properties, from: Endpoint, watch: ViewChangeCoordinator, nowMs: number): void {
     const unreached = unreachedIn(join, watch.view)
     const isAsked = unreached.includes(watch.view.members[watch.rank])
     // Unless the joiner is testing its link to it, a follower answers only to prevent a second group.
@@ -198,13 +198,13 @@ export class Admission {
   }
 
   /** A joiner answered an invitation. */
-  onWilling({ nonce, address, port }: tutti.Willing.$Properties, watch: ViewWatch, nowMs: number): void {
+  onWilling({ nonce, address, port }: tutti.Willing.$Properties, watch: ViewChangeCoordinator, nowMs: number): void {
     const invitedFrom = this.#options.hasPeers && address && port && port <= 0xffff ? { address, port } : undefined
     if (this.invitations.accept(nonce ?? 0, watch.view.members, nowMs, invitedFrom)) watch.onJoinerReady(nowMs)
   }
 
   /** A process answered a probe of a member's endpoint. */
-  onAlive({ nonce, incarnation, view }: tutti.Alive.$Properties, watch: ViewWatch, nowMs: number): void {
+  onAlive({ nonce, incarnation, view }: tutti.Alive.$Properties, watch: ViewChangeCoordinator, nowMs: number): void {
     const namesake = this.#namesakes.take(nonce ?? 0)
     const rank = namesake?.rank ?? nonce ?? 0
     const member = watch.view.members[rank]

@@ -16,7 +16,7 @@ import type { Meeting } from '../choice.js'
 import { choose, MEETING } from '../choice.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
 import { type LineageClaim, PROVISIONAL_FORKS, weightOf } from '../quorum/precedence.js'
-import type { ViewWatch } from '../view-watch.js'
+import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
 
 /** Interval of the reports about a group with another history. */
 const CONFLICT_MS = 10_000
@@ -61,7 +61,7 @@ export class Beacons {
   }
 
   /** Sends the beacon or the referrals. */
-  send(watch: ViewWatch, nowMs: number): void {
+  send(watch: ViewChangeCoordinator, nowMs: number): void {
     const newer = watch.quorumLoss.newerSurvivor(nowMs)?.from
     this.#lastMs = nowMs
     this.earliestMs = nowMs + BEACON_MS_MIN
@@ -90,7 +90,7 @@ export class Beacons {
   }
 
   /** Called for a beacon whose lineage this member does not ask to join. */
-  onIgnored(from: Endpoint, watch: ViewWatch, nowMs: number): void {
+  onIgnored(from: Endpoint, watch: ViewChangeCoordinator, nowMs: number): void {
     if (this.#options.hasPeers || (watch.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX))
       this.#addUnknownPeer(from)
   }
@@ -103,7 +103,7 @@ export class Beacons {
   }
 
   /** Another member refers an outsider to this one. Returns false if the frame is malformed. */
-  onRefer({ address, port }: tutti.Refer.$Properties, watch: ViewWatch, nowMs: number): boolean {
+  onRefer({ address, port }: tutti.Refer.$Properties, watch: ViewChangeCoordinator, nowMs: number): boolean {
     if (!address || !port || port > 0xffff) return false
     // Two members that disagree about the coordinator must not pass a referral back and forth.
     if (watch.isCoordinator(nowMs)) this.onJoin({ address, port }, nowMs)
@@ -115,7 +115,7 @@ export class Beacons {
     this.deadlineMs = Math.min(this.deadlineMs, Math.max(nowMs, this.#lastMs + HASTENED_BEACON_MS))
   }
 
-  meeting(beacon: tutti.Hail.$Properties, watch: ViewWatch, nowMs: number): Meeting {
+  meeting(beacon: tutti.Hail.$Properties, watch: ViewChangeCoordinator, nowMs: number): Meeting {
     return {
       beacon,
       theirs: claimIn(beacon),
@@ -139,7 +139,7 @@ export class Beacons {
    * decides for both: a lineage does not end for one that it has invited, and invites nobody once it is about to end
    * (admission.ts).
    */
-  onInvite(into: string, watch: ViewWatch, nowMs: number): Merge | 'stay' | 'go' {
+  onInvite(into: string, watch: ViewChangeCoordinator, nowMs: number): Merge | 'stay' | 'go' {
     const { sightings } = this.#options
     const winner = sightings.last('winner')
     if (winner?.lineage !== into || !sightings.has('winner', nowMs)) return 'stay'
@@ -163,7 +163,7 @@ export class Beacons {
     return true
   }
 
-  #claimOf(watch: ViewWatch): LineageClaim {
+  #claimOf(watch: ViewChangeCoordinator): LineageClaim {
     const { view } = watch
     const forks = isProvisional(watch) ? PROVISIONAL_FORKS : view.forks
     const voters = view.members.filter((_, rank) => isEnrolled(view, rank)).length
@@ -182,13 +182,13 @@ export class Beacons {
     return { lineage, origin, forks, substance: hasFeature(view, SHARED_STATE) ? substance : undefined }
   }
 
-  #history({ streams }: ViewWatch): tutti.Substance.History {
+  #history({ streams }: ViewChangeCoordinator): tutti.Substance.History {
     const { History } = tutti.Substance
     if (this.#options.hasChanges()) return History.CHANGES
     return streams.hasMessages ? History.MESSAGES : History.EMPTY
   }
 
-  #beaconOf(watch: ViewWatch, nowMs: number): ControlBody {
+  #beaconOf(watch: ViewChangeCoordinator, nowMs: number): ControlBody {
     const { view } = watch
     const { lineage, forks, substance } = this.#claimOf(watch)
     const canDecide = watch.hasFreshQuorum && !watch.isGivingWay(nowMs)
@@ -230,12 +230,13 @@ const marksOf = ({ name, endpoint }: Member): number[] =>
   [name, keyOf(endpoint)].map(text => hash32(utf8.encode(text)) >>> 0)
 
 /** The lineage has never had the members that its founder expects, so no application has relied on it. */
-export const isProvisional = (watch: ViewWatch): boolean => watch.view.expect > 0 && !hasLoggedMessages(watch)
+export const isProvisional = (watch: ViewChangeCoordinator): boolean =>
+  watch.view.expect > 0 && !hasLoggedMessages(watch)
 
 /** Whether the members' logs contain messages. */
-const hasLoggedMessages = ({ view, streams }: ViewWatch): boolean => view.logged && streams.index > 0
+const hasLoggedMessages = ({ view, streams }: ViewChangeCoordinator): boolean => view.logged && streams.index > 0
 
-const leasedEra = ({ view, leadership }: ViewWatch, nowMs: number): number | undefined =>
+const leasedEra = ({ view, leadership }: ViewChangeCoordinator, nowMs: number): number | undefined =>
   view.seats !== undefined && hasFeature(view, STORAGE) && leadership.leaseEndMs(nowMs) > nowMs ? view.era : undefined
 
 export const rivalry = (at: Endpoint, stopping: 'this' | 'that'): string =>

@@ -15,7 +15,7 @@ import { digestOf, epochOf, FIRST_EPOCH, publicKeysOf, type Roster } from '../..
 import { batchDigest, Notary } from '../../../protocol/byzantine/statements.js'
 import { approvalText, listDigest } from '../../../protocol/byzantine/succession.js'
 import { Outbox } from '../../../protocol/contract/outbox.js'
-import { CONTROL, HEADER_BYTES, judge, kindOf, OK } from '../../../wire/header.js'
+import { CONTROL, HEADER_BYTES, kindOf, OK, validateHeader } from '../../../wire/header.js'
 import type { SeededRandom } from '../../random.js'
 import type { Simulation } from '../../simulation.js'
 
@@ -175,7 +175,7 @@ export class Liar implements NetworkPort {
   #intercept(to: Endpoint | null, bytes: Uint8Array, packetBytes: number | undefined): void {
     if (this.#tells('silent')) return
     // Surveys have another group tag.
-    if (judge(bytes, 0, bytes.length, byzantineTagOf(this.#roster.settings.group)) !== OK)
+    if (validateHeader(bytes, 0, bytes.length, byzantineTagOf(this.#roster.settings.group)) !== OK)
       return this.#transmit(to, bytes, packetBytes)
     if (kindOf(bytes, 0) !== CONTROL) {
       if (this.#tells('poison', to === null ? 0.3 : 1)) bytes[HEADER_BYTES] ^= 1

@@ -24,7 +24,7 @@ interface Receiver {
 }
 
 /** Finds the receivers of a stream that fare much worse than the quorum. */
-export class StragglerWatch {
+export class StragglerDetector {
   /** The latest requests, by packet number. */
   readonly #requests = new Recent<number, Request>(REQUESTS_KEPT)
   /** The requests that the quorum has not seen, oldest first. */

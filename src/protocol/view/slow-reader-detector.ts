@@ -21,7 +21,7 @@ export interface SlowCounts {
  * Finds members that keep this member's window to the group closed because their applications read too slowly, or not
  * at all: docs/internals/flow-control.md#slow-readers.
  */
-export class SlowWatch {
+export class SlowReaderDetector {
   readonly counts: SlowCounts
   readonly #view: AgreedView
   readonly #self: number

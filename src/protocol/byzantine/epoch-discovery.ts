@@ -17,7 +17,7 @@ interface Trusted {
  * Finds the group in a later epoch. A member trusts its own roster, and each one that 2k + 1 members of a trusted one
  * have approved. An approved roster need not have been decided, so k + 1 of its members must say that it is theirs.
  */
-export class Lookout {
+export class EpochDiscovery {
   readonly #number: number
   /** By digest. */
   readonly #trusted = new Map<string, Trusted>()

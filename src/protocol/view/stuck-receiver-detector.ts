@@ -20,7 +20,7 @@ interface Request {
  * between the two loses full-size packets and passes small ones. Such a member counts as silent on the multicast path
  * (FailureDetector, PATH_MS).
  */
-export class StuckWatch {
+export class StuckReceiverDetector {
   readonly #has: (origin: number, seq: number) => boolean
   /** By requester and origin: the lowest packet that is requested. */
   readonly #requests = new Map<number, Map<number, Request>>()

@@ -8,7 +8,7 @@ const BLOCKED_MS_MAX = 500
  * Detects that this member's application blocks the event loop while it reads. Packets then wait in the socket, where
  * they are neither reported nor parked, and a sender could not tell the member from a slow link.
  */
-export class EventLoopWatch {
+export class EventLoopMonitor {
   #blockedMs = 0
   #turnAtMs: number | undefined
   #hasRead = false

@@ -41,7 +41,7 @@ const PAIR_TIMEOUT_FACTOR = 2.5
 /** How long exclusions are suspended after a lost quorum returns, so that the remaining members can be heard too. */
 const GRACE_MS = REPORT_MS_MAX + 50
 
-export interface ViewWatchOptions extends MembershipOptions {
+export interface ViewChangeCoordinatorOptions extends MembershipOptions {
   readonly view: AgreedView
   readonly rank: number
   readonly streams: ClosableStreams
@@ -63,7 +63,7 @@ export interface WatchEffects extends Pick<MembershipEffects, 'persistVote'> {
  * Watches one view: it collects suspicions and requests to join or leave, and begins a view change when it is this
  * member's turn. The coordinator is the most senior voter that is not to be excluded.
  */
-export class ViewWatch {
+export class ViewChangeCoordinator {
   readonly view: AgreedView
   readonly rank: number
   readonly streams: ClosableStreams
@@ -82,7 +82,7 @@ export class ViewWatch {
   readonly #disks: DiskReports
   readonly #agreement: ViewAgreement
   readonly #frames: AgreementFrames
-  readonly #options: ViewWatchOptions
+  readonly #options: ViewChangeCoordinatorOptions
   readonly #effects: WatchEffects
   readonly #voters: readonly number[]
   readonly #electorate: Electorate
@@ -104,7 +104,7 @@ export class ViewWatch {
   /** This member cannot vote: it waits for the application's state, or keeps no log in a group with logs. */
   #lacksState: boolean
 
-  constructor(options: ViewWatchOptions, effects: WatchEffects, nowMs: number) {
+  constructor(options: ViewChangeCoordinatorOptions, effects: WatchEffects, nowMs: number) {
     const { view, rank, streams, joiners, counters, profile, agreedAtMs, formerLeases, self } = options
     const voters = votersOf(view)
     this.view = view

@@ -10,7 +10,7 @@ import type { SafeReports } from './safe-reports.js'
  *
  * Nothing here is repeated. A member that keeps waiting asks the origins, as `SafeReports` decides.
  */
-export class Collector {
+export class AckAggregator {
   /** At rank 0: some stream may have become stable. */
   #hasNews = false
   readonly #options: FeedbackOptions

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { EventLoopWatch } from '../../../src/protocol/view/event-loop-watch.js'
+import { EventLoopMonitor } from '../../../src/protocol/view/event-loop-monitor.js'
 
 /** The times between the turns: positive if the application has read meanwhile. */
 test.each([
@@ -10,7 +10,7 @@ test.each([
   ['a rest of a third of the spell', [90, -30], false],
   ['a rest after any length of time', [60_000, -167], false],
 ])('%s', (_, gapsMs, isBlocked) => {
-  const watch = new EventLoopWatch()
+  const watch = new EventLoopMonitor()
   let nowMs = 1_000
   watch.beginTurn(nowMs)
   for (const ms of gapsMs) {

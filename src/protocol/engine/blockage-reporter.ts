@@ -4,7 +4,7 @@ import { BLOCKED_MS } from '../view/held-time.js'
 const NOBODY: readonly string[] = []
 
 /** Reports when messages have waited a long time, and when they are sent again. */
-export class BlockWatch {
+export class BlockageReporter {
   deadlineMs = Number.POSITIVE_INFINITY
   #reported: SendBlockReason | null = null
   /** The members that the events of this block have named. */

@@ -11,7 +11,7 @@ const FAILURES_TO_REPORT = 3
  * would take the loss for a full link. Trains resume when one that is sent on trial needs no repair, so a wrong guess
  * costs only some system calls.
  */
-export class TrainWatch {
+export class TrainLossDetector {
   /** Undefined while trains work. A trial has no packets until its train has left. */
   #trial: { packets: number; repairs: number; ticks: number; readonly failures: number } | undefined
   /** Of about the last second: each tick halves them. */

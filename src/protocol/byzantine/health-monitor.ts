@@ -19,7 +19,7 @@ export interface OwnState {
 }
 
 /** Judges the members by their statuses, and reports changes. */
-export class HealthWatch {
+export class HealthMonitor {
   #roster: Roster
   #peers: Peers
   readonly #startedMs: number

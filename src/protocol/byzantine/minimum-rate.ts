@@ -23,7 +23,7 @@ const BURST_MS = 2
  * The rate that a sender keeps whatever stragglers report: a share of the rate of the quorum alone. To measure that,
  * it has to ignore them for some milliseconds.
  */
-export class Floor {
+export class MinimumRate {
   readonly #packetBytes: number
   /** Null outside of a term. */
   #pacer: Pacer | null = null

@@ -16,7 +16,7 @@ export type LogCondition = 'sound' | 'damaged' | 'retired'
 export const isBlocking = (fault: DiskFault | null | undefined): fault is 'hung' | 'full' =>
   fault === 'hung' || fault === 'full'
 
-export interface DiskWatchHost {
+export interface DiskMonitorHost {
   now(): number
   after(ms: number, fire: () => void): void
   /** `fault` has changed. */
@@ -29,11 +29,11 @@ export interface DiskWatchHost {
  * The failure detector for the disk of this member's log. A slow disk looks hung until its call returns, so each false
  * alarm doubles the timeout. Otherwise the member would leave the group under load, and rejoin as soon as that is gone.
  */
-export class DiskWatch implements DiskHealth {
+export class DiskMonitor implements DiskHealth {
   fault: DiskFault | null = null
   isHung = false
   readonly #timeoutMs: number
-  readonly #host: DiskWatchHost
+  readonly #host: DiskMonitorHost
   #condition: LogCondition = 'sound'
   #timeoutFactor = 1
   #stalledMs = 0
@@ -43,7 +43,7 @@ export class DiskWatch implements DiskHealth {
   #hang = deferred<void>()
 
   /** @param timeoutMs  how long a call may take, or the disk may be full */
-  constructor(timeoutMs: number, host: DiskWatchHost) {
+  constructor(timeoutMs: number, host: DiskMonitorHost) {
     this.#timeoutMs = timeoutMs
     this.#host = host
   }

@@ -9,7 +9,7 @@ const REST_HEIGHTS = 28
 const REST_MS_MAX = 42
 
 /** The times in which a member sends no bulk repairs. They take at most half of the time. */
-export class RepairRests {
+export class RepairPauses {
   endMs = Number.NEGATIVE_INFINITY
 
   /** That height has been decided. */

@@ -8,7 +8,7 @@ import type { SendMeter } from './send-meter.js'
 /**
  * Watches the stream to the group and the direct streams, for the member's rate, round trip, limit and slow readers.
  */
-export class SendWatch {
+export class SendMonitor {
   readonly #meter: SendMeter
   readonly #direct: DirectStreams
   readonly #told = new HeldTime(BLOCKED_MS, 'separate')

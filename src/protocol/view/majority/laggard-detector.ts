@@ -9,7 +9,7 @@ import type { SeatMajority } from './seat-majority.js'
 const REOPEN_SHARE = 3 / 4
 
 /** Finds the members that keep this one's window closed for the failure timeout while a majority keeps up (M4). */
-export class LaggardWatch {
+export class LaggardDetector {
   /** Their ranks. */
   excludable: readonly number[] = []
   readonly #view: AgreedView

@@ -1,18 +1,18 @@
 /** A future event in the simulation. */
-export abstract class Happening {
+export abstract class SimEvent {
   /** Set when the event is entered. */
   atMs = 0
   ordinal = 0
 
-  abstract happen(): void
+  abstract fire(): void
 }
 
 /**
  * The future events, in a binary heap ordered by time. Simultaneous events happen in the order in which they were
  * entered.
  */
-export class Agenda {
-  readonly #heap: Happening[] = []
+export class EventHeap {
+  readonly #heap: SimEvent[] = []
   #entered = 0
 
   /** Infinity when nothing is planned. */
@@ -20,27 +20,27 @@ export class Agenda {
     return this.#heap.length === 0 ? Infinity : this.#heap[0].atMs
   }
 
-  /** The event must not be in the agenda already. */
-  enter(atMs: number, happening: Happening): void {
+  /** The event must not be in the heap already. */
+  enter(atMs: number, event: SimEvent): void {
     const heap = this.#heap
-    happening.atMs = atMs
-    happening.ordinal = this.#entered++
+    event.atMs = atMs
+    event.ordinal = this.#entered++
     let i = heap.length
-    heap.push(happening)
+    heap.push(event)
     while (i > 0) {
       const parent = (i - 1) >> 1
-      if (!before(happening, heap[parent])) break
+      if (!before(event, heap[parent])) break
       heap[i] = heap[parent]
       i = parent
     }
-    heap[i] = happening
+    heap[i] = event
   }
 
-  /** Removes and returns the earliest event. The agenda must not be empty. */
-  take(): Happening {
+  /** Removes and returns the earliest event. The heap must not be empty. */
+  take(): SimEvent {
     const heap = this.#heap
     const first = heap[0]
-    const last = heap.pop() as Happening
+    const last = heap.pop() as SimEvent
     if (heap.length > 0) {
       let i = 0
       for (;;) {
@@ -57,4 +57,4 @@ export class Agenda {
   }
 }
 
-const before = (a: Happening, b: Happening): boolean => a.atMs < b.atMs || (a.atMs === b.atMs && a.ordinal < b.ordinal)
+const before = (a: SimEvent, b: SimEvent): boolean => a.atMs < b.atMs || (a.atMs === b.atMs && a.ordinal < b.ordinal)
