@@ -28,6 +28,7 @@ export { type LatencyOptions, type LatencyPoint, type LatencyResult, runW3 } fro
 export { type LogResult, runW6, type W6Options } from './workloads/logging.js'
 export { type LossOptions, type LossPoint, type LossResult, runW5 } from './workloads/loss.js'
 export { runW2, type W2Options } from './workloads/ordering.js'
+export { type QuickResult, runQuick } from './workloads/quick.js'
 export { runScale, SCALE_SIZES, type ScaleBenchOptions, scaleRuns } from './workloads/scale.js'
 export { runW9, type SealingResult, type W9Options } from './workloads/sealing.js'
 export { runW7, type TransactionResult, type W7Options } from './workloads/transactions.js'

@@ -85,6 +85,17 @@ export async function runW4(options: FailoverOptions = {}): Promise<FailoverResu
   return { members, repetitions, quietGapMs: spreadOf(quiet), failovers, falseExclusions }
 }
 
+/** The time from the crash of the coordinator until all others have the new view. */
+export async function failoverMs(members: number): Promise<number> {
+  const ensemble = new Ensemble({ ...freeGroup(), interface: '127.0.0.1' })
+  try {
+    await assemble(ensemble, members)
+    return (await fail(ensemble, ensemble.seniority[0], 'SIGKILL')).viewMs
+  } finally {
+    await ensemble.stop()
+  }
+}
+
 /** Starts a group whose members all send. Returns the longest gap without any event. */
 async function assemble(ensemble: Ensemble, members: number): Promise<number> {
   const names = await ensemble.start(members, members)

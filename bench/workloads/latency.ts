@@ -92,6 +92,18 @@ export async function runW3(options: LatencyOptions = {}): Promise<LatencyResult
   return { members, bytes, messagesPerSecondMax: median(maxima), echo, points, ofEcho }
 }
 
+/** The same without load, in one run. */
+export async function idleLatency(members: number, samples: number): Promise<Latency> {
+  const settings = { members, senders: members, bytes: 1000, trains: true, order: 'total', safe: false, api: 'message' }
+  const group = new LatencyGroup({ ...settings, ...freeGroup(), interface: '127.0.0.1' }, members)
+  try {
+    await group.assembled()
+    return medianOf([await group.measure(0, samples)])
+  } finally {
+    await group.stop()
+  }
+}
+
 /** The member processes of one round. One of them measures. */
 class LatencyGroup {
   readonly #members: Forked<LatencyReply>[]

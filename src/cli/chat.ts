@@ -108,6 +108,10 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
       await chat.run()
       if (secretsDiffer && !chat.hadCompany)
         throw new TuttiError('ERR_TUTTI_LEFT', 'nobody received the input, because the secrets of the members differ')
+      if (chat.unheardLines > 0 && !process.stdin.isTTY) {
+        const lines = chat.unheardLines === 1 ? '1 line' : `${chat.unheardLines} lines`
+        process.stderr.write(`nobody received ${lines}, because no other member was there: --expect 2 waits for one\n`)
+      }
     } finally {
       // Output that is never read would keep the process alive forever.
       setTimeout(() => process.exit(), READ_MS_MAX).unref()
@@ -129,6 +133,8 @@ const READ_MS_MAX = 2_000
 class Chat {
   /** Whether any view has had another member. */
   hadCompany = false
+  /** The number of its own lines that were delivered in a view without others. */
+  unheardLines = 0
   readonly #group: Group
   /** Aborted when this member has to leave. */
   readonly #stop: AbortController
@@ -235,6 +241,7 @@ class Chat {
   }
 
   #received(message: Message): void {
+    if (this.#group.view.members.length === 1) this.unheardLines++
     if (message.from.incarnation === this.#group.self.incarnation && !this.#showsOwnLines) return
     const place = this.#isTerminal && message.index !== undefined ? style('dim', `#${message.index} `) : ''
     this.#print(`${place}${this.#coloured(message.from)} ${printable(message.text())}`)

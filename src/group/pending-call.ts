@@ -79,7 +79,7 @@ function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending
     return { call, reason: lacksVoters(engine.view) ? 'voters' : 'members', members: [], remedy }
   }
   if (!lacksVoters(engine.view)) {
-    const remedy = `this member is in a new group with fewer than ${engine.view.expect} members (\`expect\`), so it has no leader, and locks and writes wait: start or reconnect the others`
+    const remedy = `this member is in a new group with fewer than ${engine.view.expect} members (\`${sizeOption(options, engine.view.expect)}\`), so it has no leader, and locks and writes wait: start or reconnect the others`
     return engine.view.expect > 0 ? { call, reason: 'members', members: [], remedy } : null
   }
   const remedy = `the group has fewer than ${engine.view.quorumMin} voters (\`quorumMin\`), so it has no leader, and locks and writes wait: start or reconnect the others`
@@ -129,9 +129,14 @@ function blocked(
       return { call, reason: 'no-quorum', members, remedy }
     }
     const last = `if none is, stop this one and run \`tutti log ${options.log.dir} --reform\``
-    return { call, reason: 'no-quorum', members, remedy: `${remedyFor('no-quorum', members, port, expect)}; ${last}` }
+    return {
+      call,
+      reason: 'no-quorum',
+      members,
+      remedy: `${remedyFor('no-quorum', members, options, expect)}; ${last}`,
+    }
   }
-  const remedy = remedyFor(blocker.reason, blocker.members, port, expect)
+  const remedy = remedyFor(blocker.reason, blocker.members, options, expect)
   const mayBeDisk = (blocker.reason === 'window' || blocker.reason === 'view-change') && engine.isLogged
   return { call, ...blocker, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
 }
@@ -169,7 +174,7 @@ function heldTell(context: MemberContext, sends: SendManager): Pending | null {
     const remedy =
       reason === 'window'
         ? `${name} has not read the messages to it: add a listener for 'told' there, or read faster`
-        : remedyFor(reason, members, options.port, options.expect)
+        : remedyFor(reason, members, options, options.expect)
     // Successive waits for a slow reader count as one long wait.
     return { call: 'send', reason, members, remedy, ...(isSlow() ? { lasts: isSlow } : { subject }) }
   }
@@ -181,7 +186,7 @@ function unanswered(call: Waiting['call'], { driver, options }: MemberContext, s
   const subject = call === 'send' ? sends.firstUnconfirmed : undefined
   if (call === 'send' && subject === undefined) return null
   if (call === 'leave' && driver.stats().limitedBy === 'cap') {
-    return { call, reason: 'cap', members: [], remedy: remedyFor('cap', [], options.port, options.expect) }
+    return { call, reason: 'cap', members: [], remedy: remedyFor('cap', [], options, options.expect) }
   }
   const members = driver.unanswered
   const remedy = `no answer of ${members.join(', ')} has arrived: check the process and the network there, or lower \`failureTimeoutMs\``
@@ -200,7 +205,13 @@ const PORTS = 16
  * @param port  the group's port
  * @param expect  the number of members for which `join` waits
  */
-function remedyFor(reason: Blocker['reason'], members: readonly string[], port: number, expect: number): string {
+function remedyFor(
+  reason: Blocker['reason'],
+  members: readonly string[],
+  options: CheckedOptions,
+  expect: number,
+): string {
+  const { port } = options
   const names = members.join(', ') || 'the missing members'
   switch (reason) {
     case 'no-quorum':
@@ -228,8 +239,12 @@ function remedyFor(reason: Blocker['reason'], members: readonly string[], port: 
     case 'excluded':
       return 'the group has excluded this member more than once, so it waits for up to 30 s: check its network and its CPU load'
     case 'members':
-      return `the group has fewer than ${expect} members: start the others, or lower \`expect\``
+      return `the group has fewer than ${expect} members: start the others, or lower \`${sizeOption(options, expect)}\``
     case 'search':
       return 'no coordinator of the group has answered yet: check the network with `tutti probe`'
   }
 }
+
+/** The option that makes this member wait for so many. */
+const sizeOption = ({ servers }: CheckedOptions, expect: number): string =>
+  servers !== undefined && expect <= Math.floor(servers / 2) + 1 ? 'servers' : 'expect'

@@ -126,3 +126,8 @@ test.runIf(hasTmux)('a terminal shows each line once, at its place in the total 
   tmux('send', '/quit', 'Enter')
   await expect.poll(() => departures).toEqual(['graceful'])
 })
+
+test('a piped line that nobody has received is reported', { tags: 'slow' }, async () => {
+  const { code, stderr } = await runTutti(['chat', ...ownGroup()], { input: 'hello\n' })
+  expect([code, stderr]).toEqual([0, expect.stringContaining('nobody received 1 line')])
+})

@@ -9,6 +9,7 @@ import { listWithin, membersOf, SIZE_MAX, takeFlagsOfParent, within } from './fl
 import { lanCommand } from './lan.js'
 import { linksCommand } from './links.js'
 import { machine } from './output.js'
+import { benchQuickly, quickCommand } from './quick.js'
 import { type BenchFlags, runWorkloads, WORKLOADS, type WorkloadName } from './run.js'
 import { tablesOf } from './tables.js'
 import { wireCommand } from './wire.js'
@@ -16,7 +17,7 @@ import { wireCommand } from './wire.js'
 export function benchCommand(): Command {
   return new Command('bench')
     .description('measure throughput, latency and failover, on this machine or between your hosts')
-    .argument('[workloads...]', 'see below (default: all but scale)', addWorkload)
+    .argument('[workloads...]', 'see below (default: all; without any argument on a terminal: quick)', addWorkload)
     .option(
       '--sizes <bytes>',
       'message sizes, comma-separated (default: 100,1000,8000; api: 100,1000; logs, encryption: 1000)',
@@ -41,6 +42,7 @@ export function benchCommand(): Command {
     )
     .option('--json', 'print one JSON object')
     .option('--svg <file>', 'draw the results of api, throughput or order, latency, loss and scale')
+    .addCommand(quickCommand().exitOverride())
     .addCommand(lanCommand().exitOverride())
     .addCommand(wireCommand().exitOverride())
     .addCommand(feedCommand().exitOverride())
@@ -59,6 +61,7 @@ Workloads, with their aliases. All members run on this machine:
   transactions  w7  each commit protocol, beside map.set
   byzantine     w8  with and without a faulty member
   encryption    w9  beside a plain group, with and without koffi
+  all               all of the above, in about 20 minutes
   scale             simulated groups; 1,000 members take minutes and 3 GB
 
 Examples:
@@ -80,7 +83,9 @@ Examples:
     .action(runBench)
 }
 
-async function runBench(workloads: readonly WorkloadName[], flags: BenchFlags): Promise<void> {
+async function runBench(workloads: readonly WorkloadName[], flags: BenchFlags, command: Command): Promise<void> {
+  const hasFlags = Object.keys(flags).some(name => command.getOptionValueSource(name) === 'cli')
+  if (workloads.length === 0 && !hasFlags && process.stdout.isTTY) return benchQuickly(flags)
   const report = await runWorkloads(workloads.length > 0 ? workloads : WORKLOADS, flags)
   const { members, seconds, repetitions } = flags
   const output = { version, machine: machine(), members, seconds, repetitions, ...report }
@@ -90,6 +95,7 @@ async function runBench(workloads: readonly WorkloadName[], flags: BenchFlags): 
 }
 
 function addWorkload(text: string, earlier: readonly WorkloadName[] = []): WorkloadName[] {
+  if (text === 'all') return [...earlier, ...WORKLOADS]
   const name = text === 'scale' ? text : WORKLOADS.find((each, i) => text === each || text === `w${i}`)
   if (name === undefined) throw new InvalidArgumentError(`The workloads are ${WORKLOADS.join(', ')} and scale.`)
   return [...earlier, name]

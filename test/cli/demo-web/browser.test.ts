@@ -143,7 +143,7 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
 
   test('the audience interferes, a name stays text, and the URL replays the run', async () => {
     const NAME = '<b>&,"x</b>'
-    const page = await open('seed=9')
+    const page = await open('chapter=playground&seed=9')
     const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
     await page.selectOption('#speed', '16')
     await page.locator('#loss').fill('0')
@@ -174,7 +174,7 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     expect([facts.losses, facts.nacks, Object.keys(facts.views).length]).not.toContain(0)
     const fragment = acts.map(({ atMs, verb, value }) => `act=${atMs},${verb},${value}`).join('&')
     // Wide enough for all of the run. Nothing happens after the last member is killed.
-    const page = await open(`seed=4&${fragment}`, { viewport: { width: 6_400, height: 700 } })
+    const page = await open(`chapter=playground&seed=4&${fragment}`, { viewport: { width: 6_400, height: 700 } })
     await page.check('#status')
     await page.selectOption('#speed', '16')
     await page.waitForFunction(() => {

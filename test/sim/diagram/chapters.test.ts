@@ -28,7 +28,7 @@ const phasesOf = (marks: readonly Mark[], lane: string): string[] => {
 
 /** By chapter: what its text claims, checked with the counters and marks of its panels. */
 const POINTS: Record<string, (counters: string[][], marks: Mark[][]) => void> = {
-  nacks: ([without, [sent, suppressed]], [marks]) => {
+  nacks: ([[sent, suppressed], without], [, marks]) => {
     expect(knownAt(marks, 'cello', arrivalOf(marks, '2', 'cello'), 'data')).toEqual({
       'Sequence numbers': 'horn #2 (lacks #1)',
       'Held back': 'message 2',

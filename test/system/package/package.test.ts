@@ -152,7 +152,8 @@ describe.runIf(isRoot)('the installed package (root)', () => {
       [board, '#sheet', 'board'],
       // The second visitor sees the first.
       [board, '#people:has-text("ann")', 'board'],
-      [demo, 'dd:has-text("violin")', 'Reliable multicast'],
+      [demo, '.panel .delivery', 'NACKs'],
+      [`${demo}#chapter=playground`, 'dd:has-text("violin")', 'Reliable multicast'],
       [`${demo}#chapter=equivocation`, '.panel .delivery', 'two stories'],
     ]
     const args = [join(import.meta.dirname, 'visit-pages.mjs'), CHROMIUM, ...visits.flatMap(each => each.slice(0, 2))]

@@ -11,13 +11,13 @@ export const nacks: Chapter = {
   title: 'A few NACKs speak for everyone',
   text:
     `All 15 receivers lose message 1 from ${SENDER}, and notice the gap when message 2 arrives. ` +
-    'If each asks at once, the sender is flooded with negative acknowledgements (NACKs). ' +
-    'If each waits for a random time, the first NACKs reach the others, which suppress their own; the price is a later repair.',
+    'Each waits for a random time before it asks with a negative acknowledgement (NACK). The first NACKs reach the others, which suppress their own. ' +
+    'If each asked at once, the repair would come sooner, but the sender would be flooded.',
   focus: ['data', 'nack', 'repair'],
   selected: NAMES[2],
   scripts: {
-    'Without suppression': seed => perform(seed, false),
     'With suppression': seed => perform(seed, true),
+    'Without suppression': seed => perform(seed, false),
   },
 }
 

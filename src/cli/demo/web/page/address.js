@@ -1,6 +1,6 @@
 /** The fragment of the URL determines a run: `#chapter=playground&seed=7&members=5&act=1200,kill,viola`. */
 
-const DEFAULTS = { chapter: 'playground', seed: 1, members: 5 }
+const DEFAULTS = { seed: 1, members: 5 }
 
 /** The server checks the values. */
 export function readAddress() {
@@ -11,7 +11,7 @@ export function readAddress() {
     return { atMs: numberOf(atMs), verb, value: value.join(',') }
   })
   return {
-    chapter: fields.get('chapter') ?? DEFAULTS.chapter,
+    chapter: fields.get('chapter') ?? (fields.has('members') || acts.length > 0 ? 'playground' : 'nacks'),
     seed: numberOf(fields.get('seed') ?? DEFAULTS.seed),
     members: numberOf(fields.get('members') ?? DEFAULTS.members),
     acts,
