@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdtempSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { latencyOf } from '../../build/bench/harness/figures.js'
 import { Forked } from '../../build/bench/harness/forked.js'
+import { Workspace } from '../harness/workspace.mjs'
 import { LineProcess } from '../peers/line-process.mjs'
 import { LOADS } from './loads.mjs'
 
@@ -22,12 +22,8 @@ export const SETTINGS = {
  * `[situation, form, figures]` for each round.
  */
 export async function* measure(forms, settings) {
-  const dir = mkdtempSync(`${tmpdir()}/tutti-embedding-`)
-  const processes = []
-  const keep = child => {
-    processes.push(child)
-    return child
-  }
+  const workspace = new Workspace()
+  const { dir, keep } = workspace
   try {
     const deployments = new Map()
     for (const form of forms) deployments.set(form, await start(form, mkdtempSync(`${dir}/`), settings, keep))
@@ -41,8 +37,7 @@ export async function* measure(forms, settings) {
       yield round
     }
   } finally {
-    for (const child of processes.reverse()) await child.stop()
-    rmSync(dir, { recursive: true, force: true, maxRetries: 5 })
+    await workspace.stop()
   }
 }
 

@@ -100,6 +100,10 @@ export class BrokerProcess {
     return readdirSync(threads).reduce((sum, id) => sum + nanosOf(id), 0) / 1_000
   }
 
+  stop(): void {
+    this.remove()
+  }
+
   remove(): void {
     forget(this)
     this.#process.kill('SIGKILL')

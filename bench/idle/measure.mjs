@@ -1,8 +1,8 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Forked } from '../../build/bench/harness/forked.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
+import { Workspace } from '../harness/workspace.mjs'
 import { LineProcess } from '../peers/line-process.mjs'
 import { STORES } from '../stores/stores.mjs'
 
@@ -39,12 +39,8 @@ export async function etcdCluster(dir, keep) {
  * idle then.
  */
 export async function* measure(clusters, { warmUpSeconds, seconds }) {
-  const dir = mkdtempSync(`${tmpdir()}/tutti-idle-`)
-  const processes = []
-  const keep = child => {
-    processes.push(child)
-    return child
-  }
+  const workspace = new Workspace()
+  const { dir, keep } = workspace
   try {
     const running = await Promise.all(clusters.map(start => start(mkdtempSync(`${dir}/`), keep)))
     const memberships = () => Promise.all(running.map(({ membership }) => membership()))
@@ -56,8 +52,7 @@ export async function* measure(clusters, { warmUpSeconds, seconds }) {
       yield figures.map((each, i) => (before[i] === after[i] ? each : { cpuPercent: null, wakeUps: null }))
     }
   } finally {
-    await Promise.all(processes.map(child => child.stop()))
-    rmSync(dir, { recursive: true, force: true, maxRetries: 5 })
+    await workspace.stop()
   }
 }
 

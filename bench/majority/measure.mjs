@@ -86,6 +86,6 @@ export async function* measure(settings) {
       yield round
     }
   } finally {
-    for (const cluster of clusters.values()) await cluster.remove()
+    for (const cluster of clusters.values()) await cluster.stop()
   }
 }

@@ -1,25 +1,24 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { Forked } from '../../build/bench/harness/forked.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
+import { Workspace } from '../harness/workspace.mjs'
 
 const MEMBER = new URL('./member.mjs', import.meta.url)
 const LAUNCHER = ['env', 'NODE_OPTIONS=--max-old-space-size=1024 --no-warnings']
 
 /** Passes `use` a function that starts a member of a new group, with the code of that checkout. */
 async function inGroup(checkout, use) {
-  const [{ group, port }, dir, members] = [freeGroup(1), mkdtempSync(`${tmpdir()}/tutti-memory-`), []]
+  const { group, port } = freeGroup(1)
+  const workspace = new Workspace()
   async function start(options) {
     const member = new Forked(MEMBER, { checkout, group, options: { port, ...options } }, LAUNCHER)
-    members.push(member)
+    workspace.keep(member)
     await member.next()
     return { openSeconds: await member.ask(['open']), ask: (...command) => member.ask(command) }
   }
   try {
-    return await use(start, dir)
+    return await use(start, workspace.dir)
   } finally {
-    await Promise.all(members.map(member => member.stop()))
-    rmSync(dir, { recursive: true })
+    await workspace.stop()
   }
 }
 

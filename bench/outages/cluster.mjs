@@ -1,14 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chownSync, writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { Lan } from '../../build/bench/harness/namespaces/lan.js'
-import { forget, removeAtEnd } from '../../build/bench/harness/namespaces/teardown.js'
-import { LineProcess } from '../peers/line-process.mjs'
+import { LanCluster } from '../harness/lan-cluster.mjs'
 import { CLIENT_PORT } from './systems.mjs'
 
-const NAMES = ['a', 'b', 'c']
 const CLIENT = fileURLToPath(new URL('client.mjs', import.meta.url))
 /** As under a service manager, a server is killed if it is still running this long after SIGTERM. */
 const STOP_MS_MAX = 10_000
@@ -17,22 +13,16 @@ const NOBODY = 65_534
 const AS_NOBODY = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups']
 
 /** Three hosts on a switch, each with a server of one system and a client that writes all the time. */
-export class OutageCluster {
+export class OutageCluster extends LanCluster {
   #system
-  #lan = Lan.of(NAMES.length)
-  #dir = mkdtempSync(`${tmpdir()}/tutti-outages-`)
-  #files = { remove: () => rmSync(this.#dir, { recursive: true, force: true, maxRetries: 5 }) }
 
   constructor(system) {
-    removeAtEnd(this.#files)
+    super()
     this.#system = system
-    writeFileSync(`${this.#dir}/secret`, randomBytes(32).toString('hex'))
-    for (const path of [this.#dir, `${this.#dir}/secret`]) chownSync(path, NOBODY, NOBODY)
-    this.servers = NAMES.map((name, i) => {
-      const host = this.#lan.hosts[i]
-      const client = new LineProcess([...host.launcher, process.execPath, CLIENT, name, CLIENT_PORT])
-      return { name, host, client, address: this.#lan.address(i), process: undefined }
-    })
+    writeFileSync(`${this.dir}/secret`, randomBytes(32).toString('hex'))
+    for (const path of [this.dir, `${this.dir}/secret`]) chownSync(path, NOBODY, NOBODY)
+    for (const server of this.servers)
+      server.client = this.runOn(server.host, [process.execPath, CLIENT, server.name, CLIENT_PORT])
   }
 
   get running() {
@@ -53,17 +43,16 @@ export class OutageCluster {
   }
 
   boot(...servers) {
-    this.#setPorts(servers, 'master br0')
+    this.setPorts(servers, 'master br0')
     for (const server of servers) {
-      const launcher = [...server.host.launcher, ...AS_NOBODY, 'env', '-C', this.#dir]
-      const command = [...launcher, ...this.#system.command(server, this.servers)]
-      server.process = new LineProcess(command, { NO_PROXY: '*' })
+      const command = this.#system.command(server, this.servers)
+      server.process = this.runOn(server.host, [...AS_NOBODY, 'env', '-C', this.dir, ...command])
     }
   }
 
   /** The hosts fall silent first, so that no other host learns that their processes have ended. */
   async cutPower(...servers) {
-    this.#setPorts(servers, 'nomaster')
+    this.setPorts(servers, 'nomaster')
     const processes = servers.map(({ process }) => process)
     for (const server of servers) server.process = undefined
     await Promise.all(processes.map(process => process.stop()))
@@ -77,20 +66,8 @@ export class OutageCluster {
 
   /** While the switch is 'down', the hosts have no carrier. */
   setSwitch(state) {
-    this.#setPorts(this.servers, state)
+    this.setPorts(this.servers, state)
     if (state === 'down' && this.servers.some(({ host }) => host.sh('ip link show eth0').includes('LOWER_UP')))
       throw new Error('a host still has its carrier')
-  }
-
-  async remove() {
-    const processes = [...this.running.map(({ process }) => process), ...this.servers.map(({ client }) => client)]
-    await Promise.all(processes.map(process => process.stop()))
-    this.#lan.remove()
-    forget(this.#files)
-    this.#files.remove()
-  }
-
-  #setPorts(servers, setting) {
-    this.#lan.switch.sh(...servers.map(({ host }) => `ip link set ${this.#lan.portOf(host)} ${setting}`))
   }
 }

@@ -20,7 +20,7 @@ export async function* measure(outages, systems, settings) {
   for (const outage of outages) {
     for (const system of systems) {
       const cluster = new OutageCluster(system)
-      const figures = await play(outage, cluster, settings).finally(() => cluster.remove())
+      const figures = await play(outage, cluster, settings).finally(() => cluster.stop())
       yield [outage, system, figures]
     }
   }

@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto'
-import { createReadStream, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { createReadStream, readdirSync } from 'node:fs'
 import { finished } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Forked } from '../../build/bench/harness/forked.js'
+import { Workspace } from '../harness/workspace.mjs'
 
 const MEMBER = new URL('./member.mjs', import.meta.url)
 
@@ -12,21 +12,19 @@ export const measureJoiner = (bytes, hasLog, perSecond) => measure(run => joiner
 
 /** Gives the workload a directory and a way to start members, and removes both afterwards. */
 async function measure(workload) {
-  const dir = mkdtempSync(`${tmpdir()}/tutti-bench-`)
+  const workspace = new Workspace()
+  const { dir, keep } = workspace
   const port = randomInt(20_000, 32_000)
-  const members = []
   const start = (name, hasLog, settings) => {
     // The workloads decide when a checkpoint is written. JSON has no Infinity.
     const log = { dir: `${dir}/${name}`, checkpointBytes: Number.MAX_SAFE_INTEGER }
     const options = { name, port, interface: '127.0.0.1', log: hasLog ? log : undefined }
-    members.push(new Forked(MEMBER, { options, ...settings }))
-    return members.at(-1)
+    return keep(new Forked(MEMBER, { options, ...settings }))
   }
   try {
     return await workload({ dir, start })
   } finally {
-    await Promise.all(members.map(member => member.stop()))
-    rmSync(dir, { recursive: true })
+    await workspace.stop()
   }
 }
 

@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { Forked } from '../../build/bench/harness/forked.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
+import { Workspace } from '../harness/workspace.mjs'
 
 const SERVER = new URL('./server.mjs', import.meta.url)
 const CLI = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
@@ -16,11 +16,11 @@ export const WRITES_PER_SECOND = 200
 export const ask = (servers, ...command) => Promise.all(servers.map(server => server.ask(command)))
 
 /** Three servers with one state. Two of them stay healthy and write; the third is restarted or stalled. */
-export class Cluster {
-  dir = mkdtempSync(`${tmpdir()}/tutti-size-`)
+export class Cluster extends Workspace {
   #settings
 
   constructor(kind, size) {
+    super()
     this.#settings = { ...freeGroup(PORTS), dir: this.dir, kind, size }
     writeFileSync(`${this.dir}/secret`, randomBytes(32).toString('hex'), { mode: 0o600 })
     this.healthy = [this.#start('a'), this.#start('b')]
@@ -54,12 +54,7 @@ export class Cluster {
     return promisify(execFile)(process.execPath, [CLI, command, group, ...args, ...options])
   }
 
-  async stop() {
-    await Promise.all(this.servers.map(server => server.stop()))
-    rmSync(this.dir, { recursive: true })
-  }
-
   #start(name) {
-    return new Forked(SERVER, { ...this.#settings, name })
+    return this.keep(new Forked(SERVER, { ...this.#settings, name }))
   }
 }

@@ -1,11 +1,7 @@
 // Runs a cluster for each adapter. They take turns in short slices, so that a change in the machine's speed hits all.
-import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
+import { BrokerProcess } from '../../build/bench/feed/brokers.js'
 import { latencyOf } from '../../build/bench/harness/figures.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
-import { LineProcess } from '../peers/line-process.mjs'
 import { BroadcastCluster, sum } from './cluster.mjs'
 
 export const SETTINGS = { coldSamples: 120, warmUpSamples: 2_000, warmUpSeconds: 3, samples: 360, seconds: 1.2 }
@@ -39,14 +35,11 @@ export async function* compareAdapters(settings) {
 /** A cluster for each adapter, with a Redis server of their own. */
 class Clusters {
   all = ADAPTERS.map(() => new BroadcastCluster())
-  #folder = mkdtempSync(`${tmpdir()}/tutti-bench-`)
   #redis
 
   async start() {
-    const port = await freePort()
-    const options = ['--port', port, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--dir', this.#folder]
-    this.#redis = new LineProcess(['redis-server', ...options.map(String)])
-    await this.#redis.line(/Ready to accept connections/)
+    this.#redis = await BrokerProcess.start('Redis')
+    const { port } = this.#redis
     const setups = {
       tutti: { kind: 'tutti', port: freeGroup().port },
       fifo: { kind: 'tutti', port: freeGroup().port, options: { order: 'fifo' } },
@@ -57,8 +50,7 @@ class Clusters {
 
   async stop() {
     await Promise.all(this.all.map(cluster => cluster.stop()))
-    await this.#redis?.stop()
-    rmSync(this.#folder, { recursive: true })
+    this.#redis?.stop()
   }
 }
 
@@ -96,12 +88,4 @@ async function interleave(clusters, run) {
   for (let slice = 0; slice < SLICES; slice++)
     for (const [i, cluster] of clusters.entries()) results[i].push(await run(cluster))
   return results
-}
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address()
-  await new Promise(resolve => server.close(resolve))
-  return port
 }

@@ -1,6 +1,5 @@
 import { Forked } from '../../build/bench/harness/forked.js'
 import { Workspace } from '../harness/workspace.mjs'
-import { LineProcess } from '../peers/line-process.mjs'
 
 const CLIENT = new URL('./client.mjs', import.meta.url)
 
@@ -16,7 +15,7 @@ export class RunningStore extends Workspace {
   /** Returns the connected clients. */
   async start(settings) {
     const { start, library } = this.store
-    const setups = await start(this.dir, command => this.keep(new LineProcess(command.map(String))))
+    const setups = await start(this.dir, this.run)
     this.clients = setups.map((options, i) =>
       this.keep(new Forked(CLIENT, { ...settings, library, options, name: `client${i}` })),
     )

@@ -1,8 +1,7 @@
-import { once } from 'node:events'
-import { createServer } from 'node:net'
+import { BrokerProcess } from '../../build/bench/feed/brokers.js'
 import { Forked } from '../../build/bench/harness/forked.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
-import { LineProcess } from '../peers/line-process.mjs'
+import { Workspace } from '../harness/workspace.mjs'
 import { aptLine } from '../peers/packages.mjs'
 
 export const SETTINGS = { seconds: 1.2, warmUpSeconds: 2, topics: 1_000, valueBytes: 100 }
@@ -10,7 +9,7 @@ export const SETTINGS = { seconds: 1.2, warmUpSeconds: 2, topics: 1_000, valueBy
 const HOST = '127.0.0.1'
 const NAMES = ['a', 'b', 'c']
 
-/** `start(run)` starts the servers with `run(command)`, and returns the options of the three clients. */
+/** `start(keep)` starts the servers, passes them to `keep`, and returns the options of the three clients. */
 export const SYSTEMS = [
   {
     title: 'tutti',
@@ -25,9 +24,8 @@ export const SYSTEMS = [
     library: 'nats',
     program: 'nats-server',
     remedy: aptLine(['nats-server']),
-    async start(run) {
-      const port = await freePort()
-      await run(['sh', '-c', `exec nats-server --addr ${HOST} --port ${port} 2>&1`]).line(/Server is ready/)
+    async start(keep) {
+      const { port } = keep(await BrokerProcess.start('NATS'))
       return NAMES.map(() => ({ url: `nats://${HOST}:${port}` }))
     },
   },
@@ -35,15 +33,12 @@ export const SYSTEMS = [
 
 /** Measures the systems in turns until the caller stops. Yields a list of `[system, figures]` for each round. */
 export async function* measure(systems, settings) {
-  const processes = []
-  const keep = child => {
-    processes.push(child)
-    return child
-  }
+  const workspace = new Workspace()
+  const { keep } = workspace
   try {
     const feeds = new Map()
     for (const system of systems) {
-      const setups = await system.start(command => keep(new LineProcess(command)))
+      const setups = await system.start(keep)
       const url = new URL('./client.mjs', import.meta.url)
       const clients = setups.map(options => keep(new Forked(url, { ...settings, library: system.library, options })))
       await Promise.all(clients.map(client => client.ask(['connect'])))
@@ -57,7 +52,7 @@ export async function* measure(systems, settings) {
       yield round
     }
   } finally {
-    for (const child of processes.reverse()) await child.stop()
+    await workspace.stop()
   }
 }
 
@@ -69,12 +64,4 @@ async function rate(feed, publishers, seconds) {
   feed.total += count
   await Promise.all(feed.clients.map(client => client.ask(['receive', feed.total])))
   return (1_000 * count) / (performance.now() - beginMs)
-}
-
-async function freePort() {
-  const server = createServer().listen(0, HOST)
-  await once(server, 'listening')
-  const { port } = server.address()
-  await once(server.close(), 'close')
-  return port
 }
