@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { ownGroup, type PipeProcess, runTutti } from '../../cli/pipe-process.js'
-import { Troupe } from '../../system/real/troupe.js'
+import { Troupe } from '../../system/lab/troupe.js'
 import { SOAK } from '../../tier.js'
 import { refinished } from '../../wire/reference.js'
 import type { Attack } from './attack.js'

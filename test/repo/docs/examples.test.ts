@@ -2,21 +2,20 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { filesIn, textOf } from './files.js'
 
-const programs = filesIn('examples', /\.(m?js|ts)$/)
+/** The examples whose test file in test/system is not `examples/NAME`. */
+const TESTED_BY = {
+  chat: 'examples/small',
+  testing: 'examples/small',
+  troubleshooting: 'examples/small',
+  export: 'real/export',
+  postgresql: 'real/postgresql',
+}
 
-test('a test runs every example', { tags: 'slow' }, () => {
-  const tests = filesIn('test', /\.ts$/).map(textOf)
-  // A file without a test of its own is imported by one that has it.
-  const isRun = (path: string) => {
-    const [, folder, file] = path.split('/')
-    const siblings = programs.filter(other => other !== path && other.startsWith(`examples/${folder}/`))
-    return (
-      tests.some(text => text.includes(folder) && text.includes(file)) ||
-      siblings.some(other => textOf(other).includes(`'./${file}'`))
-    )
-  }
-  expect(programs.length).toBeGreaterThan(0)
-  expect(programs.filter(path => !isRun(path))).toEqual([])
+test('every example has a test file', () => {
+  const names = new Set(filesIn('examples', /\.(m?js|ts)$/).map(path => path.split('/')[1]))
+  const wanted = [...names].map(name => `test/system/${TESTED_BY[name] ?? `examples/${name}`}.test.ts`)
+  expect(wanted).toContain('test/system/examples/production.test.ts')
+  expect(filesIn('test/system', /\.test\.ts$/)).toEqual(expect.arrayContaining(wanted))
 })
 
 test('a guide shows the present text of an example: a block of code after a line with only a link to its file', () => {

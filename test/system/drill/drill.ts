@@ -1,7 +1,7 @@
 import { cpSync, lstatSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Lab } from '../field/lab.js'
+import { Lab } from '../lab/lab.js'
 import { judgeDrill } from './checkers/index.js'
 import { membersOn } from './layout.js'
 import { play } from './play.js'

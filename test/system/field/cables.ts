@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Lan } from '../../../bench/harness/namespaces/lan.js'
-import type { Host } from './host.js'
-import type { Lab } from './lab.js'
-import type { Member } from './member.js'
+import type { Host } from '../lab/host.js'
+import type { Lab } from '../lab/lab.js'
+import type { Member } from '../lab/member.js'
 import type { Scenario } from './scenario.js'
 
 /** Hosts with several links, or with none for a while. The drill has the faults of a single link. */

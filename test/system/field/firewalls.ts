@@ -1,5 +1,5 @@
-import type { Host } from './host.js'
-import type { Lab } from './lab.js'
+import type { Host } from '../lab/host.js'
+import type { Lab } from '../lab/lab.js'
 import type { Scenario } from './scenario.js'
 
 /** Drops everything but loopback, answers to own packets, IGMP, ping and UDP port 7475. */

@@ -4,9 +4,9 @@ import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
 import type { Lan } from '../../../bench/harness/namespaces/lan.js'
 import { writeKeyPairs } from '../../../src/cli/key-files.js'
-import type { Host } from './host.js'
-import type { Lab } from './lab.js'
-import { type Member, PATIENCE_SECONDS, WITHOUT_KOFFI } from './member.js'
+import type { Host } from '../lab/host.js'
+import type { Lab } from '../lab/lab.js'
+import { type Member, PATIENCE_SECONDS, WITHOUT_KOFFI } from '../lab/member.js'
 import type { Scenario } from './scenario.js'
 
 const LARGE = 'x'.repeat(1_000)

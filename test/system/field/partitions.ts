@@ -1,4 +1,4 @@
-import type { Member } from './member.js'
+import type { Member } from '../lab/member.js'
 import type { Scenario } from './scenario.js'
 
 export const partitions: Scenario[] = [

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { MemberOverview } from 'tutti/observe'
-import { MAIN, type Member, WITHOUT_KOFFI } from './member.js'
+import { MAIN, type Member, WITHOUT_KOFFI } from '../lab/member.js'
 import type { Scenario } from './scenario.js'
 
 /** Networks without multicast: the members list each other in `--peers`. */

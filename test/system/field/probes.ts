@@ -1,7 +1,7 @@
 import type { InterfaceReport } from 'tutti'
-import type { Host } from './host.js'
-import type { Lab } from './lab.js'
-import { MAIN } from './member.js'
+import type { Host } from '../lab/host.js'
+import type { Lab } from '../lab/lab.js'
+import { MAIN } from '../lab/member.js'
 import type { Scenario } from './scenario.js'
 
 /** `tutti probe` must come to the same result as `join`. */

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { run } from '../../../bench/harness/namespaces/namespace.js'
-import { WITHOUT_KOFFI } from './member.js'
+import { WITHOUT_KOFFI } from '../lab/member.js'
 import type { Scenario } from './scenario.js'
 
 const CLOCK_SOURCE = fileURLToPath(new URL('programs/clock.c', import.meta.url))

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { delimiter, isAbsolute, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Lab } from './lab.js'
+import { Lab } from '../lab/lab.js'
 
 /** A trouble of real networks, and the behaviour that tutti must show. */
 export interface Scenario {

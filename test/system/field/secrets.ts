@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { connect } from '../../../bench/harness/namespaces/lan.js'
-import type { Host } from './host.js'
-import type { Lab } from './lab.js'
-import type { Member } from './member.js'
+import type { Host } from '../lab/host.js'
+import type { Lab } from '../lab/lab.js'
+import type { Member } from '../lab/member.js'
 import type { Scenario } from './scenario.js'
 
 function sealedMembers(lab: Lab, hosts: readonly Host[]): Member[] {

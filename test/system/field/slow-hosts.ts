@@ -1,7 +1,7 @@
 import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import type { Lab } from './lab.js'
-import type { Member } from './member.js'
+import type { Lab } from '../lab/lab.js'
+import type { Member } from '../lab/member.js'
 import type { Scenario } from './scenario.js'
 
 const CPU_GROUPS = '/sys/fs/cgroup/cpu'

@@ -4,8 +4,8 @@ import { writeFileSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { type Place, Troupe } from '../lab/troupe.js'
 import { type Outcome, play, type Scenario, scenarios } from './scenarios.js'
-import { type Place, Troupe } from './troupe.js'
 
 /**
  * Real processes that are killed and separated. FULL=1 plays some scenarios once. `npm run real` plays all

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { PipeProcess } from '../../cli/pipe-process.js'
 import { SOAK } from '../../tier.js'
-import { Troupe } from './troupe.js'
+import { Troupe } from '../lab/troupe.js'
 
 /** ROUNDS=200 plays that many groups. */
 const ROUNDS = Number(process.env.ROUNDS ?? (SOAK ? 50 : 1))

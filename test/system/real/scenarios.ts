@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Place, Troupe } from './troupe.js'
+import type { Place, Troupe } from '../lab/troupe.js'
 
 /** A fault in a group under traffic. Afterwards, all running processes should be members, and no others. */
 export interface Scenario {

@@ -1,9 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import type { Order } from '../../../src/base/types.js'
-import { checkTrace } from '../../../src/sim/checkers/index.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
-import { type Line, ownGroup, PipeProcess, traceOf } from '../../cli/pipe-process.js'
+import { type Line, ownGroup, traceOf } from '../../cli/pipe-process.js'
+import { Lab, shareOneView } from './lab.js'
+import type { Member } from './member.js'
 
 export type Place = 'loopback' | 'namespaces'
 
@@ -31,13 +32,13 @@ const ORDERS: readonly Order[] = ['fifo', 'causal', 'total']
 /** One message in this many is safe. Not a multiple of the number of orders, so that each order has safe messages. */
 const SAFE_EVERY = 4
 
-/** The member processes of one scenario, with their traffic and their traces. */
+/** A group under steady traffic, in a lab. */
 export class Troupe {
-  /** All processes, including those that have ended. */
-  readonly lives: PipeProcess[] = []
+  readonly #lab = new Lab()
+  readonly lives = this.#lab.lives
   readonly hosts: Lan | undefined
   readonly #options: TroupeOptions
-  readonly #running = new Map<string, PipeProcess>()
+  readonly #running = new Map<string, Member>()
   readonly #hostOf = new Map<string, number>()
   readonly #group = ownGroup()
   #isSending = false
@@ -56,7 +57,7 @@ export class Troupe {
     await this.inOneView()
   }
 
-  start(name: string, more: readonly string[] = []): PipeProcess {
+  start(name: string, more: readonly string[] = []): Member {
     const { lossPercent = 0, secret } = this.#options
     const [group, , , ...port] = this.#group
     const host = this.#hostOf.get(name) ?? this.#hostOf.size
@@ -65,11 +66,9 @@ export class Troupe {
     const seed = String(this.lives.length)
     // Between namespaces, the switch drops the packets instead.
     const faults = this.hosts === undefined && lossPercent > 0 ? ['--faults', `loss=${lossPercent / 100}`] : []
-    const options = [group, '--interface', at, ...port, ...faults, '--seed', seed, ...more]
-    const life = this.lives.filter(earlier => earlier.name === name).length + 1
-    const launcher = [...(this.hosts?.launcher(host) ?? []), ...(secret ? ['env', `TUTTI_SECRET=${secret}`] : [])]
-    const member = new PipeProcess(name, options, launcher, life === 1 ? name : `${name} (${life})`)
-    this.lives.push(member)
+    const options = ['--interface', at, ...port, ...faults, '--seed', seed, ...more]
+    const through = secret ? ['env', `TUTTI_SECRET=${secret}`] : []
+    const member = this.#lab.member(this.hosts?.hosts[host] ?? { launcher: [] }, name, options, { group, through })
     this.#running.set(name, member)
     if (this.#isSending) this.#sendOn(member)
     return member
@@ -80,17 +79,17 @@ export class Troupe {
     return { group: this.#group[0], port: Number(this.#group.at(-1)) }
   }
 
-  get running(): PipeProcess[] {
+  get running(): Member[] {
     return [...this.#running.values()]
   }
 
-  member(name: string): PipeProcess {
+  member(name: string): Member {
     return this.#running.get(name)!
   }
 
   /** Names in order of seniority, in the newest view that a running member is in. */
   get seniority(): string[] {
-    const views = this.running.map(viewOf).filter(view => view !== undefined)
+    const views = this.running.map(({ view }) => view).filter(view => view !== undefined)
     const newest = views.reduce((a, b) => (b.id > a.id ? b : a))
     return newest.members.map(({ name }: Line) => name)
   }
@@ -165,7 +164,7 @@ export class Troupe {
   /** The violations that the checkers find in the trace of all processes, as sentences. */
   async faults(): Promise<string[]> {
     for (const member of this.lives) if (!this.running.includes(member)) await member.ended
-    return checkTrace(this.trace()).map(({ checker, process, what }) => `${checker}: ${process} ${what}`)
+    return this.#lab.check(true)
   }
 
   trace(): TraceLine[] {
@@ -182,19 +181,19 @@ export class Troupe {
   /** Kills the running processes and removes the namespaces. */
   async remove(): Promise<void> {
     this.stopSending()
-    for (const member of this.lives) if (!member.hasEnded) member.kill('SIGKILL')
+    this.#lab.remove()
     await Promise.all(this.lives.map(member => member.ended))
     this.hosts?.remove()
   }
 
-  async until(what: string, condition: () => boolean, seconds: number): Promise<void> {
-    const endMs = performance.now() + seconds * 1000
-    while (!condition()) {
+  until(what: string, condition: () => boolean, seconds: number): Promise<void> {
+    const holds = () => {
+      if (condition()) return true
       const dead = this.running.find(member => member.hasEnded)
-      if (dead !== undefined) throw new Error(`${dead.id} has ended: ${dead.stderr}${lastOf(dead)}`)
-      if (performance.now() > endMs) throw new Error(`not within ${seconds} s: ${what}\n${this.#state()}`)
-      await delay(POLL_MS)
+      if (dead !== undefined) throw new Error(`${dead.id} has ended: ${dead.stderr}${dead.state}`)
+      return false
     }
+    return this.#lab.until(what, holds, seconds, POLL_MS)
   }
 
   #sendLast(): string[] {
@@ -208,17 +207,12 @@ export class Troupe {
   }
 
   #isOneView(): boolean {
-    const members = this.running
-    const first = viewOf(members[0])
-    if (first?.members.length !== members.length || !first.members.every(({ voter }: Line) => voter)) return false
-    return members.every(member => {
-      const view = viewOf(member)
-      const isSame = view?.id === first.id && view?.lineage === first.lineage
-      return isSame && first.members.some(({ incarnation }: Line) => incarnation === incarnationOf(member))
-    })
+    const votes = (member: Member) =>
+      member.view.members.some(({ voter, incarnation }: Line) => voter && incarnation === incarnationOf(member))
+    return shareOneView(this.running) && this.running.every(votes)
   }
 
-  async #sendOn(member: PipeProcess): Promise<void> {
+  async #sendOn(member: Member): Promise<void> {
     while (this.#isSending && !member.hasEnded && this.#running.get(member.name) === member) {
       const size = this.#running.size
       const { deliveriesPerSecond = DELIVERIES_PER_SECOND } = this.#options
@@ -231,33 +225,15 @@ export class Troupe {
       await delay(TICK_MS)
     }
   }
-
-  #state(): string {
-    const lines = this.running.map(member => {
-      const view = viewOf(member)
-      const names = view?.members.map(({ name, voter }: Line) => (voter ? name : `(${name})`)).join(' ')
-      const where = view === undefined ? 'no view' : `view ${view.lineage.slice(-6)} ${view.id}: ${names}`
-      return `  ${member.id}: ${where}; ${member.unanswered} sends unanswered; ${lastOf(member)}`
-    })
-    return lines.join('\n')
-  }
 }
 
-export const viewOf = (member: PipeProcess): Line | undefined => member.of('view').at(-1)
-
 /** The current incarnation of a member. It has a new one after each exclusion. */
-function incarnationOf(member: PipeProcess): string {
+function incarnationOf(member: Member): string {
   return (member.of('excluded').at(-1) ?? member.of('ready')[0])?.incarnation
 }
 
-function hasDelivered(member: PipeProcess, messages: readonly string[]): boolean {
+function hasDelivered(member: Member, messages: readonly string[]): boolean {
   const recent = member.of('message').slice(-1_000)
   const delivered = new Set(recent.map(({ data }) => data))
   return messages.every(data => delivered.has(data))
-}
-
-/** The last events of a member except messages and views, for an error report. */
-function lastOf(member: PipeProcess): string {
-  const events = member.events.filter(({ event }) => !['message', 'sent', 'view'].includes(event)).slice(-3)
-  return events.map(event => JSON.stringify(event).slice(0, 160)).join(' ')
 }

@@ -15,7 +15,7 @@ export const PATIENCE_SECONDS = 30
 /** Starts a member that uses only Node's own sockets. */
 export const WITHOUT_KOFFI = ['env', 'NODE_OPTIONS=--no-addons']
 
-const PROGRAMS = fileURLToPath(new URL('programs/', import.meta.url))
+const PROGRAMS = fileURLToPath(new URL('../field/programs/', import.meta.url))
 export const MAIN = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url))
 const SEND_AGAIN_MS = 1_000
 const REASON_CHARS_MAX = 200
@@ -27,7 +27,13 @@ export class Member extends PipeProcess {
    * Starts `tutti pipe`.
    * @param id  distinguishes processes with the same name
    */
-  static pipe(host: Host, name: string, args: readonly string[], options: MemberOptions, id: string): Member {
+  static pipe(
+    host: Pick<Host, 'launcher'>,
+    name: string,
+    args: readonly string[],
+    options: MemberOptions,
+    id: string,
+  ): Member {
     const { group = 'lab', through = [] } = options
     return new Member(name, [group, ...args], [...host.launcher, ...through], id)
   }

@@ -19,7 +19,8 @@ export class Lab {
   /** For the files of this lab. */
   readonly folder = mkdtempSync(join(tmpdir(), 'tutti-field-'))
   readonly #hosts: Host[] = []
-  readonly #members: Member[] = []
+  /** All processes, including those that have ended. */
+  readonly lives: Member[] = []
   /** Whether all members are `tutti pipe`. Other programs write no complete trace. */
   #isTraced = true
   readonly #cleanups: (() => void)[] = []
@@ -44,10 +45,15 @@ export class Lab {
   }
 
   /** Starts `tutti pipe` on a host. */
-  member(host: Host, name: string, args: readonly string[] = [], options: MemberOptions = {}): Member {
-    const life = this.#members.filter(earlier => earlier.name === name).length + 1
+  member(
+    host: Pick<Host, 'launcher'>,
+    name: string,
+    args: readonly string[] = [],
+    options: MemberOptions = {},
+  ): Member {
+    const life = this.lives.filter(earlier => earlier.name === name).length + 1
     const member = Member.pipe(host, name, args, options, life === 1 ? name : `${name} (${life})`)
-    this.#members.push(member)
+    this.lives.push(member)
     return member
   }
 
@@ -72,21 +78,17 @@ export class Lab {
 
   /** Resolves when all these members, and no others, share one view. */
   async inOneView(members: readonly Member[]): Promise<void> {
-    const [first] = members
     await this.until(`${members.map(({ name }) => name)} in one view`, () => {
       const ended = members.find(({ hasEnded }) => hasEnded)
       if (ended !== undefined) throw new Error(`${ended.name} has ended: ${ended.stderr}`)
-      return members.every(
-        ({ view, names }) =>
-          names.length === members.length && view?.lineage === first.view?.lineage && view?.id === first.view?.id,
-      )
+      return shareOneView(members)
     })
   }
 
   /** Waits for a state that has no event: that of several members, or of a switch. */
-  async until(what: string, condition: () => boolean): Promise<void> {
-    for (const endMs = performance.now() + PATIENCE_SECONDS * 1000; !condition(); await delay(POLL_MS)) {
-      if (performance.now() > endMs) throw new Error(`not within ${PATIENCE_SECONDS} s: ${what}; ${this.state}`)
+  async until(what: string, condition: () => boolean, seconds = PATIENCE_SECONDS, pollMs = POLL_MS): Promise<void> {
+    for (const endMs = performance.now() + seconds * 1000; !condition(); await delay(pollMs)) {
+      if (performance.now() > endMs) throw new Error(`not within ${seconds} s: ${what}; ${this.state}`)
     }
   }
 
@@ -122,16 +124,20 @@ export class Lab {
 
   /** The promises of tutti that the trace of all members shows to be broken. */
   get violations(): string[] {
-    const events = this.#members.reduce((sum, { trace }) => sum + trace.length, 0)
-    if (!this.#isTraced || events > TRACE_EVENTS_MAX) return []
-    return checkTrace(traceOf(this.#members), false).map(
+    const events = this.lives.reduce((sum, { trace }) => sum + trace.length, 0)
+    return this.#isTraced && events <= TRACE_EVENTS_MAX ? this.check(false) : []
+  }
+
+  /** Runs the checkers, whatever that takes. @param isSettled  see `checkTrace` */
+  check(isSettled: boolean): string[] {
+    return checkTrace(traceOf(this.lives), isSettled).map(
       ({ checker, process, what }) => `${checker}: ${process} ${what}`,
     )
   }
 
   /** One line for each member. */
   get state(): string {
-    return this.#members.map(({ state }) => state).join('\n')
+    return this.lives.map(({ state }) => state).join('\n')
   }
 
   /** Registers an action that undoes a change outside the namespaces. It runs while the processes still live. */
@@ -145,15 +151,22 @@ export class Lab {
     forget(this)
     runAll('the lab is not removed completely', [
       ...this.#cleanups,
-      ...this.#members.map(member => () => member.hasEnded || member.kill('SIGKILL')),
+      ...this.lives.map(member => () => member.hasEnded || member.kill('SIGKILL')),
       ...this.#hosts.map(host => () => host.remove()),
       () => rmSync(this.folder, { recursive: true, force: true }),
     ])
   }
 
   #keep(member: Member): Member {
-    this.#members.push(member)
+    this.lives.push(member)
     this.#isTraced = false
     return member
   }
+}
+
+export function shareOneView(members: readonly Member[]): boolean {
+  const first = members[0].view
+  return members.every(
+    ({ view, names }) => names.length === members.length && view?.lineage === first?.lineage && view?.id === first?.id,
+  )
 }
