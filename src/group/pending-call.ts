@@ -72,7 +72,7 @@ export const blamingDamage = (pending: Pending | null): Pending | null =>
   pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
 
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. So may safe sends. */
-function tooFewVoters(call: Waiting['call'], { engine }: MemberContext): Pending | null {
+function tooFewVoters(call: Waiting['call'], { options, engine }: MemberContext): Pending | null {
   if (call !== 'send' || engine.view === null) return null
   if (!mayConfirm(engine.view)) {
     const remedy = `this member's group has only ${headcount(engine.view)} of ${engine.view.servers} \`servers\`, so it has no leader, and safe messages, locks and writes wait: start or reconnect the others`
@@ -93,7 +93,6 @@ function blocked(
   transfer: Transfer,
 ): Pending | null {
   const { phase } = lifecycle
-  const { port } = options
   const expect = engine.view ? expectedBy(options, engine.view) : options.expect
   const engineBlocker = driver.blocker
   if (engineBlocker?.remedy !== undefined) return { call, ...engineBlocker, remedy: engineBlocker.remedy }
