@@ -99,8 +99,8 @@ export class ControlReader {
   readonly #shares = new Shares<string>(this.#partials, ENDPOINT_PARTIALS_MAX)
 
   /**
-   * Reads the control packet at `at`, which `validateHeader` has accepted. Returns the message if it is complete, undefined
-   * while fragments are missing, and null if it is malformed.
+   * Reads the control packet at `at`, which `validateHeader` has accepted. Returns the message if it is complete,
+   * undefined while fragments are missing, and null if it is malformed.
    * @param members  size of this member's view, if it has one
    */
   read(b: Uint8Array, at: number, from: Endpoint, members = MEMBERS_MAX): Control | undefined | null {

@@ -14,8 +14,8 @@ import { TRAIN_PACKETS_MAX } from './limits.js'
 import { plus } from './seqno.js'
 
 /**
- * Data packets of one sender that arrived side by side and follow each other in its stream. `validateHeader` has accepted them.
- * Work that is the same for all of them is done once for the train.
+ * Data packets of one sender that arrived side by side and follow each other in its stream. `validateHeader` has
+ * accepted them. Work that is the same for all of them is done once for the train.
  */
 export class Train {
   /** The slab that contains the packets. */
@@ -69,7 +69,8 @@ export class Train {
 
   /**
    * Adds the packets from `at` up to `end` whose headers are predictable: they begin like that of the last packet,
-   * which `validateHeader` has accepted, and have the next number, a sound checksum and no request. Returns where they end.
+   * which `validateHeader` has accepted, and have the next number, a sound checksum and no request. Returns where they
+   * end.
    */
   extend(at: number, end: number): number {
     const { view } = this.slab

@@ -115,6 +115,6 @@ test.each<[JoinOptions['peers'], string]>([
   expect((peers as Endpoint[]).map(({ address, port }) => `${address} ${port}`).join(', ')).toBe(expected)
 })
 
-test.each(['', 'a 7475', 'a: 7475', '"a:1"', 'a\u200b', '::1:7475'])('the peers %j are refused', peers => {
+test.each(['', 'a 7475', 'a: 7475', '""', 'a\u200b', '::1:7475'])('the peers %j are refused', peers => {
   expect(() => checkOptions('shop', { peers })).toThrow(/peers/)
 })

@@ -24,7 +24,7 @@ test('the files of vectors are those that the reference writes', { tags: 'slow' 
 /** The bytes of the packet, after a check of every field in its header. */
 function judged({ header, hex }: GoldenPacket): Uint8Array {
   const bytes = fromHex(hex)
-  expect(wire.judge(bytes, 0, bytes.length, groupTag(header.group))).toBe(wire.OK)
+  expect(wire.validateHeader(bytes, 0, bytes.length, groupTag(header.group))).toBe(wire.OK)
   expect({
     kind: wire.kindOf(bytes, 0),
     tag: wire.viewTagOf(bytes, 0),
@@ -165,7 +165,7 @@ test('the vectors have a packet for every control body', () => {
 
 test.each(dropped)('dropped as $cause: $name', ({ cause, hex }) => {
   const bytes = fromHex(hex)
-  const verdict = wire.judge(bytes, 0, bytes.length, groupTag('demo'))
+  const verdict = wire.validateHeader(bytes, 0, bytes.length, groupTag('demo'))
   if (cause !== 'malformed') return expect(wire.DROP_CAUSES[verdict]).toBe(cause)
   expect(verdict).toBe(wire.OK)
   expect(new ControlReader().read(bytes, 0, from)).toBeNull()

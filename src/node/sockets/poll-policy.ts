@@ -1,4 +1,7 @@
-/** The policy decides once in this time, or in as many polls. A stream that has lasted as long hardly notices another millisecond. */
+/**
+ * The policy decides once in this time, or in as many polls. A stream that has lasted as long hardly notices another
+ * millisecond.
+ */
 const PERIOD_MS = 10
 /** With fewer full packets than this in a millisecond, polls save no wake-ups. */
 const PACKETS_PER_MS = 1.25
@@ -6,7 +9,7 @@ const PACKETS_PER_MS = 1.25
 const POLL_BYTES = 131_072
 const INTERVAL_MS_MAX = 4
 /** A stream may fall behind that rate by so many packets, before it counts as ended. */
-const SLACK_PACKETS = 8
+const SLACK_PACKETS = 5
 /** Polling is on trial for its first period, in which it must keep this share of the rate. */
 const RATE_KEPT = 0.8
 /** How long polling lasts until its next trial, and the longest time between two failed trials. */

@@ -36,7 +36,10 @@ export interface AdmissionCandidate {
 export class VotingAdmission {
   /** The process signs nothing but its status. */
   isStandingBy: boolean
-  /** B50: a log may have lost its end, so a process that has read one does not vote at heights that the others have left. */
+  /**
+   * B50: a log may have lost its end, so a process that has read one does not vote at heights that the others have
+   * left.
+   */
   isAbreast: boolean
   readonly #setup: ByzantineSetup
   readonly #self: AdmissionCandidate

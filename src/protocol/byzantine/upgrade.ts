@@ -2,7 +2,9 @@ import { PURPOSE } from './equivocation.js'
 import { type ByzantineStatus, SIGNATURE_BYTES } from './messages.js'
 import type { Roster } from './roster.js'
 
-/** The rules that this release knows. Members before 0.3.0 have level 0, those of 0.3 level 1, and up to 0.5 level 2. */
+/**
+ * The rules that this release knows. Members before 0.3.0 have level 0, those of 0.3 level 1, and up to 0.5 level 2.
+ */
 export const LEVEL = 3
 /** From this level on, large snapshots are fetched. */
 export const FETCHING_LEVEL = 1

@@ -139,10 +139,10 @@ export class DelayController implements Controller {
     const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs)
     const isAlone = round.streams === 1
     // Loss in an uncongested round is random. Only another stream could have filled a queue within it.
-    const hasBackedOff = !isRecovering && (isAlone || !hasQueue) && this.#hasBackedOff(round)
     // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off.
-    const isIdle = isAlone && !hasQueue && this.#randomLoss.rate > LOSSY
-    const isUncongested = !this.#hadQueue && (hasBackedOff || isIdle)
+    const isIdle = isAlone && !hasQueue && this.#randomLoss.rate > LOSSY && this.#isBelowPeak(round)
+    const isUncongested =
+      !isRecovering && !this.#hadQueue && (isAlone || !hasQueue) && (isIdle || this.#hasBackedOff(round))
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isUncongested)
     this.#hadQueue = hasQueue
@@ -152,7 +152,11 @@ export class DelayController implements Controller {
   /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */
   #hasBackedOff(round: Round): boolean {
     if (this.windowBytes >= BACKED_OFF * this.#peakBytes) return false
-    return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs || this.windowBytes <= 2 * this.#bytesMin(round)
+    return this.#isBelowPeak(round) || this.windowBytes <= 2 * this.#bytesMin(round)
+  }
+
+  #isBelowPeak(round: Round): boolean {
+    return goodputOf(round) < BACKED_OFF * this.#peakBytesPerMs
   }
 
   #afterLoss(round: Round): number {

@@ -151,7 +151,8 @@ export class NackScheduler {
     for (const stretch of stretches) {
       // A NACK of a lower round reaches fewer members that could resend the packets.
       const asksForUs = stretch.isWaiting ? round >= stretch.round : round > stretch.round
-      // A member that gets no repairs sends its own NACKs: the others must learn that its path is broken (StuckReceiverDetector).
+      // A member that gets no repairs sends its own NACKs: the others must learn that its path is broken
+      // (StuckReceiverDetector).
       const isStuck = stretch.round >= STUCK_ROUNDS
       if (asksForUs && !isStuck && covers(ranges, window, first, stretch.last)) {
         stretch.onRequested(round, Number.NaN, nowMs + this.#timeoutMs(rank, round))

@@ -35,6 +35,7 @@ export class Acceptor<V> {
   prepare(ballot: Ballot): boolean {
     if (ballot === NO_BALLOT || ballot < this.#promised) return false
     this.#promised = ballot
+    invariant(ballot >= (this.#accepted?.ballot ?? NO_BALLOT), 'a promise never falls below a vote')
     return true
   }
 
@@ -47,10 +48,6 @@ export class Acceptor<V> {
     // ballot 3 and votes in it; 3. its vote in ballot 5, which may have decided, is forgotten.
     if (!this.prepare(ballot)) return false
     // A ballot has one value. If the same ballot arrives again, its value is the same, even if it is a new object.
-    invariant(
-      ballot === this.#promised && ballot >= (this.#accepted?.ballot ?? ballot),
-      'neither promise nor vote ever falls',
-    )
     if (this.#accepted?.ballot !== ballot) this.#accepted = { ballot, value }
     return true
   }

@@ -94,7 +94,8 @@ export class CopySnapshots {
     const machine = this.#machine
     if (!(machine instanceof CustomMachine) || !machine.isPacked || machine.isLossy) return false
     if (graphVersion === undefined || version < graphVersion) return false
-    // A base from before level 3 lacks undefined fields. It also lacks shared references, which only the copy can supply.
+    // A base from before level 3 lacks undefined fields. It also lacks shared references, which only the copy can
+    // supply.
     return isGraph ? version > graphVersion : baseVersion < graphVersion
   }
 

@@ -46,8 +46,8 @@ export function* stateAt(machine: Machine, base: CopyBasis['base']): Steps<unkno
 }
 
 /**
- * B48: the snapshot of a member that has restored every base. If `apply` stores a constant before and after a base, such
- * a member has two objects, where one that has kept running has two references to one.
+ * B48: the snapshot of a member that has restored every base. If `apply` stores a constant before and after a base,
+ * such a member has two objects, where one that has kept running has two references to one.
  */
 export function* replayedSnapshot(
   machine: Machine,

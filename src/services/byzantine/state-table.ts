@@ -10,8 +10,8 @@
 // attestation says that the member holds the bytes. With k + 1 of them the other members fetch the bytes and attest
 // too, and with 2k + 1 the snapshot becomes the base (snapshot-keeper.ts).
 //
-// From level 3 on, a state's first change asks for a snapshot, so that `initial` need never run again. The start of that
-// level asks for one of every state, because earlier snapshots have lost the shared references.
+// From level 3 on, a state's first change asks for a snapshot, so that `initial` need never run again. The start of
+// that level asks for one of every state, because earlier snapshots have lost the shared references.
 
 import type { Member } from '../../base/types.js'
 import type { ContentId } from '../../protocol/byzantine/download.js'

@@ -22,7 +22,9 @@ const NOTICE = new MessageFormat<Notice>({ full: [flag] })
 export class MemoryQuota implements Service {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
-  /** By incarnation, the names of the full voters. It outlasts an exclusion, or the writes that pile up would all pass. */
+  /**
+   * By incarnation, the names of the full voters. It outlasts an exclusion, or the writes that pile up would all pass.
+   */
   readonly #full = new Map<string, string>()
   /** Undefined if this member has never been full. */
   #isFull: boolean | undefined

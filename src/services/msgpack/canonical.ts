@@ -116,7 +116,9 @@ export class CanonicalScanner {
     return at
   }
 
-  /** Decoding sorts numeric keys, merges equal ones and refuses `__proto__`, so it has to judge any that might be such. */
+  /**
+   * Decoding sorts numeric keys, merges equal ones and refuses `__proto__`, so it has to judge any that might be such.
+   */
   #object(start: number, first: number, count: number, depth: number): number {
     const bytes = this.#bytes
     const { binaryBytes } = this

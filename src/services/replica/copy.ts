@@ -424,7 +424,9 @@ export class Copy {
     this.#listener.onError(stateError(`replicated state ${this.name}: ${what}`, cause))
   }
 
-  /** The machine for the current load. Its snapshot shares what it can with this data, and counts while it is decoded. */
+  /**
+   * The machine for the current load. Its snapshot shares what it can with this data, and counts while it is decoded.
+   */
   #counting(machine: Machine): Machine {
     const backlog = this.#state.backlog!
     const decoder = (): SnapshotDecoder<unknown> => {

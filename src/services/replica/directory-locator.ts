@@ -215,8 +215,8 @@ export class DirectoryLocator implements Locator {
   isWritable(name: string): boolean {
     const { round } = this
     const { logged, features } = this.#states.position.view
-    // With logs no change is void, so a joiner that is slow to report holds up nobody. Before 0.4: the reports must show
-    // who lacks a kind of change.
+    // With logs no change is void, so a joiner that is slow to report holds up nobody. Before 0.4: the reports must
+    // show who lacks a kind of change.
     if (round && !round.directory) return logged && hasFeature({ features }, MACHINES)
     if (!round?.directory?.holds(name, round.self)) return false
     const { directory, view } = round

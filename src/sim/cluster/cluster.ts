@@ -7,7 +7,7 @@ import { type CrashOptions, Simulation, type SimulationOptions } from '../simula
 import type { Verdict } from '../workload.js'
 import { type Judgement, judge } from './checker.js'
 import { describe, type Observation, type Recorded } from './history.js'
-import { LOCK_CHECKERS, LockMonitor } from './lock-monitor.js'
+import { LOCK_CHECKERS, LockAuditor } from './lock-auditor.js'
 import type { ClusterOptions, DeployedOptions } from './options.js'
 import { type Application, type ClusterSite, HostProcess } from './process.js'
 import { LAGGARD_CHECKERS, PROGRESS_CHECKERS, ProgressMonitor, type TimedWrite } from './progress.js'
@@ -67,7 +67,7 @@ export class SimCluster<App extends Application = Application> {
   readonly sim: Simulation
   readonly timeline: Timeline
   readonly progress = new ProgressMonitor(this)
-  readonly locks: LockMonitor
+  readonly locks: LockAuditor
   readonly timedWrites: TimedWrite[] = []
   /** Whether the run began with `confirm: 'majority'`. */
   readonly usesMajority: boolean
@@ -87,7 +87,7 @@ export class SimCluster<App extends Application = Application> {
     const { group, hosts, network } = plan
     this.sim = new Simulation({ ...network, seed })
     this.timeline = new Timeline(this.sim)
-    this.locks = new LockMonitor(this.sim)
+    this.locks = new LockAuditor(this.sim)
     this.usesMajority = options.confirm === 'majority'
     this.#plan = plan
     this.#site = { sim: this.sim, group, options, sharesClock: plan.sharesClock }

@@ -1,6 +1,6 @@
 import { checkers } from '../checkers/index.js'
 import type { Verdict, Workload } from '../workload.js'
-import { LOCK_CHECKERS } from './lock-monitor.js'
+import { LOCK_CHECKERS } from './lock-auditor.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from './options.js'
 import { LAGGARD_CHECKERS, PROGRESS_CHECKERS } from './progress.js'
 

@@ -67,7 +67,7 @@ class Bench {
       expect(lengths[i]).toBeLessThanOrEqual(TRAIN_PACKETS_MAX * stride)
       for (let at = offsets[i]; at < end; at += stride) {
         // Where the kernel cuts a packet begins, and ends.
-        expect(wire.judge(slab, at, end, 1)).toBe(wire.OK)
+        expect(wire.validateHeader(slab, at, end, 1)).toBe(wire.OK)
         const length = wire.lengthOf(slab, at)
         expect(length === stride || (length < stride && at + length === end)).toBe(true)
         packets.push(slab.slice(at, at + length))

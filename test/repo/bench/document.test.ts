@@ -32,7 +32,7 @@ describe('the published figures', () => {
 
   it('differ in the page, the picture and the README once a result differs', { tags: 'slow' }, () => {
     const changed = [...documents({ ...readResults(), latency, wire })]
-    expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, false, true, false])
+    expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, true, false, true, false])
   })
 
   it('show median, range, method and failures', () => {

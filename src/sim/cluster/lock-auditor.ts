@@ -25,7 +25,7 @@ export const LOCK_CHECKERS: WorkloadCheckers<readonly DrillTenure[]> = {
 }
 
 /** Takes a lock that the applications do not use. */
-export class LockMonitor {
+export class LockAuditor {
   readonly tenures: DrillTenure[] = []
   readonly #sim: Simulation
 
