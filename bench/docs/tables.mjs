@@ -3,7 +3,7 @@ import { median } from '../../build/bench/harness/figures.js'
 /** The README's figures: description, section, column, the row of tutti and that of its peer. */
 // biome-ignore format: one figure a line
 const HEADLINE = [
-  ['One publisher, three subscribers, 100 B: messages/s', 'topics', 'one', /^tutti/, /NATS/],
+  ['1 kB messages/s to eight subscribers, 50 Mbit/s links', 'fan-out', 'eight', /^tutti/, /^NATS/],
   ['Goodput at 1 % loss, % of a 100 Mbit/s link', 'links', 'loss1', /^tutti$/, /^TCP/],
   ['Receiving 100 Mbit/s: CPU, % of a core', 'wire', 'receiverPercent', /^tutti, 100 M/, /^TCP, 100 M/],
   ['Durable writes/s, 300 in flight', 'stores', 'writesPerSecond', /^tutti with logs/, /^etcd/],
@@ -31,7 +31,7 @@ export function headlineTable(results) {
     return [text, cell(own[1][key]), peer ? `${name}: ${cell(peer[1][key])}` : '']
   })
   const machines = [...new Set(measured.map(([, name]) => results[name].machine))].join('; ')
-  const method = `Medians and ranges, with all processes on one machine: ${machines}. The rows with TCP use
+  const method = `Medians and ranges, with all processes on one machine: ${machines}. The first three rows use
     shaped links between network namespaces, and the others loopback.`
   return `${table(['', 'tutti', 'for comparison'], lines)}\n${wrapped(method)}`
 }
