@@ -1,19 +1,25 @@
 // @module-tag slow
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeKeyPairs } from '../../../src/cli/key-files.js'
+import { freePort } from '../../ports.js'
 import { examples, killExamples } from './example.js'
 
-test('the ledger refuses an overdraft, and a late bank catches up', async () => {
+function dirWithKeys(): string {
   const cwd = mkdtempSync(join(tmpdir(), 'tutti-ledger-'))
   onTestFinished(() => {
     killExamples()
     rmSync(cwd, { recursive: true, force: true, maxRetries: 5 })
   })
   writeKeyPairs(join(cwd, 'keys'), ['north', 'east', 'south', 'west'])
+  return cwd
+}
+
+test('the ledger refuses an overdraft, and a late bank catches up', async () => {
+  const cwd = dirWithKeys()
   const run = examples({ cwd })
   const [north, east] = ['north', 'east', 'south'].map(name => run('byzantine/ledger.mjs', name))
   north.type('east 500')
@@ -25,4 +31,42 @@ test('the ledger refuses an overdraft, and a late bank catches up', async () => 
   west.type('south 130')
   await north.shows('north 70, east 100, south 230, west 0')
   expect(await west.end()).toBe(0)
+})
+
+test('all banks show the same balances after a restart, a replaced key and a damaged log', async () => {
+  const [cwd, port] = [dirWithKeys(), freePort()]
+  const at = (...path: string[]) => join(cwd, ...path)
+  const run = examples({ cwd, join: { port } })
+  const start = (name: string) => run('byzantine/ledger.mjs', name)
+  const banks = Object.fromEntries(['north', 'east', 'south', 'west'].map(name => [name, start(name)]))
+  const pay = async (from: string, line: string, balances: string) => {
+    banks[from].type(line)
+    for (const bank of Object.values(banks)) await bank.shows(balances)
+  }
+  await pay('north', 'west 30', 'north 70, east 100, south 100, west 130')
+  await banks.east.kill()
+  banks.east = start('east')
+  await pay('east', 'south 1', 'north 70, east 99, south 101, west 130')
+
+  await banks.west.kill()
+  writeKeyPairs(at('next'), ['west'])
+  for (const file of ['west.key', 'west.pub']) copyFileSync(at('next', file), at('keys', file))
+  const approve = `reconfigure ledger --members keys --interface 127.0.0.1 --port ${port} --key`.split(' ')
+  const approvals = ['north', 'east', 'south'].map(name =>
+    run('../dist/src/cli/main.js', ...approve, `keys/${name}.key`),
+  )
+  expect(await Promise.all(approvals.map(({ ended }) => ended))).toEqual([0, 0, 0])
+  rmSync(at('data/west'), { recursive: true })
+  banks.west = start('west')
+  await pay('west', 'north 5', 'north 75, east 99, south 101, west 125')
+
+  await banks.south.end()
+  for (const file of readdirSync(at('data/south')).filter(name => name.endsWith('.log'))) {
+    const bytes = readFileSync(at('data/south', file))
+    bytes[bytes.length >> 1] ^= 0xff
+    writeFileSync(at('data/south', file), bytes)
+  }
+  banks.south = start('south')
+  await pay('south', 'east 2', 'north 75, east 101, south 99, west 125')
+  expect(readdirSync(at('data/south'))).toContainEqual(expect.stringMatching(/^damaged-/))
 })
