@@ -94,9 +94,11 @@ async function printRemoved(dir: string, isJson: boolean): Promise<void> {
  * Describes the damage, or returns undefined if the log is intact. A torn tail is normal: the member removes it when it
  * next starts.
  */
-function verdictOf({ fault, gap, checkpoints, isSalvaged }: LogSummary, dir: string): string | undefined {
+function verdictOf({ fault, gap, checkpoints, isSalvaged, isByzantine }: LogSummary, dir: string): string | undefined {
   const remedy = (option: string) =>
-    `If another member has a whole log, start this one with an empty directory. Otherwise run \`tutti log ${dir} ${option}\`.`
+    isByzantine
+      ? 'Start the member as it is: it heals once a quorum of the others runs. Otherwise restore a backup at all members.'
+      : `If another member has a whole log, start this one with an empty directory. Otherwise run \`tutti log ${dir} ${option}\`.`
   if (fault?.isTorn === false) return `${fault.file} is damaged at offset ${fault.offset}. ${remedy('--salvage OUT')}`
   const damaged = checkpoints.find(({ isIntact }) => !isIntact)
   if (damaged !== undefined) return `The checkpoint up to record ${damaged.upTo} is damaged. ${remedy('--salvage OUT')}`

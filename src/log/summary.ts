@@ -47,6 +47,8 @@ export interface LogSummary {
   readonly index: number
   /** The log may have gaps, and a member can use it only after `reformLog`. */
   readonly isSalvaged: boolean
+  /** Present for the log of a Byzantine group. */
+  readonly isByzantine?: true
   readonly segments: readonly { readonly file: string; readonly first: number; readonly bytes: number }[]
   readonly checkpoints: readonly CheckpointSummary[]
   /** Number of records by type. */
@@ -94,6 +96,7 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
     last,
     index,
     isSalvaged,
+    ...(persisted.isByzantine && { isByzantine: true }),
     segments,
     checkpoints,
     records,

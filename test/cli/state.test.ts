@@ -30,7 +30,7 @@ test('a witness that starts first keeps the map of a server, and tutti state sho
   await map.set('tea\x1b[2J', { cents: 300n })
 
   const { stdout } = await lock(group, 'printer', () => state())
-  expect(stdout).toMatch(/^map prices +1 +(a, witness|witness, a) +- +-$/m)
+  expect(stdout).toMatch(/^map prices +1 +(a, witness|witness, a) +- +- +1 kB$/m)
   expect(stdout).toMatch(/^printer +a +\d+ +-$/m)
   expect(await state('--drop', 'prices')).toMatchObject({ code: 1, stderr: expect.stringContaining('is open at a') })
 

@@ -1,10 +1,11 @@
-import { invariant } from '../../base/errors.js'
 import { distance, later, plus } from '../../wire/seqno.js'
 import { LowWater } from '../multicast/stability.js'
 import { UNTIMED } from './host-delay.js'
 import { Jitter } from './jitter.js'
 import { type SilencePolicy, SilentReceivers } from './silent-receivers.js'
 
+/** Random loss at one receiver rarely exceeds twice the median of all receivers plus this many packets per round. */
+const CHANCE_PACKETS = 2
 /** Host delay beyond this counts as queueing, because heartbeats wait in the same sockets. */
 const HOST_MS_MAX = 50
 /** A more recent request may have just missed the Wi-Fi beacon that woke a receiver from power saving. */
@@ -66,6 +67,8 @@ export interface Measurement {
 export class Flight {
   /** By receiver: the highest packet that it has seen. */
   readonly seen: LowWater
+  /** A few receivers report for all, so there are no losses to compare theirs with. */
+  isSampled = false
   readonly #packets: SentPackets
   /** The requests that some receiver has not answered, oldest first. */
   readonly #requests: Request[] = []
@@ -217,7 +220,6 @@ export class Flight {
     if (promptAtMs !== UNTIMED) this.#sample(receiver, before, seen, promptAtMs - this.#heldMs[receiver])
     if (this.#requests.length > 0 && !this.#seenBefore.has(receiver)) this.#seenBefore.set(receiver, before)
     if (!this.seen.raise(receiver, seen)) return
-    invariant(distance(packets.last, this.seen.min) >= 0, 'only a packet that was sent leaves the network')
     this.#seenBytes = packets.bytesUpTo(this.seen.min)
     if (this.seen.min === packets.last) this.#seenRepairedBytes = this.#repairedBytes
   }
@@ -317,17 +319,20 @@ export class Flight {
    * Returns the measurements of a completed round and begins the next one, or returns null.
    *
    * The wait for a report that replaces a lost one is not counted as delay (Karn's rule). Under heavy loss or in a
-   * large group, nearly every round has such a wait, which would look like a queue that never drains.
+   * large group, nearly every round has such a wait, which would look like a queue that never drains. It does count for
+   * a receiver that loses far more than the others, whose overflowing queue may be dropping the requests.
    */
   takeRound(): Measurement | null {
     if (!this.#isRoundOver) return null
     const sent = distance(this.seen.min, this.#roundFrom)
     let [delayMs, leastDelayMs, lost, isCpuBound] = [0, 0, 0, true]
+    const chanceMax = this.#lostByChanceMax()
     for (let receiver = 0; receiver < this.#missed.length; receiver++) {
       const missed = distance(this.#missed[receiver], this.#missedBefore[receiver])
       let ms = this.#netDelaysMs[receiver]
       if (Number.isFinite(ms)) leastDelayMs = Math.max(leastDelayMs, ms)
       ms = this.#catchUps.get(receiver)?.drainMs ?? ms
+      if (missed > chanceMax && !Number.isFinite(ms)) ms = this.#delaysMs[receiver]
       if (Number.isFinite(ms) && ms > delayMs) [delayMs, isCpuBound] = [ms, this.#isCpuBound[receiver] === 1]
       lost = Math.max(lost, missed)
     }
@@ -357,5 +362,12 @@ export class Flight {
     this.#roundFrom = this.seen.min
     this.#roundFromBytes = this.arrivedBytes
     this.#roundUpTo = this.#packets.last
+  }
+
+  /** The most losses at one receiver in this round that are consistent with the other receivers' losses. */
+  #lostByChanceMax(): number {
+    if (this.isSampled) return Number.POSITIVE_INFINITY
+    const losses = this.#missed.map((missed, receiver) => distance(missed, this.#missedBefore[receiver])).sort()
+    return 2 * losses[losses.length >> 1] + CHANCE_PACKETS
   }
 }

@@ -196,6 +196,7 @@ export class LimitingReceivers {
     if (this.ranks === undefined) {
       if (this.#polls.length < 2 || distance(this.#flight.seen.min, this.#polls[1].seq) < 0) return
       this.ranks = this.#fixed ?? []
+      this.#flight.isSampled = true
     }
     if (this.#fixed !== undefined) return
     if (hasPolled) this.#prune()

@@ -244,10 +244,13 @@ describe('a report that replaces a lost one', () => {
     expect(flight.takeRound()).toMatchObject({ delayMs: 2, stallMs: 0 })
   })
 
-  test.each([0, 2])('shows five losses and no delay, where the others have lost %i', missed => {
+  test.each([
+    [0, 20],
+    [2, 2],
+  ])('with five losses, where the others have %i, makes a delay of %i ms', (missed, delayMs) => {
     start(3)
     for (const receiver of [0, 1]) report(receiver, 10, 2, missed)
     report(2, 10, 20, 5, BELATED)
-    expect(flight.takeRound()).toMatchObject({ delayMs: 2, lost: 5 })
+    expect(flight.takeRound()).toMatchObject({ delayMs, lost: 5 })
   })
 })

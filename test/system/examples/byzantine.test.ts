@@ -66,6 +66,7 @@ test('all banks show the same balances after a restart, a replaced key and a dam
     bytes[bytes.length >> 1] ^= 0xff
     writeFileSync(at('data/south', file), bytes)
   }
+  await run('../dist/src/cli/main.js', 'log', 'data/south', '--verify').shows(/heals/)
   banks.south = start('south')
   await pay('south', 'east 2', 'north 75, east 101, south 99, west 125')
   expect(readdirSync(at('data/south'))).toContainEqual(expect.stringMatching(/^damaged-/))
