@@ -6,8 +6,9 @@ import { distance, serial } from '../../wire/seqno.js'
 const STUCK_MS = 500
 /**
  * The longest time between two requests for the same packet, and how long a member counts as stuck after the last one.
+ * Requests are up to 250 ms apart, and two in a row may be lost.
  */
-const AGAIN_MS = 600
+const AGAIN_MS = 900
 
 interface Request {
   readonly seq: number
