@@ -26,6 +26,13 @@ export const isWorse = (figure: Figure, value: number, than: number): boolean =>
 
 export const TRADES: readonly Trade[] = [
   {
+    scenario: 'frames-policer/8M',
+    figure: 'straggler',
+    worst: 35,
+    reason:
+      'The policer drops most of each frame, and repairs keep to a window that has shrunk as for a congested port. 0.2 ignores loss, and collapses behind a policer at full rate',
+  },
+  {
     scenario: 'requests-loss/8M',
     figure: 'p99',
     worst: 80,

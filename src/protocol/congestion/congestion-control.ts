@@ -249,7 +249,11 @@ export class CongestionControl {
     const durationMs = Math.max(ROUND_TRIP_MS_MIN, nowMs - this.#roundAtMs)
     const bytesPerMs = (arrivedBytes - this.#roundArrivedBytes) / durationMs
     this.path.estimate.updateMin(this.flight.baseMs)
-    const load = { streams: this.#streams, knowsAllStreams: this.streamsAtReceiver === 1 }
+    const load = {
+      streams: this.#streams,
+      knowsAllStreams: this.streamsAtReceiver === 1,
+      isByzantine: !this.#options.isTrusting,
+    }
     const sender = { wasLimited: this.#wasLimited, wasAppLimited: this.#wasAppLimited }
     this.path.endRound({ bytesPerMs, durationMs, ...load, ...sender, ...round }, this.#bytesMax)
     this.#wasLimited = this.#wasAppLimited = false

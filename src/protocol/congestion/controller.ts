@@ -7,6 +7,8 @@ export interface Round extends Measurement {
   readonly bytesPerMs: number
   /** False if `bytesPerMs` omits the streams of other senders to the same receiver. */
   readonly knowsAllStreams: boolean
+  /** Faulty members could inflate `bytesPerMs`. */
+  readonly isByzantine: boolean
   /** Infinite for the first round of a stream. */
   readonly durationMs: number
   /** The sender had more to send than the window or its pace allowed. */

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/errors.js'
 import { distance, later, plus } from '../../wire/seqno.js'
 import { LowWater } from '../multicast/stability.js'
 import { UNTIMED } from './host-delay.js'
@@ -220,6 +221,7 @@ export class Flight {
     if (promptAtMs !== UNTIMED) this.#sample(receiver, before, seen, promptAtMs - this.#heldMs[receiver])
     if (this.#requests.length > 0 && !this.#seenBefore.has(receiver)) this.#seenBefore.set(receiver, before)
     if (!this.seen.raise(receiver, seen)) return
+    invariant(distance(packets.last, this.seen.min) >= 0, 'only a packet that was sent leaves the network')
     this.#seenBytes = packets.bytesUpTo(this.seen.min)
     if (this.seen.min === packets.last) this.#seenRepairedBytes = this.#repairedBytes
   }

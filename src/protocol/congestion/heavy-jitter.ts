@@ -10,8 +10,6 @@ const JITTERS_MAX = 80
 const QUEUE_STALLS = 4
 /** A longer delay always counts as a queue, because heartbeats might wait in it. */
 const DELAY_MS_MAX = 220
-/** A round that loses more may have overflowed a port. */
-const LOSS_MAX = 0.1
 /** For this many rounds after it was application-limited, a sender may be a feed that is catching up. */
 const FEED_ROUNDS = 16
 /** A full link delivers the same rate in each round, within this fraction. */
@@ -26,12 +24,12 @@ export class HeavyJitter {
   #lastBytesPerMs = 0
 
   /** Returns whether to ignore the delay of this round. @param stallMs  see `PathEstimate` */
-  endRound({ jitterMs, delayMs, bytesPerMs, sent, lost, wasAppLimited }: Round, stallMs: number): boolean {
+  endRound({ jitterMs, delayMs, bytesPerMs, lost, wasAppLimited }: Round, stallMs: number): boolean {
     const isSteady = Math.abs(bytesPerMs - this.#lastBytesPerMs) < STEADY * bytesPerMs
     this.#lastBytesPerMs = bytesPerMs
-    if (delayMs > DELAY_MS_MAX || lost > LOSS_MAX * sent) this.#roundsLeft = 0
+    if (delayMs > DELAY_MS_MAX) this.#roundsLeft = 0
     else this.#roundsLeft = wasAppLimited ? FEED_ROUNDS : this.#roundsLeft - 1
-    if (this.#roundsLeft <= 0 || (isSteady && !wasAppLimited)) return false
+    if (this.#roundsLeft <= 0 || lost > 0 || (isSteady && !wasAppLimited)) return false
     return delayMs >= QUEUE_STALLS * stallMs && jitterMs >= Math.max(JITTER_MS_MIN, delayMs / JITTERS_MAX)
   }
 }

@@ -16,8 +16,8 @@ export class LinkShare {
   #ownBytes = 0
   #meanBytes = 0
 
-  endRound({ streams, knowsAllStreams, sentBytes, bytesPerMs, durationMs }: Round): void {
-    if (streams === 1 || !knowsAllStreams || !Number.isFinite(durationMs)) {
+  endRound({ streams, knowsAllStreams, isByzantine, sentBytes, bytesPerMs, durationMs }: Round): void {
+    if (streams === 1 || !knowsAllStreams || isByzantine || !Number.isFinite(durationMs)) {
       this.weight = 1
       return
     }

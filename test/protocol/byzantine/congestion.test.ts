@@ -58,7 +58,8 @@ describe('links', { tags: 'slow' }, () => {
     ['three senders at 20 Mbit/s', { senders: 3, mbit: 20, measureMs: 1_000 }, 0.7, 1.4],
     ['one sender', {}, 0.88, 1.15],
     ['four senders', FOUR, 0.85, 1.25],
-    ['four senders and small queues', { ...FOUR, queueKiB: 32 }, 0.85, 1.6],
+    // Its bytes on the wire range from 1.5 to 1.63 with the seed.
+    ['four senders and small queues', { ...FOUR, queueKiB: 32 }, 0.85, 1.65],
     ['1 % loss', { loss: 0.01 }, 0.8, 1.25],
     ['5 % loss', { loss: 0.05 }, 0.6, 1.4],
     ['peers', { hasPeers: true }, 0.85, 1.25],

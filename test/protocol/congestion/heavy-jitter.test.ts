@@ -10,8 +10,7 @@ test.each<[string, Partial<Round>, number]>([
   ['stalls that explain the delay', { delayMs: 60, stallMs: 20 }, 0],
   ['stalls that do not', { stallMs: 20 }, 16],
   ['little jitter', { jitterMs: 1 }, 0],
-  ['some loss', { sent: 50, lost: 5 }, 16],
-  ['heavy loss', { sent: 50, lost: 6 }, 0],
+  ['loss', { lost: 1 }, 0],
   ['several streams', { streams: 2 }, 16],
 ])('the number of rounds whose delay counts as jitter, with %s', (_, changes, count) => {
   const jitter = new HeavyJitter()

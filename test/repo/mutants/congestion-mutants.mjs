@@ -57,6 +57,13 @@ export const congestionMutants = [
     tests: ['test/protocol/congestion/random-loss.test.ts'],
   },
   {
+    name: 'congestion: overlooks the queue of a port that drops requests',
+    file: 'src/protocol/congestion/flight.ts',
+    find: 'missed > chanceMax && !Number.isFinite(ms)',
+    replace: 'false',
+    tests: ['test/protocol/congestion/flight.test.ts'],
+  },
+  {
     name: 'congestion: lets the largest sender keep its share',
     file: 'src/protocol/congestion/link-share.ts',
     find: 'streams === 1 ||',
