@@ -12,7 +12,11 @@ export function watchSplit({ sim, options }: SimCluster, { calls, processes }: T
     const events = sim.trace.slice(firstLine).map(line => 'event' in line && line.event)
     if (!events.includes('misled') || !events.includes('merged')) return
     for (const [i, { id, receipts, life }] of processes.entries()) {
-      for (const receipt of receipts.slice(firstReceipts[i])) receipt.isUndone = receipt.life < life
+      const since = receipts.slice(firstReceipts[i])
+      // The bus may read the rest of the abandoned view after the separation has begun.
+      const last = since.findLast(receipt => receipt.life < life)
+      for (const receipt of since)
+        receipt.isUndone = receipt.life < life || (receipt.view === last?.view && receipt.segment === last.segment)
       const own = calls.slice(firstCall).filter(call => call.process === id && call.life < life)
       for (const call of options.servers === undefined ? own : [])
         if (call.outcome === 'confirmed' || call.outcome === 'resolved') call.outcome = 'undone'
