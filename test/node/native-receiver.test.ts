@@ -177,7 +177,7 @@ describe.runIf(libc)('batched reading', () => {
     const timers = () => process.getActiveResourcesInfo().filter(kind => kind === 'Timeout').length
     const startPolling = () =>
       vi.spyOn(PollPolicy.prototype, 'read').mockImplementation(function (this: PollPolicy) {
-        this.intervalMs = 1
+        this.isPolling = true
       })
     let packets = 0
     const receiver = await open({}, bytes => {

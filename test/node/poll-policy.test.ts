@@ -7,16 +7,16 @@ const BUFFER = 16 << 20
 /** What a read at that time finds: full packets, and whether a short one follows them. */
 type Traffic = (nowMs: number, sinceMs: number, isPolling: boolean) => [full: number, endsShort?: boolean]
 
-/** Reads every 0.1 ms while the socket is watched, and otherwise at its interval. Returns the share of the polling. */
+/** Reads every 0.1 ms while the socket is watched, and every millisecond otherwise. Returns the share of the polling. */
 function run(policy: PollPolicy, fromMs: number, toMs: number, traffic: Traffic): number {
   let polledMs = 0
   for (let tick = 10 * fromMs; tick < 10 * toMs; ) {
-    const { isPolling, intervalMs } = policy
-    const ticks = 10 * intervalMs || 1
+    const { isPolling } = policy
+    const ticks = isPolling ? 10 : 1
     tick += ticks
     const [full, endsShort] = traffic(tick / 10, ticks / 10, isPolling)
     if (full > 0 || isPolling) policy.read(full * PACKET, full, full > 0 && !endsShort, tick / 10)
-    polledMs += intervalMs
+    if (isPolling) polledMs++
   }
   return polledMs / (toMs - fromMs)
 }
@@ -35,7 +35,7 @@ test('polling ends within a few milliseconds after the stream', () => {
   const policy = new PollPolicy(BUFFER)
   run(policy, 0, 100, stream(9))
   expect(policy.isPolling).toBe(true)
-  expect(100 * run(policy, 100, 200, () => [0])).toBeLessThanOrEqual(8)
+  expect(100 * run(policy, 100, 200, () => [0])).toBeLessThanOrEqual(5)
 })
 
 test('a slow stream, and frames with pauses between them, are never polled', () => {
@@ -49,7 +49,7 @@ test('a stream is not polled if a late poll could overflow the buffer', () => {
   expect(run(new PollPolicy(buffer), 0, 2_000, stream(89))).toBe(0)
   const policy = new PollPolicy(buffer)
   run(policy, 0, 100, stream(9))
-  expect(100 * run(policy, 100, 200, stream(89))).toBeCloseTo(4)
+  expect(100 * run(policy, 100, 200, stream(89))).toBeCloseTo(1)
 })
 
 test('polls that find whole messages, or that slow the sender down, are hardly tried again', () => {
@@ -70,14 +70,4 @@ test('the socket is watched for ten milliseconds after a call', () => {
   policy.watch(100)
   expect(run(policy, 100, 109.9, stream(9))).toBe(0)
   expect(run(policy, 110, 200, stream(9))).toBeGreaterThan(0.95)
-})
-
-test('the interval grows to 4 ms, unless polls find enough or the sender waits for them', () => {
-  const window: Traffic = (nowMs, sinceMs, isPolling) => [Math.min(11, stream(9)(nowMs, sinceMs, isPolling)[0])]
-  const intervals = [stream(9), stream(89), window].map(traffic => {
-    const policy = new PollPolicy(BUFFER)
-    run(policy, 0, 500, traffic)
-    return policy.intervalMs
-  })
-  expect(intervals).toEqual([4, 1, expect.toBeOneOf([1, 2])])
 })

@@ -88,7 +88,7 @@ export class NativeReceiver {
   /** An answer is awaited, which must not wait for a poll. */
   hurry(nowMs: number): void {
     this.#policy.watch(nowMs)
-    this.#watcher.poll(0)
+    this.#watcher.poll(false)
   }
 
   /** How long that packet of the train that is being delivered has waited. The system stamps only from now on. */
@@ -113,7 +113,7 @@ export class NativeReceiver {
     for (let calls = 0; calls < CALLS_MAX && this.#readBatch() && !this.#isClosed; calls++);
     if (this.#full === 0 && !policy.isPolling) return
     policy.read(this.#bytes, this.#full, this.#endsFull, performance.now())
-    this.#watcher.poll(policy.intervalMs)
+    this.#watcher.poll(policy.isPolling)
   }
 
   /** Returns whether more datagrams may be waiting. */

@@ -1,13 +1,7 @@
-/**
- * The policy decides once in this time, or in as many polls. A stream that has lasted as long hardly notices another
- * millisecond.
- */
+/** The policy decides once in this time. A stream that has lasted as long hardly notices another millisecond. */
 const PERIOD_MS = 10
 /** With fewer full packets than this in a millisecond, polls save no wake-ups. */
 const PACKETS_PER_MS = 1.25
-/** The interval grows until a poll finds this much, but not beyond the queue that congestion control aims at. */
-const POLL_BYTES = 131_072
-const INTERVAL_MS_MAX = 4
 /** A stream may fall behind that rate by so many packets, before it counts as ended. */
 const SLACK_PACKETS = 5
 /** Polling is on trial for its first period, in which it must keep this share of the rate. */
@@ -20,13 +14,12 @@ const BUFFER_SHARE = 1 / 8
 const BYTES_PER_MS_MAX = 262_144
 
 /**
- * Decides whether to read a socket at an interval instead of waking for each packet, as Linux's NAPI does. A full
+ * Decides whether to read a socket once a millisecond instead of waking for each packet, as Linux's NAPI does. A full
  * packet means that its sender has a backlog. So the socket is polled while full packets keep arriving, most polls end
  * in the middle of that stream, and the senders are not slowed down by the wait.
  */
 export class PollPolicy {
-  /** 0 while the socket is watched. */
-  intervalMs = 0
+  isPolling = false
   readonly #bytesPerMsMax: number
   /** A leaky bucket of full packets, and when it was last updated. */
   #packets = 0
@@ -35,18 +28,13 @@ export class PollPolicy {
   #periodAtMs = 0
   #bytes = 0
   #lead = 0
-  /** The rate before the polls. */
+  /** The rate before the polls, while they are on trial; otherwise 0. */
   #watchedBytesPerMs = 0
-  #isOnTrial = false
   #trialAtMs = 0
   #backoffMs = PERIOD_MS
 
   constructor(receiveBufferBytes: number) {
     this.#bytesPerMsMax = Math.min(BUFFER_SHARE * receiveBufferBytes, BYTES_PER_MS_MAX)
-  }
-
-  get isPolling(): boolean {
-    return this.intervalMs > 0
   }
 
   /**
@@ -62,12 +50,11 @@ export class PollPolicy {
     if (packets < 0 || (this.isPolling && bytes > this.#bytesPerMsMax * Math.max(1, sinceMs))) return this.watch(nowMs)
     this.#bytes += bytes
     this.#lead += endsFull ? 1 : -1
-    if (nowMs - this.#periodAtMs < PERIOD_MS * Math.max(1, this.intervalMs)) return
+    if (nowMs - this.#periodAtMs < PERIOD_MS) return
     const bytesPerMs = this.#bytes / (nowMs - this.#periodAtMs)
     if (this.isPolling) this.#review(bytesPerMs, nowMs)
     else if (nowMs >= this.#trialAtMs && bytesPerMs <= this.#bytesPerMsMax) {
-      this.intervalMs = 1
-      this.#isOnTrial = true
+      this.isPolling = true
       this.#watchedBytesPerMs = bytesPerMs
       this.#trialAtMs = nowMs + TRIAL_MS_MAX
     }
@@ -77,18 +64,15 @@ export class PollPolicy {
   /** Watches the socket for at least a period. */
   watch(nowMs: number): void {
     if (this.isPolling) this.#trialAtMs = nowMs
-    this.intervalMs = 0
+    this.isPolling = false
     this.#beginPeriod(nowMs)
   }
 
   #review(bytesPerMs: number, nowMs: number): void {
-    const hasSlowed = bytesPerMs < RATE_KEPT * this.#watchedBytesPerMs
-    const isHarmful = this.#lead <= 0 || (hasSlowed && this.#isOnTrial)
-    this.#isOnTrial = false
+    const isHarmful = this.#lead <= 0 || bytesPerMs < RATE_KEPT * this.#watchedBytesPerMs
+    this.#watchedBytesPerMs = 0
     this.#backoffMs = isHarmful ? Math.min(2 * this.#backoffMs, TRIAL_MS_MAX) : PERIOD_MS / 2
-    const fillMs = Math.floor(Math.min(POLL_BYTES, this.#bytesPerMsMax) / bytesPerMs)
-    const nextMs = Math.max(1, Math.min(this.intervalMs + (hasSlowed ? -1 : 1), fillMs, INTERVAL_MS_MAX))
-    this.intervalMs = isHarmful || nowMs >= this.#trialAtMs ? 0 : nextMs
+    this.isPolling = !isHarmful && nowMs < this.#trialAtMs
     if (isHarmful) this.#trialAtMs = nowMs + this.#backoffMs
   }
 

@@ -8,6 +8,8 @@ interface DgramHandle {
 }
 
 const READABLE = { readable: true }
+/** Longer intervals make senders keep a longer queue, which starves TCP at the same port. */
+const POLL_MS = 1
 
 /** Undefined if this runtime's dgram is built differently, or a watcher would endanger the process. */
 export function handleOf(socket: Socket): DgramHandle | undefined {
@@ -19,7 +21,7 @@ export function handleOf(socket: Socket): DgramHandle | undefined {
 }
 
 /**
- * Calls a reader when a socket has datagrams, or at an interval, while dgram does not read that socket.
+ * Calls a reader when a socket has datagrams, or once a millisecond, while dgram does not read that socket.
  *
  * libuv allows one watcher for a descriptor, and dgram needs its own to send. So this one watches a duplicate. A second
  * dgram socket owns that duplicate, and closes it.
@@ -29,7 +31,6 @@ export class SocketWatcher {
   readonly #fd: number
   #handle: PollHandle | undefined
   #timer: NodeJS.Timeout | undefined
-  #intervalMs = 0
   #read!: () => void
 
   constructor(libc: Libc, duplicate: number) {
@@ -47,13 +48,11 @@ export class SocketWatcher {
     }
   }
 
-  /** @param intervalMs  0: watch the socket */
-  poll(intervalMs: number): void {
-    if (this.#handle === undefined || intervalMs === this.#intervalMs) return
+  poll(isPolling: boolean): void {
+    if (this.#handle === undefined || isPolling === (this.#timer !== undefined)) return
     clearInterval(this.#timer)
-    this.#intervalMs = intervalMs
-    this.#timer = intervalMs > 0 ? setInterval(this.#read, intervalMs) : undefined
-    if (intervalMs > 0) this.#handle.stop()
+    this.#timer = isPolling ? setInterval(this.#read, POLL_MS) : undefined
+    if (isPolling) this.#handle.stop()
     else this.#handle.start(READABLE, this.#ready)
   }
 
