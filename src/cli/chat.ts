@@ -110,7 +110,7 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
         throw new TuttiError('ERR_TUTTI_LEFT', 'nobody received the input, because the secrets of the members differ')
       if (chat.unheardLines > 0 && !process.stdin.isTTY) {
         const lines = chat.unheardLines === 1 ? '1 line' : `${chat.unheardLines} lines`
-        process.stderr.write(`nobody received ${lines}, because no other member was there: --expect 2 waits for one\n`)
+        process.stderr.write(`nobody received ${lines}, because no other member was in the group\n`)
       }
     } finally {
       // Output that is never read would keep the process alive forever.
