@@ -32,10 +32,12 @@ const REQUEST_PACKETS = 8
 /** With NACK suppression, repairing a gap takes up to this many round trips. */
 const REPAIR_ROUND_TRIPS = 8
 /**
- * With parity it takes up to this many, but the window never shrinks for that below what arrives in PARITY_QUEUE_MS.
+ * With parity it takes up to this many. But the window never shrinks for that below what arrives in PARITY_QUEUE_MS
+ * plus PARITY_STALLS host stalls, because long stalls of the sender and of a receiver can follow each other.
  */
 const PARITY_ROUND_TRIPS = 24
 const PARITY_QUEUE_MS = 3
+const PARITY_STALLS = 6
 /** The first packet of a burst measures the round trip without a queue, at most this often. */
 const BASE_PROBE_MS = 1_000
 
@@ -280,11 +282,12 @@ export class CongestionControl {
   get #flowBytesMax(): number {
     const { bytesMax, receivers } = this.#options
     const { windowBytes, randomLossRate } = this.path.controller
-    const { leastMs, delayMs } = this.path.estimate
+    const { leastMs, delayMs, stallMs } = this.path.estimate
     if (receivers <= SMALL_GROUP || randomLossRate * windowBytes <= this.#packetBytes) return bytesMax
     const pathBytes = (windowBytes * leastMs) / Math.max(ROUND_TRIP_MS_MIN, delayMs)
     const roundTrips = receivers <= PARITY_MEMBERS_MAX ? PARITY_ROUND_TRIPS : REPAIR_ROUND_TRIPS
-    const repairBytes = Math.max(bytesMax / roundTrips, PARITY_QUEUE_MS * this.path.deliveredBytesPerMs)
+    const queueMs = PARITY_QUEUE_MS + PARITY_STALLS * stallMs
+    const repairBytes = Math.max(bytesMax / roundTrips, queueMs * this.path.deliveredBytesPerMs)
     return Math.min(bytesMax, Math.max(Math.min(bytesMax / REPAIR_ROUND_TRIPS, repairBytes), 2 * pathBytes))
   }
 

@@ -33,6 +33,8 @@ const DECREASE_MAX = 0.5
 const BACKED_OFF = 0.9
 /** Above this rate of random loss, TCP cannot fill a link, so there is no need to yield to it. */
 const LOSSY = 0.02
+/** The longest stalls of a host last about this many times the smoothed one. */
+const STALL_SPREAD = 2
 /**
  * Near its size at the last loss, the window grows by its own size per CREEP_MS, and by at least CREEP_MIN per round.
  */
@@ -119,9 +121,11 @@ export class DelayController implements Controller {
    * Queueing delay up to this value is attributed to host stalls, not to congestion. It is capped, because long stalls
    * would otherwise hide a full port, and the sender would starve TCP.
    */
-  get #stallAllowanceMs(): number {
+  #stallAllowanceMs(streams: number): number {
     const { stallMs } = this.#estimate
-    return this.#randomLoss.rate > LOSSY ? stallMs : Math.min(stallMs, QUEUE_MS)
+    if (this.#randomLoss.rate <= LOSSY) return Math.min(stallMs, QUEUE_MS)
+    // Several streams keep the link busy during each other's stalls.
+    return streams === 1 ? STALL_SPREAD * stallMs : stallMs
   }
 
   #updateExternalDelay(round: Round, isJitter: boolean): void {
@@ -136,17 +140,24 @@ export class DelayController implements Controller {
   /** Updates the estimate of random loss. Returns whether the round lost more than that explains. */
   #detectCongestionLoss(round: Round, isRecovering: boolean): boolean {
     const { sent, lost } = round
-    const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs)
+    const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs(round.streams))
     const isAlone = round.streams === 1
-    // Loss in an uncongested round is random. Only another stream could have filled a queue within it.
-    // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off.
-    const isIdle = isAlone && !hasQueue && this.#randomLoss.rate > LOSSY && this.#isBelowPeak(round)
-    const isUncongested =
-      !isRecovering && !this.#hadQueue && (isAlone || !hasQueue) && (isIdle || this.#hasBackedOff(round))
+    const isUncongested = !isRecovering && this.#isUncongested(round, hasQueue)
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isUncongested)
     this.#hadQueue = hasQueue
     return isExcessive && !isRecovering && !(isUncongested && isAlone)
+  }
+
+  /** Whether a smaller window would not have avoided the losses of this round, which therefore count as random. */
+  #isUncongested(round: Round, hasQueue: boolean): boolean {
+    // Only another stream could have filled a queue within the round.
+    if (round.streams > 1) return !this.#hadQueue && !hasQueue && this.#hasBackedOff(round)
+    // A window that loss holds at its minimum cannot back off to find out.
+    if (!hasQueue && this.windowBytes <= this.#bytesMin(round) + this.#packetBytes) return true
+    // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off.
+    const isIdle = !hasQueue && this.#randomLoss.rate > LOSSY && this.#isBelowPeak(round)
+    return !this.#hadQueue && (isIdle || this.#hasBackedOff(round))
   }
 
   /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */
@@ -180,7 +191,7 @@ export class DelayController implements Controller {
     const mayBeFull = round.streams === 1 && round.lost > 0 && this.#randomLoss.rate <= LOSSY
     const excessMs = mayBeFull
       ? this.#queueMs - 2 * targetMs
-      : queueMs - Math.max(targetMs, stallMs) * Math.sqrt(this.#share.weight)
+      : queueMs - Math.max(targetMs, stallMs, this.#stallAllowanceMs(round.streams)) * Math.sqrt(this.#share.weight)
     const external = this.#external
     if (excessMs <= 0) {
       external.endBackOff()
@@ -199,7 +210,9 @@ export class DelayController implements Controller {
   #jitterAllowanceMs({ streams, jitterMs, bytesPerMs }: Round): number {
     const netMs =
       jitterMs - (Math.max(1, streams / 2) * this.#packetBytes) / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
-    return Math.max(0, JITTERS * netMs - this.#external.ms)
+    // Bursts of repairs add jitter in proportion to the window. Allowing for all of it would let both grow without end.
+    const jitters = this.#mayBeBurst(streams === 1) ? JITTERS / 2 : JITTERS
+    return Math.max(0, jitters * netMs - this.#external.ms)
   }
 
   /** The target queueing delay of this member's streams, before any allowance for host stalls. */
@@ -214,7 +227,7 @@ export class DelayController implements Controller {
   #increase({ streams, sentBytes, wasAppLimited }: Round, queueMs: number, targetMs: number): number {
     const bytes = this.windowBytes
     let fastBytes = 0
-    const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#stallAllowanceMs) / 2)
+    const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#stallAllowanceMs(streams)) / 2)
     if (this.#isSlowStart && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = wasAppLimited ? sentBytes : bytes
     else if (queueMs < shortMs) fastBytes = bytes / (queueMs <= NOISE_MS ? 4 : 8)
     if (this.#wasLossCongestion(streams === 1)) {

@@ -33,7 +33,8 @@ export class ExternalDelay {
   #isTentative = false
 
   endRound({ wasLimited, wasAppLimited }: Round, { delayMs, leastMs }: PathEstimate): void {
-    this.#smoothedMs += (delayMs - this.#smoothedMs) / 4
+    // The estimate must fall when TCP backs off, before this stream has filled the room that it leaves.
+    this.#smoothedMs += (delayMs - this.#smoothedMs) / 2
     if (this.#isTentative && !wasAppLimited) this.#life = 0
     if (wasLimited)
       this.#life -= Math.max(1 / LIFETIME_ROUNDS_MAX, Math.min(delayMs / LIFETIME_MS, 1 / LIFETIME_ROUNDS_MIN))

@@ -34,6 +34,8 @@ export class PolicerLimit {
   bytesPerMs = NONE
   #interval = { sent: 0, lost: 0, bytes: 0, ms: 0, wasAppLimited: false }
   #evidence = 0
+  /** The loss rate that is suspect at a small window. It is raised while a loss lasts that a cap has not ended. */
+  #heavy = HEAVY
   /** The delivery rate when the policer was detected. */
   #foundBytesPerMs = 0
   #step = STEP_MIN
@@ -55,9 +57,11 @@ export class PolicerLimit {
     this.#interval = { sent: 0, lost: 0, bytes: 0, ms: 0, wasAppLimited: false }
     const [lossRate, bytesPerMs] = [interval.lost / interval.sent, interval.bytes / Math.max(1, interval.ms)]
     if (this.bytesPerMs !== NONE) return this.#follow(lossRate, bytesPerMs)
+    if (lossRate <= LIGHT) this.#heavy = HEAVY
     // An application-limited sender wastes little, and a cap would only delay its messages for all receivers.
-    const isHeavy = !interval.wasAppLimited && lossRate > (isWindowSmall ? HEAVY : EXCESSIVE)
-    this.#evidence = isHeavy ? this.#evidence + lossRate : 0
+    const isHeavy = !interval.wasAppLimited && lossRate > (isWindowSmall ? this.#heavy : EXCESSIVE)
+    // One interval is never enough, because a single burst can take all of it.
+    this.#evidence = isHeavy ? this.#evidence + Math.min(lossRate, EXCESSIVE) : 0
     if (this.#evidence < 1) return
     this.#evidence = 0
     this.#lower(lossRate, bytesPerMs)
@@ -70,8 +74,10 @@ export class PolicerLimit {
       this.bytesPerMs = bytesPerMs > UNUSED * sentBytesPerMs ? NONE : bytesPerMs * (1 + this.#step)
       this.#step = Math.min(2 * this.#step, STEP_MAX)
       this.#hasRisen = true
-    } else if (lossRate < EXCESSIVE && bytesPerMs < DISPROVED * this.#foundBytesPerMs) this.bytesPerMs = NONE
-    else {
+    } else if (lossRate < EXCESSIVE && bytesPerMs < DISPROVED * this.#foundBytesPerMs) {
+      this.bytesPerMs = NONE
+      this.#heavy = EXCESSIVE
+    } else {
       this.#lower(lossRate, bytesPerMs)
       if (lossRate >= EXCESSIVE) this.#foundBytesPerMs = this.bytesPerMs
     }

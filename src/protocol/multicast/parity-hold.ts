@@ -6,7 +6,7 @@ export const PARITY_MEMBERS_MAX = 250
 /** Repairs wait once this many members have requested packets within RECENT_PACKETS. */
 const REQUESTERS_MIN = 6
 const RECENT_PACKETS = 4 * PARITY_SPAN
-const HOLD_MS_MAX = 20
+const HOLD_MS_MAX = 40
 /** The estimate of how late requests come rises and falls by these steps, so about one in twenty is later. */
 const LAG_RISE = 4
 const LAG_FALL = 0.2

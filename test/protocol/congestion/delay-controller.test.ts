@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Round } from '../../../src/protocol/congestion/controller.js'
 import { Path } from '../../../src/protocol/congestion/path.js'
+import { PolicerLimit } from '../../../src/protocol/congestion/policer-limit.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 
 const PACKET = 1_400
@@ -262,6 +263,30 @@ describe('the congestion window', () => {
     for (let round = 0; round < 60; round++)
       path.endRound(roundOf(12 * PACKET, delayMs, { streams: 3, lost: 7 }), BYTES_MAX)
     expect(Number.isFinite(path.controller.bytesPerMsMax)).toBe(isPolicer)
+  })
+
+  test('does not take one burst of loss for a policer', () => {
+    const { path } = new Link()
+    path.endRound(roundOf(95 * PACKET, 0.5), BYTES_MAX)
+    path.endRound(roundOf(100 * PACKET, 0.5, { lost: 100 }), BYTES_MAX)
+    expect(path.controller.bytesPerMsMax).toBe(Infinity)
+  })
+
+  test('tests a lasting random loss for a policer only once', () => {
+    const policer = new PolicerLimit()
+    const capsAt = (lost: number) =>
+      Array.from({ length: 10 }, () => {
+        policer.endRound(roundOf(100 * PACKET, 100, { lost }), 0, true)
+        return policer.bytesPerMs
+      }).some(Number.isFinite)
+    expect([30, 30, 0, 30].map(capsAt)).toEqual([true, false, false, true])
+  })
+
+  test('learns a random loss that holds the window at its minimum', () => {
+    const { path } = new Link()
+    for (let round = 0; round < 60; round++)
+      path.endRound(roundOf(9 * PACKET, round % 3 === 0 ? 1 : 3, { lost: 2 }), BYTES_MAX)
+    expect(path.controller.randomLossRate).toBeGreaterThan(0.02)
   })
 
   test('takes the delay of a burst for external only until the sender has a lasting backlog', () => {

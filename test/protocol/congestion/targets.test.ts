@@ -65,7 +65,7 @@ test.each(CROWDS.slice(0, SOAK ? 4 : 2))(
 test.each([
   ['three', 0.8, 0.85],
   ['four-q32-stalls', 0.75, 0.5],
-  ['eleven-loss5-pauses', 0.58, 1],
+  ['eleven-loss5-pauses', 0.7, 1],
   ['eleven-loss5-cores', 0.68, 1],
 ])('%s reaches %d of the link, and each sender %d of an equal share', async (name, goodputMin, shareMin) => {
   const scenario = LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!
