@@ -282,13 +282,6 @@ describe('the congestion window', () => {
     expect([30, 30, 0, 30].map(capsAt)).toEqual([true, false, false, true])
   })
 
-  test('learns a random loss that holds the window at its minimum', () => {
-    const { path } = new Link()
-    for (let round = 0; round < 60; round++)
-      path.endRound(roundOf(9 * PACKET, round % 3 === 0 ? 1 : 3, { lost: 2 }), BYTES_MAX)
-    expect(path.controller.randomLossRate).toBeGreaterThan(0.02)
-  })
-
   test('takes the delay of a burst for external only until the sender has a lasting backlog', () => {
     const path = new Path(Infinity, PACKET)
     const { controller } = path

@@ -74,3 +74,10 @@ test.each([
   expect(median(runs.map(({ goodput }) => goodput))).toBeGreaterThanOrEqual(goodputMin)
   expect(median(runs.map(({ smallestShare = 1 }) => smallestShare))).toBeGreaterThanOrEqual(shareMin)
 })
+
+test('random loss on a path with jitter does not hold the window at its minimum', async () => {
+  const scenario = { ...LINK_SCENARIOS.find(each => each.name === 'jitter5/8M')!, loss: 0.05 }
+  const goodputs = []
+  for (const seed of [1, 2, 3, 4, 5]) goodputs.push((await simulateLinks(scenario, { seed })).goodput)
+  expect(median(goodputs)).toBeGreaterThan(0.4)
+})

@@ -148,6 +148,20 @@ export const congestionMutants = [
     tests: ['test/protocol/congestion/delay-controller.test.ts'],
   },
   {
+    name: 'congestion: stays at the smallest window under random loss',
+    file: 'src/protocol/congestion/delay-controller.ts',
+    find: 'if (!hasQueue && this.windowBytes <=',
+    replace: 'if (false && this.windowBytes <=',
+    tests: ['test/protocol/congestion/targets.test.ts'],
+  },
+  {
+    name: 'congestion: takes one burst of loss for a policer',
+    file: 'src/protocol/congestion/policer-limit.ts',
+    find: 'Math.min(lossRate, EXCESSIVE)',
+    replace: 'lossRate',
+    tests: ['test/protocol/congestion/delay-controller.test.ts'],
+  },
+  {
     name: 'congestion: floods a policer',
     file: 'src/protocol/congestion/policer-limit.ts',
     find: 'this.#evidence < 1',
