@@ -31,6 +31,11 @@ const LINK_POLL_MS = 50
 const HESITATION_MS_MAX = 2_000
 /** How long a link that is back remains the reason why calls wait: the members have yet to hear each other. */
 const AFTERMATH_MS = 2_000
+/**
+ * How long a port that has moved keeps its old endpoint bound. A member that moves at the same time misses the first
+ * announcement, and would take a refused probe for this member's death.
+ */
+const LINGER_MS = 500
 /** The port reports a failure once this many looks in a row have failed. */
 const FAILED_LOOKS = 5
 /** A port without multicast resubscribes in each of this many seconds, and from then on at this interval. */
@@ -293,7 +298,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     const next = await openUdpNetwork(this.#udpOptions, { at, port: last.endpoint.port })
     const handler = this.#handler
     if (handler === undefined) return next.close()
-    const closing = last.close()
+    const closing = last.close(LINGER_MS)
     this.inner = next
     this.#formerAddress = last.at.address
     this.#quietLooks = 0
@@ -302,7 +307,10 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     if (this.#view.isLost) next.reach([])
     handler.resized?.()
     if (!isSame(next.endpoint, last.endpoint)) handler.moved?.(next.endpoint)
-    await closing
-    this.#checkLink()
+    try {
+      this.#checkLink()
+    } finally {
+      await closing
+    }
   }
 }

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { invariant, TuttiError } from '../../base/errors.js'
 import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
 import type { Slab } from '../../base/slab.js'
@@ -331,12 +332,13 @@ export class UdpNetwork implements NetworkPort {
     return [...targets.values()]
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close()
+  /** @param lingerMs  how long the endpoint stays bound, so that its host does not refuse probes */
+  close(lingerMs = 0): Promise<void> {
+    this.#closing ??= this.#close(lingerMs)
     return this.#closing
   }
 
-  async #close(): Promise<void> {
+  async #close(lingerMs: number): Promise<void> {
     this.isBroken = true
     this.#stopChecking?.()
     this.memberships?.close()
@@ -353,7 +355,8 @@ export class UdpNetwork implements NetworkPort {
         }
       })
     }
-    await Promise.all([this.#sending.close(), this.#receiving?.close()])
+    const sending = lingerMs > 0 ? sleep(lingerMs).then(() => this.#sending.close()) : this.#sending.close()
+    await Promise.all([sending, this.#receiving?.close()])
   }
 
   waitedMs(packet = 0): number {

@@ -27,6 +27,20 @@ export const addresses: Scenario[] = [
     },
   },
   {
+    name: 'the members of a host that gets a network do not take each other for dead',
+    seconds: 8,
+    inFull: true,
+    async play(lab) {
+      const lan = lab.lan(1)
+      const late = lab.host('late')
+      const members = lab.members([late, late, late])
+      await lab.inOneView(members)
+      lan.plug(late, 9)
+      await lab.inOneView([...members, lab.member(lan.hosts[0], 'other')])
+      lab.expectNoExclusion(members)
+    },
+  },
+  {
     name: 'hosts with only IPv6 addresses form one group',
     seconds: 8,
     inFull: false,
