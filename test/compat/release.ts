@@ -11,8 +11,9 @@ export const V0_2 = 'eedddce'
 export const V0_3 = '9a62310'
 export const V0_4 = '5c63713a'
 export const V0_5 = 'b658a424'
+export const V0_6 = '5156ad8f'
 /** The releases whose members share a group with current ones. The functions below default to the oldest. */
-export const RELEASES = [V0_1, V0_2, V0_3, V0_4, V0_5] as const
+export const RELEASES = [V0_1, V0_2, V0_3, V0_4, V0_5, V0_6] as const
 export type Release = (typeof RELEASES)[number]
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))

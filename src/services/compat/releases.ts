@@ -39,8 +39,9 @@ const ADDED: readonly (readonly [release: string, features: number])[] = [
       features.SERVED |
       features.PARITY_REPAIRS,
   ],
+  ['0.6', features.MINORITIES | features.CLIENTS],
 ]
-const CURRENT = '0.6'
+const CURRENT = '0.7'
 
 /** Whether a member with that version, such as '0.2.0', has all these features. */
 export function supports(version: string, needed: number): boolean {
