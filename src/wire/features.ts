@@ -3,9 +3,17 @@
  * release, a view carries those that all its members have, and a new behaviour begins and ends with a view
  * (membership/agreement/negotiation.ts).
  *
- * To add one, take the next bit, add it to FEATURES, and test for it with `hasFeature`. If a group can come to depend
- * on it, extend `missingFeature` in negotiation.ts.
+ * A set of features is a number with up to 53 bits. The bit operators of JavaScript keep only 32 of them, so combine
+ * sets with `unionOf` and `commonFeatures`. On the wire, the bits from 32 on have a field of their own, which releases
+ * before 0.7 ignore.
+ *
+ * To add one, take the next bit from 32 on, add it to FEATURES, and test for it with `hasFeature`. If a group can come
+ * to depend on it, extend `missingFeature` in negotiation.ts.
  */
+
+const WORD = 2 ** 32
+/** The bits of the second word that a number holds exactly. */
+const SECOND_WORD_MASK = 2 ** 21 - 1
 
 /** Versioned replicated states, roles, `quorumMin`, and merges by substance. */
 export const SHARED_STATE = 1 << 0
@@ -124,38 +132,63 @@ export const MINORITIES = 1 << 10
  */
 export const CLIENTS = 1 << 11
 
-/** The features of this release. */
-export const FEATURES =
-  SHARED_STATE |
-  SYNC_ON_DELIVERY |
-  FOLLOWERS |
-  CONGESTION |
-  CHANNEL_SWITCHES |
-  PARKING |
-  SEATS |
-  WEIGHT |
-  LOG_UPKEEP |
-  OUTCOMES |
-  TOPICS |
-  STREAMS |
-  PRESENCE |
-  TIMEOUT_CHANGES |
-  LINK_CHECKS |
-  REFORMS |
-  MACHINES |
-  MAJORITY |
-  TENURE |
-  SHORT_PACKETS |
-  PLEDGES |
-  SERVED |
-  FEW_REPORTS |
-  PARITY_REPAIRS |
-  MOVES |
-  STORAGE |
-  LARGE_STATES |
-  MINORITIES |
-  CLIENTS |
-  MAP_ENTRIES
+/** The fields in which profiles and views carry a set of features. */
+interface FeatureWords {
+  readonly features?: number | null | undefined
+  readonly moreFeatures?: number | null | undefined
+}
+
+const secondWord = (features: number): number => Math.floor(features / WORD)
+const fromWords = (first: number, second: number): number => (first >>> 0) + (second & SECOND_WORD_MASK) * WORD
+
+export const encodeFeatures = (features: number): { features?: number; moreFeatures?: number } => ({
+  features: features >>> 0 || undefined,
+  moreFeatures: secondWord(features) || undefined,
+})
+
+export const decodeFeatures = (words: FeatureWords | null | undefined): number =>
+  fromWords(words?.features ?? 0, words?.moreFeatures ?? 0)
+
+/** The features that are in any of these sets. */
+export const unionOf = (...sets: readonly number[]): number =>
+  sets.reduce((a, b) => fromWords(a | b, secondWord(a) | secondWord(b)), 0)
+
+/** The features that are in both sets. */
+export const commonFeatures = (a: number, b: number): number => fromWords(a & b, secondWord(a) & secondWord(b))
 
 export const hasFeature = ({ features }: { readonly features: number }, feature: number): boolean =>
-  (features & feature) === feature
+  commonFeatures(features, feature) === feature
+
+/** The features of this release. */
+export const FEATURES = unionOf(
+  SHARED_STATE,
+  SYNC_ON_DELIVERY,
+  FOLLOWERS,
+  CONGESTION,
+  CHANNEL_SWITCHES,
+  PARKING,
+  SEATS,
+  WEIGHT,
+  LOG_UPKEEP,
+  OUTCOMES,
+  TOPICS,
+  STREAMS,
+  PRESENCE,
+  TIMEOUT_CHANGES,
+  LINK_CHECKS,
+  REFORMS,
+  MACHINES,
+  MAJORITY,
+  TENURE,
+  SHORT_PACKETS,
+  PLEDGES,
+  SERVED,
+  FEW_REPORTS,
+  PARITY_REPAIRS,
+  MOVES,
+  STORAGE,
+  LARGE_STATES,
+  MINORITIES,
+  CLIENTS,
+  MAP_ENTRIES,
+)

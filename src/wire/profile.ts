@@ -1,5 +1,6 @@
 import type { Role } from '../base/agreed-view.js'
 import type { MemberMeta } from '../base/members.js'
+import { decodeFeatures, encodeFeatures } from './features.js'
 import type { tutti } from './generated/control.js'
 import {
   FAILURE_TIMEOUT_MS_MAX,
@@ -56,7 +57,7 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
   const { features, role, quorumMin, votersMax, servers, expect, promised, isBacklogged } = profile
   const seat = encodeSeatId(profile.seat)
   return {
-    features,
+    ...encodeFeatures(features),
     role: encodeRole(role),
     quorumMin,
     votersMax,
@@ -76,9 +77,9 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
 
 /** A release that sends no profile has no features. */
 export function decodeProfile(profile: tutti.Profile.$Properties | null | undefined): Profile {
-  const { features, role, quorumMin, votersMax, servers, expect, seat, promised, backlogged } = profile ?? {}
+  const { role, quorumMin, votersMax, servers, expect, seat, promised, backlogged } = profile ?? {}
   return {
-    features: features ?? 0,
+    features: decodeFeatures(profile),
     role: decodeRole(role),
     quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,
     votersMax: decodeVotersMax(votersMax),

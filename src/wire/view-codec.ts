@@ -1,5 +1,6 @@
 import type { AgreedView, GroupRules, Peer } from '../base/agreed-view.js'
 import { fromHex, toHex } from './bytes.js'
+import { decodeFeatures, encodeFeatures } from './features.js'
 import { tutti } from './generated/control.js'
 import { VERSION } from './header.js'
 import { FAILURE_TIMEOUT_MS_MIN, isPacketSize, MEMBERS_MAX, MESSAGE_BYTES_MAX, NAME_BYTES_MAX } from './limits.js'
@@ -111,7 +112,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     logged: view.logged,
     era: view.era,
     replaced: view.replaced.map(encodeView),
-    features: view.features || undefined,
+    ...encodeFeatures(view.features),
     quorumMin: view.quorumMin > 1 ? view.quorumMin : undefined,
     votersMax: view.votersMax,
     servers: view.servers,
@@ -167,7 +168,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     messageBytesMax,
     tokenBase,
     packetBytes,
-    features: view?.features ?? 0,
+    features: decodeFeatures(view),
     quorumMin: view?.quorumMin || 1,
     votersMax: decodeVotersMax(view?.votersMax),
     servers: decodeServers(view?.servers),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { releaseOf, supports } from '../../src/services/compat/releases.js'
-import { FEATURES, MACHINES, MAP_ENTRIES, SHARED_STATE } from '../../src/wire/features.js'
+import { FEATURES, hasFeature, MACHINES, MAP_ENTRIES, SHARED_STATE } from '../../src/wire/features.js'
 import { hasRelease, importModule, V0_2, V0_3, V0_4, V0_5, V0_6 } from './release.js'
 
 test('a set of features needs the release that added the last of them', () => {
@@ -25,6 +25,8 @@ test.runIf(hasRelease(V0_2)).each([
   ['0.6.0', V0_6],
 ] as const)('the table has exactly the features that %s announces', { tags: 'slow' }, async (version, commit) => {
   const release = await importModule<{ FEATURES: number }>('src/wire/features.js', commit)
-  const bits = Array.from({ length: 31 }, (_, bit) => 1 << bit)
-  expect(bits.filter(bit => supports(version, bit))).toEqual(bits.filter(bit => release.FEATURES & bit))
+  const bits = Array.from({ length: 53 }, (_, bit) => 2 ** bit)
+  expect(bits.filter(bit => supports(version, bit))).toEqual(
+    bits.filter(bit => hasFeature({ features: release.FEATURES }, bit)),
+  )
 })

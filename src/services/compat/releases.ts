@@ -46,7 +46,8 @@ const CURRENT = '0.7'
 /** Whether a member with that version, such as '0.2.0', has all these features. */
 export function supports(version: string, needed: number): boolean {
   const at = ADDED.findIndex(([release]) => `${version}.`.startsWith(`${release}.`))
-  return at < 0 || ADDED.slice(0, at + 1).reduce((missing, [, added]) => missing & ~added, needed) === 0
+  const added = ADDED.slice(0, at + 1).map(([, each]) => each)
+  return at < 0 || features.hasFeature({ features: features.unionOf(...added) }, needed)
 }
 
 /** The first release with all these features. */

@@ -251,4 +251,4 @@ function wholeDecoder(decode: (parts: readonly Uint8Array[]) => unknown): Snapsh
 
 /** The features for a snapshot that any member of that view may come to read. `Copy` decides about graphs. */
 export const featuresIn = (view: AgreedView): number =>
-  hasFeature(view, LARGE_STATES) ? FEATURES : FEATURES & ~LARGE_STATES
+  hasFeature(view, LARGE_STATES) ? FEATURES : FEATURES - LARGE_STATES

@@ -1,5 +1,6 @@
 import type { Endpoint } from '../../../base/types.js'
 import {
+  commonFeatures,
   FOLLOWERS,
   hasFeature,
   MAJORITY,
@@ -46,7 +47,7 @@ export type Terms = Pick<
  */
 export function nextFeatures(view: AgreedView, profiles: Profiles, joining: readonly Joiner[]): number {
   const closing = view.members.map(({ incarnation }) => profiles.get(incarnation)?.features ?? view.features)
-  return [...closing, ...joining.map(({ profile }) => profile.features)].reduce((a, b) => a & b) >>> 0
+  return [...closing, ...joining.map(({ profile }) => profile.features)].reduce(commonFeatures)
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Endpoint } from '../../../base/types.js'
-import { hasFeature, PRESENCE } from '../../../wire/features.js'
+import { commonFeatures, hasFeature, PRESENCE } from '../../../wire/features.js'
 import { withMeta } from '../../../wire/meta.js'
 import type { Profile } from '../../../wire/profile.js'
 import { absentSeats, allSeats, holdsSeat, isSeatMajority } from '../../../wire/seats.js'
@@ -157,7 +157,7 @@ export function foundingView(
   const joiners = others.map(({ peer, profile, seat }): Peer => {
     return { ...peer!, role: profile!.role, seat, voter: false, state: 'awaited', provider: self.incarnation }
   })
-  const features = others.reduce((features, { profile }) => features & profile!.features, alone.features) >>> 0
+  const features = others.map(({ profile }) => profile!.features).reduce(commonFeatures, alone.features)
   const metas = hasFeature({ features }, PRESENCE) ? [founder, ...others].map(({ profile }) => profile!.meta) : []
   const members = [{ ...alone.members[0], endpoint }, ...joiners].map((peer, rank) => withMeta(peer, metas[rank]))
   const next = {
