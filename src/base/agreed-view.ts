@@ -41,6 +41,13 @@ export interface Peer extends Member {
   readonly confirm?: 'majority' | undefined
 }
 
+/** An earlier lineage from which a later one continues. */
+export interface Ancestor {
+  readonly lineage: string
+  /** The later lineage has everything that the views before this one have confirmed. */
+  readonly viewId: number
+}
+
 /** The rules that the founder sets for all views of its group. */
 export interface GroupRules {
   /** Shortest silence after which a member is suspected, in milliseconds. */
@@ -95,6 +102,13 @@ export interface AgreedView extends View, GroupRules, Seating {
   readonly reforms?: number | undefined
   /** Index of the last message before the latest re-form, until that one counts. */
   readonly reformedAt?: number | undefined
+  /** Without logs: the lineages that this one continues, from the oldest on. Known with the feature ANCESTRY. */
+  readonly ancestors?: readonly Ancestor[] | undefined
+  /**
+   * With logs: the index at which the latest re-form or restore cut the history short. Messages after it may be lost.
+   * Known with the feature ANCESTRY.
+   */
+  readonly staleAt?: number | undefined
   /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
   readonly hasMessages?: true | undefined
   /** A member has parked more than its limit, so the window of a new stream is closed until its receivers report. */

@@ -51,6 +51,11 @@ export interface ViewEvent {
   readonly agreed: AgreedView
   /** @internal Incarnations of the previous view that left as requested. Not enumerable. */
   readonly gone: readonly string[]
+  /**
+   * @internal This member continues the group in a new lineage, with messages that the missing members may lack. Not
+   * enumerable.
+   */
+  readonly hasUnstableTail: boolean
 }
 
 /**

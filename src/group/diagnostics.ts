@@ -81,6 +81,8 @@ export class Diagnostics implements Reporter {
   readonly #listeners: Listeners
   #hasQuorum = false
   #hasNetworkFailed = false
+  /** In this stint. */
+  #hasReportedLoss = false
   /** The last warning about group-wide options. */
   #ignored: string | undefined
   /** Faults that were found before the application could add listeners. Null afterwards. */
@@ -128,7 +130,8 @@ export class Diagnostics implements Reporter {
     else if (event.type === 'started-before') this.warn('TUTTI_FIRST_START', STARTED_BEFORE)
     else if (event.type === 'relisted') this.warn('TUTTI_BYZANTINE_MEMBERS', relisted(event.names))
     else if (event.type === 'outdated') this.#outdated(event.at)
-    else if (event.type === 'presumed') this.#presumed(event.dead)
+    else if (event.type === 'stale') this.#stale(event)
+    else if (event.type === 'abandoned' || event.type === 'excluded') this.#hasReportedLoss = false
     else if (event.type === 'report') this.#emit('report', event.report)
     else if (event.type === 'unblocked') this.#emit('unblocked', event.reason)
     else if (event.type === 'blocked') {
@@ -227,20 +230,45 @@ export class Diagnostics implements Reporter {
     this.warn('TUTTI_OUTDATED', `${problem} and cannot join: upgrade its members`)
   }
 
-  #presumed(dead: readonly string[]): void {
-    const problem = `the quorum was lost with ${dead.join(', ')}, and the group continues from this member's state`
-    const loss = 'messages and changes that they confirmed without this member are lost'
-    this.warn('TUTTI_POSSIBLE_LOSS', `${problem}: ${loss}. Only logs rule that out`)
+  #stale({ as, missing }: Extract<EngineEvent, { type: 'stale' }>): void {
+    const without = missing.length > 0 ? ` without ${missing.join(', ')}` : ''
+    const cause = {
+      survivor: `the quorum was lost with ${missing.join(', ')}`,
+      heir: 'this member was excluded, and its group has not returned',
+      're-former': `this member has re-formed the group${without}`,
+    }[as]
+    const loss = 'messages and changes that the others confirmed without this member are lost'
+    const remedy = as === 're-former' ? '' : '. Only logs rule that out'
+    this.possibleLoss(`${cause}, so the group continues from this member's state: ${loss}${remedy}`)
   }
 
   /** The lineage of that view has given way after the application had relied on it. */
   gaveWay({ servers }: AgreedView): void {
     if (this.#group.listenerCount('merged') > 0) return
     const problem =
-      "the group has run in two parts, and this member's has given way. The other may lack its messages, even safe ones, and replaces its state"
+      "the group has run in two parts, and this member's has given way. The other may lack its messages, even safe ones, and may have granted the same locks"
     const remedy =
       servers === undefined ? 'pass `servers`, so that only a quorum confirms' : 'use logs as well as `servers`'
-    this.warn('TUTTI_POSSIBLE_LOSS', `${problem}: ${remedy}, or listen for 'merged'`)
+    this.possibleLoss(`${problem}: ${remedy}, or listen for 'merged'`)
+  }
+
+  /** This member is back in a group that it had taken for dead. */
+  returned(): void {
+    if (this.#group.listenerCount('merged') > 0) return
+    const problem = 'this member took the others for dead, and has rejoined them. It may have missed messages'
+    this.warn('TUTTI_EXCLUDED', `${problem}: listen for 'merged', and check whether a firewall rejects packets`)
+  }
+
+  /** See `TransferListener.onOverwritten`. */
+  overwritten(hasMerged: boolean): void {
+    if (hasMerged && this.#group.listenerCount('merged') > 0) return
+    const problem = "this member's `state` was replaced by that of a group which may lack its changes"
+    this.possibleLoss(`${problem}, for example because the other members have restarted. Only logs rule that out`)
+  }
+
+  possibleLoss(text: string): void {
+    if (!this.#hasReportedLoss) this.warn('TUTTI_POSSIBLE_LOSS', text)
+    this.#hasReportedLoss = true
   }
 
   #conflict(at: Endpoint): void {

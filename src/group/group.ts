@@ -44,6 +44,7 @@ import type { Durability } from '../services/durability.js'
 import { EventGate } from '../services/event-gate.js'
 import type { MemoryBudget } from '../services/memory/budget.js'
 import type { StateCallOptions, StateInfo, Verification } from '../services/replica/administration.js'
+import type { ReplicaManager } from '../services/replica/manager.js'
 import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.js'
 import type { AnyResult, StateMachine } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
@@ -187,8 +188,11 @@ export class Group extends Messenger<GroupEvents> {
     const releases = new ReleaseSurvey(context)
     this.#meta = new MetaSupport(context, releases, error => this.#leaveBecause(error))
     this.#registry = registry
-    this.#mergeLosses = new MergeLosses(context, registry, view => {
-      if (this.#lifecycle.hasJoined) this.#diagnostics.gaveWay(view)
+    this.#mergeLosses = new MergeLosses({
+      isReserved: channel => registry.has(channel),
+      hasGranted: () => this.#services.trusting?.replicas.hasGranted === true,
+      onLoss: view => this.#lifecycle.hasJoined && this.#diagnostics.gaveWay(view),
+      onMissed: () => this.#diagnostics.returned(),
     })
     this.#services = mode.start({
       context,
@@ -382,6 +386,11 @@ export class Group extends Messenger<GroupEvents> {
     return this.#context.engine.isLogged ? this.#services.trusting?.durability : undefined
   }
 
+  /** @internal For the simulator's checkers: undefined in a Byzantine group. */
+  get replicas(): ReplicaManager | undefined {
+    return this.#services.trusting?.replicas
+  }
+
   /** @internal For recipes and metrics. */
   get memory(): MemoryBudget {
     return this.#services.replicas.memory
@@ -562,6 +571,7 @@ export class Group extends Messenger<GroupEvents> {
         this.#driver.onStateReceived()
         this.#begin()
       },
+      onOverwritten: hasMerged => this.#lifecycle.hasJoined && this.#diagnostics.overwritten(hasMerged),
       onError: error => this.#leaveBecause(error),
       onReset: () => this.#diagnostics.reset(),
     }
@@ -669,24 +679,24 @@ export class Group extends Messenger<GroupEvents> {
       this.#messaging.releases.onReport(event.report)
       this.#services.trusting?.healer?.onReport(event.report)
     } else if (event.type === 'lease-expired') this.#onLeaseExpired()
-    else if (event.type === 'abandoned') this.#endStint(event.lineage)
-    else if (event.type === 'excluded') this.#rejoin(event.lineage, event.reason)
+    else if (event.type === 'abandoned') this.#endStint(event.lineage, event.isStale)
+    else if (event.type === 'excluded') this.#rejoin(event.lineage, event.isStale, event.reason)
     else if (event.type === 'closed') this.#close(event.error)
     else if (event.type === 'removed' && !this.#lifecycle.isLeaving)
       this.#leaveBecause(new TuttiError('ERR_TUTTI_REMOVED', `an operator has removed this member from ${this.name}`))
   }
 
-  #endStint(lineage: string, exclusion?: ExclusionReason): void {
+  #endStint(lineage: string, isStale: boolean, exclusion?: ExclusionReason): void {
     this.#context.stint.end(lineage)
     this.#context.stint = new Stint()
     this.#lacksMembers = true
     this.#lifecycle.renew(exclusion)
-    this.#registry.abandon()
+    this.#registry.abandon(isStale)
     this.#context.journal?.undoReplacement()
   }
 
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */
-  #rejoin(lineage: string, reason: ExclusionReason): void {
+  #rejoin(lineage: string, isStale: boolean, reason: ExclusionReason): void {
     // The next engine begins from the log, which must not be half that of another member.
     this.#context.journal?.undoReplacement()
     const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.persisted) }
@@ -694,7 +704,7 @@ export class Group extends Messenger<GroupEvents> {
     const { incarnation } = engine.self
     this.#driver.restart(engine)
     // This comes after the restart, so that services see that this member has no view.
-    this.#endStint(lineage, reason)
+    this.#endStint(lineage, isStale, reason)
     this.#diagnostics.excluded(incarnation, reason)
     this.#context.waits.begin()
     this.#transfer.abandon()

@@ -1,32 +1,43 @@
 import type { DeliveredEvent, StateEvent } from '../base/delivery.js'
-import type { MemberContext } from '../runtime/context.js'
-import type { ServiceRegistry } from '../runtime/service-registry.js'
+import type { ViewEvent } from '../base/types.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
-/** Notices when this member's lineage gives way after the application has relied on it. */
+export interface MergeHost {
+  /** Whether that channel belongs to a protocol, and not to the application. */
+  isReserved(channel: number): boolean
+  /** Whether this member's lineage has a lock holder, or has granted a lock or a run-once key. */
+  hasGranted(): boolean
+  /** The lineage of that view has given way after the application had relied on it. */
+  onLoss(view: AgreedView): void
+  /** This member has lost nothing, but the group has gone on without it. */
+  onMissed(): void
+}
+
+/**
+ * Notices what a merge costs when this member's lineage gives way. Replicated states and the option `state` report their
+ * own losses when they are replaced.
+ */
 export class MergeLosses {
-  readonly #hasState: boolean
-  readonly #registry: ServiceRegistry
-  readonly #report: (view: AgreedView) => void
+  readonly #host: MergeHost
+  /**
+   * `joined`: this member has joined or founded its lineage. `split`: it has continued the group as a survivor, so if it
+   * gives way, the others were alive. `returning`: that has happened, and it waits for the first view of the others.
+   */
+  #phase: 'joined' | 'split' | 'returning' = 'joined'
   #view: AgreedView | undefined
-  /** Since its last merge or exclusion, the application has got something that another lineage would lack. */
+  /** Since its last merge or exclusion, the application has relied on something that another lineage would lack. */
   #isAtStake = false
 
-  /** @param report  gets the last view of the lineage */
-  constructor({ options }: MemberContext, registry: ServiceRegistry, report: (view: AgreedView) => void) {
-    this.#hasState = options.state !== undefined
-    this.#registry = registry
-    this.#report = report
+  constructor(host: MergeHost) {
+    this.#host = host
   }
 
   onBatch(batch: readonly (DeliveredEvent | StateEvent)[]): void {
     for (const event of batch) {
-      if (event.type === 'messages') {
-        const changesState = this.#hasState && event.channel === 0
-        this.#isAtStake ||= changesState || (event.safe !== false && !this.#registry.has(event.channel))
-      } else if (event.type === 'state') this.#isAtStake ||= event.provider !== null && event.view.hasMessages === true
-      else if (event.type === 'view') this.#onView(event.agreed)
-      else if (event.type === 'excluded') this.#end()
+      if (event.type === 'messages')
+        this.#isAtStake ||= (event.safe !== false || this.#phase === 'split') && !this.#host.isReserved(event.channel)
+      else if (event.type === 'view') this.#onView(event)
+      else if (event.type === 'excluded') this.#end('joined')
       else if (event.type === 'merged' && !event.won) this.#onGivenWay()
     }
   }
@@ -36,20 +47,30 @@ export class MergeLosses {
     this.#isAtStake = true
   }
 
-  #onView(view: AgreedView): void {
-    // If survivors give way later, others have gone on without them, and each side lacks messages of the other.
-    this.#isAtStake ||= this.#view !== undefined && this.#view.lineage !== view.lineage
-    this.#view = view
+  #onView({ agreed, hasUnstableTail }: ViewEvent): void {
+    if (this.#phase === 'returning') {
+      this.#phase = 'joined'
+      if (agreed.hasMessages) this.#host.onMissed()
+    } else if (this.#view !== undefined && this.#view.lineage !== agreed.lineage) {
+      this.#phase = 'split'
+      this.#isAtStake ||= hasUnstableTail
+    }
+    this.#view = agreed
   }
 
   /** Logs report their losses with 'reset', and `partition: 'continue'` asks for two histories. */
   #onGivenWay(): void {
     const view = this.#view
-    if (this.#isAtStake && view !== undefined && !view.logged && !view.continues) this.#report(view)
-    this.#end()
+    if (view === undefined || view.logged || view.continues) return this.#end('joined')
+    const isSplit = this.#phase === 'split'
+    // After a split, the other side may have granted the same lock or run-once key.
+    const isLoss = this.#isAtStake || (isSplit && this.#host.hasGranted())
+    if (isLoss) this.#host.onLoss(view)
+    this.#end(isSplit && !isLoss ? 'returning' : 'joined')
   }
 
-  #end(): void {
+  #end(phase: 'joined' | 'returning'): void {
+    this.#phase = phase
     this.#view = undefined
     this.#isAtStake = false
   }

@@ -22,6 +22,8 @@ export interface Reporter {
   alert(error: TuttiError): void
   /** Writes a warning to the logger, or emits a process warning if there is no logger. */
   warn(code: string, text: string): void
+  /** Warns with TUTTI_POSSIBLE_LOSS. One event can affect several services, so a stint has one such warning at most. */
+  possibleLoss(text: string): void
   /** Reports an exception from a listener or another callback of the application. */
   listenerFailed(error: unknown): void
   waiting(waiting: Waiting): void

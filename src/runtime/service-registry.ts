@@ -74,8 +74,8 @@ export class ServiceRegistry {
     for (const { service } of this.#services.values()) service.onJoined?.()
   }
 
-  abandon(): void {
-    for (const { service } of this.#services.values()) service.abandon?.()
+  abandon(isStale: boolean): void {
+    for (const { service } of this.#services.values()) service.abandon?.(isStale)
   }
 
   /** Calls `done` when every service is ready for the member to leave. */
@@ -92,7 +92,7 @@ export class ServiceRegistry {
   }
 
   close(error: TuttiError): void {
-    this.abandon()
+    this.abandon(true)
     for (const { service } of this.#services.values()) service.close?.(error)
   }
 

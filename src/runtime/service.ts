@@ -19,8 +19,11 @@ export interface Service {
   onJoined?(): void
   /** The call that waits for this service, or null. */
   readonly pending?: Pending | null
-  /** The member's stint has ended. This comes after its last message, and before the first view of the next one. */
-  abandon?(): void
+  /**
+   * The member's stint has ended. This comes after its last message, and before the first view of the next one.
+   * @param isStale  the group may have confirmed something that this member has not delivered
+   */
+  abandon?(isStale: boolean): void
   /** The member wants to leave, and does so when each service has called `done`. */
   leave?(done: () => void): void
   /** The member has left. */

@@ -31,6 +31,11 @@ export interface Transfer {
 export interface TransferListener {
   /** This member has the group's state, or its log on disk. */
   onRestored(): void
+  /**
+   * A snapshot has replaced a `state` with changes that the group may lack.
+   * @param hasMerged  the application has got the event `merged` before
+   */
+  onOverwritten(hasMerged: boolean): void
   /** This member cannot get the state or the log, and leaves. */
   onError(error: TuttiError): void
   /**

@@ -132,6 +132,12 @@ export const MINORITIES = 1 << 10
  */
 export const CLIENTS = 1 << 11
 
+/**
+ * Views say from where their lineage continues (ancestry.ts), and a re-formed or restored log records where it may be
+ * stale.
+ */
+export const ANCESTRY = 2 ** 32
+
 /** The fields in which profiles and views carry a set of features. */
 interface FeatureWords {
   readonly features?: number | null | undefined
@@ -191,4 +197,5 @@ export const FEATURES = unionOf(
   MINORITIES,
   CLIENTS,
   MAP_ENTRIES,
+  ANCESTRY,
 )

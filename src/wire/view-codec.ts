@@ -1,4 +1,5 @@
 import type { AgreedView, GroupRules, Peer } from '../base/agreed-view.js'
+import { decodeAncestry, encodeAncestry } from './ancestry.js'
 import { fromHex, toHex } from './bytes.js'
 import { decodeFeatures, encodeFeatures } from './features.js'
 import { tutti } from './generated/control.js'
@@ -123,6 +124,7 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     weight: view.weight,
     reforms: view.reforms,
     reformedAt: view.reformedAt,
+    ...encodeAncestry(view),
     hasMessages: view.hasMessages,
     backlogged: view.isBacklogged,
     served: view.served,
@@ -148,8 +150,8 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
   if (replaced.includes(undefined)) return undefined
   const members = (view?.members ?? []).map(peerOf)
   if (members.length === 0 || members.length > MEMBERS_MAX || members.includes(undefined)) return undefined
-  const seating = decodeSeating(view)
-  if (seating === undefined) return undefined
+  const [seating, ancestry] = [decodeSeating(view), decodeAncestry(view)]
+  if (seating === undefined || ancestry === undefined) return undefined
   return {
     lineage: toHex(lineage),
     origin: toHex(view?.origin?.length === 8 ? view.origin : lineage),
@@ -179,6 +181,7 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     weight: view?.weight || undefined,
     reforms: view?.reforms || undefined,
     reformedAt,
+    ...ancestry,
     hasMessages: view?.hasMessages || undefined,
     isBacklogged: view?.backlogged || undefined,
     served: view?.served || undefined,

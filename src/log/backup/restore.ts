@@ -59,6 +59,8 @@ function firstView({ view, summary }: OpenBackup, { random, timeOfDayMs, terms }
     id: 1,
     tag: random() || 1,
     era: 0,
+    // The group may have gone on after the backup.
+    staleAt: summary.index,
     members: [{ ...founder, voter: true, state: 'held', hasLog: true }],
     tokenBase: Math.max(last.tokenBase + summary.index, Math.floor(timeOfDayMs * 1_000)),
   }

@@ -14,6 +14,19 @@ export function restoreOf({ id, protocol, sites }: TransactionEntry, decision: D
   return ['restore', id, protocol, sites[0].name, namesOf(sites.filter(({ isDone }) => !isDone)), decision]
 }
 
+/**
+ * The operations that mark an id as lost in a table that does not know it. *lost* applies only to an orphan, and an
+ * orphan whose participant has no name cannot abort meanwhile. They must follow the sender's *open*.
+ */
+export const lossOf = (id: string): TableOperation[] => [
+  ['restore', id, 'group', '', [''], null],
+  ['lost', id],
+]
+
+/** Whether a table has neither an outcome for that id nor a transaction that it can decide by itself. */
+export const isUnknownTo = (table: TransactionTable, id: string): boolean =>
+  table.outcome(id) === undefined && table.entries.get(id)?.isOrphan !== false
+
 /** Returns the operations that carry a lost table's transactions over, and the ids that have two outcomes. */
 export function merge(
   lost: LostTable,

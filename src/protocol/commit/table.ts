@@ -74,6 +74,8 @@ export class TransactionTable {
   lossCount: number
   /** Local to this copy. */
   observer: TableObserver | undefined
+  /** Local to this copy: the transactions that `noteLoss` has removed, until the member has reported them. */
+  readonly unreported: TransactionEntry[] = []
   #token = 0n
 
   constructor([members, entries, outcomes, [lossCount, lost] = [0, []]]: SavedTable = [new Map(), []]) {
@@ -93,7 +95,11 @@ export class TransactionTable {
   /** T13: the changes that this copy lacks may have decided whatever it holds as undecided. */
   noteLoss(): void {
     this.lossCount++
-    for (const { id, decision } of this.entries.values()) if (decision === null) this.#lose(id)
+    for (const entry of this.entries.values()) {
+      if (entry.decision !== null) continue
+      this.#lose(entry.id)
+      this.unreported.push(entry)
+    }
   }
 
   /** Undefined if the transaction is undecided or unknown. */

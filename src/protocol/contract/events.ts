@@ -76,6 +76,7 @@ export type EngineEvent =
   /**
    * The group excluded this member, whose packets count up to `upTo`. This is the last event of this incarnation.
    * `isKnown`: later ones do not. `isCausalKnown`: its causal messages depend on nothing that the others lack.
+   * `isStale`: the group may have confirmed something that this member has not delivered (membership/staleness.ts).
    */
   | {
       readonly type: 'excluded'
@@ -83,11 +84,12 @@ export type EngineEvent =
       readonly upTo: number
       readonly isKnown: boolean
       readonly isCausalKnown: boolean
+      readonly isStale: boolean
       readonly reason: ExclusionReason
     }
   /** The receiver of direct messages has gone. It had received them up to packet `stable`. */
   | { readonly type: 'receiver-left'; readonly incarnation: string; readonly stable: number }
   /** This member has left its view without a decision on its packets. All members had them up to `stable`. */
-  | { readonly type: 'abandoned'; readonly lineage: string; readonly stable: number }
+  | { readonly type: 'abandoned'; readonly lineage: string; readonly stable: number; readonly isStale: boolean }
   /** This member has left the group, as requested or because of `error`. This is its last event. */
   | { readonly type: 'closed'; readonly error?: TuttiError }

@@ -188,9 +188,9 @@ export class Engine {
         },
         warn: warning => outbox.events.push(warning),
         unconfirmed: () => outbox.onUnconfirmed(),
-        abandon: () => this.#abandon(),
+        abandon: isStale => this.#abandon(isStale),
         persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
-        excluded: cut => this.#onExcluded(cut),
+        excluded: (cut, isStale) => this.#onExcluded(cut, isStale),
         closed: (code, reason) => this.#close(code as ErrorCode | undefined, reason),
       },
       nowMs,
@@ -551,12 +551,12 @@ export class Engine {
     else act()
   }
 
-  #abandon(): void {
+  #abandon(isStale: boolean): void {
     if (this.self.state === 'held') this.self.state = 'awaited'
-    this.#views.abandon()
+    this.#views.abandon(isStale)
   }
 
-  #onExcluded(cut: readonly number[] | null): void {
+  #onExcluded(cut: readonly number[] | null, isStale: boolean): void {
     this.#isClosed = true
     this.counters.exclusions++
     this.outbox.events.push(...this.#blocks.end())
@@ -564,7 +564,7 @@ export class Engine {
     const isLagging =
       !this.#parked.isEmpty || this.#eventLoop.isBlocked || this.#nowMs < this.#unparkedAtMs + CAUGHT_UP_MS
     const reason = reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs)
-    this.#views.exclude(cut, this.#membership.watch?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason)
+    this.#views.exclude(cut, this.#membership.watch?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason, isStale)
   }
 
   /** The state for the next incarnation, after the group has excluded this one. */
@@ -604,7 +604,7 @@ export class Engine {
   #close(code?: ErrorCode, reason?: string): void {
     this.#isClosed = true
     let error = code === undefined ? undefined : new TuttiError(code, reason ?? '')
-    if (error !== undefined && this.#current !== null) this.#views.abandon()
+    if (error !== undefined && this.#current !== null) this.#views.abandon(true)
     else if (!error && this.#departure.hasUnsent) error = new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', UNSENT_ON_LEAVE)
     this.#direct.close()
     this.#sends.endTurn(null, this.#nowMs)

@@ -93,7 +93,9 @@ export class Views {
     const change = changeOf(last, streams.published, this.#isFirst, reasons, index === null && view.members.length > 1)
     this.#isFirst = false
     this.changes.add(streams.published, change, nowMs)
-    outbox.deliveries.push(viewEvent(streams.published, change, view, gone))
+    const isContinued =
+      last !== null && last.view.lineage !== view.lineage && (index === null || view.members.length === 1)
+    outbox.deliveries.push(viewEvent(streams.published, change, view, gone, isContinued && last.hasUnstable))
     outbox.onView()
     const endpoints = view.members.map(member => member.endpoint)
     outbox.events.push({
@@ -135,13 +137,13 @@ export class Views {
   }
 
   /** This member has no view any longer, but looks for another one. */
-  abandon(): void {
+  abandon(isStale: boolean): void {
     const current = this.current!
     const { view, out, isOver, settled } = current
     this.#direct.close()
     const stable = isOver ? out.window.last : settled
     const { events, ends, deliveries } = this.#environment.outbox
-    events.push({ type: 'abandoned', lineage: view.lineage, stable })
+    events.push({ type: 'abandoned', lineage: view.lineage, stable, isStale })
     ends.push(deliveries.length)
     this.#last = current
     this.#pending = out.pending
@@ -149,7 +151,7 @@ export class Views {
   }
 
   /** The group has excluded this member. @param cut  the packets that count, by rank; null: unknown */
-  exclude(cut: readonly number[] | null, reason: ExclusionReason): void {
+  exclude(cut: readonly number[] | null, reason: ExclusionReason, isStale: boolean): void {
     const current = this.current!
     const { view, rank, out, incoming, settled } = current
     const { events } = this.#environment.outbox
@@ -160,7 +162,7 @@ export class Views {
     const isCausalKnown =
       cut === null || incoming.all.every(each => distance(each.window.received, cut[each.rank]) <= 0)
     const upTo = cut === null ? settled : (cut[rank] ?? out.window.last)
-    events.push({ type: 'excluded', lineage, upTo, isKnown: cut !== null, isCausalKnown, reason })
+    events.push({ type: 'excluded', lineage, upTo, isKnown: cut !== null, isCausalKnown, reason, isStale })
   }
 
   /** The state for the next incarnation of this excluded member. */

@@ -50,13 +50,20 @@ export interface Searcher {
   readonly mayStartOver: boolean
 }
 
-/** Only an heir notes newcomers (discovery/heir.ts). Its own group gets the time for a beacon first. */
-const isHeirDue: Condition<Searcher> = (s, seen, nowMs) =>
-  nowMs >= Math.max(s.fromMs + OWN_LINEAGE_MS, seen.untilMs('senior group'), seen.untilMs('own pause')) &&
-  (seen.has('junior group', nowMs) ||
-    (seen.has('newcomer', nowMs) &&
-      seen.hasLasted('newcomer', NEWCOMER_MS, nowMs) &&
-      nowMs >= seen.untilMs('group', OWN_LINEAGE_MS)))
+/**
+ * An heir may hold the last copy of a state (discovery/heir.ts). It founds the group when both of these hold:
+ * 1. Its old group has had the time to send a beacon, and nobody with a better claim is in sight.
+ * 2. An empty process or group has appeared, which would otherwise take over. Only an heir notes those.
+ */
+const isHeirDue: Condition<Searcher> = (s, seen, nowMs) => {
+  const hasListened = nowMs >= s.fromMs + OWN_LINEAGE_MS && !seen.has('own pause', nowMs)
+  if (!hasListened || seen.has('senior group', nowMs) || seen.has('better heir', nowMs)) return false
+  const isNewcomerAlone =
+    seen.has('newcomer', nowMs) &&
+    seen.hasLasted('newcomer', NEWCOMER_MS, nowMs) &&
+    nowMs >= seen.untilMs('group', OWN_LINEAGE_MS)
+  return isNewcomerAlone || seen.has('junior group', nowMs)
+}
 
 export const FOUNDING = [
   ['wait', 'role', s => !s.mayFound],
@@ -84,6 +91,7 @@ interface Invited {
 }
 
 const invitedFromMs = (seen: Sightings): number => seen.last('invitation')?.sinceMs ?? 0
+const mayLoseState = (s: Invited, seen: Sightings): boolean => s.isHeir && seen.last('senior group')?.lineage !== s.into
 
 export const JOINING = [
   ['wait', 'disk', s => s.hasDiskFailed],
@@ -94,11 +102,9 @@ export const JOINING = [
   ['wait', 'own lineage', (s, seen) => s.rejoinAtMs !== undefined && seen.untilMs('own quorum')],
   // An invitation does not show whether newcomers have sent it, and joining those would discard this member's state.
   // So it waits for a beacon of that group, but not for ever: with `peers`, none may arrive.
-  [
-    'wait',
-    'heir',
-    (s, seen) => s.isHeir && seen.last('senior group')?.lineage !== s.into && invitedFromMs(seen) + PRESENT_MS,
-  ],
+  ['wait', 'heir', (s, seen) => mayLoseState(s, seen) && invitedFromMs(seen) + PRESENT_MS],
+  // The beacon has shown newcomers. They give way once this member or a better heir has founded the group.
+  ['wait', 'junior group', (s, seen) => mayLoseState(s, seen) && seen.untilMs('junior group')],
   ['join', 'no other invitation', (s, seen) => (seen.last('accepted invitation')?.lineage ?? s.into) === s.into],
   // Two groups that do not reach each other may both invite it. One would then wait for a member that never comes.
   ['wait', 'invited elsewhere', (_, seen) => (seen.last('accepted invitation')?.sinceMs ?? 0) + INVITATION_MS],

@@ -45,6 +45,8 @@ export interface ClosableStreams {
   fill(cut: readonly number[], standIns?: ReadonlyMap<number, number>): void
   /** Whether this member holds every packet up to `cut`. */
   isFilled(cut: readonly number[]): boolean
+  /** Whether this member has delivered every message up to `cut`. Default: every message that it holds. */
+  hasDelivered(cut?: readonly number[]): boolean
   /**
    * Delivers the messages up to `cut`. Returns false, and delivers nothing, if this member has already delivered more.
    */
@@ -58,8 +60,8 @@ export type LineageWarning =
   | { readonly type: 'rival'; readonly problem: string }
   /** A group of the same name cannot merge with this one, because it has members of an older release. */
   | { readonly type: 'outdated'; readonly at: Endpoint }
-  /** This member continues the group, although these dead voters may have gone on without it. */
-  | { readonly type: 'presumed'; readonly dead: readonly string[] }
+  /** This member continues the group, which may have gone on without it. `missing` names the voters that it lacks. */
+  | { readonly type: 'stale'; readonly as: 'survivor' | 'heir' | 're-former'; readonly missing: readonly string[] }
 
 /** The parts of the engine that membership uses. */
 export interface MembershipEffects {
@@ -85,10 +87,10 @@ export interface MembershipEffects {
   warn(warning: LineageWarning): void
   /** A minority has closed the view, so its safe messages in flight are not confirmed. */
   unconfirmed(): void
-  /** Drops the current view without a decision. The member then looks for another one. */
-  abandon(): void
+  /** Drops the current view. The member then looks for another one. @param isStale  see staleness.ts */
+  abandon(isStale: boolean): void
   /** The group has excluded this member. `cut`: the last packet of each member that counts, by rank; null: unknown. */
-  excluded(cut: readonly number[] | null): void
+  excluded(cut: readonly number[] | null, isStale: boolean): void
   /** This member has left the group, as requested or because of an error. */
   closed(code?: string, reason?: string): void
 }

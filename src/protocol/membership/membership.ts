@@ -1,5 +1,6 @@
 import { invariant } from '../../base/errors.js'
 import type { Endpoint, MemberReport, Standing } from '../../base/types.js'
+import { ancestorsFrom } from '../../wire/ancestry.js'
 import { toHex } from '../../wire/bytes.js'
 import { isStatus } from '../../wire/control-codec.js'
 import { hasFeature, MOVES } from '../../wire/features.js'
@@ -35,6 +36,7 @@ import { unknownLeases } from './leases/leadership.js'
 import { MoveAnnouncer } from './move-announcer.js'
 import { checkTransition, type Phase } from './phase.js'
 import { weightOf } from './quorum/precedence.js'
+import { mayBeStale } from './staleness.js'
 import { reportedSeats, standingOf } from './standing.js'
 import { ViewChangeCoordinator } from './view-change-coordinator.js'
 
@@ -159,16 +161,23 @@ export class Membership {
     const index = persisted ? (delivered ?? persisted.reformBase.index) : 0
     const reforms = persisted && reformedAfter(persisted.reformBase.view, index, writeIndex())
     const lineage = decisions.lastView && lineageAfter(decisions.lastView.lineage, this.#options.random)
-    this.#refound({ ...firstView(this.#options, lineage), expect: 0, hasMessages, weight, ...reforms }, index, nowMs)
+    const { watch } = this
+    // With a quorum, the lineage is provisional, and has confirmed nothing.
+    const isStale = watch ? !watch.hasQuorum && mayBeStale(watch, null, nowMs) : this.standing.history !== null
+    const ancestors = watch && self.state !== 'awaited' ? ancestorsFrom(watch.view) : undefined
+    const past = { hasMessages, weight, ...reforms, ancestors, staleAt: index || undefined }
+    const missing = watch?.waiting(nowMs) ?? []
+    this.#refound({ ...firstView(this.#options, lineage), expect: 0, ...past }, index, isStale, nowMs)
+    if (isStale) this.#effects.warn({ type: 'stale', as: 're-former', missing })
   }
 
   /**
    * Leaves the view without a decision, and enters `next`, in which this member is alone.
    * @param index  see MembershipEffects
    */
-  #refound(next: AgreedView, index: number, nowMs: number): void {
+  #refound(next: AgreedView, index: number, isStale: boolean, nowMs: number): void {
     this.#relay.stopResending()
-    if (this.watch !== null) this.#effects.abandon()
+    if (this.watch !== null) this.#effects.abandon(isStale)
     // Joiners that were invited to the old lineage do not know this one.
     this.#admission.invitations.take(nowMs)
     this.#install(next, index, nowMs)
@@ -261,11 +270,13 @@ export class Membership {
     if (watch.hasQuorum) return
     const { act, reason } = choose(STRANDED, watch.quorumLoss.situation(nowMs), this.#options.sightings, nowMs)
     const isPresumed = reason === 'presumed'
-    if (isPresumed) this.#effects.warn({ type: 'presumed', dead: watch.waiting(nowMs) })
     // The others may have decided on another next view, so this one is not a decision.
     if (act === 'found') {
       const next = aloneAfter(watch, isPresumed ? 0 : 1, this.#options)
-      this.#refound(withMinority(watch.view, next, watch.quorumLoss.mayBeMisled), watch.streams.index, nowMs)
+      // A fork does not count as stale, because `partition: 'continue'` asks each side to decide for itself.
+      const [isStale, missing] = [isPresumed && mayBeStale(watch, null, nowMs), watch.waiting(nowMs)]
+      this.#refound(withMinority(watch.view, next, watch.quorumLoss.mayBeMisled), watch.streams.index, isStale, nowMs)
+      if (isStale) this.#effects.warn({ type: 'stale', as: 'survivor', missing })
       this.#beacons.sendSoon(nowMs)
     } else if (act === 'start over') this.#startOver(watch, nowMs)
   }
@@ -338,6 +349,7 @@ export class Membership {
     // The others may have established the blank log's lineage without this member. If the new lineage had the same
     // origin, they would join it after a crash, and discard their messages.
     this.#install(discovery.hasBlankLog ? { ...view, origin: view.lineage } : view, 0, nowMs)
+    if (heirOf !== undefined) this.#effects.warn({ type: 'stale', as: 'heir', missing: [] })
     if (this.formerMembers.length > 0 || heirOf !== undefined) this.#beacons.sendSoon(nowMs)
   }
 
@@ -360,10 +372,10 @@ export class Membership {
     if (watch.view.logged || this.#options.decisions.wasEnrolled || this.#options.profile.role === 'non-voter') {
       this.#enter({ is: 'gone', watch })
       this.#options.exclusions.holdsState = watch.holdsState
-      return this.#effects.excluded(null)
+      return this.#effects.excluded(null, mayBeStale(watch, null, nowMs))
     }
     this.#lineage = null
-    this.#effects.abandon()
+    this.#effects.abandon(mayBeStale(watch, null, nowMs))
     this.#enter(this.#discovering('new', nowMs))
   }
 
@@ -436,13 +448,13 @@ export class Membership {
       // proposed the decision (C4).
       if (next!.members.length === 1 && !this.#relay.isResending) this.#relay.resend(closed, decision, nowMs)
       this.#install(next!, null, nowMs, watch.leasesAfter(decision, nowMs), departuresFrom(watch.view, next!, decision))
-    } else if (result === 'ended') this.#giveWay(into!, closed, nowMs)
+    } else if (result === 'ended') this.#giveWay(watch, into!, closing, nowMs)
     else if (result === 'left') {
       // A follower has cast no vote, so the others can reach the decision without it.
       this.#depart(watch.isFollower ? null : closed, nowMs)
     } else {
       // Survivors begin a new lineage. If a firewall has misled them, the quorum is alive and delivers past their cut.
-      this.#onExcluded(next!.lineage === watch.view.lineage ? cut : null, closed, nowMs)
+      this.#onExcluded(next!.lineage === watch.view.lineage ? cut : null, closing, nowMs)
     }
   }
 
@@ -455,12 +467,12 @@ export class Membership {
 
   /**
    * Leaves a lineage that has ended or cannot continue, in order to join the lineage `into`.
-   * @param closed  the view that a decision has closed, or null if this member leaves without one
+   * @param closing  null if this member leaves without a decision
    */
-  #giveWay(into: string, closed: PastRank | null, nowMs: number): void {
-    this.#effects.abandon()
+  #giveWay(watch: ViewChangeCoordinator, into: string, closing: Closing | null, nowMs: number): void {
+    this.#effects.abandon(mayBeStale(watch, closing?.decision ?? null, nowMs))
     this.#effects.merged(into, false)
-    if (this.isLeaving) this.#depart(closed, nowMs)
+    if (this.isLeaving) this.#depart(closing?.closed ?? null, nowMs)
     else this.#enter(this.#discovering('given up', nowMs))
   }
 
@@ -495,7 +507,7 @@ export class Membership {
       const step = this.#beacons.onInvite(into, this.watch, nowMs)
       if (typeof step === 'object' && !this.#admission.hasInvited(into, nowMs)) this.watch.giveWay(step, nowMs)
       if (step !== 'go') return
-      this.#giveWay(into, null, nowMs)
+      this.#giveWay(this.watch, into, null, nowMs)
     }
     if (!this.isLeaving) this.#discovery?.onInvite(invite, from, nowMs)
   }
@@ -511,7 +523,7 @@ export class Membership {
     noteMeeting(meeting, sightings, nowMs)
     const { act, reason } = choose(MEETING, meeting, sightings, nowMs)
     if (act === 'start over') return this.#onExcluded(null, null, nowMs)
-    if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(lineage, null, nowMs)
+    if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(watch, lineage, null, nowMs)
     if (act === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
     if (reason === 'rival' && this.#beacons.mayReport(nowMs))
       this.#effects.warn({ type: reason, problem: rivalry(from, 'that') })
@@ -526,12 +538,13 @@ export class Membership {
    * Ends this incarnation, because the group has excluded it.
    * @param cut  null if this member cannot tell which of its packets the others deliver
    */
-  #onExcluded(cut: readonly number[] | null, closed: PastRank | null, nowMs: number): void {
+  #onExcluded(cut: readonly number[] | null, closing: Closing | null, nowMs: number): void {
     this.#enter({ is: 'gone', watch: this.watch })
     const { watch } = this
+    const closed = closing?.closed ?? null
     this.#options.exclusions.add(watch?.detector.isDeaf(nowMs) ?? false, watch?.unreached(nowMs) ?? [], closed, nowMs)
     this.#options.exclusions.holdsState = watch?.holdsState ?? false
-    this.#effects.excluded(cut)
+    this.#effects.excluded(cut, watch === null || mayBeStale(watch, closing?.decision ?? null, nowMs))
   }
 
   #close(code?: string, reason?: string): void {

@@ -4,7 +4,6 @@ import { isSame } from '../../wire/endpoints.js'
 import { CLIENTS, hasFeature, LINK_CHECKS, MOVES, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { FAILURE_TIMEOUT_MS_MIN } from '../../wire/limits.js'
-import { lineageAfter } from '../../wire/lineage-id.js'
 import { withMinority } from '../../wire/minority.js'
 import { decodeProfile, encodeProfile, type Profile } from '../../wire/profile.js'
 import { absentSeats, allSeats } from '../../wire/seats.js'
@@ -14,6 +13,7 @@ import { type Electorate, electorateOfVoters } from '../paxos/quorum.js'
 import { AgreementFrames } from './agreement/agreement-frames.js'
 import { REPEAT_MS } from './agreement/decision-log.js'
 import { isResized } from './agreement/negotiation.js'
+import { forSurvivors } from './agreement/next-view.js'
 import { type Joiners, type Merge, RequestedChanges } from './agreement/requested-changes.js'
 import { RollCall } from './agreement/roll-call.js'
 import { ViewAgreement } from './agreement/view-agreement.js'
@@ -284,7 +284,7 @@ export class ViewChangeCoordinator {
     const { next: planned, ...rest } = this.#changes.plan(entering, cut, this.streams.index, nowMs)
     const mayBeMisled = areSurvivors && this.quorumLoss.mayBeMisled
     const next = planned && withMinority(this.view, this.#withNewEndpoints(planned), mayBeMisled)
-    const renamed = areSurvivors && next !== null ? { ...next, lineage: lineageAfter(next.lineage, random) } : next
+    const renamed = areSurvivors && next !== null ? forSurvivors(next, random) : next
     const tenureMs = next === null ? undefined : this.leadership.tenureMsFor(next, nowMs)
     return { ...rest, next: renamed, tenureMs }
   }

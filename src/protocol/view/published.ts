@@ -62,7 +62,14 @@ export function changeOf(
 }
 
 /** The event for a view. Applications that print or compare it do not see its internal fields. */
-export function viewEvent(view: View, change: ViewChange, agreed: AgreedView, gone: readonly string[]): ViewEvent {
-  const event: ViewEvent = { type: 'view', view, change, agreed, gone }
-  return Object.defineProperties(event, { agreed: { enumerable: false }, gone: { enumerable: false } })
+export function viewEvent(
+  view: View,
+  change: ViewChange,
+  agreed: AgreedView,
+  gone: readonly string[],
+  hasUnstableTail = false,
+): ViewEvent {
+  const event: ViewEvent = { type: 'view', view, change, agreed, gone, hasUnstableTail }
+  const hidden = { enumerable: false }
+  return Object.defineProperties(event, { agreed: hidden, gone: hidden, hasUnstableTail: hidden })
 }

@@ -543,6 +543,20 @@ export class ViewStreams {
     return true
   }
 
+  /** See ClosableStreams. */
+  hasDelivered(cut?: readonly number[]): boolean {
+    const isDelivered = (_: unknown, rank: number): boolean => {
+      const last = cut?.[rank] ?? this.#received(rank)
+      return last === BEFORE || distance(last, this.delivery.deliveredUpTo(rank)) <= 0
+    }
+    return this.isOver || this.view.members.every(isDelivered)
+  }
+
+  /** Whether this member holds packets that another member may lack. */
+  get hasUnstable(): boolean {
+    return this.view.members.some((_, rank) => distance(this.#received(rank), this.stableOf(rank)) > 0)
+  }
+
   /** Index of the last total-order message that was delivered. */
   get index(): number {
     return this.delivery.index

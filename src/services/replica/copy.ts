@@ -128,6 +128,8 @@ export class Copy {
   #stableCount = 0
   /** Later changes were not safe, and may lie beyond the cut that excluded this member. */
   #hasUnstableTail = false
+  /** Since the copy was last current, the group may have confirmed changes without this member. */
+  #isLeftBehind = false
   /** Index of the last change that the copy has applied or kept since it was suspended. */
   #takenIndex = 0
   /** The copy has been current in a view with the feature MACHINES. From then on, no snapshot of it is lossy. */
@@ -202,6 +204,16 @@ export class Copy {
     return this.machine instanceof CustomMachine && this.#suspendedAt === undefined
   }
 
+  /**
+   * Whether the data may lack confirmed changes that nobody in this view knows of (membership/staleness.ts). The lineage
+   * in which the copy was last current does know what it lacks.
+   */
+  get isStale(): boolean {
+    return (
+      this.#isLeftBehind && this.version !== null && this.#suspendedAt?.view.lineage !== this.#position.view.lineage
+    )
+  }
+
   /** Whether `catchUp` is worth a try. */
   get mayCatchUp(): boolean {
     if (!this.mayBeLarge || this.#needsHolder || this.#log === undefined || !this.#position.view.logged) return false
@@ -274,6 +286,11 @@ export class Copy {
   /** This member has survived a view change, so all other survivors have its changes. */
   onStayed(): void {
     if (this.isCurrent) this.#stableCount = this.version!.count
+  }
+
+  /** This member has lost its view, and the group may have gone on without it. */
+  onLeftBehind(): void {
+    this.#isLeftBehind = true
   }
 
   /** Passes a view to `Machine.enterView`, unless the state is from a checkpoint that is ahead of it. */
@@ -380,6 +397,12 @@ export class Copy {
   noteLoss(): void {
     this.losses++
     if (this.version !== null && hasFeature(this.#position.view, OUTCOMES)) this.machine.noteLoss?.(this.state)
+  }
+
+  /** The group continues with the content of this stale copy. */
+  reportStale(): void {
+    const problem = `the replicated state ${this.name} continues from a copy that may be stale`
+    this.#context.reporter.possibleLoss(`${problem}: changes that the group confirmed without this member are lost`)
   }
 
   /** Loads a state without a holder from this member's log. @param upTo  index at which the backlog begins */
@@ -496,12 +519,13 @@ export class Copy {
     const isReplaced = (data !== former || this.isCatchingUp) && this.#suspendedAt !== undefined
     const reportLoss = isReplaced && data !== former ? this.#lossReport(former, version) : undefined
     if (this.hasNewCode && this.incoming !== undefined) this.#log?.onFetched()
+    if (data !== former && this.isStale) this.#discardStale()
     this.#data = data
     this.version = view.logged
       ? versionAt(view.lineage, Math.max(data.index, changes.at(-1)?.origin.index ?? 0))
       : version
     this.#stableCount = this.version.count - changes.length
-    this.#hasUnstableTail = this.#needsHolder = this.#hasSkippedAhead = false
+    this.#isLeftBehind = this.#hasUnstableTail = this.#needsHolder = this.#hasSkippedAhead = false
     this.#state = { is: 'current' }
     this.#host.memory.onChanged()
     if (isReplaced) this.#listener.onReplaced()
@@ -512,14 +536,22 @@ export class Copy {
     if (this.isCurrent) this.#listener.onCurrent()
   }
 
+  /** Transactions carry the content of a replaced copy over, and must not rely on what a stale one lacks. */
+  #discardStale(): void {
+    if (hasFeature(this.#position.view, OUTCOMES)) this.machine.noteLoss?.(this.state)
+  }
+
   /** If the state of version `next` may lack changes of the former one, returns a function that reports that. */
   #lossReport({ state, index }: IndexedState, next: Version): (() => void) | undefined {
     const own = this.version ?? UNCHANGED
     const { view, index: upTo } = this.#position
     const last = this.#suspendedAt!.view
+    const { isStale } = this
     const report = (): void => {
       // Within a lineage, logs lose only changes that were never confirmed.
       if (!view.logged || last.lineage !== view.lineage) this.losses++
+      // The group gets the content of a table back, but not the changes that this copy has missed.
+      if (isStale && (this.traits.salvage || this.machine.noteLoss)) this.reportStale()
       this.#listener.onDiscarded(state)
     }
     if (own.count === 0) return undefined

@@ -444,9 +444,13 @@ export class DirectoryLocator implements Locator {
     const loss = entry === undefined || copy.machine.expendable ? undefined : lossOf(entry)
     if (role === 'holding' && !position.view.logged) {
       if (loss !== undefined) context.reporter.warn('TUTTI_STATE_LOST', `replicated state ${name} continues ${loss}`)
+      // A lock ends when its member is excluded, so a stale table of locks loses nothing.
+      const isStale = copy.isStale && !copy.machine.expendable && !copy.traits.isLeased
+      if (isStale && loss === undefined) copy.reportStale()
+      // This comes first, because a copy that is current sends the writes that have waited.
+      if (isStale || loss !== undefined) copy.noteLoss()
       copy.beginBacklog(entry!.version)
-      copy.resume()
-      return loss === undefined ? undefined : copy.noteLoss()
+      return copy.resume()
     }
     // This copy is elected next if the holder fails before it has sent its own.
     if (loss !== undefined) copy.noteLoss()

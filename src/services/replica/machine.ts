@@ -17,7 +17,11 @@ export interface EncodedChange {
   readonly bytes: Uint8Array
   readonly origin: ChangeOrigin
   /** The view in which the change was delivered. */
-  readonly view: { readonly members: readonly Member[]; readonly features: number }
+  readonly view: {
+    readonly members: readonly Member[]
+    readonly features: number
+    readonly staleAt?: number | undefined
+  }
   readonly caller?: ResultSlot | undefined
 }
 
@@ -62,6 +66,8 @@ export function applyChange(
   faults: ChangeFaults,
 ): unknown {
   if (origin.index <= target.index) return SKIPPED
+  // A re-form or a restore has cut the log short since the last change. Every member and every replay notes that here.
+  if (view.staleAt !== undefined && target.index > 0 && target.index <= view.staleAt) machine.noteLoss?.(target.state)
   enterView(machine, target, view.members)
   target.index = origin.index
   const custom = machine instanceof CustomMachine ? machine : undefined

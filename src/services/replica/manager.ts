@@ -15,6 +15,7 @@ import { type AgreedView, lacksSeats, lacksVoters } from '../../wire/view-codec.
 import { SearchLocator } from '../compat/search-locator.js'
 import type { Durability } from '../durability.js'
 import { adapterFactoryOf } from '../machines/adapters.js'
+import { LOCK_STATE, type LockQueues } from '../machines/lock.js'
 import { MemoryBudget } from '../memory/budget.js'
 import type { MemoryQuota } from '../memory/quota.js'
 import { pack } from '../msgpack/index.js'
@@ -83,6 +84,8 @@ export class ReplicaManager implements Service, StateRegistry {
   readonly #search = new SearchLocator(this)
   readonly #borrowed = new BorrowedSnapshots(this)
   #position: { view: AgreedView; index: number } | undefined
+  /** The lineage of the last change to a state that grants rights. */
+  #grantedIn: string | undefined
   #incarnation = ''
   #lastId = 0
   #refreshed: Deferred<void> | undefined
@@ -177,6 +180,12 @@ export class ReplicaManager implements Service, StateRegistry {
       if (!wait.signal.aborted) this.context.onSendError(error as TuttiError)
     }
     wait.abort()
+  }
+
+  /** Whether a lock is held, or the lineage of the last view has granted a lock or a run-once key. */
+  get hasGranted(): boolean {
+    const locks = this.copy(LOCK_STATE)?.state as LockQueues | undefined
+    return (locks?.size ?? 0) > 0 || (this.#grantedIn !== undefined && this.#grantedIn === this.position.view.lineage)
   }
 
   /** Whether every state that the application holds is up to date. */
@@ -325,7 +334,8 @@ export class ReplicaManager implements Service, StateRegistry {
   }
 
   /** Suspends all copies, because they will miss changes. The next view's report offers them to the group. */
-  abandon(): void {
+  abandon(isStale = false): void {
+    if (isStale) for (const copy of this.copies()) copy.onLeftBehind()
     if (this.locator === undefined) return
     this.reads.flush()
     if (this.locator === this.#search) this.directory.inherit()
@@ -465,6 +475,7 @@ export class ReplicaManager implements Service, StateRegistry {
     const outcome = version === null ? 'void' : copy.isCurrent ? 'applied' : 'counted'
     const caller = from.incarnation === this.#incarnation ? writes.onDelivered(message.data, outcome) : undefined
     if (version === null) return
+    if (copy.traits.isArbiter) this.#grantedIn = this.position.view.lineage
     const origin = { from, index, token: message.token!, version: version.count }
     copy.change({ bytes, origin, view: this.position.view, caller }, version, message.safe !== false)
   }

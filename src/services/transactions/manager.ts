@@ -2,7 +2,7 @@ import { abortable, deferred } from '../../base/async.js'
 import { isGone, stateError, TuttiError } from '../../base/errors.js'
 import type { Outcome, Protocol } from '../../protocol/commit/decision.js'
 import { awaitedSites, isBusy, namesOf, siteOf, type TransactionEntry } from '../../protocol/commit/entry.js'
-import { merge } from '../../protocol/commit/merge.js'
+import { isUnknownTo, lossOf, merge } from '../../protocol/commit/merge.js'
 import { OUTCOMES_KEPT, RecentOutcomes } from '../../protocol/commit/recent-outcomes.js'
 import type { OperationOf, TableOperation, TransactionTable } from '../../protocol/commit/table.js'
 import { tooLarge } from '../../runtime/send-options.js'
@@ -69,6 +69,8 @@ export class TransactionManager implements SessionOwner {
   #abandoned: { readonly ids: string[]; readonly finished: number; readonly lossCount: number } | undefined
   /** The operations that restore the transactions of discarded tables, until a session has carried them over. */
   #restores: TableOperation[] = []
+  /** Likewise, the ids that discarded tables had lost. */
+  #losses: string[] = []
   /** What the resource held at the start. */
   #recovered: readonly string[]
   /** The lineage of the last open session. */
@@ -288,12 +290,14 @@ export class TransactionManager implements SessionOwner {
     this.session.whenStable(() => {
       this.#recovered = []
       this.#restores = []
+      this.#losses = []
       for (const [id, outcome] of outcomes) if (outcome !== undefined) this.resource!.finish(id, outcome)
       this.#alert(
         unknown,
         'the resource holds transactions that the group has no record of; commit or abort them by hand',
       )
       this.lost(held.filter(isUnknown))
+      this.#reportLostElsewhere()
     })
     this.heuristics.publish()
     this.caller.resume()
@@ -363,7 +367,18 @@ export class TransactionManager implements SessionOwner {
     // The restores come first, because *open* can abort what they decide.
     for (const operation of this.#restores) session.batcher.add(operation)
     session.batcher.add(['open', session.id, this.resource !== undefined && this.#refusal === undefined])
+    for (const operation of this.#losses.flatMap(lossOf)) session.batcher.add(operation)
     return session
+  }
+
+  /** A participant that has restarted may not know that it holds a part, so the member that has lost the entry says so. */
+  #reportLostElsewhere(): void {
+    const entries = this.table.unreported.splice(0).filter(({ id }) => !this.holds(id) && isUnknownTo(this.table, id))
+    const names = new Set(entries.flatMap(({ sites }) => namesOf(sites.filter(({ hasPart }) => hasPart))))
+    this.#alert(
+      entries.map(({ id }) => id),
+      `the group has lost the outcomes of transactions; commit or abort them by hand if ${[...names].join(' or ')} holds a part`,
+    )
   }
 
   #replaced(table: TransactionTable): void {
@@ -376,6 +391,10 @@ export class TransactionManager implements SessionOwner {
     if (isSameLineage && table.finished.count - former.finished.count >= OUTCOMES_KEPT) return
     const { operations, conflicts } = merge({ table: former, stableToken: this.#stableToken, self: this.#self }, table)
     this.#restores = [...this.#restores, ...operations]
+    this.#losses = [...new Set([...this.#losses, ...former.lost])].filter(
+      id => isUnknownTo(table, id) && !table.lost.has(id),
+    )
+    for (const entry of former.unreported) table.unreported.push(entry)
     for (const id of conflicts) this.resource?.conflicts.add(id)
     this.#alert(conflicts, 'two sides of a partition decided transactions differently; reconcile their resources')
   }

@@ -44,7 +44,7 @@ export class Replay {
   readonly #state: GroupState | undefined
   readonly #context: MemberContext
   readonly #events: EventQueue
-  readonly #listener: Omit<TransferListener, 'onRestored'>
+  readonly #listener: Pick<TransferListener, 'onError' | 'onReset'>
   /** Index of the last message that the application has received, or will receive from the queue. */
   #position = 0
   /** Index of the last message that the application reads from the log, or has read there. */
@@ -62,7 +62,7 @@ export class Replay {
   #hasFailed = false
   readonly #published = new WeakMap<AgreedView, View>()
 
-  constructor(context: MemberContext, events: EventQueue, listener: Omit<TransferListener, 'onRestored'>) {
+  constructor(context: MemberContext, events: EventQueue, listener: Pick<TransferListener, 'onError' | 'onReset'>) {
     this.#journal = context.journal!
     this.#state = context.options.state
     this.#context = context

@@ -9,6 +9,7 @@ import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import { EarlyMessages } from '../early-messages.js'
 import { Inbox } from './inbox.js'
 import { limitTooSmall, type TransferFormat, TransferSender } from './sender.js'
+import { StateOrigin } from './state-origin.js'
 
 /** Messages of the transfer have this channel, and begin with a byte that tells what follows. */
 export const SNAPSHOT_CHANNEL = 'tutti:state'
@@ -58,6 +59,7 @@ export class SnapshotTransfer implements Transfer {
   readonly #listener: TransferListener
   /** The members that receive the state from this one, by incarnation. */
   readonly #receivers = new Map<string, Outgoing>()
+  readonly #origin = new StateOrigin()
   #incoming: Incoming | null = null
   /** Parts from a member that sends the state according to a view that this one has not installed yet. */
   readonly #early = new EarlyMessages<Delivery>()
@@ -133,7 +135,10 @@ export class SnapshotTransfer implements Transfer {
 
   /** Keeps events that follow a state which has not arrived. Returns false if there is none. */
   hold(batch: readonly DeliveredEvent[]): boolean {
-    if (this.#incoming === null) return false
+    if (this.#incoming === null) {
+      if (this.#state !== undefined) this.#origin.onEvents(batch)
+      return false
+    }
     const { heldBytesMax } = this.#context.options
     // The snapshot waits for the provider's loop, which may await a send. So this member must not close the windows
     // before the provider's own read-ahead has ended.
@@ -161,6 +166,7 @@ export class SnapshotTransfer implements Transfer {
 
   /** Gives events to the application. */
   #release(events: DeliveredEvent[]): void {
+    this.#origin.onEvents(events)
     this.#events.push(events)
     this.#events.flush()
   }
@@ -247,6 +253,7 @@ export class SnapshotTransfer implements Transfer {
       const missingBytes = PAYLOAD_BYTES_MIN - this.#channel.payloadBytesMax
       if (missingBytes > 0) throw limitTooSmall(missingBytes)
       await this.#state!.restore(this.#partsFrom(incoming), { from, index: event.index })
+      if (this.#origin.replace(event.view)) this.#listener.onOverwritten(this.#origin.hasMerged)
       if (!incoming.isLost) this.#complete()
     } catch (error) {
       if (incoming.isLost) return

@@ -8,6 +8,7 @@ import type { Verdict } from '../workload.js'
 import { type Judgement, judge } from './checker.js'
 import { describe, type Observation, type Recorded } from './history.js'
 import { LOCK_CHECKERS, LockAuditor } from './lock-auditor.js'
+import { LOSS_CHECKERS, LossAuditor } from './loss-auditor.js'
 import type { ClusterOptions, DeployedOptions } from './options.js'
 import { type Application, type ClusterSite, HostProcess } from './process.js'
 import { LAGGARD_CHECKERS, PROGRESS_CHECKERS, ProgressMonitor, type TimedWrite } from './progress.js'
@@ -68,6 +69,7 @@ export class SimCluster<App extends Application = Application> {
   readonly timeline: Timeline
   readonly progress = new ProgressMonitor(this)
   readonly locks: LockAuditor
+  readonly losses: LossAuditor
   readonly timedWrites: TimedWrite[] = []
   /** Whether the run began with `confirm: 'majority'`. */
   readonly usesMajority: boolean
@@ -88,9 +90,10 @@ export class SimCluster<App extends Application = Application> {
     this.sim = new Simulation({ ...network, seed })
     this.timeline = new Timeline(this.sim)
     this.locks = new LockAuditor(this.sim)
+    this.losses = new LossAuditor(this.sim)
     this.usesMajority = options.confirm === 'majority'
     this.#plan = plan
-    this.#site = { sim: this.sim, group, options, sharesClock: plan.sharesClock }
+    this.#site = { sim: this.sim, group, options, sharesClock: plan.sharesClock, losses: this.losses }
     this.#congester = new Congester(this.sim, hosts, options)
     this.#upgrades = new SeededRandom(seed).fork().fork().fork().fork()
     const old = this.#upgradesByItself ? this.some(this.#upgrades, hosts) : hosts
@@ -143,10 +146,12 @@ export class SimCluster<App extends Application = Application> {
     return processes.length === hosts.length && processes.every(each => this.#faultOf(each, processes) === undefined)
   }
 
-  /** Applies the checkers of messages, views and drills. */
+  /** Applies the checkers of messages, views, losses and drills. */
   check(): Violation[] {
     return [
       ...this.sim.check(),
+      // A release before 0.7 can lose a change in silence.
+      ...(this.#oldStarts === 0 ? judge(LOSS_CHECKERS, this.losses.history(this.processes)).violations : []),
       ...judge(PROGRESS_CHECKERS, this.progress.periods).violations,
       ...judge(LOCK_CHECKERS, this.locks.tenures).violations,
       ...judge(LAGGARD_CHECKERS, this.timedWrites).violations,

@@ -6,6 +6,7 @@ export const WEIGHTS = {
   'crash of all': 3,
   'restart with a late network': 2,
   'restart behind a partition': 2,
+  'restart during a stall': 3,
   'graceful restart': 3,
   'several leavers': 1,
   'rolling restart': 1,
@@ -38,5 +39,6 @@ export const MAJORITY_FAULTS = [
   'crash of several',
   'crash of all',
   'restart behind a partition',
+  'restart during a stall',
   'several leavers',
 ] as const

@@ -81,6 +81,8 @@ const ROLL_MS = 3_000
 const HEAL_MS = 45_000
 /** The others follow a member to its new address within this time. */
 const MOVE_MS = 400
+/** Longer than any workload's `failureTimeoutMs`. */
+const STALL_MS = 5_500
 /** How often a flapping link fails, and a process pauses. */
 const REPEATS = 3
 /** A member tries a full disk again within this time. */
@@ -228,6 +230,7 @@ export class FaultInjector<Own extends string = never> {
       await this.#restart(side, () => this.#cluster.partition(side))
       await this.#last()
     },
+    'restart during a stall': host => this.#restartDuringStall(host),
     'graceful restart': host => this.#restartGracefully([host]),
     'several leavers': () => this.#restartGracefully(this.#cluster.shuffled(this.#random).slice(1)),
     'rolling restart': async () => {
@@ -341,6 +344,19 @@ export class FaultInjector<Own extends string = never> {
     }
     whileDown?.()
     this.#cluster.start(hosts)
+  }
+
+  /** One member stalls until the others have excluded it. Then they all restart, before or after it has resumed. */
+  async #restartDuringStall(host: string): Promise<void> {
+    const [cluster, random] = [this.#cluster, this.#random]
+    const others = cluster.hosts.filter(other => other !== host)
+    const resumeMs = cluster.sim.nowMs + STALL_MS
+    cluster.pause(host, STALL_MS)
+    await this.#plan.work(STALL_MS - random.pick([100, 1_000, 2_000]))
+    cluster.crash(others)
+    await this.#plan.work(random.pick([1, 300, 3_000]))
+    cluster.start(others)
+    await this.#plan.work(Math.max(1, resumeMs - cluster.sim.nowMs))
   }
 
   async #restartGracefully(hosts: readonly string[]): Promise<void> {

@@ -8,6 +8,7 @@ import { type Ability, lacks } from '../abilities.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating, rotatingNetwork } from '../rotation.js'
 import type { CrashOptions, Simulation } from '../simulation.js'
+import type { LossAuditor } from './loss-auditor.js'
 import { type DeployedOptions, joinOptionsOf } from './options.js'
 
 /** The code of a workload in one process. */
@@ -33,6 +34,7 @@ export interface ClusterSite {
   readonly sim: Simulation
   readonly group: string
   readonly sharesClock?: boolean | undefined
+  readonly losses: LossAuditor
   /** For the processes that start from now on. */
   options: DeployedOptions
 }
@@ -120,8 +122,9 @@ export class HostProcess {
   }
 
   async #join(own: JoinOptions, opener: typeof openGroup): Promise<Group> {
-    const { sim, group: name, options: cluster } = this.#site
-    const options = { name: this.host, logger: SILENT, ...joinOptionsOf(cluster, own, this.release) }
+    const { sim, group: name, options: cluster, losses } = this.#site
+    const { logger = SILENT, ...stated } = joinOptionsOf(cluster, own, this.release)
+    const options = { name: this.host, ...stated, logger: losses.listen(this.id, logger) }
     this.options = options
     this.#hasLife = true
     // Without logs, only the clocks keep tokens rising when all members restart.
@@ -132,6 +135,7 @@ export class HostProcess {
       return opener(...args)
     })
     this.group = group
+    if (!this.isOld) losses.attach(this.id, group)
     // The application first gets the results of its last calls.
     group.on('left', () => sim.at(sim.nowMs + 1, () => this.#stop('has left')))
     return group

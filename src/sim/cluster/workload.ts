@@ -1,6 +1,7 @@
 import { checkers } from '../checkers/index.js'
 import type { Verdict, Workload } from '../workload.js'
 import { LOCK_CHECKERS } from './lock-auditor.js'
+import { LOSS_CHECKERS } from './loss-auditor.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from './options.js'
 import { LAGGARD_CHECKERS, PROGRESS_CHECKERS } from './progress.js'
 
@@ -27,7 +28,11 @@ export function clusterWorkload<Options extends ClusterOptions>(
   checkClusterOptions(options, needs)
   const ofDrills = { ...PROGRESS_CHECKERS, ...LOCK_CHECKERS, ...(options.confirm === 'majority' && LAGGARD_CHECKERS) }
   return {
-    guarantees: [...guarantees, ...Object.keys(hasDrills ? ofDrills : {}), ...checkers.map(each => each.name)],
+    guarantees: [
+      ...guarantees,
+      ...Object.keys({ ...LOSS_CHECKERS, ...(hasDrills && ofDrills) }),
+      ...checkers.map(each => each.name),
+    ],
     run: seed => new Run(seed, options).play(),
   }
 }

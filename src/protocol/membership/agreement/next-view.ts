@@ -1,3 +1,4 @@
+import { ancestorsFrom, withKnownAncestry } from '../../../wire/ancestry.js'
 import { isSame } from '../../../wire/endpoints.js'
 import { hasFeature, PRESENCE, REFORMS, SHARED_STATE, WEIGHT } from '../../../wire/features.js'
 import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../../wire/limits.js'
@@ -170,7 +171,7 @@ function successor(
   }
   const profileOf = ({ incarnation }: Peer): Profile | undefined =>
     profiles.get(incarnation) ?? joining.find(({ peer }) => peer.incarnation === incarnation)?.profile
-  return { next: withConfirm(view, withServed(view, next), profileOf), merged: [...merged] }
+  return { next: withConfirm(view, withServed(view, withKnownAncestry(next)), profileOf), merged: [...merged] }
 }
 
 /**
@@ -304,6 +305,7 @@ export function aloneAfter({ view, streams }: Closed, forks: 0 | 1, options: Mem
     ...view,
     ...terms,
     lineage,
+    ancestors: ancestorsFrom(view),
     weight: weightOf(view, options.hasChanges()) || undefined,
     hasMessages,
     id: view.id + 1,
@@ -313,3 +315,10 @@ export function aloneAfter({ view, streams }: Closed, forks: 0 | 1, options: Mem
     primary,
   }
 }
+
+/**
+ * The view `next` in a new lineage, for survivors that have decided on it. Its parent is the view that the old lineage
+ * would have had next, because their decision has closed the last one.
+ */
+export const forSurvivors = (next: AgreedView, random: () => number): AgreedView =>
+  withKnownAncestry({ ...next, lineage: lineageAfter(next.lineage, random), ancestors: ancestorsFrom(next) })

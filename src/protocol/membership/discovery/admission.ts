@@ -51,6 +51,7 @@ export function joinRequest(
   { self, checkBodies, tokens, persisted, profile, expect }: MembershipOptions,
   lineage: string | null,
   unreached: readonly Peer[] = [],
+  heirOfView?: number,
 ): ControlBody {
   const padding = new Uint8Array(Math.ceil(self.packetBytes / AMPLIFICATION_MAX))
   const none = profile.role === undefined ? undefined : NEVER_FOUNDS
@@ -69,6 +70,7 @@ export function joinRequest(
       origin: origin === undefined ? undefined : fromHex(origin),
       profile: encodeProfile(profile),
       expect,
+      heirOfView,
       unreached: unreached.map(({ incarnation }) => fromHex(incarnation)),
     },
   }

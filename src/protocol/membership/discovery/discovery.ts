@@ -17,7 +17,7 @@ import { isBlank, missing, originIn } from '../restart/restart-rules.js'
 import type { Sighting, Sightings } from '../sightings.js'
 import { joinRequest } from './admission.js'
 import { claimIn } from './beacons.js'
-import { wouldYield } from './heir.js'
+import { isBetterHeir, wouldYield } from './heir.js'
 import { type JoinBlocker, joinBlockerOf, REACHED } from './join-blockers.js'
 import { WitnessFounding } from './witness-founding.js'
 
@@ -262,6 +262,8 @@ export class Discovery {
     const { lineage, origin } = join
     this.#witnesses?.onJoin(incarnation, join, nowMs)
     if (incarnation !== this.#options.self.incarnation) this.#heardAtMs.set(incarnation, nowMs)
+    if (this.heirOf !== undefined && isBetterHeir(incarnation, join, this.#options.self.incarnation, this.heirOf))
+      this.#seen.note('better heir', nowMs)
     // A joiner that knows a lineage founds a group late or never, so this member must not wait for it.
     if (lineage?.length) {
       if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerAtMs.set(incarnation, nowMs)
@@ -341,6 +343,7 @@ export class Discovery {
   }
 
   #request(to: Endpoint | null): void {
-    if (!this.#options.disk.hasFailed) this.#send(to, joinRequest(this.#options, this.#lineage, this.#unreached))
+    if (this.#options.disk.hasFailed) return
+    this.#send(to, joinRequest(this.#options, this.#lineage, this.#unreached, this.heirOf?.id))
   }
 }

@@ -35,7 +35,8 @@ export function precedes(a: LineageClaim, b: LineageClaim): boolean {
     compareConfirmed(a, b) ||
     (areForks(a, b) ? 0 : compareWeight(a, b)) ||
     b.forks - a.forks ||
-    compareHistoryAndVoters(a.substance, b.substance)
+    compareHistoryAndVoters(a.substance, b.substance) ||
+    compareParentViews(a, b)
   return lead === 0 ? a.lineage < b.lineage : lead > 0
 }
 
@@ -51,6 +52,15 @@ function compareLastQuorum(a: LineageClaim, b: LineageClaim): number {
   const [ours, theirs] = [a, b].map(({ substance }) => substance?.minoritySince)
   if (a.origin !== b.origin || ours == null || theirs == null) return 0
   return Number(ours === 0) - Number(theirs === 0) || ours - theirs
+}
+
+/**
+ * Two lineages that continue one parent are equally old, and the one that continues from the later view has more of its
+ * changes. Older releases do not send that view, and then both sides compare only the ids.
+ */
+function compareParentViews(a: LineageClaim, b: LineageClaim): number {
+  const [ours, theirs] = [a, b].map(({ substance }) => substance?.parentView)
+  return ours == null || theirs == null || foundingOf(a.lineage) !== foundingOf(b.lineage) ? 0 : ours - theirs
 }
 
 /** Compares the numbers of re-forms. A lineage without logs, or with members of an older release, reports none. */

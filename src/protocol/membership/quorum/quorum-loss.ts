@@ -12,7 +12,7 @@ import type { FailureDetector } from '../failure/failure-detector.js'
 import type { Sighting, Sightings } from '../sightings.js'
 import { Census } from './census.js'
 import { PROVISIONAL_FORKS } from './precedence.js'
-import { isSurvivor, type VoterContacts } from './survivor.js'
+import { haveDiedFirst, type VoterContacts } from './survivor.js'
 
 /**
  * Followers do not know which others are on their side. Each waits this much longer than the one before, whose lineage
@@ -57,14 +57,19 @@ export class QuorumLoss {
     this.quorumAtMs = nowMs
   }
 
-  /**
-   * Whether this member may run a ballot among the survivors without any loss: the missing voters are dead, have no
-   * logs to return with, and have decided nothing. They cannot have excluded this member, so any decision of theirs
-   * would have needed its promise.
-   */
+  /** Whether this member may run a ballot among the survivors without any loss. The most senior voter left does. */
   mayContinueWithCertainty(nowMs: number): boolean {
+    const { voters, self, detector } = this.#context
+    return this.isLastView(nowMs) && voters.find(rank => !detector.suspects.has(rank)) === self
+  }
+
+  /**
+   * Whether the lineage cannot have a later view: the missing voters are dead, have no logs to return with, and have
+   * decided nothing. They cannot have excluded this member, so any decision of theirs would have needed its promise.
+   */
+  isLastView(nowMs: number): boolean {
     const { view, detector, hasQuorum, proposers } = this.#context
-    if (view.logged || hasQuorum() || !isSurvivor(this.#context, nowMs)) return false
+    if (view.logged || hasQuorum() || !haveDiedFirst(this.#context, nowMs)) return false
     return ![...proposers()].some(rank => detector.suspects.has(rank))
   }
 

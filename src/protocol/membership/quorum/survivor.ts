@@ -18,8 +18,7 @@ export interface VoterContacts {
 }
 
 /**
- * Whether a member may continue with the other survivors: it is the most senior voter left, the missing ones are dead,
- * and they cannot have excluded it before.
+ * Whether the missing voters are dead, and cannot have excluded this member before.
  *
  * A refused port shows that a process is dead, but not what it did before. Two runs look the same to b, the junior of
  * two:
@@ -29,9 +28,8 @@ export interface VoterContacts {
  * So the rule needs time. a excludes b only after a silence of `silenceMs`; an echo of b's status message shows when
  * that began at the earliest.
  */
-export function isSurvivor({ self, voters, detector, silenceMs, reachedAtMs }: VoterContacts, nowMs: number): boolean {
+export function haveDiedFirst({ voters, detector, silenceMs, reachedAtMs }: VoterContacts, nowMs: number): boolean {
   const { suspects, refusedAtMs, clearedAtMs, resumedAtMs } = detector
-  if (voters.find(rank => !suspects.has(rank)) !== self) return false
   return voters.every(rank => {
     if (!suspects.has(rank)) return true
     if (refusedAtMs[rank] === NEVER || nowMs - refusedAtMs[rank] < CONFIRM_MS) return false

@@ -1,4 +1,5 @@
 import type { Endpoint } from '../../../base/types.js'
+import { withKnownAncestry } from '../../../wire/ancestry.js'
 import { commonFeatures, hasFeature, PRESENCE } from '../../../wire/features.js'
 import { withMeta } from '../../../wire/meta.js'
 import type { Profile } from '../../../wire/profile.js'
@@ -171,7 +172,11 @@ export function foundingView(
     packetBytes: Math.min(...members.map(({ packetBytes }) => packetBytes)),
     replaced: replaced.filter(each => !hasSeats(each)),
   }
-  return withConfirm(view, withServed(view, next), peer => [founder, ...others][members.indexOf(peer)].profile)
+  return withConfirm(
+    view,
+    withServed(view, withKnownAncestry(next)),
+    peer => [founder, ...others][members.indexOf(peer)].profile,
+  )
 }
 
 /** The other promisers with seats. If a process has restarted during the ballot, only its last incarnation counts. */

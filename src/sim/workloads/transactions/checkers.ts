@@ -40,17 +40,42 @@ function* commitValidity(history: readonly Event[]): Generator<Finding> {
   }
 }
 
-/** Once all hosts are back, every part is released, every call has returned, and the table is empty. */
+/**
+ * Once all hosts are back, every part is released or reported as lost, every call has returned, and the table is empty.
+ */
 function* nothingHeld(history: readonly Event[]): Generator<Finding> {
   const held = new Map<string, Finding>()
+  const lost = new Set(history.flatMap(event => (event.type === 'lost' ? event.id : [])))
   for (const event of history) {
     const { host } = event
     if (event.type === 'stuck') yield { process: host, what: event.text }
-    else if (event.type === 'held')
+    else if (event.type === 'held' && !lost.has(event.id))
       held.set(`${event.id} ${host}`, { process: host, what: `holds ${event.id} for ever` })
     else if (event.type === 'committed' || event.type === 'aborted') held.delete(`${event.id} ${host}`)
   }
   yield* held.values()
+}
+
+/**
+ * The group loses an outcome only if a member has continued from a stale copy and warned of that, or if every process
+ * has ended that had the transactions open at the time of the call.
+ */
+function* noNeedlessLoss(history: readonly Event[]): Generator<Finding> {
+  if (history.some(({ type }) => type === 'possible loss')) return
+  const open = new Set<string>()
+  /** By call, and then by id: the hosts whose processes of that time still run. */
+  const witnesses = new Map<number | string, Set<string>>()
+  for (const event of history) {
+    if (event.type === 'open') open.add(event.host)
+    else if (event.type === 'stop') for (const hosts of [open, ...witnesses.values()]) hosts.delete(event.host)
+    else if (event.type === 'call') witnesses.set(event.call, new Set(open))
+    else if (event.type === 'held') witnesses.set(event.id, witnesses.get(event.call)!)
+    else if (event.type === 'lost') {
+      const [witness] = witnesses.get(event.id) ?? open
+      if (witness !== undefined)
+        yield { process: event.host, what: `reports ${event.id} as lost, although ${witness} has a current copy` }
+    }
+  }
 }
 
 function* noErrors(history: readonly Event[]): Generator<Finding> {
@@ -61,6 +86,7 @@ export const TRANSACTION_CHECKERS: WorkloadCheckers<readonly Event[]> = {
   'atomic-commit': atomicCommit,
   'commit-validity': commitValidity,
   'nothing-held': nothingHeld,
+  'no-needless-loss': noNeedlessLoss,
   'no-errors': noErrors,
 }
 

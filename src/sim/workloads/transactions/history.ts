@@ -13,6 +13,10 @@ export type TransactionsObservation =
   | { readonly type: 'held'; readonly call: number; readonly id: string }
   /** `prepare` has resolved, or the resource has carried out the outcome. */
   | { readonly type: 'yes' | Outcome; readonly id: string }
+  /** The member reports that the group has lost the outcome, or has no record of the transaction. */
+  | { readonly type: 'lost'; readonly id: string }
+  /** The host's process has opened the transactions, has ended, or has warned of a possible loss. */
+  | { readonly type: 'open' | 'stop' | 'possible loss' }
   /** At the end of the run, something is unfinished. */
   | { readonly type: 'stuck'; readonly text: string }
   | { readonly type: 'note' | 'error'; readonly text: string }

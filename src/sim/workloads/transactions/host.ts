@@ -1,3 +1,4 @@
+import type { TuttiError } from '../../../base/errors.js'
 import type { Order } from '../../../base/types.js'
 import type {
   Outcome,
@@ -40,6 +41,8 @@ interface Session {
 }
 
 const INJECTED = new Error('the resource is unavailable')
+/** The same code also reports transactions with two outcomes, which no run may have. */
+const LOSS_REPORT = /has lost the outcomes|has no record of/
 const never = (): Promise<never> => new Promise(() => {})
 
 /** A host with a resource that survives crashes, and a process that uses it through the public API. */
@@ -49,6 +52,8 @@ export class ResourceHost implements Application {
   readonly #stage: TransactionsStage
   readonly #parts = new Map<string, Part>()
   readonly #tombstones = new Set<string>()
+  /** When the last request to prepare reaches the resource. */
+  #reachedAtMs = 0
 
   constructor(name: string, stage: TransactionsStage) {
     this.name = name
@@ -87,10 +92,7 @@ export class ResourceHost implements Application {
         'blocked',
         (reason, names) => reason === 'commit' && this.note({ type: 'note', text: `blocked by ${names}` }),
       )
-      group.on(
-        'error',
-        error => process.isRunning && error.cause !== INJECTED && this.note({ type: 'error', text: error.message }),
-      )
+      group.on('error', error => process.isRunning && error.cause !== INJECTED && this.#onError(error))
       await this.#open(session)
     })
     return this
@@ -103,6 +105,7 @@ export class ResourceHost implements Application {
   stopped(how: string): void {
     this.#session = undefined
     this.note({ type: 'note', text: `stops: ${how}` })
+    this.note({ type: 'stop' })
   }
 
   /** Closes the transactions and opens them again. */
@@ -159,6 +162,13 @@ export class ResourceHost implements Application {
     const { process } = session
     const open = process.release.transactions!
     session.transactions = await open(process.group!, 'transfers', this.#participant(process), this.#stage.options)
+    if (process.isRunning) this.note({ type: 'open' })
+  }
+
+  #onError({ code, message, cause }: TuttiError): void {
+    const isLoss = code === 'ERR_TUTTI_FATE_UNKNOWN' && LOSS_REPORT.test(message)
+    if (isLoss) for (const id of cause as string[]) this.note({ type: 'lost', id })
+    else this.note({ type: 'error', text: message })
   }
 
   #spawn(session: Session, task: () => Promise<void>): void {
@@ -179,8 +189,15 @@ export class ResourceHost implements Application {
       if (outcome === 'aborted') this.#tombstones.add(id)
       this.note({ type: outcome, id })
     }
+    // Without logs, only the resource may remember a part. It first lets the requests of the crashed process arrive.
+    const recover = async (): Promise<string[]> => {
+      if (this.#reachedAtMs >= sim.nowMs && this.#reachedAtMs > 0) await sim.sleep(this.#reachedAtMs - sim.nowMs + 1)
+      return process.isRunning ? [...this.#parts.keys()] : never()
+    }
     return {
+      ...(process.options.log === undefined && { recover }),
       prepare: async (part, { id }) => {
+        this.#reachedAtMs = Math.max(this.#reachedAtMs, sim.nowMs + (part.prepareMs ?? 0))
         if (part.prepareMs) await sim.sleep(part.prepareMs)
         const isRefused = part.fault === 'refuses' || this.#tombstones.has(id)
         if (!isRefused) {

@@ -57,8 +57,8 @@ class TransactionRun {
       exemptions: () => [
         {
           faults: [...MAJORITY_FAULTS, 'rolling restart', 'scaling in and out'],
-          when: !join.log,
-          because: 'without logs, an outcome is lost with the last member that knows it',
+          when: !join.log && this.#bank.cluster.runsOlderRelease && deployment.upgrade !== false,
+          because: 'before 0.7, a member aborts what is undecided in a stale copy. Alone, it is the negative control',
         },
         { faults: MOVES_WITH_NEW_HOSTS, because: 'each resource belongs to its host' },
       ],
@@ -67,10 +67,12 @@ class TransactionRun {
 
   play(): Promise<Verdict> {
     const { history, cluster } = this.#bank
-    return cluster.verdict(this.#schedule(), () => ({
-      violations: checkTransactions(history),
-      figures: this.#figures(),
-    }))
+    return cluster.verdict(this.#schedule(), () => {
+      const warnings = cluster.losses.reports
+        .filter(({ code }) => code === 'TUTTI_POSSIBLE_LOSS')
+        .map(({ process, atMs }): Event => ({ type: 'possible loss', host: process, atMs }))
+      return { violations: checkTransactions([...history, ...warnings]), figures: this.#figures() }
+    })
   }
 
   async #schedule(): Promise<void> {
@@ -134,6 +136,7 @@ class TransactionRun {
         `calls: ${result}`,
         count(event => event.type === 'return' && event.result === result),
       ]),
+      ['reports of a lost outcome', count(({ type }) => type === 'lost')],
       ['calls of separated members', notes('asks')],
       ['reports of blocking', notes('blocked')],
     ])

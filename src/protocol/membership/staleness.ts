@@ -1,0 +1,31 @@
+import type { ViewDecision } from '../../wire/view-codec.js'
+import type { ViewChangeCoordinator } from './view-change-coordinator.js'
+
+/**
+ * A member that loses its view keeps its copies of the group's state. They are *stale* if the group may have confirmed
+ * changes that they lack. That is harmless while the group lives, because it replaces those copies. But the group may
+ * have to continue from one:
+ *
+ * 1. b votes for a transaction, and stalls.
+ * 2. a excludes b, commits the transaction, and restarts without a log.
+ * 3. b has the only copy, in which the transaction is undecided. If b aborted it, the outcome would be split.
+ *
+ * So whenever a stint ends, membership tells the services whether their copies may be stale. They are, unless one of
+ * the cases below rules that out. A log says so in `AgreedView.staleAt`, because every replay must know it too. See
+ * docs/internals/membership.md, "Stale copies".
+ */
+
+/**
+ * Whether the group may have confirmed something that this member has not delivered.
+ * @param watch  of the view that this member loses
+ * @param decision  the decision that ends the view, if this member knows it
+ */
+export function mayBeStale(watch: ViewChangeCoordinator, decision: ViewDecision | null, nowMs: number): boolean {
+  const { view, streams, quorumLoss } = watch
+  // The quorum was killed. It has confirmed only messages that this member holds.
+  if (decision === null) return !(quorumLoss.isLastView(nowMs) && streams.hasDelivered())
+  // The lineage ends in a merge, or only members stay that are about to leave.
+  const leavers = (decision.graceful ?? []).map(rank => view.members[rank]?.incarnation)
+  const isLast = decision.next?.members.every(({ incarnation }) => leavers.includes(incarnation)) ?? true
+  return !(isLast && streams.hasDelivered(decision.cut))
+}

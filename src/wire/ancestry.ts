@@ -1,0 +1,43 @@
+import type { AgreedView, Ancestor } from '../base/agreed-view.js'
+import { fromHex, toHex } from './bytes.js'
+import { ANCESTRY, hasFeature } from './features.js'
+import type { tutti } from './generated/control.js'
+
+/**
+ * Survivors, heirs and `reform` continue a group in a new lineage. Its views record from where, so that a member that
+ * comes from an earlier lineage can tell whether the group still has what that member has.
+ */
+
+/** A member that has missed more lineages than this reports a possible loss. */
+const ANCESTORS_MAX = 8
+
+type Ancestry = Pick<AgreedView, 'ancestors' | 'staleAt'>
+
+/** The ancestors of a lineage that continues from the view `last`, and may lack the end of that view. */
+export function ancestorsFrom(last: AgreedView): readonly Ancestor[] | undefined {
+  if (last.logged) return undefined
+  return [...(last.ancestors ?? []), { lineage: last.lineage, viewId: last.id }].slice(-ANCESTORS_MAX)
+}
+
+/** The view without its ancestry, if a member would drop those fields. */
+export const withKnownAncestry = (view: AgreedView): AgreedView =>
+  hasFeature(view, ANCESTRY) ? view : { ...view, ancestors: undefined, staleAt: undefined }
+
+/** Whether `view` is known to follow the view `earlier`, and so to have everything that was confirmed there. */
+export const follows = (view: AgreedView, earlier: Pick<AgreedView, 'lineage' | 'id'>): boolean =>
+  view.lineage === earlier.lineage ||
+  (view.ancestors ?? []).some(({ lineage, viewId }) => lineage === earlier.lineage && viewId > earlier.id)
+
+export const encodeAncestry = ({ ancestors, staleAt }: Ancestry): Pick<tutti.View.$Properties, keyof Ancestry> => ({
+  ancestors: ancestors?.map(({ lineage, viewId }) => ({ lineage: fromHex(lineage), viewId })),
+  staleAt,
+})
+
+/** Returns undefined if the fields are malformed. */
+export function decodeAncestry(view: tutti.View.$Properties | null | undefined): Ancestry | undefined {
+  const [listed, staleAt] = [view?.ancestors ?? [], view?.staleAt ?? 0]
+  if (listed.length > ANCESTORS_MAX || listed.some(({ lineage }) => lineage?.length !== 8)) return undefined
+  if (!Number.isSafeInteger(staleAt) || staleAt < 0) return undefined
+  const ancestors = listed.map(({ lineage, viewId }) => ({ lineage: toHex(lineage!), viewId: viewId ?? 0 }))
+  return { ancestors: ancestors.length > 0 ? ancestors : undefined, staleAt: staleAt || undefined }
+}
