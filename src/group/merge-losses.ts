@@ -14,14 +14,15 @@ export interface MergeHost {
 }
 
 /**
- * Notices what a merge costs when this member's lineage gives way. Replicated states and the option `state` report their
- * own losses when they are replaced.
+ * Notices what a merge costs when this member's lineage gives way. Replicated states and the option `state` report
+ * their own losses when they are replaced.
  */
 export class MergeLosses {
   readonly #host: MergeHost
   /**
-   * `joined`: this member has joined or founded its lineage. `split`: it has continued the group as a survivor, so if it
-   * gives way, the others were alive. `returning`: that has happened, and it waits for the first view of the others.
+   * - `joined`: this member has joined or founded its lineage.
+   * - `split`: it has continued the group as a survivor. If it gives way now, the others were alive.
+   * - `returning`: it has given way without a loss, and waits for the first view of the others.
    */
   #phase: 'joined' | 'split' | 'returning' = 'joined'
   #view: AgreedView | undefined

@@ -14,8 +14,13 @@ export function reformsOf(view: AgreedView, writeIndex: number): Reforms {
   return hasWritten ? { reforms: (reforms ?? 0) + 1, reformedAt: undefined } : { reforms, reformedAt }
 }
 
-/** The re-forms of the view that re-forms a group whose log ends with `last`, and with the message `index`. */
-export const reformedAfter = (last: AgreedView | undefined, index: number, writeIndex: number): Reforms => ({
+/** The fields of the view that re-forms a group whose log ends with `last`, and with the message `index`. */
+export const reformedAfter = (
+  last: AgreedView | undefined,
+  index: number,
+  writeIndex: number,
+): Reforms & Pick<AgreedView, 'staleAt'> => ({
   reforms: last && reformsOf(last, writeIndex).reforms,
   reformedAt: index,
+  staleAt: index || undefined,
 })

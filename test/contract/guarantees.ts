@@ -1,15 +1,19 @@
+import { once } from 'node:events'
 import { isDeepStrictEqual as equal } from 'node:util'
 import { TopicBus } from 'tutti/bus'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
+import { transactions } from 'tutti/transactions'
 import { expect } from 'vitest'
 import { damageFile, logFilesOf } from '../../src/sim/damage.js'
+import type { CrashOptions } from '../../src/sim/simulation.js'
 import { type Row, refused, reported } from './row.js'
 import { OUTAGE_MS, SAFE, type Site } from './site.js'
 
 const POSSIBLE_LOSS = reported('TUTTI_POSSIBLE_LOSS')
 const EXCLUDED = reported('TUTTI_EXCLUDED')
 const WAITS = reported('TUTTI_WAITING')
+const SLOW_READER = reported('TUTTI_SLOW_READER')
 const NO_LOG = refused('the option `log`', 'ERR_TUTTI_OPTION')
 
 /** Whether the majority has all that anybody confirms while `separate` keeps c away from it. */
@@ -24,6 +28,21 @@ async function confirmsOnOneSide(site: Site, separate: 'partition' | 'reject'): 
   await site.untilWhole()
   await stop()
   return site.haveConfirmed('ab')
+}
+
+/** Whether c confirms a safe message by itself, after the others have ended in that way. */
+async function confirmsAlone(site: Site, how: CrashOptions): Promise<boolean> {
+  const [, , c] = await site.open()
+  const others = site.form.apps.replace('c', '')
+  await site.run(2_000)
+  site.kill(others, how)
+  await site.run(1_500)
+  const sending = site.confirm('c', 'alone')
+  const isConfirmed = (await site.resolves(sending)) && site.confirmed.includes('alone')
+  await site.until(Promise.all([site.boot(others), sending]))
+  await site.untilWhole()
+  expect(await site.resolves(c.send('together', SAFE))).toBe(true)
+  return isConfirmed
 }
 
 export const GUARANTEES: Row[] = [
@@ -126,17 +145,25 @@ export const GUARANTEES: Row[] = [
     except: { default: POSSIBLE_LOSS, byzantine: refused('`replicate`') },
     async play(site) {
       const [a, , c] = await site.open()
-      const holders: AbortSignal[] = []
       await site.each(group => lock(group, 'door', () => {}))
+      const holders = new Set<AbortSignal>()
+      let holdersMax = 0
+      const hold = async ({ signal }) => {
+        holders.add(signal)
+        holdersMax = Math.max(holdersMax, holders.size)
+        await Promise.race([site.sleep(2 * OUTAGE_MS), once(signal, 'abort')])
+        holders.delete(signal)
+      }
+      const first = lock(c, 'door', hold)
+      await site.runUntil(() => holders.size === 1)
+      const calls = Promise.allSettled([first, lock(a, 'door', hold), lock(c, 'door', hold)])
       await site.run(2_000)
       site.reject(site.on('c'))
-      const hold = ({ signal }) => site.sleep(OUTAGE_MS * holders.push(signal))
-      const calls = Promise.allSettled([a, c].map(group => lock(group, 'door', hold)))
       await site.run(OUTAGE_MS)
-      const { length } = holders.filter(({ aborted }) => !aborted)
+      expect(holders.size, 'the majority grants the lock again').toBeGreaterThan(0)
       await site.untilWhole()
       await site.until(calls)
-      return length === 1
+      return holdersMax === 1
     },
   },
   {
@@ -174,35 +201,58 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'The last survivor confirms safe messages',
+    promise: 'The last survivor confirms safe messages after the other processes were killed',
     except: { servers: WAITS, logs: WAITS, serve: WAITS, byzantine: WAITS },
-    async play(site) {
-      const [, , c] = await site.open()
-      const others = site.form.apps.replace('c', '')
-      await site.run(2_000)
-      site.kill(others)
-      await site.run(1_500)
-      const sending = c.send('alone', SAFE)
-      const isConfirmed = await site.resolves(sending)
-      await site.until(Promise.all([site.boot(others), sending]))
-      return isConfirmed
-    },
+    play: site => confirmsAlone(site, {}),
+  },
+  {
+    promise: 'The same, if their hosts have gone silent, as in a power cut',
+    except: { default: WAITS, servers: WAITS, logs: WAITS, serve: WAITS, byzantine: WAITS },
+    play: site => confirmsAlone(site, { isSilent: true }),
   },
   {
     promise: 'A member at a breakpoint keeps its `state` while the others restart',
-    except: { serve: refused('a map', 'ERR_TUTTI_OPTION') },
+    except: { servers: POSSIBLE_LOSS, serve: refused('a map', 'ERR_TUTTI_OPTION') },
     async play(site) {
       await site.open({ hasState: true })
       const others = site.form.apps.replace('c', '')
       await site.until(site.confirm('a', 'order'))
       await site.run(500)
-      site.pause('c', OUTAGE_MS)
-      await site.run(OUTAGE_MS - 500)
+      site.pause('c', 2 * OUTAGE_MS)
+      await site.run(OUTAGE_MS)
       site.kill(others)
-      await site.run(2_000)
-      await site.until(site.boot(others))
+      await site.run(500)
+      const restarting = site.boot(others)
+      await site.run(OUTAGE_MS)
+      await site.until(restarting)
       await site.untilWhole()
       return site.haveConfirmed()
+    },
+  },
+  {
+    promise: 'A transaction that has committed is never aborted by a member that was at a breakpoint',
+    except: { byzantine: refused('`replicate`') },
+    async play(site) {
+      await site.open()
+      const outcomes: string[] = []
+      const open = (name: string) =>
+        transactions(site.groups[name], 'orders', {
+          prepare: (ms: number) => site.sleep(ms),
+          commit: () => outcomes.push('commit'),
+          abort: () => outcomes.push('abort'),
+        })
+      const [orders] = await site.until(Promise.all([...'ac'].map(open)))
+      await site.run(2_000)
+      const call = orders.transaction({ a: 50, c: 1 })
+      await site.run(30)
+      site.pause('c', 2 * OUTAGE_MS)
+      await site.until(call)
+      await site.run(OUTAGE_MS)
+      site.kill('ab')
+      await site.until(site.boot('ab').then(() => open('a')))
+      await site.run(2 * OUTAGE_MS)
+      await site.untilWhole()
+      return outcomes.includes('commit') && !outcomes.includes('abort')
     },
   },
   {
@@ -251,21 +301,22 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A member that stops reading holds the senders back, and misses nothing',
-    except: { serve: reported('TUTTI_SLOW_READER') },
+    promise: 'A member that stops reading holds the senders back, however long that lasts, and misses nothing',
+    except: { logs: SLOW_READER, serve: SLOW_READER },
     async play(site) {
       const [, , c] = await site.open({ limits: { windowBytesMax: 16_384, heldBytesMax: 65_536 } })
+      const { incarnation } = c.self
       const reader = c[Symbol.asyncIterator]()
       void reader.next()
       const send = async () => {
         for (let i = 0; i < 150; i++) await site.confirm('a', `${i}`.padEnd(10_000), {})
       }
       const sending = send()
-      const isHeldBack = !(await site.resolves(sending))
+      const isHeldBack = !(await site.resolves(sending)) && !(await site.resolves(sending))
       await reader.return!()
       await site.until(sending)
       await site.untilWhole()
-      return isHeldBack && equal(site.texts.c, site.confirmed.slice(1))
+      return isHeldBack && c.self.incarnation === incarnation && equal(site.texts.c, site.confirmed.slice(1))
     },
   },
   {

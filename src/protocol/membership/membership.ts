@@ -165,7 +165,7 @@ export class Membership {
     // With a quorum, the lineage is provisional, and has confirmed nothing.
     const isStale = watch ? !watch.hasQuorum && mayBeStale(watch, null, nowMs) : this.standing.history !== null
     const ancestors = watch && self.state !== 'awaited' ? ancestorsFrom(watch.view) : undefined
-    const past = { hasMessages, weight, ...reforms, ancestors, staleAt: index || undefined }
+    const past = { hasMessages, weight, ...reforms, ancestors }
     const missing = watch?.waiting(nowMs) ?? []
     this.#refound({ ...firstView(this.#options, lineage), expect: 0, ...past }, index, isStale, nowMs)
     if (isStale) this.#effects.warn({ type: 'stale', as: 're-former', missing })

@@ -205,8 +205,8 @@ export class Copy {
   }
 
   /**
-   * Whether the data may lack confirmed changes that nobody in this view knows of (membership/staleness.ts). The lineage
-   * in which the copy was last current does know what it lacks.
+   * Whether the data may lack confirmed changes that nobody in this view knows of (membership/staleness.ts). The
+   * lineage in which the copy was last current does know what it lacks.
    */
   get isStale(): boolean {
     return (

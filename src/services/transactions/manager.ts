@@ -371,7 +371,7 @@ export class TransactionManager implements SessionOwner {
     return session
   }
 
-  /** A participant that has restarted may not know that it holds a part, so the member that has lost the entry says so. */
+  /** A participant that has restarted may not know that it holds a part, so this member reports those too. */
   #reportLostElsewhere(): void {
     const entries = this.table.unreported.splice(0).filter(({ id }) => !this.holds(id) && isUnknownTo(this.table, id))
     const names = new Set(entries.flatMap(({ sites }) => namesOf(sites.filter(({ hasPart }) => hasPart))))

@@ -9,7 +9,7 @@ import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import { EarlyMessages } from '../early-messages.js'
 import { Inbox } from './inbox.js'
 import { limitTooSmall, type TransferFormat, TransferSender } from './sender.js'
-import { StateOrigin } from './state-origin.js'
+import { StateProvenance } from './state-provenance.js'
 
 /** Messages of the transfer have this channel, and begin with a byte that tells what follows. */
 export const SNAPSHOT_CHANNEL = 'tutti:state'
@@ -59,7 +59,7 @@ export class SnapshotTransfer implements Transfer {
   readonly #listener: TransferListener
   /** The members that receive the state from this one, by incarnation. */
   readonly #receivers = new Map<string, Outgoing>()
-  readonly #origin = new StateOrigin()
+  readonly #provenance = new StateProvenance()
   #incoming: Incoming | null = null
   /** Parts from a member that sends the state according to a view that this one has not installed yet. */
   readonly #early = new EarlyMessages<Delivery>()
@@ -136,7 +136,7 @@ export class SnapshotTransfer implements Transfer {
   /** Keeps events that follow a state which has not arrived. Returns false if there is none. */
   hold(batch: readonly DeliveredEvent[]): boolean {
     if (this.#incoming === null) {
-      if (this.#state !== undefined) this.#origin.onEvents(batch)
+      if (this.#state !== undefined) this.#provenance.onEvents(batch)
       return false
     }
     const { heldBytesMax } = this.#context.options
@@ -166,7 +166,7 @@ export class SnapshotTransfer implements Transfer {
 
   /** Gives events to the application. */
   #release(events: DeliveredEvent[]): void {
-    this.#origin.onEvents(events)
+    this.#provenance.onEvents(events)
     this.#events.push(events)
     this.#events.flush()
   }
@@ -253,7 +253,7 @@ export class SnapshotTransfer implements Transfer {
       const missingBytes = PAYLOAD_BYTES_MIN - this.#channel.payloadBytesMax
       if (missingBytes > 0) throw limitTooSmall(missingBytes)
       await this.#state!.restore(this.#partsFrom(incoming), { from, index: event.index })
-      if (this.#origin.replace(event.view)) this.#listener.onOverwritten(this.#origin.hasMerged)
+      if (this.#provenance.replace(event.view)) this.#listener.onOverwritten(this.#provenance.hasMerged)
       if (!incoming.isLost) this.#complete()
     } catch (error) {
       if (incoming.isLost) return

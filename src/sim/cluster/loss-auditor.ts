@@ -29,8 +29,8 @@ export interface LossHistory {
 
 export const LOSS_CHECKERS: WorkloadCheckers<LossHistory> = {
   /**
-   * Without logs, every confirmed change is in the final state, or a member has reported a loss since. Nobody can report
-   * one if no process with a changed copy from that time is left.
+   * Without logs, every confirmed change is in the final state, or a member has reported a loss since. Nobody can
+   * report one if no process with a changed copy from that time is left.
    */
   *'kept-or-reported'({ confirmed, final, reports }) {
     for (const change of confirmed) {

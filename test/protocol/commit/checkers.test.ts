@@ -14,12 +14,17 @@ test.each([
   ['a return committed', ['commit-validity']],
   [`${PREPARED}, a committed`, ['nothing-held']],
   ['a aborted, a held', ['nothing-held']],
+  [`a open, b open, a call, ${PREPARED}, a committed, a stop, b lost, b possible_loss`, []],
+  [`a open, b open, a call, ${PREPARED}, a stop, b stop, b open, a lost`, []],
+  [`a open, b open, a call, ${PREPARED}, a stop, b lost`, ['no-needless-loss']],
+  [`${PREPARED}, a committed, b lost, b possible_loss, b aborted`, ['atomic-commit']],
+  [`${PREPARED}, a committed, b possible_loss`, ['nothing-held']],
   ['a stuck', ['nothing-held']],
   ['a error', ['no-errors']],
 ])('%s violates %j', (steps, checkers) => {
   const history = `a call, ${steps}`.split(', ').map(step => {
     const [host, type, result] = step.split(' ')
-    return { host, type, result, id: 'x', call: 1, participants: ['a', 'b'], atMs: 0 } as Event
+    return { host, type: type.replace('_', ' '), result, id: 'x', call: 1, participants: ['a', 'b'], atMs: 0 } as Event
   })
   expect([...new Set(checkTransactions(history).map(({ checker }) => checker))]).toEqual(checkers)
 })

@@ -62,6 +62,9 @@ enumerate('founding', FOUNDING, rules => {
     if (s.past === 'excluded' && s.mayFound && s.log === 'nothing') {
       const seen = sighted('junior group')
       demand(!founds(600, seen) && founds(700, seen), 'an heir listens, and then founds beside newcomers', s)
+      const other = sighted('junior group')
+      other.note('better heir', 0)
+      demand(!founds(700, other), 'but not beside a better heir', s)
       seen.note('senior group', 0)
       demand(!founds(700, seen), 'but not beside its own group', s)
     }
@@ -105,6 +108,8 @@ enumerate('an invitation', JOINING, rules => {
       'it joins unless it has a reason',
       s,
     )
+    const seen = sighted('junior group', 59_000, s.into)
+    if (s.isHeir) demand(choose(rules, s, seen, 60_000).act === 'wait', 'an heir never joins known newcomers', s)
   }
 })
 

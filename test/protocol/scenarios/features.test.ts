@@ -20,7 +20,7 @@ test('a feature begins one view after the last member without it, which may pass
 
 test('a feature of a later release stays off, and causes no view changes', () => {
   const story = new Story()
-  const [a] = story.startWith({ profile: { features: 0xffffffff } }, 'a')
+  const [a] = story.startWith({ profile: { features: 2 ** 53 - 1 } }, 'a')
   story.untilOne('a')
   story.start('b')
   story.run(3_000)

@@ -100,7 +100,8 @@ test('an excluded member does not replace the newer state of a survivor that has
   site.groups.c.reform()
   await site.run(6_000)
   expect([site.texts.b, site.groups.b.view.members[0].name]).toEqual([['order', 'hello'], 'c'])
-  expect(warnings()).toEqual(['TUTTI_EXCLUDED'])
+  // The first one is that of the re-form.
+  expect(warnings()).toEqual(['TUTTI_POSSIBLE_LOSS', 'TUTTI_EXCLUDED'])
 })
 
 test.each([
@@ -116,6 +117,7 @@ test.each([
   await site.until(site.groups.c.on(event, () => {}).send('hello', how))
   site.heal()
   await site.runUntil(() => site.groups.c.view.members.length === 3)
+  await site.run(100)
   expect(warnings()).toEqual(warns ? ['TUTTI_POSSIBLE_LOSS'] : [])
 })
 

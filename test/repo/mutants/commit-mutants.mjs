@@ -109,8 +109,8 @@ export const commitMutants = [
   {
     name: 'commit: trusts a table that has lost changes (T13)',
     file: 'src/protocol/commit/table.ts',
-    find: 'if (decision === null) this.#lose(id)',
-    replace: ';',
+    find: 'if (entry.decision !== null) continue\n      this.#lose',
+    replace: 'if (entry) continue\n      this.#lose',
     tests: OUTCOMES,
   },
   {

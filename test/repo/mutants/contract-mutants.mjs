@@ -150,7 +150,7 @@ export const contractMutants = [
   {
     name: 'contract: a lineage gives way in silence',
     file: 'src/group/merge-losses.ts',
-    find: 'this.#report(view)',
+    find: 'this.#host.onLoss(view)',
     replace: 'void view',
     tests: ['test/protocol/scenarios/newcomers.test.ts'],
   },

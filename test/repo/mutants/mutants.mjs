@@ -27,6 +27,7 @@ import { serveMutants } from './serve-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
 import { shortPathMutants } from './short-path-mutants.mjs'
 import { sizeMutants } from './size-mutants.mjs'
+import { staleMutants } from './stale-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
 import { storageMutants } from './storage-mutants.mjs'
 import { streamMutants } from './stream-mutants.mjs'
@@ -57,6 +58,7 @@ export const mutants = [
   ...streamMutants,
   ...seatMutants,
   ...topicMutants,
+  ...staleMutants,
   ...stateMutants,
   ...sizeMutants,
   ...machineMutants,

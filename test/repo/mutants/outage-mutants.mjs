@@ -48,8 +48,8 @@ export const outageMutants = [
   mutant(
     'hides a possible loss',
     'src/protocol/membership/membership.ts',
-    'if (isPresumed) this.#effects',
-    'if (false) this.#effects',
+    "if (isStale) this.#effects.warn({ type: 'stale', as: 'survivor'",
+    "if (false) this.#effects.warn({ type: 'stale', as: 'survivor'",
   ),
   mutant(
     'grants a lease in a provisional lineage',

@@ -52,8 +52,8 @@ export const stateMutants = [
   {
     name: 'states: takes the snapshot after the view (R19)',
     file: 'src/protocol/engine/views.ts',
-    find: 'outbox.deliveries.push(viewEvent(streams.published, change, view, gone))',
-    replace: 'outbox.deliveries.splice(-1, 0, viewEvent(streams.published, change, view, gone))',
+    find: 'outbox.deliveries.push(viewEvent(',
+    replace: 'outbox.deliveries.splice(-1, 0, viewEvent(',
     tests: ['test/services/state.test.ts'],
   },
   {

@@ -271,7 +271,7 @@ export const viewMutants = [
   {
     name: 'leaves at once when its lineage ends',
     file: 'src/protocol/membership/membership.ts',
-    find: 'if (this.isLeaving) this.#depart(closed, nowMs)',
+    find: 'if (this.isLeaving) this.#depart(closing?.closed ?? null, nowMs)',
     replace: 'if (this.isLeaving) this.#depart(null, nowMs)',
     tests: ['test/group/lineages.test.ts'],
   },

@@ -3,7 +3,7 @@ import { follows } from '../../wire/ancestry.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 
 /** Knows from which views the application's `state` has its changes, and so whether a snapshot lacks some of them. */
-export class StateOrigin {
+export class StateProvenance {
   /** Whether the application has got `merged` since its state last belonged to a view. */
   hasMerged = false
   #view: AgreedView | undefined

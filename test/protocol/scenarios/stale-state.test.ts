@@ -1,0 +1,204 @@
+import { buffer } from 'node:stream/consumers'
+import type { JoinOptions } from 'tutti'
+import { lock } from 'tutti/lock'
+import { ReplicatedMap } from 'tutti/map'
+import { runOnce } from 'tutti/run-once'
+import { loadRelease } from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { SeededRandom } from '../../../src/sim/random.js'
+import { buildRelease, hasRelease, V0_6 } from '../../compat/release.js'
+import { byTier } from '../../tier.js'
+import { type ReportingSite, reportingSite } from './reporting-site.js'
+
+const seeds = (quick: number, full: number) => Array.from({ length: byTier(quick, full, 200) }, (_, i) => i + 1)
+const LOSS = 'TUTTI_POSSIBLE_LOSS'
+
+/** The members share a `state` with one confirmed order. */
+async function ledger(apps: string, options: JoinOptions = {}, seed = 1): Promise<ReportingSite> {
+  const site = reportingSite(apps, options, seed)
+  await site.open({ hasState: true })
+  await site.until(site.confirm('a', 'first'))
+  await site.run(2_000)
+  return site
+}
+
+describe('a replaced `state` is reported', () => {
+  test.each(['excluded', 'merged'] as const)('at an excluded member that listens for %s', async event => {
+    const site = await ledger('abc', { servers: 3 })
+    site.groups.c.on(event, () => {})
+    site.pause('c', 5_000)
+    await site.run(2_000)
+    site.kill('ab')
+    await site.until(site.boot('ab'))
+    await site.run(3_000)
+    await site.untilWhole()
+    expect([site.texts.c, site.reports]).toEqual([[], [`c ${LOSS}`]])
+  })
+
+  test.each([
+    ['view', [`c ${LOSS}`]],
+    ['merged', []],
+  ] as const)('by the merge, at a member without a quorum that listens for %s', async (event, reports) => {
+    const site = await ledger('abc', { servers: 3 })
+    site.groups.c.on(event, () => {})
+    site.partition(['c'])
+    site.kill('ab')
+    await site.until(site.boot('ab'))
+    await site.untilWhole()
+    expect([site.texts.c, site.reports]).toEqual([[], reports])
+  })
+
+  test('but not when the member rejoins its lineage, or one that survivors have continued', async () => {
+    const site = await ledger('abcd')
+    for (const killed of ['', 'ab']) {
+      site.pause('d', 8_000)
+      await site.until(site.confirm('c', `without d ${killed}`))
+      await site.run(2_000)
+      site.kill(killed)
+      await site.run(8_000)
+      await site.runUntil(() => site.haveConfirmed('d'))
+    }
+    expect(site.groups.d.view.members.map(({ name }) => name)).toEqual(['c', 'd'])
+    expect(site.reports).toEqual([])
+  })
+})
+
+describe('the better copy wins', () => {
+  /** d is excluded before the second order, and c after it. Both resume at the same time, and a and b are dead. */
+  async function twoHeirs(seed: number, meanwhile = (_: ReportingSite): unknown => undefined) {
+    const site = await ledger('abcd', {}, seed)
+    site.pause('d', 6_000)
+    await site.until(site.confirm('a', 'second'))
+    await site.run(500)
+    site.pause('c', 6_000 - 1_500)
+    await site.run(2_500)
+    site.kill('ab')
+    await site.run(4_000)
+    await meanwhile(site)
+    return site
+  }
+
+  test.each(seeds(4, 16))('of two heirs that hear the same newcomers (seed %i)', async seed => {
+    const site = await twoHeirs(seed, site => site.until(site.boot('ab')))
+    await site.untilWhole()
+    expect([site.haveConfirmed(), site.reports]).toEqual([true, [`c ${LOSS}`]])
+  })
+
+  test.each(seeds(4, 16))('of two heirs that have founded groups of one size apart (seed %i)', async seed => {
+    const site = await twoHeirs(seed, site => {
+      site.partition(['a', 'c'])
+      return site.until(site.boot('ab'))
+    })
+    expect(site.groups.a.view.lineage).not.toBe(site.groups.b.view.lineage)
+    await site.untilWhole()
+    expect(site.haveConfirmed()).toBe(true)
+  })
+
+  test.runIf(hasRelease(V0_6)).each([1, 2, 3, 4])(
+    'and beside a member of 0.6, both groups agree on the winner (seed %i)',
+    { tags: 'slow' },
+    async seed => {
+      const { openGroup } = await loadRelease(buildRelease(V0_6))
+      const site = await twoHeirs(seed, site => site.partition(['a', 'c']))
+      const state = { snapshot: () => '[]', restore: buffer }
+      const old = await site.until(site.launch('a', 'orders', { name: 'a', state, waiting() {} }, openGroup))
+      site.groups.a = old.on('message', () => {}).on('merged', () => {})
+      await site.until(site.boot('b'))
+      await site.untilWhole()
+      expect(site.texts.c).toEqual(site.texts.d)
+    },
+  )
+
+  test.each(seeds(6, 32))('against newcomers that invite it as it resumes (seed %i)', async seed => {
+    const site = await ledger('abc', {}, seed)
+    site.pause('c', 4_000)
+    await site.run(2_500)
+    site.kill('ab')
+    await site.run(300)
+    await site.until(site.boot('ab'))
+    await site.run(1_000)
+    await site.untilWhole()
+    expect(site.haveConfirmed()).toBe(true)
+  })
+})
+
+describe('behind a rejecting firewall, the side that gives way', () => {
+  const held = (site: ReportingSite, name: string) =>
+    void lock(
+      site.groups[name],
+      'door',
+      ({ signal }) => new Promise(end => signal.addEventListener('abort', end)),
+    ).catch(() => {})
+  type Act = (site: ReportingSite) => unknown
+  const nothing: Act = () => {}
+
+  test.each<[string, Act, Act, string[]]>([
+    ['reports nothing if nothing was sent, written or locked', nothing, nothing, []],
+    ['reports that it may have missed messages', nothing, site => site.groups.a.send('hi'), ['c TUTTI_EXCLUDED']],
+    ['has lost nothing that it sent long before', site => site.groups.c.send('hi'), nothing, ['c TUTTI_EXCLUDED']],
+    ['reports the loss of its messages', nothing, site => site.groups.c.send('hi'), [`c ${LOSS}`]],
+    ['reports a lock that it held before', site => held(site, 'c'), nothing, [`c ${LOSS}`]],
+    ['reports a lock that it has taken', nothing, site => lock(site.groups.c, 'door', () => {}), [`c ${LOSS}`]],
+    ['reports a run-once key', nothing, site => Promise.all(site.all.map(group => runOnce(group, 'x'))), [`c ${LOSS}`]],
+  ])('%s', async (_, before, during, reports) => {
+    const site = reportingSite('abc')
+    await site.open()
+    void before(site)
+    await site.run(3_000)
+    site.reject(['c'])
+    await site.run(3_000)
+    expect(site.groups.c.view.members).toHaveLength(1)
+    await site.until(Promise.resolve(during(site)))
+    if (reports.includes(`c ${LOSS}`)) await site.until(runOnce(site.groups.a, 'so that the majority has changes too'))
+    await site.untilWhole()
+    expect(site.reports).toEqual(reports)
+  })
+
+  test.each([false, true])('reports a message that was in flight (with `state`: %s)', async hasState => {
+    const site = reportingSite('abc')
+    await site.open({ hasState })
+    await site.run(3_000)
+    site.reject(['c'])
+    await site.groups.c.send('hi')
+    await site.run(3_000)
+    await site.until(site.confirm('a', 'on'))
+    await site.untilWhole()
+    expect([site.texts.a, site.reports]).toEqual([['on'], [`c ${LOSS}`]])
+  })
+})
+
+describe.each<JoinOptions>([{}, { servers: 3 }])('with %j', options => {
+  test.each(seeds(1, 4))('rolling restarts and kills in turn report no loss (seed %i)', async seed => {
+    const site = await ledger('abc', options, seed)
+    const open = (name: string) => site.until(ReplicatedMap.open(site.groups[name], 'stock'))
+    for (const name of 'abc') await open(name).then(map => site.until(map.set(name, 1)))
+    for (const [i, name] of [...'abccba'].entries()) {
+      if (i < 3) await site.until(site.groups[name].leave())
+      site.kill(name)
+      await site.until(site.boot(name))
+      expect((await open(name)).size).toBe(3)
+      await site.until(site.confirm(name, `${i}`))
+    }
+    await site.untilWhole()
+    expect([site.haveConfirmed(), site.reports]).toEqual([true, []])
+  })
+
+  test.each(seeds(2, 20))('every confirmed message is in the final `state`, or a loss is reported (%i)', async seed => {
+    const random = new SeededRandom(seed)
+    const site = await ledger('abc', options, seed)
+    const stalled = random.pick(['a', 'b', 'c'])
+    const others = 'abc'.replace(stalled, '')
+    if (random.chance(0.7)) site.pause(stalled, random.between(300, 6_000))
+    else site.at(site.nowMs + random.between(300, 6_000), site.partition([stalled]))
+    if (random.chance(0.7)) void site.confirm(others[0], 'second')
+    for (const name of others) await site.run(random.between(0, 1_500)).then(() => site.kill(name))
+    await site.run(random.between(0, 3_000))
+    for (const name of others) {
+      void site.boot(name).then(() => random.chance(0.3) && site.confirm(name, `of ${name}`))
+      await site.run(random.between(0, 1_000))
+    }
+    await site.run(6_000)
+    await site.untilWhole()
+    expect(site.haveConfirmed() || site.reports.some(report => report.endsWith(LOSS))).toBe(true)
+  })
+})
