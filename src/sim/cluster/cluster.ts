@@ -313,6 +313,7 @@ export class SimCluster<App extends Application = Application> {
   heal(): void {
     this.note('the network heals')
     this.hasCongestion = false
+    this.losses.sides = []
     this.sim.heal()
   }
 

@@ -261,6 +261,9 @@ export class FaultInjector<Own extends string = never> {
       const side = this.#cluster.some(this.#random)
       this.#cluster.note(`rejecting firewall: ${side.join(' ')} | the others`)
       this.#cluster.sim.reject(side)
+      this.#cluster.losses.sides = [true, false].map(isInside =>
+        this.#cluster.processes.flatMap(({ host, id }) => (side.includes(host) === isInside ? id : [])),
+      )
       for (const host of this.#cluster.hosts)
         this.#cluster.application(host)?.walledOff?.(this.#cluster.sim.nowMs, side.includes(host))
       return this.#last()

@@ -17,10 +17,15 @@ export interface AuditedVersion {
   readonly atMs: number
 }
 
+export interface ConfirmedVersion extends AuditedVersion {
+  /** The processes from which a rejecting firewall separated the sender. */
+  readonly misled?: readonly string[] | undefined
+}
+
 /** What the processes of a run have confirmed, kept and reported. */
 export interface LossHistory {
   /** The versions after safe changes, when their senders have got them back. */
-  readonly confirmed: readonly AuditedVersion[]
+  readonly confirmed: readonly ConfirmedVersion[]
   /** The copies at the end of the run. `atMs` is the time since which the process has had a changed copy open. */
   readonly final: readonly AuditedVersion[]
   /** The warnings of a loss, and the events `discarded`. */
@@ -30,12 +35,13 @@ export interface LossHistory {
 export const LOSS_CHECKERS: WorkloadCheckers<LossHistory> = {
   /**
    * Without logs, every confirmed change is in the final state, or a member has reported a loss since. Nobody can
-   * report one if no process with a changed copy from that time is left.
+   * report one if no process with a changed copy from that time is left. Nor can a process behind a rejecting
+   * firewall, which takes the others for dead (docs/reference/contract.md, "Limits").
    */
   *'kept-or-reported'({ confirmed, final, reports }) {
     for (const change of confirmed) {
       if (reports.some(({ atMs }) => atMs >= change.atMs)) continue
-      const copies = final.filter(({ state }) => state === change.state)
+      const copies = final.filter(({ state, process }) => state === change.state && !change.misled?.includes(process))
       const witness = copies.find(({ version, atMs }) => atMs <= change.atMs && !contains(version, change.version))
       if (witness === undefined) continue
       const what = `lacks a change of ${change.state} that ${change.process} confirmed ${at(change)}`
@@ -50,9 +56,11 @@ export const LOSS_CHECKERS: WorkloadCheckers<LossHistory> = {
  */
 export class LossAuditor {
   readonly reports: LossHistory['reports'][number][] = []
+  /** While a firewall rejects: the processes on each of its two sides. */
+  sides: readonly (readonly string[])[] = []
   readonly #clock: { readonly nowMs: number }
   /** By state and epoch: the last confirmed version, which contains the earlier ones. */
-  readonly #confirmed = new Map<string, AuditedVersion>()
+  readonly #confirmed = new Map<string, ConfirmedVersion>()
   readonly #changedAtMs = new WeakMap<Copy, number>()
 
   constructor(clock: { readonly nowMs: number }) {
@@ -115,8 +123,9 @@ export class LossAuditor {
     if (!copy.isCurrent || !version?.count) return
     if (!this.#changedAtMs.has(copy)) this.#changedAtMs.set(copy, atMs)
     const isOwn = message.from.incarnation === replicas.context.self.incarnation
-    if (version.count > (before?.count ?? 0) && isOwn && message.safe !== false && replicas.hasEnoughVoters)
-      this.#confirmed.set(`${state} ${version.epochs.at(-1)}`, { process, state, version, atMs })
+    if (version.count <= (before?.count ?? 0) || !isOwn || message.safe === false || !replicas.hasEnoughVoters) return
+    const misled = this.sides.find(side => !side.includes(process))
+    this.#confirmed.set(`${state} ${version.epochs.at(-1)} ${misled}`, { process, state, version, atMs, misled })
   }
 
   #report(process: string, code: string): void {

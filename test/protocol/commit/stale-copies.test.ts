@@ -145,7 +145,7 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
     site.kill('abc')
     site.heal()
     const random = new SeededRandom(7)
-    const disk = site.disk('c', 'log')
+    const disk = site.disk('c', 'log').mount()
     await site.until(reform(disk, disk.timer, { random: () => random.next(), timeOfDayMs: 0 }))
     await site.until(start('cde'))
     expect(await stage.settled(stage.orders.c.outcome('x'))).toMatchObject(UNKNOWN)
