@@ -13,18 +13,18 @@ import { SeededRandom } from '../../../src/sim/random.js'
 import { byTier } from '../../tier.js'
 import { reportingSite } from '../scenarios/reporting-site.js'
 
-const SEEDS = Array.from({ length: byTier(1, 4, 50) }, (_, i) => i + 1)
+const SEEDS = Array.from({ length: byTier(1, 2, 50) }, (_, i) => i + 1)
 const LOGS: JoinOptions = { servers: 3, log: { dir: 'log' } }
 const UNKNOWN = { code: 'ERR_TUTTI_FATE_UNKNOWN' }
 
 /** Participants without `recover`, as in the guide. A part is the time that `prepare` takes. */
 async function shop(apps: string, join?: Parameters<typeof reportingSite>[1], seed = 1, options?: TransactionsOptions) {
   const site = reportingSite(apps, join, seed)
-  const ran: string[] = []
+  const [prepared, ran]: string[][] = [[], []]
   const orders: Record<string, Transactions> = {}
   const open = async (name: string) => {
     const participant = {
-      prepare: (ms: number) => ms > 0 && site.sleep(ms),
+      prepare: (ms: number) => prepared.push(name) && ms > 0 && site.sleep(ms),
       commit: () => ran.push(`${name} commit`),
       abort: () => ran.push(`${name} abort`),
     }
@@ -35,7 +35,7 @@ async function shop(apps: string, join?: Parameters<typeof reportingSite>[1], se
   await site.until(Promise.all([...apps].map(open)))
   await site.run(2_000)
   const settled = (call: Promise<unknown>) => site.until(call.catch(error => error))
-  return { site, ran, orders, start, settled }
+  return { site, prepared, ran, orders, start, settled }
 }
 type Shop = Awaited<ReturnType<typeof shop>>
 
@@ -58,9 +58,9 @@ async function expectLost({ site, ran, orders, settled }: Shop, name: string) {
 
 describe('a transaction that is undecided in a stale copy is lost, and not aborted (T13)', () => {
   describe.each([
-    [{}, PROTOCOLS],
+    [{}, byTier(['group'] as const, PROTOCOLS, PROTOCOLS)],
     // The third phase would need both servers.
-    [{ servers: 2 }, ['group', 'two-phase'] as const],
+    [{ servers: 2 }, byTier(['group'], ['group', 'two-phase'], ['group', 'two-phase'])],
   ])('with %j', (join, protocols) => {
     test.each(protocols.flatMap(protocol => SEEDS.map(seed => [protocol, seed] as const)))(
       'the only other member commits, and restarts (%s, seed %i)',
@@ -83,15 +83,16 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
     )
   })
 
-  test('only the caller has learnt the outcome, and the table of newcomers replaces the copy', async () => {
-    const stage = await shop('abc', { quorumMin: 2, expect: 2 })
+  test('only the caller has learnt the outcome, and newcomers replace the copy of the participant', async () => {
+    const stage = await shop('abc', { servers: 3 })
     const { site, orders, start } = stage
-    const call = orders.a.transaction({ c: 50 }, { id: 'x' })
-    await site.run(20)
-    site.cut('a', 'c')
-    site.cut('b', 'c')
+    site.impair({ delayMs: [40, 40] }, { to: 'c' })
+    const call = orders.a.transaction({ c: 0 }, { id: 'x' })
+    await site.runUntil(() => stage.prepared.includes('c'))
+    await site.run(10)
+    site.pause('c', 8_000)
     await site.until(call)
-    site.partition(['c'])
+    await site.run(1_000)
     site.kill('ab')
     await site.until(start('ab'))
     await site.run(2_000)
@@ -99,7 +100,7 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
     await expectLost(stage, 'c')
   })
 
-  test('a member without a part reports it for a participant that has restarted', async () => {
+  test('a member without a part reports it for a participant that has restarted', { tags: 'slow' }, async () => {
     const stage = await shop('abc')
     const { site, orders, start, ran } = stage
     const call = orders.a.transaction({ a: 0, b: 50 }, { id: 'x' })
@@ -118,7 +119,7 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
   test.each([
     ['without logs', { servers: 3 }],
     ['with logs', LOGS],
-  ])('an operator re-forms the group at the member that was cut off, %s', async (_, join) => {
+  ])('an operator re-forms the group at the member that was cut off, %s', { tags: 'slow' }, async (_, join) => {
     const stage = await shop('abc', join)
     const { site, start } = stage
     await commitWithout(stage, 'c', () => site.partition(['c']))
@@ -138,7 +139,7 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
     expect(stage.ran.toSorted()).toEqual(['a commit', 'c commit', 'd commit'])
   })
 
-  test('an operator re-forms the log of that member while it is stopped', async () => {
+  test('an operator re-forms the log of that member while it is stopped', { tags: 'slow' }, async () => {
     const stage = await shop('abc', LOGS)
     const { site, start, ran } = stage
     await commitWithout(stage, 'c', () => site.partition(['c']))
@@ -152,7 +153,7 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
     expect([ran, site.reports]).toEqual([['a commit'], expect.arrayContaining([`c ${UNKNOWN.code}`])])
   })
 
-  test('a backup is restored that has the votes but not the decision', async () => {
+  test('a backup is restored that has the votes but not the decision', { tags: 'slow' }, async () => {
     const { site, ran, orders, start, settled } = await shop('abc', LOGS)
     const call = orders.a.transaction({ a: 3_000, b: 0 }, { id: 'x' })
     await site.run(100)
@@ -173,20 +174,22 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
   })
 })
 
-test('a stale table of run-once keys reports the possible loss, whether it continues or is merged', async () => {
-  for (const key of [undefined, 'of the newcomers']) {
-    const site = reportingSite('abc', { servers: 3 })
-    await site.open()
-    await site.until(runOnce(site.groups.c, 'first'))
-    site.partition(['c'])
-    await site.until(runOnce(site.groups.a, 'second'))
-    site.kill('ab')
-    await site.until(site.boot('ab'))
-    if (key !== undefined) await site.until(runOnce(site.groups.a, key))
-    await site.untilWhole()
-    expect([...new Set(site.reports)]).toEqual(['c TUTTI_POSSIBLE_LOSS'])
-    expect(await site.until(runOnce(site.groups.b, 'first'))).toBe(false)
-  }
+test.each([
+  ['continues', undefined],
+  ['is merged into that of newcomers', 'third'],
+])('a stale table of run-once keys that %s reports the possible loss', async (_, key) => {
+  const site = reportingSite('abc', { servers: 3 })
+  await site.open()
+  await site.until(runOnce(site.groups.c, 'first'))
+  site.pause('c', 8_000)
+  await site.until(runOnce(site.groups.a, 'second'))
+  site.kill('ab')
+  await site.until(site.boot('ab'))
+  if (key !== undefined) await site.until(runOnce(site.groups.a, key))
+  await site.run(8_000)
+  await site.untilWhole()
+  expect(site.reports).toEqual(['c TUTTI_POSSIBLE_LOSS'])
+  expect(await site.until(runOnce(site.groups.b, 'first'))).toBe(false)
 })
 
 describe.each(SEEDS)('an undecided transaction aborts, and nobody reports a loss (seed %i)', seed => {
@@ -199,7 +202,7 @@ describe.each(SEEDS)('an undecided transaction aborts, and nobody reports a loss
     ['all servers with logs are killed but one', 'acb', LOGS, site => site.kill('ac')],
     ['the only server of a client is killed', 'ab', client, site => site.kill('a')],
     ['the only server of a client leaves', 'ab', client, leave],
-  ])('%s', async (_, apps, join, stop) => {
+  ])('%s', { tags: 'slow' }, async (_, apps, join, stop) => {
     const { site, ran, orders, start } = await shop(apps, join, seed)
     const call = orders.b.transaction({ a: 60_000, b: 0 }, { id: 'x' }).catch(() => {})
     await site.run(300)

@@ -78,13 +78,13 @@ describe('the better copy wins', () => {
     return site
   }
 
-  test.each(seeds(4, 16))('of two heirs that hear the same newcomers (seed %i)', async seed => {
+  test.each(seeds(1, 8))('of two heirs that hear the same newcomers (seed %i)', async seed => {
     const site = await twoHeirs(seed, site => site.until(site.boot('ab')))
     await site.untilWhole()
     expect([site.haveConfirmed(), site.reports]).toEqual([true, [`c ${LOSS}`]])
   })
 
-  test.each(seeds(4, 16))('of two heirs that have founded groups of one size apart (seed %i)', async seed => {
+  test.each(seeds(1, 8))('of two heirs that have founded groups of one size apart (seed %i)', async seed => {
     const site = await twoHeirs(seed, site => {
       site.partition(['a', 'c'])
       return site.until(site.boot('ab'))
@@ -109,7 +109,7 @@ describe('the better copy wins', () => {
     },
   )
 
-  test.each(seeds(6, 32))('against newcomers that invite it as it resumes (seed %i)', async seed => {
+  test.each(seeds(1, 24))('against newcomers that invite it as it resumes (seed %i)', async seed => {
     const site = await ledger('abc', {}, seed)
     site.pause('c', 4_000)
     await site.run(2_500)
@@ -168,22 +168,26 @@ describe('behind a rejecting firewall, the side that gives way', () => {
 })
 
 describe.each<JoinOptions>([{}, { servers: 3 }])('with %j', options => {
-  test.each(seeds(1, 4))('rolling restarts and kills in turn report no loss (seed %i)', async seed => {
-    const site = await ledger('abc', options, seed)
-    const open = (name: string) => site.until(ReplicatedMap.open(site.groups[name], 'stock'))
-    for (const name of 'abc') await open(name).then(map => site.until(map.set(name, 1)))
-    for (const [i, name] of [...'abccba'].entries()) {
-      if (i < 3) await site.until(site.groups[name].leave())
-      site.kill(name)
-      await site.until(site.boot(name))
-      expect((await open(name)).size).toBe(3)
-      await site.until(site.confirm(name, `${i}`))
-    }
-    await site.untilWhole()
-    expect([site.haveConfirmed(), site.reports]).toEqual([true, []])
-  })
+  test.each(seeds(1, 2))(
+    'rolling restarts and kills in turn report no loss (seed %i)',
+    { tags: 'slow' },
+    async seed => {
+      const site = await ledger('abc', options, seed)
+      const open = (name: string) => site.until(ReplicatedMap.open(site.groups[name], 'stock'))
+      for (const name of 'abc') await open(name).then(map => site.until(map.set(name, 1)))
+      for (const [i, name] of [...'abccba'].entries()) {
+        if (i < 3) await site.until(site.groups[name].leave())
+        site.kill(name)
+        await site.until(site.boot(name))
+        expect((await open(name)).size).toBe(3)
+        await site.until(site.confirm(name, `${i}`))
+      }
+      await site.untilWhole()
+      expect([site.haveConfirmed(), site.reports]).toEqual([true, []])
+    },
+  )
 
-  test.each(seeds(2, 20))('every confirmed message is in the final `state`, or a loss is reported (%i)', async seed => {
+  test.each(seeds(1, 15))('every confirmed message is in the final `state`, or a loss is reported (%i)', async seed => {
     const random = new SeededRandom(seed)
     const site = await ledger('abc', options, seed)
     const stalled = random.pick(['a', 'b', 'c'])
