@@ -19,7 +19,7 @@ const differing =
   git('diff', '-z', '--name-only', '--no-renames', base, '--') ?? program.error(`error: git knows no commit ${base}`)
 const untracked = git('ls-files', '-z', '--others', '--exclude-standard')
 const affected = testsOf(`${differing}${untracked}`.split('\0').filter(Boolean))
-const release = await withReleases(({ RELEASES }) => RELEASES.at(-1))
+const release = await withReleases(({ PREVIOUS_RELEASE }) => PREVIOUS_RELEASE)
 
 const tests = (...args) => ['test', '--ignore-scripts', '--', ...args]
 

@@ -46,9 +46,9 @@ function hashesAt(dir, flags) {
 }
 
 const commits = program.args.map(commitOf)
-const [dirs, release] = await withReleases(({ buildRelease, RELEASES }) => [
+const [dirs, release] = await withReleases(({ buildRelease, PREVIOUS_RELEASE }) => [
   commits.map(commit => buildRelease(commit)),
-  variants.includes('mixed') ? buildRelease(RELEASES.at(-1)) : undefined,
+  variants.includes('mixed') ? buildRelease(PREVIOUS_RELEASE) : undefined,
 ])
 const flagsOf = { plain: [], logs: ['--logs'], mixed: ['--release', release] }
 

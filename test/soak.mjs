@@ -44,7 +44,9 @@ const sim =
 
 /** Builds the newest release or 0.2 from the git history, and returns its directory. */
 const releaseDir = name =>
-  withReleases(({ buildRelease, RELEASES, V0_2 }) => buildRelease({ newest: RELEASES.at(-1), 0.2: V0_2 }[name]))
+  withReleases(({ buildRelease, PREVIOUS_RELEASE, V0_2 }) =>
+    buildRelease({ newest: PREVIOUS_RELEASE, 0.2: V0_2 }[name]),
+  )
 
 /** For each part, the arguments of `node`. */
 const PARTS = {

@@ -1,10 +1,10 @@
 // @module-tag slow
 
 import { type Group, type JoinOptions, openGroup } from 'tutti'
-import { Simulation } from 'tutti/sim'
+import { loadRelease, Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { SOAK } from '../tier.js'
-import { hasRelease, importRelease, V0_2 } from './release.js'
+import { buildRelease, hasRelease, importRelease, PREVIOUS_RELEASE, V0_2 } from './release.js'
 
 const NAMES = ['a', 'b', 'c', 'd']
 const NETWORK = { loss: 0.03, duplicate: 0.01, reorder: 0.02 }
@@ -14,6 +14,8 @@ const BURST = 50
 const SIZES = [20, 20, 300, 1_000, 1_000, 3_000, 20_000]
 const LIMITS = { windowBytesMax: 131_072 }
 const SEEDS = Array.from({ length: SOAK ? 20 : 1 }, (_, i) => i + 1)
+/** A member of 0.2 switches most features off. */
+const COMMITS = SOAK ? ([PREVIOUS_RELEASE, V0_2] as const) : [PREVIOUS_RELEASE]
 
 /** The members that run the release. The first member coordinates, orders and, in a Byzantine group, is the primary. */
 const MIXES = ['a', 'ac', 'bcd']
@@ -63,10 +65,10 @@ class Member {
   }
 }
 
-describe.runIf(hasRelease(V0_2))(`members of ${V0_2} beside current ones (git history)`, () => {
+describe.runIf(COMMITS.every(hasRelease)).each(COMMITS)('members of %s beside current ones (git history)', commit => {
   describe.each(Object.keys(MODES))('deliver everything in order under load and loss: %s', mode => {
     test.each(SEEDS.flatMap(seed => MIXES.map(old => [old, seed] as const)))('old: %s, seed %i', async (old, seed) => {
-      const release = await importRelease<typeof import('tutti')>('tutti', V0_2)
+      const release = await loadRelease(buildRelease(commit))
       const sim = new Simulation({ seed })
       const joining: Promise<Member>[] = []
       for (const name of NAMES) {
@@ -96,7 +98,9 @@ describe.runIf(hasRelease(V0_2))(`members of ${V0_2} beside current ones (git hi
       }
     })
   })
+})
 
+describe.runIf(hasRelease(V0_2))('a member of 0.2 beside current ones (git history)', () => {
   test.each(['fifo', 'causal', 'total', 'tell'] as const)(
     'alternating channels share packets only in views without an old member: %s',
     async way => {

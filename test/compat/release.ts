@@ -12,20 +12,22 @@ export const V0_3 = '9a62310'
 export const V0_4 = '5c63713a'
 export const V0_5 = 'b658a424'
 export const V0_6 = '5156ad8f'
-/** The releases whose members share a group with current ones. The functions below default to the oldest. */
+/** The releases whose members share a group with current ones. */
 export const RELEASES = [V0_1, V0_2, V0_3, V0_4, V0_5, V0_6] as const
 export type Release = (typeof RELEASES)[number]
+/** The release from which most users upgrade. A test names another one only if it is about that one's behaviour. */
+export const PREVIOUS_RELEASE: Release = RELEASES.at(-1)!
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 /** Below node_modules, a release finds the installed dependencies, and the test runner loads it untransformed. */
 const CACHE = join(ROOT, 'node_modules/.cache/tutti-releases')
 
 /** A shallow clone or a source archive has no release. */
-export const hasRelease = (commit: Release = V0_1): boolean =>
+export const hasRelease = (commit: Release): boolean =>
   spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status === 0
 
 /** The directory of the built release. The first call takes several seconds. */
-export function buildRelease(commit: Release = V0_1): string {
+export function buildRelease(commit: Release): string {
   const dir = join(CACHE, commit)
   if (existsSync(dir)) return dir
   if (!hasRelease(commit)) throw new Error(`the git history lacks the release ${commit}: run git fetch --unshallow`)
@@ -49,8 +51,8 @@ export function importModule<Module>(path: string, commit: Release): Promise<Mod
   return import(/* @vite-ignore */ pathToFileURL(join(dir, isBundled(dir) ? 'build' : 'dist', path)).href)
 }
 
-/** An entry point of the release: `await importRelease<typeof import('tutti/map')>('tutti/map')`. */
-export function importRelease<Module>(entry: string, commit: Release = V0_1): Promise<Module> {
+/** An entry point of the release: `await importRelease<typeof import('tutti/map')>('tutti/map', V0_2)`. */
+export function importRelease<Module>(entry: string, commit: Release): Promise<Module> {
   const dir = realpathSync(buildRelease(commit))
   return importModule(relative(join(dir, 'dist'), requireIn(dir).resolve(entry)), commit)
 }

@@ -3,7 +3,7 @@ import type { CallHandler, Group, JoinOptions, Member, Waiting } from 'tutti'
 import { loadRelease, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { decode, encode } from '../../src/services/calls/payload.js'
-import { buildRelease, hasRelease } from '../compat/release.js'
+import { buildRelease, hasRelease, V0_1 } from '../compat/release.js'
 import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: Simulation
@@ -144,8 +144,8 @@ describe('the electorate', () => {
     expect(await sim.until(call)).toBe('bye')
   })
 
-  test.runIf(hasRelease())('is complete beside a member of 0.1', { tags: 'slow' }, async () => {
-    const { openGroup } = await loadRelease(buildRelease())
+  test.runIf(hasRelease(V0_1))('is complete beside a member of 0.1', { tags: 'slow' }, async () => {
+    const { openGroup } = await loadRelease(buildRelease(V0_1))
     const old = await sim.until(sim.start('orders', { name: 'old' }, openGroup))
     const disturbed = vi.fn()
     old.on('message', disturbed).on('request', disturbed).on('error', disturbed)

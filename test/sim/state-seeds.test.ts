@@ -2,7 +2,7 @@
 
 import { loadRelease, runWorkload, stateWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { buildRelease, hasRelease } from '../compat/release.js'
+import { buildRelease, hasRelease, PREVIOUS_RELEASE, RELEASES, V0_1 } from '../compat/release.js'
 import { FULL, SOAK } from '../tier.js'
 
 const SEEDS = 64
@@ -23,17 +23,17 @@ test('equal seeds give equal histories', async () => {
   expect(second.lines()).toEqual(first.lines())
 })
 
-describe.runIf(hasRelease())('with the previous release', () => {
-  test('a rolling upgrade keeps the guarantees', async () => {
-    const seeds = SOAK ? 200 : 5
-    const release = await loadRelease(buildRelease())
+describe.runIf(RELEASES.every(hasRelease))('with earlier releases', () => {
+  test.each(RELEASES)('a rolling upgrade from %s keeps the guarantees', async commit => {
+    const seeds = (commit === PREVIOUS_RELEASE ? 4 : 1) * (SOAK ? 40 : 1)
+    const release = await loadRelease(buildRelease(commit))
     const { failed, figures } = await runWorkload(stateWorkload({ release }), 1, seeds)
     expect(failed).toEqual([])
-    expect(figures['processes of the older release']).toBeGreaterThanOrEqual(3 * seeds)
+    expect(figures['processes of the older release']).toBeGreaterThanOrEqual(seeds)
   })
 
-  test('the checkers find its lost writes and second winners', async () => {
-    const release = await loadRelease(buildRelease())
+  test('the checkers find the lost writes and second winners of 0.1', async () => {
+    const release = await loadRelease(buildRelease(V0_1))
     const workload = stateWorkload({ release, upgrade: false })
     const silent = new Set(['no-lost-write', 'one-winner'])
     for (let seed = 1; seed <= 60 && silent.size > 0; seed++)

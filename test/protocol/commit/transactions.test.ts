@@ -4,7 +4,7 @@ import { Simulation } from 'tutti/sim'
 import { type Participant, type TransactionsOptions, transactions } from 'tutti/transactions'
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
-import { hasRelease, importRelease } from '../../compat/release.js'
+import { hasRelease, importRelease, V0_1 } from '../../compat/release.js'
 
 interface Part {
   readonly ms?: number
@@ -159,7 +159,7 @@ test('a witness keeps the outcomes, and what `recover` lists is resolved or repo
   ])
 })
 
-test.runIf(hasRelease()).each(
+test.runIf(hasRelease(V0_1)).each(
   PROTOCOLS.flatMap(
     protocol =>
       [
@@ -169,7 +169,7 @@ test.runIf(hasRelease()).each(
   ),
 )('%s with log %j works beside a member of 0.1, and after it has left', { tags: 'slow' }, async (protocol, log) => {
   const sim = new Simulation()
-  const { openGroup } = await importRelease<typeof import('tutti')>('tutti')
+  const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_1)
   const old = await sim.until(sim.start('shop', { name: 'old', log }, openGroup))
   const { a, b, open, failure, log: handlers } = await shop({ protocol }, { log }, sim)
   b.participant.commit = () => new Promise(() => {})

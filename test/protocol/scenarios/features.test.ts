@@ -1,7 +1,7 @@
 import type { openGroup } from 'tutti'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { FEATURES } from '../../../src/wire/features.js'
-import { hasRelease, importRelease } from '../../compat/release.js'
+import { hasRelease, importRelease, V0_1 } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
 import { Story } from './story.js'
 
@@ -27,10 +27,10 @@ test('a feature of a later release stays off, and causes no view changes', () =>
   expect(a.engine.view).toMatchObject({ id: 2, features: FEATURES })
 })
 
-describe.runIf(hasRelease())('with members of the last release', { tags: 'slow' }, () => {
+describe.runIf(hasRelease(V0_1))('with members of 0.1', { tags: 'slow' }, () => {
   let old: typeof openGroup
   beforeAll(async () => {
-    old = (await importRelease<typeof import('tutti')>('tutti')).openGroup
+    old = (await importRelease<typeof import('tutti')>('tutti', V0_1)).openGroup
   })
 
   test.each(['leave', 'crash'] as const)('roles and quorumMin begin after the %s of the old coordinator', async end => {

@@ -1,7 +1,7 @@
 import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { SEAL_BYTES } from '../../../src/wire/sealed.js'
-import { hasRelease, importRelease } from '../../compat/release.js'
+import { hasRelease, importRelease, V0_1 } from '../../compat/release.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { resizable } from '../../setup/resizable.js'
 import { World } from '../../setup/world.js'
@@ -133,10 +133,10 @@ test('Byzantine members send smaller packets after the MTU of one has fallen', {
   expect(d.texts).toEqual([LONG])
 })
 
-describe.runIf(hasRelease())('beside a member of the last release', { tags: 'slow' }, () => {
+describe.runIf(hasRelease(V0_1))('beside a member of 0.1', { tags: 'slow' }, () => {
   let old: typeof openGroup
   beforeAll(async () => {
-    old = (await importRelease<typeof import('tutti')>('tutti')).openGroup
+    old = (await importRelease<typeof import('tutti')>('tutti', V0_1)).openGroup
   })
 
   test('the size changes once the coordinator is a new member', async () => {

@@ -559,7 +559,7 @@ describe('in a merge', () => {
   })
 })
 
-describe.runIf(hasRelease()).each(RELEASES)('a survivor of the release %s', { tags: 'slow' }, release => {
+describe.runIf(RELEASES.every(hasRelease)).each(RELEASES)('a survivor of the release %s', { tags: 'slow' }, release => {
   test.each([false, true])('is in the next group; the hosts were silent at first: %s', async isSilent => {
     const { openGroup } = await importRelease<typeof import('tutti')>('tutti', release)
     const world = new World()
