@@ -236,6 +236,28 @@ export interface LogHandler {
    * write.
    */
   failed(error: TuttiError): void
+  /** @internal Lets the port delete the logs that `renew` has set aside, if the disk is full. */
+  readonly damagedLogs?: DamagedLogHandler
+}
+
+/** Tells the port which damaged logs the member can do without. */
+export interface DamagedLogHandler {
+  /** The lineage of the current log. Undefined until a quorum has supplied all of that log, and it is on disk. */
+  suppliedLineage(): string | undefined
+  /** The lineages that this part of a damaged log names. */
+  lineagesIn(remains: LogRemains): readonly string[]
+  /** A write has needed the room of a damaged log. Called once for each fate of a folder. */
+  report(outcome: DamagedLogOutcome): void
+}
+
+/** A damaged log stays while it is `unreplaced`, or if it is of a `foreign` lineage. */
+export type DamagedLogFate = 'deleted' | 'unreplaced' | 'foreign' | 'undeletable'
+
+export interface DamagedLogOutcome {
+  readonly path: string
+  readonly fate: DamagedLogFate
+  /** Why the log is `undeletable`. */
+  readonly error: unknown
 }
 
 /**

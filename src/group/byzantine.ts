@@ -15,8 +15,9 @@ import type { CheckedOptions } from '../runtime/options.js'
 import { CheckpointTransfer } from '../services/byzantine/checkpoint-transfer.js'
 import { MEMBERS_CHANNEL, Reconfigurer } from '../services/byzantine/reconfigurer.js'
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
+import { CheckpointRetry } from '../services/checkpoint/retry.js'
 import { LogWarnings } from '../services/checkpoint/warnings.js'
-import { HEALING_WAIT_MS_MAX, warnOfReplacement } from '../services/log-healer.js'
+import { HEALING_WAIT_MS_MAX, warnOfDamagedLog, warnOfReplacement } from '../services/log-healer.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 
 export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): Roster {
@@ -84,12 +85,20 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
   const reconfigurer = registry.register(MEMBERS_CHANNEL, channel => new Reconfigurer(channel, context, listed))
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   const warnings = new LogWarnings(context.options)
+  const retry = new CheckpointRetry(context.driver, () => journal!.retrySave())
   journal?.start({
     progressed: () => context.driver.wake(),
     full: isFull => disk.onFull(isFull),
     stalled: ms => disk.onStall(ms),
-    checkpointFailed: error => warnings.checkpointFailed(error),
-    checkpointSucceeded: () => warnings.checkpointSucceeded(),
+    checkpointFailed: (error, bytes) => {
+      warnings.checkpointFailed(error)
+      retry.onFailure(bytes)
+    },
+    checkpointSucceeded: () => {
+      warnings.checkpointSucceeded()
+      retry.onSuccess()
+    },
+    damagedLogInTheWay: outcome => warnOfDamagedLog(context.reporter, outcome),
     replaced: aside => {
       warnOfReplacement(context.reporter, aside)
       disk.onCondition('sound')

@@ -42,6 +42,7 @@ import { MetaSupport } from '../services/compat/meta-support.js'
 import { ReleaseSurvey } from '../services/compat/release-survey.js'
 import type { Durability } from '../services/durability.js'
 import { EventGate } from '../services/event-gate.js'
+import { warnOfDamagedLog } from '../services/log-healer.js'
 import type { MemoryBudget } from '../services/memory/budget.js'
 import type { StateCallOptions, StateInfo, Verification } from '../services/replica/administration.js'
 import type { ReplicaManager } from '../services/replica/manager.js'
@@ -561,6 +562,7 @@ export class Group extends Messenger<GroupEvents> {
       disk: this.#disk,
       onDrop: watchStrangers(options, this.#ports, this.#mismatches),
       onLogDamage: error => this.#services.trusting?.healer?.onDamage(error) ?? false,
+      onDamagedLogInTheWay: outcome => warnOfDamagedLog(this.#diagnostics, outcome),
       onLogError: error => this.#close(error),
     }
   }

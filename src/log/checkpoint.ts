@@ -1,7 +1,7 @@
 import { TuttiError } from '../base/errors.js'
 import { type EncodedBlock, encodeBlock } from './block.js'
 import { blocksIn } from './block-reader.js'
-import { type Disk, type DiskFile, damageRemedy, logError, naming, writeStream } from './disk.js'
+import { type Disk, type DiskFile, damageRemedy, type InRoom, logError, naming, writeStream } from './disk.js'
 import { FILE_HEADER_BYTES, fileName } from './segment.js'
 import { createFile, type LogIdentity } from './segment-files.js'
 
@@ -12,9 +12,6 @@ import { createFile, type LogIdentity } from './segment-files.js'
 const CHUNK = 0
 /** Blocks are written together up to this size, because each write waits for a turn of the event loop. */
 const WRITE_BYTES = 1_048_576
-
-/** Runs a write, and may repeat it if the disk is full. */
-export type InRoom = <T>(write: () => Promise<T>) => Promise<T>
 
 /** Writes a checkpoint under a temporary name, so that it never exists in part under its own. */
 export async function saveCheckpoint(
@@ -28,10 +25,8 @@ export async function saveCheckpoint(
   const temporary = `${name}.tmp`
   let file: DiskFile | undefined
   try {
-    const created = await inRoom(() => createFile(disk, temporary, 'checkpoint', upTo, identity))
-    file = created
-    const write: DiskFile['write'] = (pieces, at) => inRoom(() => created.write(pieces, at))
-    await writeStream({ write, sync: () => created.sync() }, joined(blocksOf(chunks, identity.salt)), FILE_HEADER_BYTES)
+    file = await inRoom(() => createFile(disk, temporary, 'checkpoint', upTo, identity))
+    await writeStream(file, joined(blocksOf(chunks, identity.salt)), FILE_HEADER_BYTES, inRoom)
     await file.close()
     file = undefined
     await inRoom(() => disk.rename(temporary, name))

@@ -1,8 +1,18 @@
 import { invariant, TuttiError } from '../base/errors.js'
 import type { LogEntry, LogHandler, LogPort, LogRecord, LogRemains } from '../base/ports.js'
 import { blocksIn } from './block-reader.js'
-import { type InRoom, loadCheckpoint, saveCheckpoint } from './checkpoint.js'
-import { type Disk, type DiskFile, damageRemedy, isDamage, naming, type StartTimer } from './disk.js'
+import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
+import { damagedFolder } from './damaged-logs.js'
+import {
+  type Disk,
+  type DiskFile,
+  damageRemedy,
+  type InRoom,
+  isDamage,
+  isFullError,
+  naming,
+  type StartTimer,
+} from './disk.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
 import { remainsOf } from './remains.js'
 import { saveRemoved } from './removed-files.js'
@@ -46,9 +56,16 @@ export async function openLog(directory: Disk, timer: StartTimer, settings: LogS
   const disk = new TimedDisk(directory, timer)
   const renew: Renew = async () => {
     const salt = (settings.salt + 1) >>> 0
-    const folder = `damaged-${salt.toString(16).padStart(8, '0')}`
-    const aside = await naming(disk, folder, () => setAside(disk, folder))
-    return { log: await openLog(directory, timer, { ...settings, salt }), aside }
+    const folder = damagedFolder(salt)
+    try {
+      const aside = await naming(disk, folder, () => setAside(disk, folder))
+      return { log: await openLog(directory, timer, { ...settings, salt }), aside }
+    } catch (error) {
+      const { cause } = error as Error
+      if (!isFullError(cause)) throw error
+      const problem = `${disk.path} has no room for a new log beside the damaged one`
+      throw new TuttiError('ERR_TUTTI_LOG', `${problem}: enlarge the volume, and restart the member.`, { cause })
+    }
   }
   let scan: LogScan
   try {
@@ -209,7 +226,8 @@ class DiskLog implements LogPort {
     // Otherwise a power cut could leave a checkpoint of records that the log has lost, and their numbers would be used
     // again. The state may also contain later messages, up to the last record.
     await this.#writer.syncTo(this.last)
-    const inRoom: InRoom | undefined = isNeeded && (write => this.#writer.room.fit(write, isNeeded))
+    const { room, damagedLogs } = this.#writer
+    const inRoom: InRoom = isNeeded ? write => room.fit(write, isNeeded) : damagedLogs.fit
     await saveCheckpoint(this.#disk, this.#identity, upTo, chunks, inRoom)
     this.#checkpoints = [...new Set([...this.#checkpoints, upTo])].sort((a, b) => a - b)
   }
@@ -230,7 +248,7 @@ class DiskLog implements LogPort {
   }
 
   keep(key: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
-    return saveRemoved(this.#disk, key, bytes)
+    return saveRemoved(this.#disk, key, bytes, this.#writer.damagedLogs.fit)
   }
 
   release(upTo: number): void {

@@ -1,4 +1,4 @@
-import { isFullError, naming, type StartTimer } from './disk.js'
+import { type InRoom, isFullError, naming, type StartTimer } from './disk.js'
 import type { TimedDisk } from './timed-disk.js'
 
 const RESERVE_NAME = 'reserve'
@@ -14,6 +14,7 @@ export class DiskReserve {
   readonly #disk: TimedDisk
   readonly #timer: StartTimer
   readonly #reserveBytes: number
+  readonly #inRoom: InRoom
   readonly #onChange: (isFull: boolean) => void
   #isFull = false
   #hasReserve = false
@@ -24,11 +25,21 @@ export class DiskReserve {
   #cancel = () => {}
   #refilling = Promise.resolve()
 
-  /** @param reserveBytes  a multiple of 64 KiB */
-  constructor(disk: TimedDisk, timer: StartTimer, reserveBytes: number, onChange: (isFull: boolean) => void) {
+  /**
+   * @param reserveBytes  a multiple of 64 KiB
+   * @param inRoom  makes room in other ways, before the disk counts as full
+   */
+  constructor(
+    disk: TimedDisk,
+    timer: StartTimer,
+    reserveBytes: number,
+    inRoom: InRoom,
+    onChange: (isFull: boolean) => void,
+  ) {
     this.#disk = disk
     this.#timer = timer
     this.#reserveBytes = reserveBytes
+    this.#inRoom = inRoom
     this.#onChange = onChange
   }
 
@@ -47,7 +58,7 @@ export class DiskReserve {
    */
   async fit<T>(write: () => Promise<T>, isNeeded = (): boolean => true): Promise<T> {
     try {
-      return await write()
+      return await this.#inRoom(write)
     } catch (error) {
       this.#waiting++
       return await this.#disk.time(this.#retry(write, error, isNeeded)).finally(() => this.#waiting--)
@@ -72,7 +83,7 @@ export class DiskReserve {
       } else if (this.#isClosed || !isNeeded() || (!this.toleratesStalls && ++attempts > ATTEMPTS_MAX)) throw error
       else await new Promise<void>(resolve => void this.#timer(RETRY_MS, resolve))
       try {
-        return await write()
+        return await this.#inRoom(write)
       } catch (next) {
         error = next
       }
@@ -100,9 +111,9 @@ export class DiskReserve {
 
   async #refill(): Promise<void> {
     try {
-      const file = await this.#disk.open(RESERVE_NAME, 0)
+      const file = await this.#inRoom(() => this.#disk.open(RESERVE_NAME, 0))
       try {
-        await file.write(Array(this.#reserveBytes / ZEROS.length).fill(ZEROS), 0)
+        await this.#inRoom(() => file.write(Array(this.#reserveBytes / ZEROS.length).fill(ZEROS), 0))
         this.#hasReserve = true
       } finally {
         await file.close()

@@ -9,7 +9,10 @@ export interface Disk {
   readonly path: string
   /** Whether it makes one call at a time, so that a short write cannot pass a sync. */
   readonly isSerial?: boolean | undefined
-  list(): Promise<readonly DiskEntry[]>
+  /** The files of the directory, or of a folder in it. */
+  list(folder?: string): Promise<readonly DiskEntry[]>
+  /** The names of the folders, from the oldest to the newest. A link is no folder. */
+  folders(): Promise<readonly string[]>
   /** Reads `length` bytes at offset `at`, or fewer at the end of the file. The memory is not used again. */
   read(name: string, at: number, length: number): Promise<Uint8Array>
   /** Opens a file for writing, creates it if necessary, and cuts it to a length of at most `bytes`. */
@@ -17,6 +20,8 @@ export interface Disk {
   /** @param to  may lie in a folder, which is created if necessary */
   rename(from: string, to: string): Promise<void>
   remove(name: string): Promise<void>
+  /** Removes these files of a folder, and then the folder if it is empty. Their room is free when it resolves. */
+  removeFolder(folder: string, files: readonly string[]): Promise<void>
   /** Makes the creation, renaming and removal of files survive a power cut. */
   sync(): Promise<void>
   /** Lets another process use the directory. A second call has no effect. */
@@ -45,6 +50,9 @@ export interface DiskFile {
 /** Calls `fire` once after `ms`, and returns a function that cancels this. */
 export type StartTimer = (ms: number, fire: () => void) => () => void
 
+/** Runs a write, and may repeat it if the disk is full. */
+export type InRoom = <T>(write: () => Promise<T>) => Promise<T>
+
 /** One sync of a whole large file would hold up those of the log, and look like a hung disk. */
 const SYNC_BYTES = 16 << 20
 
@@ -53,11 +61,12 @@ export async function writeStream(
   file: Pick<DiskFile, 'write' | 'sync'>,
   chunks: AsyncIterable<Uint8Array>,
   from: number,
+  inRoom: InRoom = write => write(),
 ): Promise<number> {
   let at = from
   let syncedTo = from
   for await (const chunk of chunks) {
-    await file.write([chunk], at)
+    await inRoom(() => file.write([chunk], at))
     at += chunk.length
     if (at - syncedTo < SYNC_BYTES) continue
     await file.sync()

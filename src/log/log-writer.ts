@@ -1,6 +1,7 @@
 import { invariant } from '../base/errors.js'
 import type { LogEntry, LogHandler } from '../base/ports.js'
 import { encodeBlock } from './block.js'
+import { DamagedLogs } from './damaged-logs.js'
 import { BACKLOG_BYTES, logError, type StartTimer } from './disk.js'
 import { DiskReserve } from './disk-reserve.js'
 import type { SegmentFiles } from './segment-files.js'
@@ -40,6 +41,7 @@ interface Append {
  */
 export class LogWriter {
   readonly room: DiskReserve
+  readonly damagedLogs: DamagedLogs
   readonly #disk: TimedDisk
   readonly #files: SegmentFiles
   readonly #timer: StartTimer
@@ -85,7 +87,9 @@ export class LogWriter {
     this.#last = last
     this.#written = last
     this.#synced = last
-    this.room = new DiskReserve(disk, timer, reserveBytes ?? RESERVE_BYTES, isFull => this.#handler?.full(isFull))
+    this.damagedLogs = new DamagedLogs(disk)
+    const onFull = (isFull: boolean): void => this.#handler?.full(isFull)
+    this.room = new DiskReserve(disk, timer, reserveBytes ?? RESERVE_BYTES, this.damagedLogs.fit, onFull)
   }
 
   get last(): number {
@@ -99,6 +103,7 @@ export class LogWriter {
   start(handler: LogHandler): void {
     this.#handler = handler
     this.#disk.onStall = ms => handler.stalled?.(ms)
+    this.damagedLogs.handler = handler.damagedLogs
     this.room.toleratesStalls = handler.stalled !== undefined
     this.room.start().catch(error => this.#fail(error))
     // With this block after it, a damaged last block does not look like a torn write at the next start.

@@ -1,7 +1,7 @@
 import { invariant } from '../base/errors.js'
-import type { LogEntry, LogRecord } from '../base/ports.js'
+import type { LogEntry, LogRecord, LogRemains } from '../base/ports.js'
 import { toHex } from '../wire/bytes.js'
-import type { tutti } from '../wire/generated/control.js'
+import { tutti } from '../wire/generated/control.js'
 import { decodeSeatId } from '../wire/seats.js'
 import type { Peer } from '../wire/view-codec.js'
 import { type AgreedView, compareVotes, decodeView } from '../wire/view-codec.js'
@@ -203,6 +203,15 @@ export class PersistentState {
     return this.#views.flatMap(({ view }) => view.members).findLast(({ incarnation }) => this.lives.has(incarnation))
   }
 
+  /**
+   * The lineage of the last view in which this log's server holds the state. The group agrees on such a view only after
+   * the server has received the whole log, and synced it.
+   */
+  get heldLineage(): string | undefined {
+    const isHolder = ({ seat, state }: Peer): boolean => seat !== undefined && seat === this.seat && state === 'held'
+    return this.validViews.findLast(({ view }) => view.members.some(isHolder))?.view.lineage
+  }
+
   get last(): LoggedView | undefined {
     return this.#views.at(-1)
   }
@@ -335,6 +344,15 @@ export class PersistentState {
 /** Index of the last message that is part of any state in a checkpoint. */
 export const lastIndexIn = ({ index, replicas }: tutti.CheckpointHeader.$Properties): number =>
   Math.max(index ?? 0, ...(replicas ?? []).map(replica => replica.index ?? 0))
+
+/** The lineages of the views in a part of a damaged log. */
+export function lineagesIn(remains: LogRemains): string[] {
+  const records =
+    'firstChunk' in remains
+      ? [tutti.CheckpointHeader.decode(remains.firstChunk).view]
+      : remains.records.map(decodeRecord).map(record => (record?.type === 'view' ? record.body : undefined))
+  return records.flatMap(record => decodeView(record?.view)?.lineage ?? [])
+}
 
 /** The name of the only member in the first view of a restored group. */
 export const RESTORED = '(restored)'

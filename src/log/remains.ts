@@ -8,7 +8,7 @@ import { decodeFileHeader, FILE_HEADER_BYTES } from './segment.js'
 const CHECKPOINT_HEAD_BYTES = 2 << 20
 
 /** See `LogPort.remains`. */
-export async function* remainsOf(disk: Disk): AsyncGenerator<LogRemains> {
+export async function* remainsOf(disk: Pick<Disk, 'list' | 'read'>): AsyncGenerator<LogRemains> {
   const entries = await disk.list()
   const [segments, checkpoints] = [numbered(entries, 'segment'), numbered(entries, 'checkpoint')]
   // The damage has been reported, and may be a sector that cannot be read.

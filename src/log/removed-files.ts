@@ -1,4 +1,4 @@
-import { type Disk, type DiskEntry, logError, writeStream } from './disk.js'
+import { type Disk, type DiskEntry, type InRoom, logError, writeStream } from './disk.js'
 
 /*
  * Before a member removes messages that its group lacks, it writes a backup of its log into the log's directory. The
@@ -29,15 +29,20 @@ export function removedFiles(entries: readonly DiskEntry[]): RemovedFile[] {
 }
 
 /** See `LogPort.keep`. */
-export async function saveRemoved(disk: Disk, key: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
+export async function saveRemoved(
+  disk: Disk,
+  key: string,
+  bytes: AsyncIterable<Uint8Array>,
+  inRoom: InRoom,
+): Promise<string> {
   const before = removedFiles(await disk.list())
   const same = before.find(file => file.key === key)
   if (same !== undefined) return `${disk.path}/${same.name}`
   const name = `removed-${(before.at(-1)?.serial ?? 0) + 1}-${key}.backup`
   let totalBytes: number
   try {
-    const file = await disk.open(REMOVED_DRAFT, 0)
-    totalBytes = await writeStream(file, bytes, 0).finally(() => file.close())
+    const file = await inRoom(() => disk.open(REMOVED_DRAFT, 0))
+    totalBytes = await writeStream(file, bytes, 0, inRoom).finally(() => file.close())
     await disk.rename(REMOVED_DRAFT, name)
     await disk.sync()
   } catch (error) {

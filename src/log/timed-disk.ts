@@ -30,8 +30,12 @@ export class TimedDisk implements Disk {
     return this.#disk.isSerial
   }
 
-  list(): Promise<readonly DiskEntry[]> {
-    return this.time(this.#disk.list())
+  list(folder?: string): Promise<readonly DiskEntry[]> {
+    return this.time(this.#disk.list(folder))
+  }
+
+  folders(): Promise<readonly string[]> {
+    return this.time(this.#disk.folders())
   }
 
   read(name: string, at: number, length: number): Promise<Uint8Array> {
@@ -53,6 +57,10 @@ export class TimedDisk implements Disk {
 
   remove(name: string): Promise<void> {
     return this.time(this.#disk.remove(name))
+  }
+
+  removeFolder(folder: string, files: readonly string[]): Promise<void> {
+    return this.time(this.#disk.removeFolder(folder, files))
   }
 
   sync(): Promise<void> {

@@ -2,7 +2,7 @@ import { AsyncScope } from '../base/async-scope.js'
 import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
 import { isView } from '../base/delivery.js'
 import { optionError, TuttiError } from '../base/errors.js'
-import type { Ports } from '../base/ports.js'
+import type { DamagedLogOutcome, Ports } from '../base/ports.js'
 import type { Slab } from '../base/slab.js'
 import type { Endpoint, MemberReport, Stats } from '../base/types.js'
 import type { PersistentState } from '../log/persistent-state.js'
@@ -50,6 +50,8 @@ export interface DriverSink {
   readonly disk?: DiskMonitor
   /** See `JournalHost.damaged`. */
   onLogDamage?(error: TuttiError): boolean
+  /** See `DamagedLogHandler.report`. */
+  onDamagedLogInTheWay?(outcome: DamagedLogOutcome): void
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
   onLogError(error: TuttiError): void
 }
@@ -107,6 +109,7 @@ export class Driver {
       full: isFull => sink.disk?.onFull(isFull),
       stalled: ms => sink.disk?.onStall(ms),
       damaged: error => sink.onLogDamage?.(error) ?? false,
+      damagedLogInTheWay: outcome => sink.onDamagedLogInTheWay?.(outcome),
       failed: error => sink.onLogError(error),
     })
   }

@@ -1,11 +1,11 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../base/delivery.js'
 import type { TuttiError } from '../base/errors.js'
 import { invariant } from '../base/errors.js'
-import type { LogEntry, LogHandler, LogPort } from '../base/ports.js'
+import type { DamagedLogOutcome, LogEntry, LogHandler, LogPort } from '../base/ports.js'
 import type { Slab } from '../base/slab.js'
 import { isDamage } from '../log/disk.js'
 import { messagesHead, messagesRecord } from '../log/messages-record.js'
-import type { PersistentState } from '../log/persistent-state.js'
+import { lineagesIn, type PersistentState } from '../log/persistent-state.js'
 import { encodeRecord, RECORD_TYPES } from '../log/record.js'
 import { MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../log/segment.js'
 import type { PendingVote } from '../protocol/contract/outbox.js'
@@ -40,6 +40,8 @@ export interface JournalHost extends Required<Pick<LogHandler, 'full' | 'stalled
   progressed(): void
   /** As in `LogHandler`. Returns whether the log will be replaced by that of the others. */
   damaged(error: TuttiError): boolean
+  /** See `DamagedLogHandler.report`. */
+  damagedLogInTheWay(outcome: DamagedLogOutcome): void
 }
 
 /** Writes what a member delivers, installs and votes for to its log, and tells when it is on disk. */
@@ -133,6 +135,7 @@ export class Journal {
         for (const { fail } of this.#unwritten) fail?.(error)
         host.failed(error)
       },
+      damagedLogs: { suppliedLineage: () => persisted.heldLineage, lineagesIn, report: host.damagedLogInTheWay },
     })
     this.undoReplacement()
   }

@@ -1,5 +1,5 @@
-import type { TuttiError } from '../base/errors.js'
-import type { LogPort } from '../base/ports.js'
+import { messageOf, type TuttiError } from '../base/errors.js'
+import type { DamagedLogFate, DamagedLogOutcome, LogPort } from '../base/ports.js'
 import type { MemberReport } from '../base/types.js'
 import { withoutRemedy } from '../log/disk.js'
 import { PersistentState } from '../log/persistent-state.js'
@@ -23,6 +23,23 @@ export const isHealable = (log: LogPort, servers = 0): boolean => log.renew !== 
 export function warnOfReplacement(reporter: Reporter, aside: string): void {
   const fate = `the damaged log is now in ${aside}, and this member receives that of the others`
   reporter.warn('TUTTI_LOG_REPLACED', `${fate}: check the disk, and delete that folder once the member is back`)
+}
+
+const REASONS_TO_KEEP: Readonly<Record<Exclude<DamagedLogFate, 'deleted'>, string>> = {
+  unreplaced: 'the new log does not fit beside it, and the damaged one stays until the new one is complete',
+  foreign: 'it is from another lineage than the current log, and may be the only copy of its messages',
+  undeletable: 'it could not be deleted',
+}
+
+/** Says what has become of a damaged log whose room a write has needed. */
+export function warnOfDamagedLog(reporter: Pick<Reporter, 'warn'>, { path, fate, error }: DamagedLogOutcome): void {
+  if (fate === 'deleted') {
+    const act = `the disk was full, so this member has deleted the damaged log in ${path}`
+    return reporter.warn('TUTTI_DAMAGED_LOG_DELETED', `${act}: the others have supplied a complete one`)
+  }
+  const reason = `${REASONS_TO_KEEP[fate]}${error === undefined ? '' : ` (${messageOf(error)})`}`
+  const remedy = 'Enlarge the volume, or move that folder to another one'
+  reporter.warn('TUTTI_DAMAGED_LOG_KEPT', `the disk is full, and has a damaged log in ${path}: ${reason}. ${remedy}`)
 }
 
 type Phase =

@@ -194,8 +194,18 @@ class Mount implements Disk {
     for (const begin of this.#hung.splice(0)) begin()
   }
 
-  list(): Promise<readonly DiskEntry[]> {
-    return this.#call(() => [...this.#disk.files].map(([name, { length }]) => ({ name, bytes: length })))
+  list(folder?: string): Promise<readonly DiskEntry[]> {
+    const prefix = folder === undefined ? '' : `${folder}/`
+    return this.#call(() =>
+      [...this.#disk.files]
+        .filter(([path]) => path.startsWith(prefix))
+        .map(([path, { length }]) => ({ name: path.slice(prefix.length), bytes: length })),
+    )
+  }
+
+  /** A folder exists for as long as it has files, and those are in the order of their arrival. */
+  folders(): Promise<readonly string[]> {
+    return this.#call(() => [...new Set([...this.#disk.files.keys()].flatMap(path => path.split('/').slice(0, -1)))])
   }
 
   read(name: string, at: number, length: number): Promise<Uint8Array> {
@@ -230,6 +240,10 @@ class Mount implements Disk {
       this.#file(name)
       this.#disk.link(files => files.delete(name))
     })
+  }
+
+  async removeFolder(folder: string, files: readonly string[]): Promise<void> {
+    for (const name of files) await this.remove(`${folder}/${name}`)
   }
 
   sync(): Promise<void> {

@@ -2,7 +2,7 @@ import type { Stats } from 'node:fs'
 import fs, { type FileHandle } from 'node:fs/promises'
 
 /** The part of `fs.Stats` that can pass between threads. */
-type Status = Pick<Stats, 'mode' | 'size'>
+type Status = Pick<Stats, 'mode' | 'size' | 'mtimeMs'>
 
 /** Functions of `node:fs` whose arguments and results are small. */
 export interface PlainCalls {
@@ -17,6 +17,9 @@ export interface PlainCalls {
   mkdir(path: string, options: { recursive: true }): void
   rename(from: string, to: string): void
   unlink(path: string): void
+  /** Unlike `unlink` on a `FileThread`, it waits until the room of a large file is free. */
+  rm(path: string): void
+  rmdir(path: string): void
 }
 
 export interface WriteOutcome {

@@ -52,25 +52,35 @@ class FileDisk implements Disk {
     return this.#calls instanceof FileThread
   }
 
-  async list(): Promise<DiskEntry[]> {
-    const names = await this.#calls.call('readdir', this.path)
-    return (await Promise.all(names.map(name => this.#examine(name)))).flat()
+  async list(folder = ''): Promise<DiskEntry[]> {
+    const names = await this.#calls.call('readdir', join(this.path, folder))
+    return (await Promise.all(names.map(name => this.#examine(folder, name)))).flat()
+  }
+
+  async folders(): Promise<string[]> {
+    const folders: { readonly name: string; readonly mtimeMs: number }[] = []
+    for (const name of await this.#calls.call('readdir', this.path)) {
+      const stats = await this.#status(join(this.path, name))
+      if (stats?.type === constants.S_IFDIR) folders.push({ name, mtimeMs: stats.mtimeMs })
+    }
+    return folders.sort((a, b) => a.mtimeMs - b.mtimeMs).map(({ name }) => name)
   }
 
   /**
    * Follows links. A file of the log that cannot be examined is an error: without it, the log would look shorter or
    * empty.
    */
-  async #examine(name: string): Promise<DiskEntry[]> {
-    const path = join(this.path, name)
+  async #examine(folder: string, name: string): Promise<DiskEntry[]> {
+    const path = join(this.path, folder, name)
     try {
       const stats = await this.#calls.call('stat', path)
       if ((stats.mode & constants.S_IFMT) !== constants.S_IFREG) throw new Error('it is not a regular file')
       return [{ name, bytes: stats.size }]
     } catch (error) {
       if (!isLogFile(name)) return []
-      if (!isMissing(error)) throw logError(this, name, error)
-      if (await this.#isLink(path)) throw logError(this, name, 'it is a link to a file that does not exist')
+      if (!isMissing(error)) throw logError(this, join(folder, name), error)
+      if (await this.#isLink(path))
+        throw logError(this, join(folder, name), 'it is a link to a file that does not exist')
       // The owner of the log has deleted the file meanwhile.
       return []
     }
@@ -116,6 +126,12 @@ class FileDisk implements Disk {
     return this.#calls.call('unlink', join(this.path, name))
   }
 
+  async removeFolder(folder: string, files: readonly string[]): Promise<void> {
+    const path = join(this.path, folder)
+    for (const name of files) await this.#calls.call('rm', join(path, name))
+    if ((await this.#calls.call('readdir', path)).length === 0) await this.#calls.call('rmdir', path)
+  }
+
   async sync(): Promise<void> {
     // Windows cannot sync a directory, and needs no such call.
     if (process.platform !== 'win32') await this.#calls.call('fsync', this.#fd)
@@ -133,10 +149,16 @@ class FileDisk implements Disk {
   }
 
   async #isLink(path: string): Promise<boolean> {
+    return (await this.#status(path))?.type === constants.S_IFLNK
+  }
+
+  /** Does not follow a link. Undefined if nothing has that path. */
+  async #status(path: string): Promise<{ readonly type: number; readonly mtimeMs: number } | undefined> {
     try {
-      return ((await this.#calls.call('lstat', path)).mode & constants.S_IFMT) === constants.S_IFLNK
+      const { mode, mtimeMs } = await this.#calls.call('lstat', path)
+      return { type: mode & constants.S_IFMT, mtimeMs }
     } catch (error) {
-      if (isMissing(error)) return false
+      if (isMissing(error)) return undefined
       throw error
     }
   }

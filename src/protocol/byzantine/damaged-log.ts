@@ -1,10 +1,11 @@
 import { attempt, TuttiError } from '../../base/errors.js'
-import type { LogPort } from '../../base/ports.js'
+import type { LogPort, LogRemains } from '../../base/ports.js'
 import { withoutRemedy } from '../../log/disk.js'
 import { RECORD_TYPES } from '../../log/record.js'
-import { readCheckpoint } from './ledger.js'
+import { lineageOf, readCheckpoint } from './ledger.js'
 import { JOURNAL_RECORD, type Succession } from './messages.js'
 import { FIRST_EPOCH, type Roster } from './roster.js'
+import { batchDigest } from './statements.js'
 
 /** B27: the roster in the options, unless what is left of the log shows that the group has replaced it. */
 export async function newestKnownRoster(log: LogPort, listed: Roster): Promise<Roster> {
@@ -23,6 +24,16 @@ export async function newestKnownRoster(log: LogPort, listed: Roster): Promise<R
   if (!successions.some(({ roster }) => roster === listed.digest)) return listed
   const [last] = successions.sort((a, b) => b.epoch.number - a.epoch.number)
   return listed.with(last.members, FIRST_EPOCH)
+}
+
+/** The lineages in a part of a damaged log. A checkpoint and an opening name one, and the first batch decides one. */
+export function lineagesIn(remains: LogRemains): string[] {
+  if ('firstChunk' in remains) return attempt(() => [readCheckpoint(remains.firstChunk).position.lineage]) ?? []
+  return remains.records.flatMap(({ type, body }) => {
+    const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
+    const batch = record?.decision?.batch
+    return batch?.height === 1 ? lineageOf(batchDigest(batch)) : (record?.opening?.lineage ?? [])
+  })
 }
 
 /** The error of a member whose log stays damaged. */

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto'
 import { TuttiError } from '../../base/errors.js'
-import type { LogEntry, LogHandler, LogPort } from '../../base/ports.js'
+import type { DamagedLogOutcome, LogEntry, LogHandler, LogPort } from '../../base/ports.js'
 import { isDamage } from '../../log/disk.js'
 import { RECORD_TYPES } from '../../log/record.js'
 import { EPOCHS_LOG_VERSION, GRAPHS_LOG_VERSION } from '../../log/segment.js'
+import { lineagesIn } from './damaged-log.js'
 import { Ledger, type LedgerCheckpoint, type LedgerEntry, readCheckpoint } from './ledger.js'
 import { foreign, LogOwner } from './log-owner.js'
 import {
@@ -30,10 +31,12 @@ export interface JournalSink extends Required<Pick<LogHandler, 'full' | 'stalled
   /** Something that the engine may wait for has happened. */
   progressed(): void
   /** A checkpoint could not be written. The log keeps the records that it would have replaced. */
-  checkpointFailed(error: TuttiError): void
+  checkpointFailed(error: TuttiError, bytes: number): void
   checkpointSucceeded(): void
   /** The damaged log is now in that folder. */
   replaced(aside: string): void
+  /** See `DamagedLogHandler.report`. */
+  damagedLogInTheWay(outcome: DamagedLogOutcome): void
 }
 
 /**
@@ -69,6 +72,10 @@ export class ByzantineJournal {
   #areFoundersDue = true
   #saves = 0
   #saving = Promise.resolve()
+  /** Writes the newest checkpoint again, if that has failed. */
+  #saveAgain: (() => void) | undefined
+  /** B52: the lineage, once the log has the whole history and a vote on disk. */
+  #suppliedLineage: string | undefined
 
   /**
    * @throws TuttiError if the log belongs to another member, a group with other settings, or to a crash-tolerant group
@@ -76,6 +83,7 @@ export class ByzantineJournal {
   static async open(port: LogPort, roster: Roster, name: string): Promise<ByzantineJournal> {
     const journal = new ByzantineJournal(port, await LogOwner.of(port, firstRecordOf(port), roster, name))
     await journal.#recover()
+    if (journal.voter !== null) journal.#suppliedLineage = journal.#wholeLineage
     return journal
   }
 
@@ -150,6 +158,7 @@ export class ByzantineJournal {
         for (const { failed } of this.#unsynced) failed?.(error)
         sink.failed(error)
       },
+      damagedLogs: { suppliedLineage: () => this.#suppliedLineage, lineagesIn, report: sink.damagedLogInTheWay },
     })
   }
 
@@ -162,7 +171,16 @@ export class ByzantineJournal {
   vote(voter: VoterRecord, blocks: readonly Uint8Array[], stored: () => void): void {
     this.voter = voter
     const number = this.#port.append([...this.#newBlocks(voter.batch, blocks), this.#record(voter, null)], true)
+    const lineage = this.#wholeLineage
+    if (lineage !== undefined && lineage !== this.#suppliedLineage)
+      this.#unsynced.push({ number, stored: () => (this.#suppliedLineage = lineage) })
     this.#unsynced.push({ number, stored })
+  }
+
+  /** Undefined while the log lacks the state from which its records continue. */
+  get #wholeLineage(): string | undefined {
+    const { lacksState, position } = this.ledger
+    return lacksState || this.#isInstalling || position.lineage === '' ? undefined : position.lineage
   }
 
   /**
@@ -180,7 +198,18 @@ export class ByzantineJournal {
 
   /** Saves a checkpoint that this member has made. */
   save(checkpoint: LedgerCheckpoint): void {
-    this.#save(checkpoint, this.#boundaries.get(checkpoint.height)!, error => this.#sink.checkpointFailed(error))
+    const upTo = this.#boundaries.get(checkpoint.height)!
+    const failed = (error: TuttiError): void => {
+      // A later checkpoint may be waiting already.
+      if (this.#saves === 1) this.#saveAgain = () => this.#write(checkpoint, upTo, failed)
+      this.#sink.checkpointFailed(error, checkpoint.length)
+    }
+    this.#save(checkpoint, upTo, failed)
+  }
+
+  /** Tries again to save the checkpoint that has failed, unless a later one has taken its place. */
+  retrySave(): void {
+    if (!this.#isClosed) this.#saveAgain?.()
   }
 
   /** Saves a checkpoint that came from other members. Later records are useless without it, so the member waits. */
@@ -215,16 +244,20 @@ export class ByzantineJournal {
   }
 
   #save(checkpoint: LedgerCheckpoint, upTo: number, failed: (error: TuttiError) => void): void {
-    const { height, bytes } = checkpoint
-    for (const due of this.#boundaries.keys()) if (due <= height) this.#boundaries.delete(due)
+    for (const due of this.#boundaries.keys()) if (due <= checkpoint.height) this.#boundaries.delete(due)
     this.#areFoundersDue = true
     // The voter's last record may be among those that the checkpoint replaces.
     this.#port.append([this.#record(this.voter, null)], false)
+    this.#write(checkpoint, upTo, failed)
+  }
+
+  #write(checkpoint: LedgerCheckpoint, upTo: number, failed: (error: TuttiError) => void): void {
+    this.#saveAgain = undefined
     this.#saves++
     const isNeeded = this.#isInstalling ? () => !this.#isClosed : undefined
     this.#saving = this.#saving
       .then(() => this.snapshotLog.carryOver(this.#port.checkpoints.at(-1) ?? 0, checkpoint))
-      .then(() => this.#port.save(upTo, chunksOf(bytes), isNeeded))
+      .then(() => this.#port.save(upTo, chunksOf(checkpoint.bytes), isNeeded))
       .then(() => this.#sink.checkpointSucceeded())
       .then(() => this.#port.release(this.#port.checkpoints.at(-2) ?? 0), failed)
       .then(() => {

@@ -21,6 +21,9 @@ const TERM_HEIGHTS = 1_024
 export const weightOf = ({ claims }: ClaimBatch): number =>
   claims.reduce((sum, { length }) => sum + length, HEIGHT_BYTES)
 
+/** The lineage that begins with the batch of that digest. */
+export const lineageOf = (digest: string): string => digest.slice(0, 16)
+
 const incarnationOf = ({ scope }: Roster, rank: number): string => digestOf(`${scope} ${rank}`).slice(0, 16)
 
 export interface LedgerEntry {
@@ -183,7 +186,7 @@ export class Ledger {
       ...before,
       height: batch.height,
       digest,
-      lineage: before.lineage || digest.slice(0, 16),
+      lineage: before.lineage || lineageOf(digest),
       author: batch.author,
       index: runs.flat().reduce((index, run) => index + (run?.count ?? 0), before.index),
       weight: weight < this.roster.settings.checkpointBytes ? weight : 0,

@@ -2,6 +2,7 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { Checkpointer, SnapshotSource } from './checkpointer.js'
 import type { CheckpointFetcher } from './fetcher.js'
+import { CheckpointRetry } from './retry.js'
 import type { GrowthReason, LogWarnings } from './warnings.js'
 
 const CHECKPOINT_BYTES = 16 << 20
@@ -16,11 +17,14 @@ const RETRY_BYTES = 64
 const QUIET_ATTEMPTS = 4
 /** All logs grow alike, so a process delays its first checkpoint by a share of the interval for its rank. */
 const STAGGER = [0, 0.2, 0.4, 0.1, 0.3]
+/** A checkpoint trims the log only up to the one before it. So it takes two to free the backlog of a failure. */
+const CHECKPOINTS_AFTER_FAILURE = 2
 
 /**
  * Decides when to write an automatic checkpoint: when the log has grown by `checkpointBytes` since the last one, or by
  * the size of that checkpoint if it is larger. So a large state is not rewritten for a few changes. Both sizes come
- * from the disk, so a restart does not reset them. One is also due after `SnapshotSource.requests` rises.
+ * from the disk, so a restart does not reset them. One is also due after `SnapshotSource.requests` rises, and soon
+ * after a failure.
  */
 export class CheckpointPolicy {
   readonly #context: MemberContext
@@ -29,12 +33,15 @@ export class CheckpointPolicy {
   readonly #checkpoints: Checkpointer
   readonly #fetcher: CheckpointFetcher | undefined
   readonly #warnings: LogWarnings
+  readonly #retry: CheckpointRetry
   readonly #checkpointBytes: number
   #intervalBytes: number
   /** The value of `RecordIndex.bytes` at which the next attempt is due. */
   #dueBytes: number
   /** Attempts since the last checkpoint. */
   #attempts = 0
+  /** Checkpoints that do not wait for an interval, because one has failed. */
+  #owed = 0
   #isBusy = false
   #isStaggered = false
   /** `SnapshotSource.requests` at the last attempt, and at the last one that need not be repeated. */
@@ -55,6 +62,7 @@ export class CheckpointPolicy {
     this.#checkpoints = checkpoints
     this.#fetcher = fetcher
     this.#warnings = warnings
+    this.#retry = new CheckpointRetry(context.driver, () => this.#attemptAgain())
     this.#checkpointBytes = this.#intervalBytes = checkpointBytes
     this.#dueBytes = this.#coveredBytes + checkpointBytes
   }
@@ -77,11 +85,20 @@ export class CheckpointPolicy {
     this.#attempt()
       .catch(error => {
         this.#dueBytes += this.#intervalBytes
-        if (!this.#checkpoints.isClosed) this.#warnings.checkpointFailed(error)
+        if (this.#checkpoints.isClosed) return
+        this.#warnings.checkpointFailed(error)
+        this.#owed = CHECKPOINTS_AFTER_FAILURE
+        this.#retry.onFailure(this.#intervalBytes)
       })
       .finally(() => {
         this.#isBusy = false
       })
+  }
+
+  #attemptAgain(): void {
+    if (this.#isBusy) return
+    this.#dueBytes = 0
+    this.poll()
   }
 
   get #coveredBytes(): number {
@@ -93,7 +110,8 @@ export class CheckpointPolicy {
     this.#intervalBytes = Math.max(this.#checkpointBytes, await this.#checkpoints.lastBytes())
     const grownBytes = this.#dueBytes - this.#coveredBytes
     const requests = this.#requests
-    if (grownBytes < this.#staggeredBytes && requests.settled === requests.tried) return this.#schedule()
+    const isUrgent = requests.settled !== requests.tried || this.#owed > 0
+    if (grownBytes < this.#staggeredBytes && !isUrgent) return this.#schedule()
     this.#reportIfLarge('retained', this.#journal.overdueBytes)
     const own = await this.#checkpoints.saveAutomatically(this.#attempts < QUIET_ATTEMPTS)
     const lacksState = own === 'stateless' || typeof own === 'object'
@@ -102,6 +120,8 @@ export class CheckpointPolicy {
     if (outcome === 'saved') {
       this.#isStaggered ||= grownBytes >= this.#intervalBytes
       this.#warnings.checkpointSucceeded()
+      this.#retry.onSuccess()
+      this.#owed = Math.max(0, this.#owed - 1)
       return this.#schedule()
     }
     // Soon at first: a process that has just started may be about to open its states, and may not run for long.
@@ -115,7 +135,7 @@ export class CheckpointPolicy {
 
   #schedule(): void {
     this.#attempts = 0
-    this.#dueBytes = this.#coveredBytes + this.#staggeredBytes
+    this.#dueBytes = this.#coveredBytes + (this.#owed > 0 ? 0 : this.#staggeredBytes)
   }
 
   get #staggeredBytes(): number {

@@ -2,6 +2,12 @@ const GATED = ['test/protocol/recovery/gate.test.ts']
 const DAMAGED = ['test/protocol/recovery/damaged-logs.test.ts']
 const JOINER = ['test/protocol/majority/lagging-joiner.test.ts']
 const FAILING = ['test/log/every-failure.test.ts']
+const FOLDERS = ['test/log/damaged-logs.test.ts']
+const VOLUMES = ['test/protocol/recovery/small-volumes.test.ts']
+const DAMAGED_LOGS = 'src/log/damaged-logs.ts'
+const POLICY = 'src/services/checkpoint/policy.ts'
+const BYZANTINE = 'src/protocol/byzantine/journal.ts'
+const SUPPLIED = ['test/protocol/byzantine/supplied-log.test.ts']
 const SEGMENTS = 'src/log/segment-files.ts'
 const GATE = 'src/services/event-gate.ts'
 const HEALER = 'src/services/log-healer.ts'
@@ -130,6 +136,80 @@ export const storageMutants = [
     JOINER,
     'src/services/transfer/log-transfer.ts',
     'this.#journal.unthrottle()',
+    '',
+  ),
+  mutant('room: deletes the folders of an operator (R26)', FOLDERS, DAMAGED_LOGS, 'FOLDER.test(name)', 'FOLDER'),
+  mutant('room: deletes the files of an operator (R26)', FOLDERS, DAMAGED_LOGS, '.filter(isLogFile)', ''),
+  mutant(
+    'room: deletes the newest folder first (R26)',
+    FOLDERS,
+    'src/node/files/file-disk.ts',
+    'a.mtimeMs - b.mtimeMs',
+    'b.mtimeMs - a.mtimeMs',
+  ),
+  mutant(
+    'room: deletes a folder for each write that has failed (R26)',
+    FOLDERS,
+    DAMAGED_LOGS,
+    'deletions !== this.#deletions',
+    'false',
+  ),
+  mutant('room: deletes a folder after any error (R26)', FOLDERS, DAMAGED_LOGS, '!isFullError(error) || ', ''),
+  mutant('room: deletes a log of another lineage (R26)', VOLUMES, DAMAGED_LOGS, 'return namesOther', 'return false'),
+  mutant(
+    'room: deletes a log before the new one is complete (R26)',
+    VOLUMES,
+    'src/runtime/journal.ts',
+    'persisted.heldLineage',
+    'persisted.last?.view.lineage',
+  ),
+  mutant(
+    'room: deletes a log before the new one has the state (B52)',
+    SUPPLIED,
+    BYZANTINE,
+    'lacksState || this.#isInstalling',
+    'this.#isInstalling',
+  ),
+  mutant(
+    'room: deletes a log before the new checkpoint is on disk (B52)',
+    SUPPLIED,
+    BYZANTINE,
+    'lacksState || this.#isInstalling',
+    'lacksState',
+  ),
+  mutant(
+    'room: deletes a log before the new one has a vote (B52)',
+    SUPPLIED,
+    BYZANTINE,
+    'if (journal.voter !== null) ',
+    '',
+  ),
+  mutant(
+    'room: retries a checkpoint only after an interval',
+    VOLUMES,
+    POLICY,
+    'this.#retry.onFailure(this.#intervalBytes)',
+    '',
+  ),
+  mutant(
+    'room: keeps what has piled up after a failed checkpoint',
+    VOLUMES,
+    POLICY,
+    'AFTER_FAILURE = 2',
+    'AFTER_FAILURE = 1',
+  ),
+  mutant(
+    'room: does not retry a Byzantine checkpoint',
+    ['test/protocol/byzantine/bad-disks.test.ts'],
+    'src/group/byzantine.ts',
+    'retry.onFailure(bytes)',
+    '',
+  ),
+  mutant(
+    'room: retries a checkpoint that a later one has replaced',
+    SUPPLIED,
+    BYZANTINE,
+    'if (this.#saves === 1) ',
     '',
   ),
 ]
