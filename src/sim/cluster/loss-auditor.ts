@@ -5,50 +5,58 @@ import type { Copy } from '../../services/replica/copy.js'
 import type { ReplicaManager } from '../../services/replica/manager.js'
 import { contains, type Version } from '../../services/replica/version.js'
 import { at, type WorkloadCheckers } from './checker.js'
-import type { HostProcess } from './process.js'
 
 const LOSS_WARNINGS = ['TUTTI_POSSIBLE_LOSS', 'TUTTI_STATE_LOST', 'TUTTI_STATE_DISCARDED']
 
 /** A version of a replicated state at one process. */
-export interface AuditedVersion {
+interface AuditedVersion {
   readonly process: string
   readonly state: string
   readonly version: Version
-  readonly atMs: number
 }
 
-export interface ConfirmedVersion extends AuditedVersion {
+/** The version after a safe change, when its sender has got it back. */
+interface ConfirmedChange extends AuditedVersion {
+  readonly atMs: number
   /** The processes from which a rejecting firewall separated the sender. */
   readonly misled?: readonly string[] | undefined
 }
 
+/** A copy at the end of the run. */
+interface FinalCopy extends AuditedVersion {
+  /** By id: when this copy first had changes of an epoch, even if it has been replaced since. */
+  readonly epochsAtMs: ReadonlyMap<string, number>
+}
+
 /** What the processes of a run have confirmed, kept and reported. */
 export interface LossHistory {
-  /** The versions after safe changes, when their senders have got them back. */
-  readonly confirmed: readonly ConfirmedVersion[]
-  /** The copies at the end of the run. `atMs` is the time since which the process has had a changed copy open. */
-  readonly final: readonly AuditedVersion[]
+  readonly confirmed: readonly ConfirmedChange[]
+  readonly final: readonly FinalCopy[]
   /** The warnings of a loss, and the events `discarded`. */
   readonly reports: readonly { readonly process: string; readonly code: string; readonly atMs: number }[]
 }
 
 export const LOSS_CHECKERS: WorkloadCheckers<LossHistory> = {
-  /**
-   * Without logs, every confirmed change is in the final state, or a member has reported a loss since. Nobody can
-   * report one if no process with a changed copy from that time is left. Nor can a process behind a rejecting
-   * firewall, which takes the others for dead (docs/reference/contract.md, "Limits").
-   */
+  /** Without logs, every confirmed change is in the final state, or a member has reported a loss since. */
   *'kept-or-reported'({ confirmed, final, reports }) {
     for (const change of confirmed) {
       if (reports.some(({ atMs }) => atMs >= change.atMs)) continue
-      const copies = final.filter(({ state, process }) => state === change.state && !change.misled?.includes(process))
-      const witness = copies.find(({ version, atMs }) => atMs <= change.atMs && !contains(version, change.version))
+      const witness = final.find(copy => canNotice(copy, change) && !contains(copy.version, change.version))
       if (witness === undefined) continue
       const what = `lacks a change of ${change.state} that ${change.process} confirmed ${at(change)}`
       yield { process: witness.process, what: `${what}, and no member has reported a loss` }
     }
   },
 }
+
+/**
+ * Whether the holder of a copy could know of the loss of a change. It must have shared the history that led to the
+ * change, and must not have taken the sender for dead behind a firewall (docs/reference/contract.md, "Limits").
+ */
+const canNotice = ({ state, process, epochsAtMs }: FinalCopy, change: ConfirmedChange): boolean =>
+  state === change.state &&
+  !change.misled?.includes(process) &&
+  change.version.epochs.some(([id]) => (epochsAtMs.get(id) ?? Infinity) <= change.atMs)
 
 /**
  * Watches the replicated states of all workloads, without a packet of its own. It leaves out caches, and the tables of
@@ -60,8 +68,8 @@ export class LossAuditor {
   sides: readonly (readonly string[])[] = []
   readonly #clock: { readonly nowMs: number }
   /** By state and epoch: the last confirmed version, which contains the earlier ones. */
-  readonly #confirmed = new Map<string, ConfirmedVersion>()
-  readonly #changedAtMs = new WeakMap<Copy, number>()
+  readonly #confirmed = new Map<string, ConfirmedChange>()
+  readonly #epochsAtMs = new WeakMap<Copy, Map<string, number>>()
 
   constructor(clock: { readonly nowMs: number }) {
     this.#clock = clock
@@ -105,13 +113,13 @@ export class LossAuditor {
   }
 
   /** @param processes  those that run at the end */
-  history(processes: readonly HostProcess[]): LossHistory {
+  history(processes: readonly { readonly id: string; readonly group: Group | undefined }[]): LossHistory {
     const final = processes.flatMap(({ id, group }) =>
       (group?.replicas ? auditedCopies(group.replicas) : []).map(copy => ({
         process: id,
         state: copy.name,
         version: copy.version!,
-        atMs: this.#changedAtMs.get(copy) ?? Infinity,
+        epochsAtMs: this.#epochsAtMs.get(copy) ?? new Map(),
       })),
     )
     return { confirmed: [...this.#confirmed.values()], final, reports: this.reports }
@@ -121,7 +129,9 @@ export class LossAuditor {
     const { name: state, version } = copy
     const atMs = this.#clock.nowMs
     if (!copy.isCurrent || !version?.count) return
-    if (!this.#changedAtMs.has(copy)) this.#changedAtMs.set(copy, atMs)
+    const epochsAtMs = this.#epochsAtMs.get(copy) ?? new Map<string, number>()
+    for (const [id] of version.epochs) if (!epochsAtMs.has(id)) epochsAtMs.set(id, atMs)
+    this.#epochsAtMs.set(copy, epochsAtMs)
     const isOwn = message.from.incarnation === replicas.context.self.incarnation
     if (version.count <= (before?.count ?? 0) || !isOwn || message.safe === false || !replicas.hasEnoughVoters) return
     const misled = this.sides.find(side => !side.includes(process))
