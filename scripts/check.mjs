@@ -32,6 +32,7 @@ const STEPS = [
     args: tests('test/compat', '-t', `${release}|each archive`),
     FULL: '1',
   },
+  { name: 'the everyday programs', args: tests('test/compat/everyday'), FULL: '1' },
   { name: 'one schedule of the drill', args: tests('test/system/drill/campaign', '-t', 'production'), FULL: '1' },
 ]
 if (affected.length > 0)
