@@ -43,7 +43,7 @@ export interface SnapshotSource {
   readonly isLoading: boolean
   /** A custom state is open, so all events wait during `collect`. */
   readonly closesGate: boolean
-  /** Rises when a replay of the log might give another state than this member has, or need much more memory. */
+  /** Rises when a replay of the log might need much more memory than the states take now. */
   readonly requests: number
   /** No checkpoint will come soon, so nothing must be kept for one. */
   release(): void

@@ -518,7 +518,6 @@ export class Copy {
     const former = this.#data
     const isReplaced = (data !== former || this.isCatchingUp) && this.#suspendedAt !== undefined
     const reportLoss = isReplaced && data !== former ? this.#lossReport(former, version) : undefined
-    if (this.hasNewCode && this.incoming !== undefined) this.#log?.onFetched()
     if (data !== former && this.isStale) this.#discardStale()
     this.#data = data
     this.version = view.logged

@@ -152,11 +152,6 @@ export class ReplicaLog {
     return this.#requests
   }
 
-  /** A custom state has come from a holder. */
-  onFetched(): void {
-    if (this.#found !== undefined) this.requestCheckpoint()
-  }
-
   requestCheckpoint(): void {
     this.#requests++
   }

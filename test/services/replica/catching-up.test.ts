@@ -83,10 +83,50 @@ describe('after a restart', () => {
     expect([state, reports]).toEqual([a.state, []])
   })
 
-  test("a state from a holder goes into a checkpoint, so the member's next replay agrees with it", async () => {
-    const { sim, a, restart, cutPower, join, open } = await running()
+  test('opening custom states causes no checkpoint', async () => {
+    const { sim, groups, restart, counts } = await running()
+    await restart()
+    const checkpoints = () => [...sim.disk('c', 'log').files.keys()].filter(file => file.endsWith('.state'))
+    const before = checkpoints()
+    for (const name of ['first game', 'second game']) {
+      const game = await sim.until(groups.a.replicate(name, PARTS))
+      await sim.until(groups.c.replicate(name, PARTS))
+      await sim.until(game.send(1).then(() => sim.sleep(300)))
+    }
+    expect([checkpoints(), counts.snapshots]).toEqual([before, 1])
+  })
+
+  test.each(['abc', 'bca', 'cab'])('copies stay equal after a new apply is deployed, and opened by %s', async order => {
+    const { sim, a, groups, cutPower, checkpoint, join, open, start, reports } = await running()
+    const corrected = { ...PARTS, ...CORRECTED }
+    await sim.until(a.send(2))
+    let copies = []
+    const expectEqual = async (length: number) => {
+      await sim.until(copies[0].send(3).then(() => sim.sleep(200)))
+      expect([new Set(copies.map(({ state }) => `${state}`)).size, copies[0].state.length]).toEqual([1, length])
+    }
+    for (const name of 'abc') {
+      await sim.until(groups[name].leave())
+      copies.push(await start(name, corrected))
+    }
+    await expectEqual(3)
+    // The logs now replay to different states: only that of b has the old result of the second change.
+    await checkpoint('b')
+    for (const copy of copies) copy.close()
+    await sim.run(200)
+    copies = await Promise.all([...order].map(name => open(name, corrected)))
+    await expectEqual(4)
+    cutPower()
+    await Promise.all([...'abc'].map(name => join(name)))
+    copies = await Promise.all([...order].map(name => open(name, corrected)))
+    await expectEqual(5)
+    expect(reports).toEqual([])
+  })
+
+  test("after a checkpoint, the member's next replay agrees with the state from the holder", async () => {
+    const { a, restart, checkpoint, cutPower, join, open } = await running()
     await restart({}, CORRECTED)
-    await sim.run(1_000)
+    await checkpoint('c')
     cutPower()
     await Promise.all([...'abc'].map(name => join(name)))
     expect((await open('c', { ...PARTS, ...CORRECTED })).state).toEqual(a.state)
