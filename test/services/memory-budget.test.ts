@@ -92,6 +92,79 @@ test('a client stops nobody, and gives up a map only when that would end it', { 
   expect(await fill(sim, small, 1, 1)).toBe(1)
 })
 
+/** A major collection, and then a request that leaves that much garbage in the same turn. */
+function request(memory: SizedMemory, garbage: number) {
+  memory.garbage = garbage
+  memory.reach(memory.live)
+}
+
+test.each([
+  ['a client', { voter: false }, {}],
+  ['a voter', {}, {}],
+  ['a server with a log', {}, LOGGED],
+])('the garbage of requests does not stop the map of %s', { tags: 'slow' }, async (_, own, common) => {
+  const { sim, memory, map } = await budgetWorld(own, common)
+  await fill(sim, map, 'x'.repeat(4_000), 50)
+  for (let i = 0; i < 5; i++) {
+    request(memory, 0.6)
+    await sim.until(map.set(`order ${i}`, 1).then(() => sim.sleep(200)))
+  }
+  expect(map.size).toBe(55)
+})
+
+test('a refusal for garbage ends without a collection, until one confirms it', async () => {
+  const { sim, memory, map } = await budgetWorld()
+  await fill(sim, map, TEXT, 10)
+  request(memory, 0.6)
+  expect(await fill(sim, map, TEXT)).toBe(14)
+  await sim.run(6_000)
+  expect(await fill(sim, map, TEXT, 16)).toBe(16)
+  memory.garbage = 0
+  memory.reach(0.7)
+  await sim.run(20_000)
+  expect(await fill(sim, map, TEXT)).toBe(16)
+})
+
+test('a client gives up a growing map only after a second reading', { tags: 'slow' }, async () => {
+  const { sim, a, group, memory, map } = await budgetWorld({ voter: false })
+  group.on('error', () => {})
+  await fill(sim, a.map, 'x'.repeat(4_000), 30)
+  request(memory, 0.65)
+  await fill(sim, a.map, 'x'.repeat(4_000), 42)
+  expect(map.size).toBe(42)
+  request(memory, 0.65)
+  expect(() => map.size).toThrow('does not fit into the memory')
+})
+
+test('values beyond a tenth of the heap are cached in free memory, and give way to a replay or the application', async () => {
+  const { sim, group, memory, map } = await budgetWorld()
+  const keys = ['north', 'south', 'west']
+  await sim.until(Promise.all(keys.map(key => map.set(key, Array(5_000).fill(0)))))
+  const copies = keys.map(key => map.get(key))
+  expect(keys.map((key, i) => map.get(key) === copies[i])).toEqual([true, true, true])
+  const replay = vi.spyOn(group.memory.states, 'transientBytes', 'get').mockReturnValue(Number.POSITIVE_INFINITY)
+  memory.reach(0.1)
+  expect(group.memory.cache.bytes).toBe(0)
+  replay.mockRestore()
+  memory.reach(0.1)
+  expect(map.get('north')).toBe(map.get('north'))
+  memory.reach(0.9)
+  expect(group.memory.cache.bytes).toBe(0)
+})
+
+test('a member warns once if it decodes large values again and again', { tags: 'slow' }, async () => {
+  const { sim, map } = await budgetWorld()
+  await sim.until(Promise.all(['north', 'south'].map(key => map.set(key, Array(50_000).fill(0)))))
+  const warnings = () => sim.warnings.filter(line => line.includes('TUTTI_NOT_CACHED'))
+  for (const [reads, count] of [
+    [2, 0],
+    [12, 1],
+  ]) {
+    for (let i = 0; i < reads; i++) expect([...map.values()]).toHaveLength(2)
+    expect(warnings()).toHaveLength(count)
+  }
+})
+
 test('a Byzantine sender refuses by its own budget alone', async () => {
   const [sim, memory, members] = [new Simulation(), new SizedMemory(), { a: 'a', b: 'b', c: 'c', d: 'd' }]
   const start = name =>
@@ -130,6 +203,26 @@ test.each([0, 1])('a checkpoint does not rebuild a closed map, with %i later cha
   expect(write).toHaveBeenCalledTimes(2 * later)
   sim.crash('d')
   expect([...(await sim.until(ReplicatedMap.open(sim.spawn('d'), 'data')))]).toEqual([...a.map])
+})
+
+test('closed maps take at most 2 MiB, and a cleared one is not rebuilt', { tags: 'slow' }, async () => {
+  const { sim, a } = await mapWorld(LOGGED)
+  const days = await sim.until(Promise.all([0, 1, 2].map(day => ReplicatedMap.open(a.group, `day ${day}`))))
+  await fill(sim, a.map, 1, 10)
+  await sim.until(a.map.clear())
+  a.map.close()
+  for (const day of days) {
+    await sim.until(day.set('orders', 'x'.repeat(750_000)))
+    day.close()
+  }
+  expect(a.group.memory.states.transientBytes).toBeLessThan(2 << 20)
+  const write = vi.spyOn(MapEntries.prototype, 'write')
+  await sim.until(a.group.checkpoint())
+  expect(write).toHaveBeenCalledTimes(1)
+  sim.crash('a')
+  const group = await sim.until(sim.spawn('a'))
+  for (const day of [0, 1, 2])
+    expect((await sim.until(ReplicatedMap.open(group, `day ${day}`))).get('orders')).toHaveLength(750_000)
 })
 
 test('the metrics show the size, and so does the list of states at a joiner', async () => {

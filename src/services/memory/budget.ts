@@ -12,8 +12,10 @@ const HIGH = 0.8
 const HYSTERESIS = 0.95
 /** The share of the quota that the states may have whatever the application holds. */
 const GRANTED = 0.1
-/** Shares of a limit: what the cache may take, where the process would soon die, and what counts as shrinking. */
+/** Shares of a limit: what the cache may take, and up to which use large values may enlarge it. */
 const CACHED = 0.1
+const CACHED_UP_TO = 0.6
+/** Shares of a limit: where the process would soon die, and what counts as shrinking. */
 const CRITICAL = 0.85
 const SHRUNK = 0.075
 /** The peak of a smaller state is not remembered, because an application may open any number of them in turn. */
@@ -25,6 +27,8 @@ const REVIEW_MS = 100
 const CHANGE_BYTES = 256
 /** No change or major collection need come to tell that the memory has become free. */
 const RECHECK_MS = 1_000
+/** How long a refusal waits for a major collection to confirm it. A member that refuses allocates too little for one. */
+const UNCONFIRMED_MS = 5_000
 
 const REMEDY = 'delete data, or provide more memory (--max-old-space-size)'
 const percent = (share: number): string => `${Math.round(100 * share)}%`
@@ -54,7 +58,7 @@ export function refusal(state: string, members: readonly string[]): TuttiError {
 export class MemoryBudget {
   /** Undefined if the member cannot measure its memory. */
   use: MemoryUse | undefined
-  readonly cache = new ValueCache()
+  readonly cache = new ValueCache(bytes => this.#warnOfDecoding(bytes))
   readonly states: BudgetedStates
   readonly stop: (() => void) | undefined
   readonly #context: MemberContext
@@ -63,6 +67,8 @@ export class MemoryBudget {
   readonly #peakShares = new Map<string, number>()
   #unreviewedBytes = 0
   #hasWarned = false
+  /** From this time until the next major collection, only the confirmed rest counts against the quota. */
+  #doubtFromMs: number | undefined
 
   constructor(port: MemoryPort | undefined, context: MemberContext, states: BudgetedStates) {
     this.#context = context
@@ -98,7 +104,8 @@ export class MemoryBudget {
     for (const size of sizes.values()) total.add(size)
     const pools = this.#gauge!.measure(total, this.cache.bytes + transientBytes, isMajor)
     this.#unreviewedBytes = 0
-    this.#limitCache(pools)
+    if (isMajor) this.#doubtFromMs = undefined
+    this.#limitCache(pools, isMajor && transientBytes === Number.POSITIVE_INFINITY)
     this.#judge(pools, sizes.size > 0 && this.#context.self.voter)
     this.#watchShrinking(pools, sizes)
     this.#watchExhaustion(pools, sizes)
@@ -107,13 +114,14 @@ export class MemoryBudget {
 
   readonly #recheck = (): void => this.#review()
 
-  #limitCache(pools: readonly MemoryPool[]): void {
-    const roomIn = ({ bytesMax, restBytes, countedBytes }: MemoryPool): number =>
-      Math.min(
-        this.#gauge!.knowsBytes ? CACHED * bytesMax : CACHE_BYTES_DEFAULT,
-        this.#quota * bytesMax - restBytes - countedBytes,
-      )
-    this.cache.limit(Math.min(...pools.map(roomIn)))
+  /** @param isReplayGrowing  a replay that nothing counts may need the memory that seems free */
+  #limitCache(pools: readonly MemoryPool[], isReplayGrowing: boolean): void {
+    const roomUpTo = (share: number): number =>
+      Math.min(...pools.map(({ bytesMax, restBytes, countedBytes }) => share * bytesMax - restBytes - countedBytes))
+    const { knowsBytes } = this.#gauge!
+    const usualBytes = knowsBytes ? CACHED * Math.min(...pools.map(({ bytesMax }) => bytesMax)) : CACHE_BYTES_DEFAULT
+    const freeBytes = knowsBytes && !isReplayGrowing ? roomUpTo(Math.min(CACHED_UP_TO, this.#quota)) : 0
+    this.cache.limit(Math.min(usualBytes, roomUpTo(this.#quota)), freeBytes)
   }
 
   /** @param mayRefuse  a refusal would protect this member. Otherwise it is never full */
@@ -121,10 +129,14 @@ export class MemoryBudget {
     const wasFull = this.isFull
     const fullShare = this.#quota * (wasFull ? HYSTERESIS : 1)
     const grantedShare = this.#gauge!.knowsBytes ? GRANTED * fullShare : 0
-    const shareOf = ({ bytesMax, restBytes, countedBytes }: MemoryPool): number => (restBytes + countedBytes) / bytesMax
-    const isFull =
-      mayRefuse && pools.some(pool => shareOf(pool) >= fullShare && pool.countedBytes >= grantedShare * pool.bytesMax)
-    const share = Math.max(...pools.map(shareOf))
+    const nowMs = this.#context.clock.now()
+    const isInDoubt = nowMs >= (this.#doubtFromMs ?? Number.POSITIVE_INFINITY)
+    const isFilled = ({ bytesMax, lastingBytes, confirmedBytes, countedBytes }: MemoryPool): boolean =>
+      ((isInDoubt ? confirmedBytes : lastingBytes) + countedBytes) / bytesMax >= fullShare &&
+      countedBytes >= grantedShare * bytesMax
+    const isFull = mayRefuse && pools.some(isFilled)
+    if (isFull) this.#doubtFromMs ??= nowMs + UNCONFIRMED_MS
+    const share = Math.max(...pools.map(pool => (pool.restBytes + pool.countedBytes) / pool.bytesMax))
     const isHigh = share >= this.#quota * HIGH * (this.use!.level === 'normal' ? 1 : HYSTERESIS)
     this.use = { share, level: isFull ? 'full' : isHigh ? 'high' : 'normal' }
     if (isFull !== wasFull) this.states.onFull?.(isFull)
@@ -149,8 +161,8 @@ export class MemoryBudget {
 
   #watchExhaustion(pools: readonly MemoryPool[], sizes: BudgetedStates['sizes']): void {
     const [isHeapExhausted, isHostExhausted] = pools.map(
-      ({ bytesMax, restBytes, takenBytes }) =>
-        restBytes + takenBytes >= Math.max(CRITICAL, this.#quota) * bytesMax &&
+      ({ bytesMax, confirmedBytes, takenBytes }) =>
+        confirmedBytes + takenBytes >= Math.max(CRITICAL, this.#quota) * bytesMax &&
         takenBytes >= GRANTED * this.#quota * bytesMax,
     )
     if (!isHeapExhausted && !isHostExhausted) return
@@ -158,6 +170,13 @@ export class MemoryBudget {
     const [[name]] = [...sizes].sort(([, a], [, b]) => b[measure] - a[measure])
     const problem = `the ${name} does not fit into the memory of this member, which has given up its copy`
     this.states.onExhausted?.(name, new TuttiError('ERR_TUTTI_MEMORY', `${problem}: ${REMEDY}`))
+  }
+
+  #warnOfDecoding(bytes: number): void {
+    const value = `a value of a map takes about ${Math.round(bytes / 2 ** 20)} MiB when decoded`
+    const remedy = 'split it into several entries, or provide more memory (--max-old-space-size)'
+    const problem = `${value}, and reads decode it again and again because the cache has no room`
+    this.#context.reporter.warn('TUTTI_NOT_CACHED', `${problem}: ${remedy}`)
   }
 
   #warn(share: number, mayRefuse: boolean): void {

@@ -3,12 +3,17 @@ import type { StateSize } from '../machines/state-size.js'
 
 /** The limit that stands in if a port knows only its share. Any state is negligible beside it. */
 const UNKNOWN_BYTES = 2 ** 80
+/** The growth of the states, as a share of a limit, for which an estimate of the rest has to last. */
+const GROWTH = 0.02
 
 /** One limit of the process, and how much of it is taken. */
 export interface MemoryPool {
   readonly bytesMax: number
   /** What the process holds besides this member's counted states and their cache. */
   readonly restBytes: number
+  /** The part of the rest that has lasted while the states grew, and the part that a later collection has found too. */
+  readonly lastingBytes: number
+  readonly confirmedBytes: number
   /** What those states count against the limit, and what they really take of it. */
   readonly countedBytes: number
   readonly takenBytes: number
@@ -34,11 +39,39 @@ class RestEstimate {
   }
 }
 
+/**
+ * Tells the application's data from its garbage. A collection is reported after its turn, so even that reading includes
+ * whatever a request has allocated, and the next request can mislead the next reading. But states that grow bring on
+ * further collections. So only the lowest estimate during their last growth counts against them.
+ */
+class LastingRest {
+  /** The lowest estimates during the last whole step of growth, and since then. */
+  #earlierBytes = Number.POSITIVE_INFINITY
+  #recentBytes = Number.POSITIVE_INFINITY
+  #stepFromBytes = 0
+  #confirmedBytes = 0
+
+  update(pool: Omit<MemoryPool, 'lastingBytes' | 'confirmedBytes'>, isMajor: boolean): MemoryPool {
+    const { bytesMax, restBytes, countedBytes } = pool
+    this.#recentBytes = Math.min(this.#recentBytes, restBytes)
+    this.#stepFromBytes = Math.min(this.#stepFromBytes, countedBytes)
+    if (countedBytes - this.#stepFromBytes >= GROWTH * bytesMax) {
+      this.#earlierBytes = this.#recentBytes
+      this.#recentBytes = restBytes
+      this.#stepFromBytes = countedBytes
+    }
+    const lastingBytes = Math.min(this.#earlierBytes, this.#recentBytes)
+    this.#confirmedBytes = isMajor ? lastingBytes : Math.min(this.#confirmedBytes, lastingBytes)
+    return { lastingBytes, confirmedBytes: this.#confirmedBytes, ...pool }
+  }
+}
+
 /** Relates the counted size of a member's states to the memory of its process. */
 export class MemoryGauge {
   readonly #port: MemoryPort
   readonly #heapRest = new RestEstimate()
   readonly #bufferRest = new RestEstimate()
+  readonly #lastingRests = [new LastingRest(), new LastingRest()]
 
   constructor(port: MemoryPort) {
     this.#port = port
@@ -50,17 +83,21 @@ export class MemoryGauge {
   }
 
   /**
+   * Returns the pools of the heap and of the host.
    * @param unsureBytes  how much more than `size` this member may hold
    * @param isMajor  a major collection has just ended
    */
-  measure(size: StateSize, unsureBytes: number, isMajor: boolean): [heap: MemoryPool, host: MemoryPool] {
+  measure(size: StateSize, unsureBytes: number, isMajor: boolean): MemoryPool[] {
     const { heapBytes, heapBytesMax, bufferBytes, hostBytesMax } = this.#port.read?.() ?? this.#scaledShare()
     const restBytes = this.#heapRest.update(heapBytes, size.heapBytes, unsureBytes, isMajor)
     const otherBuffers = this.#bufferRest.update(bufferBytes, size.bytes - size.heapBytes, unsureBytes, isMajor)
-    return [
+    const pools = [
       { bytesMax: heapBytesMax, restBytes, countedBytes: size.bytes - size.binaryBytes, takenBytes: size.heapBytes },
       { bytesMax: hostBytesMax, restBytes: restBytes + otherBuffers, countedBytes: size.bytes, takenBytes: size.bytes },
     ]
+    // A share does not show whether the states grow.
+    if (!this.knowsBytes) return pools.map(pool => ({ lastingBytes: restBytes, confirmedBytes: restBytes, ...pool }))
+    return pools.map((pool, i) => this.#lastingRests[i].update(pool, isMajor))
   }
 
   #scaledShare(): MemoryReading {

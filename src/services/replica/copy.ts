@@ -332,11 +332,11 @@ export class Copy {
     this.#listener.onSuspended()
   }
 
-  /** The copy is about to close. Leaves its data to the next checkpoint. */
+  /** The copy is about to close. Leaves its data to the next checkpoint, if it is small. */
   bequeath(): void {
     const isDue = this.#context.options.log?.checkpointBytes !== Number.POSITIVE_INFINITY && this.#data.index > 0
     if (isDue && this.machine.sizeOf && this.isInStep && this.#position.view.logged)
-      this.#log?.closedCopies.set(this.name, { ...this.#data, machine: this.machine })
+      this.#log?.closedCopies.keep(this.name, { ...this.#data, machine: this.machine })
   }
 
   /** Frees the data of a copy that is about to close. */

@@ -1,6 +1,41 @@
 /** Edits that break the lifetimes and the calls of map entries; see mutants.mjs. */
 export const mapMutants = [
   {
+    name: 'maps: gives up a copy for one reading of the heap',
+    file: 'src/services/memory/budget.ts',
+    find: 'confirmedBytes + takenBytes',
+    replace: 'pools[0].lastingBytes + takenBytes',
+    tests: ['test/services/memory-budget.test.ts'],
+  },
+  {
+    name: 'maps: refuses until a collection comes',
+    file: 'src/services/memory/budget.ts',
+    find: 'isInDoubt ? confirmedBytes : lastingBytes',
+    replace: 'lastingBytes',
+    tests: ['test/services/memory-budget.test.ts'],
+  },
+  {
+    name: 'maps: ends a refusal that a collection has confirmed',
+    file: 'src/services/memory/gauge.ts',
+    find: 'isMajor ? lastingBytes : ',
+    replace: '',
+    tests: ['test/services/memory-budget.test.ts'],
+  },
+  {
+    name: 'maps: keeps large values in the cache during a replay',
+    file: 'src/services/memory/budget.ts',
+    find: ' && !isReplayGrowing',
+    replace: '',
+    tests: ['test/services/memory-budget.test.ts'],
+  },
+  {
+    name: 'maps: keeps every closed copy',
+    file: 'src/services/replica/closed-copies.ts',
+    find: 'this.bytes > BYTES_MAX',
+    replace: 'false',
+    tests: ['test/services/memory-budget.test.ts'],
+  },
+  {
     name: 'maps: refuses to restore an ephemeral entry while the memory is full',
     file: 'src/services/replica/open-state.ts',
     find: 'options.traffic?.mayFail !== false',
