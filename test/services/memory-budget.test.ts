@@ -5,6 +5,7 @@ import { Simulation } from 'tutti/sim'
 import { afterEach, expect, test, vi } from 'vitest'
 import { metricsText } from '../../src/integrations/observe/metrics.js'
 import { MapEntries } from '../../src/services/machines/map-entries.js'
+import { ReplicaLog } from '../../src/services/replica/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_5 } from '../compat/release.js'
 import { mapWorld } from '../setup/maps.js'
@@ -224,6 +225,33 @@ test('closed maps take at most 2 MiB, and a cleared one is not rebuilt', { tags:
   for (const day of [0, 1, 2])
     expect((await sim.until(ReplicatedMap.open(group, `day ${day}`))).get('orders')).toHaveLength(750_000)
 })
+
+test.each(['a checkpoint', 'the records'])(
+  'a checkpoint rebuilds closed maps from %s in turn, if together they are large',
+  { tags: 'slow' },
+  async source => {
+    const { sim, a, group } = await budgetWorld({}, { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY } })
+    const names = [0, 1, 2, 3, 4].map(day => `day ${day}`)
+    const days = await sim.until(Promise.all(names.map(name => ReplicatedMap.open(a.group, name))))
+    const writeAll = (key, value) => sim.until(Promise.all(days.map(day => day.set(key, value))))
+    for (let hour = 0; hour < 8; hour++) await writeAll(`hour ${hour}`, TEXT)
+    await sim.run(100)
+    if (source === 'a checkpoint') await sim.until(group.checkpoint())
+    await writeAll('total', 8)
+    await sim.run(100)
+    const [visit, passes] = [ReplicaLog.prototype.visit, []]
+    vi.spyOn(ReplicaLog.prototype, 'visit').mockImplementation(function (this: ReplicaLog, due, visitor) {
+      passes.push(due.length)
+      return visit.call(this, due, visitor)
+    })
+    await sim.until(group.checkpoint())
+    expect(passes).toEqual([5, 4, 3, 2, 1])
+    for (const name of 'abcd') sim.crash(name)
+    const restarted = await sim.until(Promise.all([...'dabc'].map(name => sim.spawn(name))))
+    for (const [i, name] of names.entries())
+      expect([...(await sim.until(ReplicatedMap.open(restarted[0], name)))]).toEqual([...days[i]])
+  },
+)
 
 test('the metrics show the size, and so does the list of states at a joiner', async () => {
   const { sim, group, map } = await budgetWorld()

@@ -1,5 +1,5 @@
 import { TuttiError } from '../../base/errors.js'
-import type { MemoryPort } from '../../base/ports.js'
+import type { MemoryPort, MemoryReading } from '../../base/ports.js'
 import type { MemoryUse } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { StateSize } from '../machines/state-size.js'
@@ -15,9 +15,10 @@ const GRANTED = 0.1
 /** Shares of a limit: what the cache may take, and up to which use large values may enlarge it. */
 const CACHED = 0.1
 const CACHED_UP_TO = 0.6
-/** Shares of a limit: where the process would soon die, and what counts as shrinking. */
+/** Shares of a limit: where the process would soon die, what counts as shrinking, and `rebuiltBytesMax`. */
 const CRITICAL = 0.85
 const SHRUNK = 0.075
+const REBUILT = 0.05
 /** The peak of a smaller state is not remembered, because an application may open any number of them in turn. */
 const NEGLIGIBLE = SHRUNK / 10_000
 /** The sizes are added up after changes of this many bytes, or this long after a change. */
@@ -29,6 +30,9 @@ const CHANGE_BYTES = 256
 const RECHECK_MS = 1_000
 /** How long a refusal waits for a major collection to confirm it. A member that refuses allocates too little for one. */
 const UNCONFIRMED_MS = 5_000
+
+const limitOf = (reading: MemoryReading | undefined): number =>
+  reading ? Math.min(reading.heapBytesMax, reading.hostBytesMax) : Number.POSITIVE_INFINITY
 
 const REMEDY = 'delete data, or provide more memory (--max-old-space-size)'
 const percent = (share: number): string => `${Math.round(100 * share)}%`
@@ -59,6 +63,8 @@ export class MemoryBudget {
   /** Undefined if the member cannot measure its memory. */
   use: MemoryUse | undefined
   readonly cache = new ValueCache(bytes => this.#warnOfDecoding(bytes))
+  /** What closed states may take while a checkpoint computes one more. */
+  readonly rebuiltBytesMax: number
   readonly states: BudgetedStates
   readonly stop: (() => void) | undefined
   readonly #context: MemberContext
@@ -74,6 +80,7 @@ export class MemoryBudget {
     this.#context = context
     this.states = states
     this.#gauge = port && new MemoryGauge(port)
+    this.rebuiltBytesMax = REBUILT * limitOf(port?.read?.())
     this.use = port && { share: port.usedShare(), level: 'normal' }
     this.stop = port?.watch(isMajor => isMajor && this.#review(true))
   }

@@ -27,6 +27,11 @@ export class StateBuilder {
     this.#applied = applied
   }
 
+  /** What the state takes so far, or 0 if it does not keep its size. */
+  get bytes(): number {
+    return (this.#loaded && this.machine.sizeOf?.(this.#loaded.state).bytes) ?? 0
+  }
+
   /** Begins with a snapshot, unless the state has begun already. */
   async begin(saved: Omit<ReplicaSnapshot, 'name'>): Promise<void> {
     if (this.#loaded !== undefined) return

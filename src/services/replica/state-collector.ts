@@ -6,8 +6,10 @@ import type { CollectedStates, SnapshotSource } from '../checkpoint/checkpointer
 import { chunksOf } from '../chunks.js'
 import { atOnce } from '../msgpack/slices.js'
 import type { BorrowedSnapshots } from './borrowed-snapshots.js'
+import { BuilderBatch } from './builder-batch.js'
 import { builtInMachine, traitsOf } from './built-in.js'
 import { StateCarrier } from './carried-state.js'
+import type { ClosedCopy } from './closed-copies.js'
 import type { Copy } from './copy.js'
 import { CustomMachine } from './custom-machine.js'
 import type { DirectoryLocator } from './directory-locator.js'
@@ -17,7 +19,6 @@ import type { StoredState } from './messages.js'
 import { FOLLOWS } from './options.js'
 import { mayHaveSkipped, type ReplicaLog } from './replica-log.js'
 import { featuresIn, snapshotOf } from './snapshot.js'
-import type { StateBuilder } from './state-builder.js'
 
 type Snapshots = Map<string, ReplicaSnapshot | undefined>
 
@@ -124,16 +125,31 @@ export class StateCollector implements SnapshotSource {
   }
 
   /**
-   * The snapshots of built-in and carried states, from one pass through the log.
+   * The snapshots of built-in and carried states, from as few passes through the log as the memory allows.
    * @param indexes  by name: the index of the last change or drop
    */
   async #compact(
     indexes: ReadonlyMap<string, number>,
     carriers: ReadonlyMap<string, StateCarrier>,
   ): Promise<Snapshots> {
-    const { context } = this.#states
     const snapshots: Snapshots = new Map()
-    const builders = new Map<string, StateBuilder>()
+    const closedCopies = new Map(this.#log.closedCopies)
+    this.release()
+    let left = await this.#pass(indexes, carriers, closedCopies, snapshots)
+    while (left.size > 0) left = await this.#pass(left, new Map(), closedCopies, snapshots)
+    return snapshots
+  }
+
+  /** Adds to `snapshots`. Returns the part of `indexes` that it has postponed. */
+  async #pass(
+    indexes: ReadonlyMap<string, number>,
+    carriers: ReadonlyMap<string, StateCarrier>,
+    closedCopies: ReadonlyMap<string, ClosedCopy>,
+    snapshots: Snapshots,
+  ): Promise<Map<string, number>> {
+    const { context, memory } = this.#states
+    const batch = new BuilderBatch(memory.rebuiltBytesMax)
+    const { builders, postponed } = batch
     // An application has given its own state the name of a map. The caller reports that it pins the log.
     const giveUp =
       (name: string) =>
@@ -141,8 +157,6 @@ export class StateCollector implements SnapshotSource {
         if (hasLogFailed(error)) throw error
         builders.delete(name)
       }
-    const closedCopies = new Map(this.#log.closedCopies)
-    this.release()
     for (const [name, lastIndex] of indexes) {
       const machine = carriers.has(name) ? undefined : builtInMachine(name, context.clock)
       if (machine === undefined) continue
@@ -155,18 +169,18 @@ export class StateCollector implements SnapshotSource {
       const replayed = replaying(machine)
       const sharing = closed && { ...replayed, decoder: () => sharingDecoder(replayed, closed.state) }
       // The members that had the state open have reported a change that cannot be decoded.
-      const builder = this.#log.builderOf(sharing ?? replayed, { onUndecodable() {}, onThrow: giveUp(name) })
-      builders.set(name, builder)
-      if (kept !== undefined) await builder.begin({ ...kept, chunks: chunksOf(kept.chunks, context) })
+      builders.set(name, this.#log.builderOf(sharing ?? replayed, { onUndecodable() {}, onThrow: giveUp(name) }))
+      if (kept !== undefined)
+        await batch.feed(name, builder => builder.begin({ ...kept, chunks: chunksOf(kept.chunks, context) }))
     }
-    if (builders.size + carriers.size === 0) return snapshots
+    if (builders.size + carriers.size === 0) return new Map()
     await this.#log.visit([...builders.keys()], {
-      onSaved: saved => builders.get(saved.name)?.begin(saved).catch(giveUp(saved.name)),
+      onSaved: saved => batch.feed(saved.name, builder => builder.begin(saved))?.catch(giveUp(saved.name)),
       onEvent(event) {
         const { name } = event
         const isWanted = event.index <= (indexes.get(name) ?? 0)
         if (isWanted || event.kind === 'initial') carriers.get(name)?.take(event)
-        return isWanted ? builders.get(name)?.take(event)?.catch(giveUp(name)) : undefined
+        return isWanted ? batch.feed(name, builder => builder.take(event))?.catch(giveUp(name)) : undefined
       },
     })
     for (const [name, carrier] of carriers) snapshots.set(name, carrier.end())
@@ -177,7 +191,7 @@ export class StateCollector implements SnapshotSource {
         chunks.push(chunk)
       snapshots.set(name, { name, index, chunks })
     }
-    return snapshots
+    return new Map([...indexes].filter(([name]) => postponed.has(name)))
   }
 }
 

@@ -1,6 +1,13 @@
 /** Edits that break the lifetimes and the calls of map entries; see mutants.mjs. */
 export const mapMutants = [
   {
+    name: 'maps: rebuilds all closed maps at once',
+    file: 'src/services/replica/builder-batch.ts',
+    find: 'this.#bytes - before > this.#bytesMax',
+    replace: 'false',
+    tests: ['test/services/memory-budget.test.ts'],
+  },
+  {
     name: 'maps: gives up a copy for one reading of the heap',
     file: 'src/services/memory/budget.ts',
     find: 'confirmedBytes + takenBytes',
