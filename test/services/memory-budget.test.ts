@@ -128,13 +128,15 @@ test('a refusal for garbage ends without a collection, until one confirms it', a
 
 test('a client gives up a growing map only after a second reading', { tags: 'slow' }, async () => {
   const { sim, a, group, memory, map } = await budgetWorld({ voter: false })
-  group.on('error', () => {})
+  const errors = []
+  group.removeAllListeners('error').on('error', error => errors.push(error))
   await fill(sim, a.map, 'x'.repeat(4_000), 30)
   request(memory, 0.65)
   await fill(sim, a.map, 'x'.repeat(4_000), 42)
-  expect(map.size).toBe(42)
+  expect([map.size, errors]).toEqual([42, []])
   request(memory, 0.65)
   expect(() => map.size).toThrow('does not fit into the memory')
+  expect(errors).toMatchObject([REFUSED])
 })
 
 test('values beyond a tenth of the heap are cached in free memory, and give way to a replay or the application', async () => {
@@ -154,16 +156,14 @@ test('values beyond a tenth of the heap are cached in free memory, and give way 
 })
 
 test('a member warns once if it decodes large values again and again', { tags: 'slow' }, async () => {
-  const { sim, map } = await budgetWorld()
+  const codes = []
+  const { sim, map } = await budgetWorld({ logger: { info() {}, warn: ({ code }) => codes.push(code) } })
   await sim.until(Promise.all(['north', 'south'].map(key => map.set(key, Array(50_000).fill(0)))))
-  const warnings = () => sim.warnings.filter(line => line.includes('TUTTI_NOT_CACHED'))
-  for (const [reads, count] of [
-    [2, 0],
-    [12, 1],
-  ]) {
+  const warningsAfter = (reads: number) => {
     for (let i = 0; i < reads; i++) expect([...map.values()]).toHaveLength(2)
-    expect(warnings()).toHaveLength(count)
+    return [...codes]
   }
+  expect([warningsAfter(2), warningsAfter(12)]).toEqual([[], ['TUTTI_NOT_CACHED']])
 })
 
 test('a Byzantine sender refuses by its own budget alone', async () => {
