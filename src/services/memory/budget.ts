@@ -28,7 +28,7 @@ const REVIEW_MS = 100
 const CHANGE_BYTES = 256
 /** No change or major collection need come to tell that the memory has become free. */
 const RECHECK_MS = 1_000
-/** How long a refusal waits for a major collection to confirm it. A member that refuses allocates too little for one. */
+/** How long a refusal waits for a major collection to confirm it. An idle member may never have one. */
 const UNCONFIRMED_MS = 5_000
 
 const limitOf = (reading: MemoryReading | undefined): number =>
