@@ -5,6 +5,7 @@ import { Simulation } from 'tutti/sim'
 import { afterEach, expect, test, vi } from 'vitest'
 import { metricsText } from '../../src/integrations/observe/metrics.js'
 import { MapEntries } from '../../src/services/machines/map-entries.js'
+import { ReplicaLog } from '../../src/services/replica/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_5 } from '../compat/release.js'
 import { mapWorld } from '../setup/maps.js'
@@ -92,6 +93,79 @@ test('a client stops nobody, and gives up a map only when that would end it', { 
   expect(await fill(sim, small, 1, 1)).toBe(1)
 })
 
+/** A major collection, and then a request that leaves that much garbage in the same turn. */
+function request(memory: SizedMemory, garbage: number) {
+  memory.garbage = garbage
+  memory.reach(memory.live)
+}
+
+test.each([
+  ['a client', { voter: false }, {}],
+  ['a voter', {}, {}],
+  ['a server with a log', {}, LOGGED],
+])('the garbage of requests does not stop the map of %s', { tags: 'slow' }, async (_, own, common) => {
+  const { sim, memory, map } = await budgetWorld(own, common)
+  await fill(sim, map, 'x'.repeat(4_000), 50)
+  for (let i = 0; i < 5; i++) {
+    request(memory, 0.6)
+    await sim.until(map.set(`order ${i}`, 1).then(() => sim.sleep(200)))
+  }
+  expect(map.size).toBe(55)
+})
+
+test('a refusal for garbage ends without a collection, until one confirms it', async () => {
+  const { sim, memory, map } = await budgetWorld()
+  await fill(sim, map, TEXT, 10)
+  request(memory, 0.6)
+  expect(await fill(sim, map, TEXT)).toBe(14)
+  await sim.run(6_000)
+  expect(await fill(sim, map, TEXT, 16)).toBe(16)
+  memory.garbage = 0
+  memory.reach(0.7)
+  await sim.run(20_000)
+  expect(await fill(sim, map, TEXT)).toBe(16)
+})
+
+test('a client gives up a growing map only after a second reading', { tags: 'slow' }, async () => {
+  const { sim, a, group, memory, map } = await budgetWorld({ voter: false })
+  const errors = []
+  group.removeAllListeners('error').on('error', error => errors.push(error))
+  await fill(sim, a.map, 'x'.repeat(4_000), 30)
+  request(memory, 0.65)
+  await fill(sim, a.map, 'x'.repeat(4_000), 42)
+  expect([map.size, errors]).toEqual([42, []])
+  request(memory, 0.65)
+  expect(() => map.size).toThrow('does not fit into the memory')
+  expect(errors).toMatchObject([REFUSED])
+})
+
+test('values beyond a tenth of the heap are cached in free memory, and give way to a replay or the application', async () => {
+  const { sim, group, memory, map } = await budgetWorld()
+  const keys = ['north', 'south', 'west']
+  await sim.until(Promise.all(keys.map(key => map.set(key, Array(5_000).fill(0)))))
+  const copies = keys.map(key => map.get(key))
+  expect(keys.map((key, i) => map.get(key) === copies[i])).toEqual([true, true, true])
+  const replay = vi.spyOn(group.memory.states, 'transientBytes', 'get').mockReturnValue(Number.POSITIVE_INFINITY)
+  memory.reach(0.1)
+  expect(group.memory.cache.bytes).toBe(0)
+  replay.mockRestore()
+  memory.reach(0.1)
+  expect(map.get('north')).toBe(map.get('north'))
+  memory.reach(0.9)
+  expect(group.memory.cache.bytes).toBe(0)
+})
+
+test('a member warns once if it decodes large values again and again', { tags: 'slow' }, async () => {
+  const codes = []
+  const { sim, map } = await budgetWorld({ logger: { info() {}, warn: ({ code }) => codes.push(code) } })
+  await sim.until(Promise.all(['north', 'south'].map(key => map.set(key, Array(50_000).fill(0)))))
+  const warningsAfter = (reads: number) => {
+    for (let i = 0; i < reads; i++) expect([...map.values()]).toHaveLength(2)
+    return [...codes]
+  }
+  expect([warningsAfter(2), warningsAfter(12)]).toEqual([[], ['TUTTI_NOT_CACHED']])
+})
+
 test('a Byzantine sender refuses by its own budget alone', async () => {
   const [sim, memory, members] = [new Simulation(), new SizedMemory(), { a: 'a', b: 'b', c: 'c', d: 'd' }]
   const start = name =>
@@ -131,6 +205,53 @@ test.each([0, 1])('a checkpoint does not rebuild a closed map, with %i later cha
   sim.crash('d')
   expect([...(await sim.until(ReplicatedMap.open(sim.spawn('d'), 'data')))]).toEqual([...a.map])
 })
+
+test('closed maps take at most 2 MiB, and a cleared one is not rebuilt', { tags: 'slow' }, async () => {
+  const { sim, a } = await mapWorld(LOGGED)
+  const days = await sim.until(Promise.all([0, 1, 2].map(day => ReplicatedMap.open(a.group, `day ${day}`))))
+  await fill(sim, a.map, 1, 10)
+  await sim.until(a.map.clear())
+  a.map.close()
+  for (const day of days) {
+    await sim.until(day.set('orders', 'x'.repeat(750_000)))
+    day.close()
+  }
+  expect(a.group.memory.states.transientBytes).toBeLessThan(2 << 20)
+  const write = vi.spyOn(MapEntries.prototype, 'write')
+  await sim.until(a.group.checkpoint())
+  expect(write).toHaveBeenCalledTimes(1)
+  sim.crash('a')
+  const group = await sim.until(sim.spawn('a'))
+  for (const day of [0, 1, 2])
+    expect((await sim.until(ReplicatedMap.open(group, `day ${day}`))).get('orders')).toHaveLength(750_000)
+})
+
+test.each(['a checkpoint', 'the records'])(
+  'a checkpoint rebuilds closed maps from %s in turn, if together they are large',
+  { tags: 'slow' },
+  async source => {
+    const { sim, a, group } = await budgetWorld({}, { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY } })
+    const names = [0, 1, 2, 3, 4].map(day => `day ${day}`)
+    const days = await sim.until(Promise.all(names.map(name => ReplicatedMap.open(a.group, name))))
+    const writeAll = (key, value) => sim.until(Promise.all(days.map(day => day.set(key, value))))
+    for (let hour = 0; hour < 8; hour++) await writeAll(`hour ${hour}`, TEXT)
+    await sim.run(100)
+    if (source === 'a checkpoint') await sim.until(group.checkpoint())
+    await writeAll('total', 8)
+    await sim.run(100)
+    const [visit, passes] = [ReplicaLog.prototype.visit, []]
+    vi.spyOn(ReplicaLog.prototype, 'visit').mockImplementation(function (this: ReplicaLog, due, visitor) {
+      passes.push(due.length)
+      return visit.call(this, due, visitor)
+    })
+    await sim.until(group.checkpoint())
+    expect(passes).toEqual([5, 4, 3, 2, 1])
+    for (const name of 'abcd') sim.crash(name)
+    const restarted = await sim.until(Promise.all([...'dabc'].map(name => sim.spawn(name))))
+    for (const [i, name] of names.entries())
+      expect([...(await sim.until(ReplicatedMap.open(restarted[0], name)))]).toEqual([...days[i]])
+  },
+)
 
 test('the metrics show the size, and so does the list of states at a joiner', async () => {
   const { sim, group, map } = await budgetWorld()
