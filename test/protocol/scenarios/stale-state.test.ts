@@ -65,7 +65,7 @@ describe('a replaced `state` is reported', () => {
 
 describe('the better copy wins', () => {
   /** d is excluded before the second order, and c after it. Both resume at the same time, and a and b are dead. */
-  async function twoHeirs(seed: number, meanwhile = (_: ReportingSite): unknown => undefined) {
+  async function twoHeirs(seed: number) {
     const site = await ledger('abcd', {}, seed)
     site.pause('d', 6_000)
     await site.until(site.confirm('a', 'second'))
@@ -74,22 +74,28 @@ describe('the better copy wins', () => {
     await site.run(2_500)
     site.kill('ab')
     await site.run(4_000)
-    await meanwhile(site)
     return site
   }
 
+  /** Until d has forgotten c. */
+  function separate(site: ReportingSite) {
+    site.partition(['a', 'c'])
+    return site.run(2_000)
+  }
+
   test.each(seeds(1, 8))('of two heirs that hear the same newcomers (seed %i)', async seed => {
-    const site = await twoHeirs(seed, site => site.until(site.boot('ab')))
+    const site = await twoHeirs(seed)
+    await site.until(site.boot('ab'))
     await site.untilWhole()
     expect([site.haveConfirmed(), site.reports]).toEqual([true, [`c ${LOSS}`]])
   })
 
   test.each(seeds(1, 8))('of two heirs that have founded groups of one size apart (seed %i)', async seed => {
-    const site = await twoHeirs(seed, site => {
-      site.partition(['a', 'c'])
-      return site.until(site.boot('ab'))
-    })
-    expect(site.groups.a.view.lineage).not.toBe(site.groups.b.view.lineage)
+    const site = await twoHeirs(seed)
+    await separate(site)
+    await site.until(site.boot('ab'))
+    await site.run(1_000)
+    expect([site.texts.a, site.texts.b]).toEqual([['first', 'second'], ['first']])
     await site.untilWhole()
     expect(site.haveConfirmed()).toBe(true)
   })
@@ -99,11 +105,13 @@ describe('the better copy wins', () => {
     { tags: 'slow' },
     async seed => {
       const { openGroup } = await loadRelease(buildRelease(V0_6))
-      const site = await twoHeirs(seed, site => site.partition(['a', 'c']))
+      const site = await twoHeirs(seed)
+      await separate(site)
       const state = { snapshot: () => '[]', restore: buffer }
       const old = await site.until(site.launch('a', 'orders', { name: 'a', state, waiting() {} }, openGroup))
       site.groups.a = old.on('message', () => {}).on('merged', () => {})
       await site.until(site.boot('b'))
+      await site.run(1_000)
       await site.untilWhole()
       expect(site.texts.c).toEqual(site.texts.d)
     },
