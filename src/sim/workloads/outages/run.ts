@@ -10,7 +10,7 @@ import { checkOutages, OUTAGE_CHECKERS } from './checkers/index.js'
 import { RECOVERY_MS, RETURN_MS, vacancyIn, waitsRightly } from './checkers/recovery.js'
 import { Deployment } from './deployment.js'
 import type { OutageHistory } from './history.js'
-import { rule } from './oracle.js'
+import { awaitsSilentHost, rule } from './oracle.js'
 import type { OutagePlan } from './plan.js'
 import { planOf } from './plan.js'
 import { OUTAGE_FAULTS, OutageSchedule } from './schedule.js'
@@ -53,6 +53,9 @@ class OutagesRun {
       // The checkers demand no liveness of crashed members.
       if (waitsRightly(site.history)) cluster.crash(cluster.hosts)
       const { history } = site
+      // Nor of one that waits for a silent host, as quorum.md says, beside a group that has begun anew.
+      const waiting = cluster.processes.filter(({ id }) => awaitsSilentHost(history, id))
+      cluster.crash(waiting.map(({ host }) => host))
       return {
         ...checkOutages(history),
         figures: { ...figuresOf(plan, history), ...tally('fault', OUTAGE_FAULTS, []) },
