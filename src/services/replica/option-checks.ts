@@ -4,7 +4,7 @@ import { optionError, type TuttiError } from '../../base/errors.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { checkName } from '../../runtime/options.js'
 import { builtInMachine } from './built-in.js'
-import type { StateMachine } from './options.js'
+import { APPROXIMATE, type StateMachine } from './options.js'
 
 const REPLICA_OPTIONS = new Set([
   'initial',
@@ -34,10 +34,11 @@ export function checkReplicaOptions(name: string, options: StateMachine<unknown,
   checkSignal(signal)
 }
 
-/** The built-in states are left out: their recipes check the user's options, and pass internal ones. */
+/** The states of recipes and integrations are left out: these check the user's options, and pass internal ones. */
 export function warnOfUnknownReplicaOptions(name: string, options: unknown): void {
-  // An invalid name is rejected later.
-  if (builtInMachine(String(name)) === undefined) warnOfUnknownOptions('group.replicate', options, REPLICA_OPTIONS)
+  // An invalid name and invalid options are rejected later.
+  const isOwn = builtInMachine(String(name)) !== undefined || APPROXIMATE in Object(options)
+  if (!isOwn) warnOfUnknownOptions('group.replicate', options, REPLICA_OPTIONS)
 }
 
 export function warnOfUnknownChangeOptions(name: string, options: unknown): void {
