@@ -253,8 +253,10 @@ export class DirectoryLocator implements Locator {
     const directory = this.round?.directory
     if (directory === undefined) return this.missingReports
     const { position, context } = this.#states
-    if (position.view.logged)
-      return context.journal === undefined && directory.holdersOf(name).length === 0 ? needsLog(name) : undefined
+    if (position.view.logged) {
+      if (context.journal !== undefined || directory.holdersOf(name).length > 0) return undefined
+      return awaitsKeepers(directory, name, this.round!.view) ?? needsLog(name)
+    }
     const members = directory.awaited(name).map(holder => holder.name)
     if (members.length === 0) return undefined
     const where = `at ${members.join(', ')}, outside the group`
@@ -513,6 +515,14 @@ export class DirectoryLocator implements Locator {
 function lossOf({ lostCount, isRevived }: DirectoryEntry): string | undefined {
   if (lostCount > 0) return `without its last ${lostCount} changes, because no member that had them is left`
   return isRevived ? 'from a copy that the group had given up, which may lack later changes' : undefined
+}
+
+/** Nobody holds the state yet, but these members open it by themselves, as dedicated servers do with a map. */
+function awaitsKeepers(directory: Directory, name: string, view: AgreedView): StateBlocker | undefined {
+  const members = view.members.filter(member => keeps(directory, member, name, view)).map(keeper => keeper.name)
+  if (members.length === 0) return undefined
+  const problem = `the replicated state ${name} has not been opened yet at ${members.join(', ')}`
+  return { members, remedy: `${problem}: if this lasts, check the load and the disks there` }
 }
 
 /** Whether that member keeps the state even if its application does not open it. */
