@@ -55,6 +55,7 @@ const STAGES = [
     name: 'deterministic',
     include: ['test/**/*.test.ts'],
     exclude: [...REAL_TIME, ...EXCLUSIVE],
+    provide: { isRealTime: false },
     ...(FULL && CAMPAIGN_LIMITS),
   },
   // The quick ones mostly wait.
@@ -92,7 +93,8 @@ const everyStage = {
   hookTimeout: 120_000,
   // The default of one second is less than a process needs to start on a busy machine.
   expect: { poll: { timeout: 60_000, interval: 20 } },
-  setupFiles: process.env.MUTANT === '1' ? ['test/repo/mutants/cpu-limit.mjs'] : [],
+  setupFiles: ['test/warnings/guard.ts', ...(process.env.MUTANT === '1' ? ['test/repo/mutants/cpu-limit.mjs'] : [])],
+  provide: { isRealTime: true },
 }
 
 /**

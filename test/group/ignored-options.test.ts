@@ -18,6 +18,7 @@ import { createAdapter } from 'tutti/socket.io'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { ownGroup } from '../cli/pipe-process.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { optionWarningsOf } from './option-warnings-of.js'
 
 let sim: simulator.Simulation
@@ -116,6 +117,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
 }
 
 test.each(Object.keys(CALLS))('%s warns once of an unknown option', async call => {
+  allowWarnings('ERR_TUTTI_OPTION')
   expect(await optionWarningsOf(() => CALLS[call]({}))).toEqual([])
   const warnings = await optionWarningsOf(async () => {
     await CALLS[call]({ colour: 'red' })

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { iterate, listen, membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {
@@ -111,6 +112,7 @@ test('a member that disposes of its group leaves it', async () => {
 })
 
 test('a leaver that receives no answer closes after 5 s and reports it', async () => {
+  allowWarnings('TUTTI_WAITING')
   const [a, b] = await membersOf(sim, ['a', 'b'])
   const log = listen(b)
   sim.partition(['a'], ['b'])

@@ -1,7 +1,7 @@
-import { once } from 'node:events'
 import type { Group, Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
+import { warningsOf } from '../warnings/warnings.js'
 
 /** The place of a member in its group: leader, quorum, and the reasons for which calls wait. */
 
@@ -145,11 +145,10 @@ describe('a call that does not finish for two seconds', () => {
   })
 
   test('without any listener the process prints a warning', async () => {
-    const warned = once(process, 'warning')
     const joining = sim.join('orders', { name: 'a', expect: 2 })
     await sim.run(3_000)
-    const [warning] = await warned
-    expect(warning.message).toMatch(/^group orders: join waits: the group has fewer than 2 members/)
+    const [warning] = await warningsOf('TUTTI_WAITING')
+    expect(warning).toMatch(/^group orders: join waits: the group has fewer than 2 members/)
     await sim.join('orders', { name: 'b' })
     await joining
   })

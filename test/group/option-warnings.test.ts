@@ -1,16 +1,21 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import pino from 'pino'
 import { type JoinOptions, type NetworkHandler, openGroup, type Ports, TuttiError } from 'tutti'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { newWorld } from '../setup/world.js'
+import { guardedLogger, warningsOf } from '../warnings/warnings.js'
 
 /** The warnings of the second of three members. */
-async function warningsOf(group: string, options: JoinOptions = {}, founder: JoinOptions = {}): Promise<string[]> {
+async function warningsOfJoiner(
+  group: string,
+  options: JoinOptions = {},
+  founder: JoinOptions = {},
+): Promise<string[]> {
   const sim = newWorld()
   const lines: { code: string; msg: string }[] = []
   const logger = pino({ level: 'warn' }, { write: line => lines.push(JSON.parse(line)) })
   for (const each of [{ name: 'a', ...founder }, { name: 'b', ...options, logger }, { name: 'c' }]) {
-    const joining = sim.join(group, { logger: pino({ enabled: false }), ...each })
+    const joining = sim.join(group, { logger: guardedLogger(), ...each })
     await sim.run(1_000)
     expect((await joining).name).toBe(group)
   }
@@ -22,7 +27,7 @@ test.each<[JoinOptions, string]>([
   [{ slowMember: JSON.parse('{"afterMs":900,"then":"exclude"}') }, "slowMember: .*900.* 'wait'"],
   [{ limits: { messageBytesMax: 9_000 } }, 'limits.messageBytesMax: 9000 .* 16777216'],
 ])('a joiner is told once that %j has no effect', async (options, text) => {
-  expect(await warningsOf('shop', options)).toEqual([
+  expect(await warningsOfJoiner('shop', options)).toEqual([
     expect.stringMatching(`^TUTTI_OPTION_IGNORED ${text}.*stop all members`),
   ])
 })
@@ -30,16 +35,16 @@ test.each<[JoinOptions, string]>([
 test('a joiner is told that a higher failureTimeoutMs applies, but not if that is its own', {
   tags: 'slow',
 }, async () => {
-  expect(await warningsOf('shop', { failureTimeoutMs: 900 }, { failureTimeoutMs: 5_000 })).toEqual([
+  expect(await warningsOfJoiner('shop', { failureTimeoutMs: 900 }, { failureTimeoutMs: 5_000 })).toEqual([
     expect.stringMatching('^TUTTI_OPTION_IGNORED failureTimeoutMs: 900 .* 5000, until the members that state'),
   ])
-  expect(await warningsOf('shop', { failureTimeoutMs: 5_000 }, { failureTimeoutMs: 900 })).toEqual([])
+  expect(await warningsOfJoiner('shop', { failureTimeoutMs: 5_000 }, { failureTimeoutMs: 900 })).toEqual([])
 })
 
 test("a joiner with the group's value, or without one, gets no warning", async () => {
-  expect(await warningsOf('shop', { partition: 'continue' }, { partition: 'continue', failureTimeoutMs: 900 })).toEqual(
-    [],
-  )
+  expect(
+    await warningsOfJoiner('shop', { partition: 'continue' }, { partition: 'continue', failureTimeoutMs: 900 }),
+  ).toEqual([])
 })
 
 test.each([
@@ -51,19 +56,14 @@ test.each([
   ['sh\u200bop', '200B'],
   ['cafe\u0301', 'decomposed accent'],
 ])('the group name %j is kept, with a warning that names the %s', { tags: 'slow' }, async (name, cause) => {
-  expect(await warningsOf(name)).toEqual([expect.stringMatching(`^TUTTI_GROUP_NAME .*${cause}`)])
+  expect(await warningsOfJoiner(name)).toEqual([expect.stringMatching(`^TUTTI_GROUP_NAME .*${cause}`)])
 })
 
 test('an ordinary group name gets no warning', async () => {
-  expect(await warningsOf('my caf\u00e9 注文 \u2764\ufe0f\u200d\u{1f525}')).toEqual([])
+  expect(await warningsOfJoiner('my caf\u00e9 注文 \u2764\ufe0f\u200d\u{1f525}')).toEqual([])
 })
 
 test('the first failed send is a process warning if nobody listens', async () => {
-  const warnings: string[] = []
-  const note = ({ message }: Error) => warnings.push(message)
-  await nextTurn()
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
   const start = ({ failed }: NetworkHandler) => {
     for (const text of ['first', 'second']) failed(new TuttiError('ERR_TUTTI_NETWORK', text))
   }
@@ -76,5 +76,5 @@ test('the first failed send is a process warning if nobody listens', async () =>
   const clock = { now: () => 0, timeOfDay: () => 0, defer() {}, arm() {} }
   void openGroup('shop', {}, { network, clock, random: { next: () => 1 } } as unknown as Ports)
   await nextTurn()
-  expect(warnings).toEqual(['group shop: first'])
+  expect(await warningsOf('ERR_TUTTI_NETWORK')).toEqual(['group shop: first'])
 })

@@ -2,6 +2,7 @@ import { inspect } from 'node:util'
 import { type Batch, type Message, TuttiError } from 'tutti'
 import { expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
+import { warningsOf } from '../warnings/warnings.js'
 
 /** Printed objects, parsed messages, and the texts of errors and warnings. */
 
@@ -65,9 +66,6 @@ test('a program that listens only for views does not block senders, and receives
   const sim = newWorld()
   const [a, b] = await membersOf(sim, ['a', 'b'])
   listen(a)
-  const warnings: unknown[] = []
-  const warn = (warning: Error & { code?: string }) => warnings.push(warning.code)
-  process.on('warning', warn)
   const views: number[] = []
   b.on('view', view => views.push(view.id))
   let sent = 0
@@ -76,10 +74,9 @@ test('a program that listens only for views does not block senders, and receives
   }
   const all = sending()
   await sim.run(900)
-  expect([sent < 500, warnings]).toEqual([true, []])
+  expect([sent < 500, await warningsOf('TUTTI_MESSAGES_DROPPED')]).toEqual([true, []])
   await sim.until(all)
-  process.off('warning', warn)
-  expect(warnings).toEqual(['TUTTI_MESSAGES_DROPPED'])
+  expect(await warningsOf('TUTTI_MESSAGES_DROPPED')).toHaveLength(1)
   expect(views).toEqual([2])
 })
 

@@ -1,6 +1,7 @@
 import { Group, TuttiError } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
+import { warningsOf } from '../warnings/warnings.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {
@@ -135,15 +136,11 @@ describe('a closed window', () => {
     const [a] = await membersOf(sim, ['a', 'b'])
     const controller = new AbortController()
     const { signal } = controller
-    const warnings: Error[] = []
-    const warn = (warning: Error) => warnings.push(warning)
-    process.on('warning', warn)
     await Promise.all(Array.from({ length: 12 }, (_, i) => sim.join(`of ${i}`, { name: `j${i}`, signal })))
     fill(a)
     const sends = Array.from({ length: 20 }, () => a.send('given up', { signal }))
     await sim.run(20)
-    process.off('warning', warn)
-    expect(warnings).toEqual([])
+    expect(await warningsOf('MaxListenersExceededWarning')).toEqual([])
     controller.abort()
     for (const send of sends) await expect(send).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
   })

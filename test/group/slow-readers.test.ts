@@ -4,8 +4,9 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Group, JoinOptions, Waiting } from 'tutti'
 import type { Simulation, SimulationOptions } from 'tutti/sim'
-import { afterEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { Feed, lanOf, SlowReader, samples } from '../setup/traffic.js'
+import { warningsOf } from '../warnings/warnings.js'
 
 const limits = { windowBytesMax: 65_536 }
 const excluding = (afterMs: number): JoinOptions => ({
@@ -226,13 +227,6 @@ describe('nobody is named or excluded', () => {
 })
 
 describe('an excluded reader', () => {
-  const warnings: string[] = []
-  const note = (warning: Error & { code?: string }) => warnings.push(warning.code!)
-  afterEach(() => {
-    process.off('warning', note)
-    warnings.length = 0
-  })
-
   test('learns of it at once, and again behind its backlog', async () => {
     const { sim, groups, sender, excluded, reader } = await feedOf('abc', 'c', excluding(500))
     const slow = reader('c', 50)
@@ -251,17 +245,15 @@ describe('an excluded reader', () => {
   })
 
   test.each([
-    [false, ['TUTTI_SLOW_READER']],
-    [true, []],
+    [false, 1],
+    [true, 0],
   ])('is warned unless it listens (%s)', async (listens, expected) => {
     const { sim, groups } = await lanOf('abc', {}, {}, { limits, waiting: () => {}, ...excluding(500) }, 'c')
     if (listens) groups[2].on('rejoining', () => {})
-    process.on('warning', note)
     new SlowReader(sim, groups[2], 50)
     new Feed(groups[0])
     await sim.runUntil(() => groups[2].stats().exclusions > 0, 1_000)
-    await new Promise(setImmediate)
-    expect(warnings).toEqual(expected)
+    expect(await warningsOf('TUTTI_SLOW_READER')).toHaveLength(expected)
   })
 
   test('that returns with its backlog is excluded again, and holds the others up less and less', async () => {

@@ -3,11 +3,12 @@
 import type { Group, JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { guardedLogger } from '../warnings/warnings.js'
 
 async function trio(options: JoinOptions = {}): Promise<[Simulation, Group]> {
   const sim = new Simulation({ seed: 1 })
   const groups: Group[] = []
-  for (const name of 'abc') groups.push(await sim.join('g', { name, logger: { info() {}, warn() {} }, ...options }))
+  for (const name of 'abc') groups.push(await sim.join('g', { name, logger: guardedLogger(), ...options }))
   for (const group of groups) group.on('stream', stream => stream.on('error', () => {}).resume())
   await sim.run(3_000)
   return [sim, groups[0]]

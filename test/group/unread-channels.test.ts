@@ -1,7 +1,8 @@
 import type { Channel, ChannelOptions, Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
+import { warningsOf } from '../warnings/warnings.js'
 
 /** Messages of several windows. */
 const COUNT = 300
@@ -9,17 +10,13 @@ const COUNT = 300
 let sim: Simulation
 let a: Group
 let log: string[]
-const warned = vi.fn()
 
 beforeEach(async () => {
   sim = newWorld()
   ;[a] = await membersOf(sim, ['a'])
   log = listen(a)
   a.channel('news').on('message', () => {})
-  warned.mockClear()
-  process.on('warning', warned)
 })
-afterEach(() => void process.off('warning', warned))
 
 /** The channel at a second member. */
 async function open(receive: boolean, options?: ChannelOptions): Promise<Channel> {
@@ -111,7 +108,7 @@ describe.each([
     await expectNoHoldUp()
     await new Promise(resolve => setImmediate(resolve))
     expect(told).toEqual(['before', 'after'])
-    expect(warned).not.toHaveBeenCalled()
+    expect(await warningsOf('TUTTI_MESSAGES_DROPPED')).toEqual([])
   })
 
   test('discards again once its listener is removed', { tags: 'slow' }, async () => {

@@ -3,6 +3,7 @@ import { TopicBus } from 'tutti/bus'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
+import { warningsOf } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -61,11 +62,10 @@ describe('a topic bus', () => {
     const log = follow(bus)
     await sim.until(bus.publish('news', 1))
     expect(log).toEqual([1])
-    const warned = new Promise(resolve => process.once('warning', resolve))
     const error = new Error('no such interface')
     const failed = new TopicBus(Promise.reject(error))
     await expect(failed.publish('news', 1)).rejects.toBe(error)
-    expect(await warned).toBe(error)
+    await expect.poll(() => warningsOf('Error')).toEqual([error.message])
   })
 
   test('reports a subscriber that throws, and calls the others', async () => {

@@ -6,6 +6,7 @@ import { TOPICS_MACHINE } from '../../src/services/machines/topics.js'
 import { ValueReader } from '../../src/services/msgpack/reader.js'
 import { ByzantineWorld } from '../setup/byzantine-world.js'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings, guardedLogger, warningsOf } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -16,7 +17,7 @@ afterEach(() => vi.restoreAllMocks())
 const RETAIN = { retain: true }
 const FAST = { order: 'fifo', safe: false } as const
 const PADDING = 'x'.repeat(200)
-const QUIET = { logger: { warn() {}, info() {}, debug() {}, error() {} } } as unknown as JoinOptions
+const QUIET = { logger: guardedLogger() }
 
 const textOf = ({ topic, data, retained }: TopicMessage): string => `${topic}=${data}${retained ? ' (retained)' : ''}`
 
@@ -99,6 +100,7 @@ describe('a subscription', () => {
   })
 
   test('may begin while the member is joining, and throws if that fails', async () => {
+    allowWarnings('Error')
     const bus = new TopicBus(join('a'))
     const log = read(bus.subscribe('*'))
     await sim.until(Promise.all([bus.publish('x', 1, RETAIN), bus.publish('y', 2), bus.publish('z', 3, RETAIN)]))
@@ -431,14 +433,10 @@ describe('mistakes', () => {
 
   test('with a callback stay literal, and warn once', async () => {
     const [bus] = (await busesOf('a')).buses
-    const codes: unknown[] = []
-    const note = ({ code }: { code?: string }) => codes.push(code)
-    process.on('warning', note)
     const log: unknown[] = []
     for (const topic of ['q.*', 'q.>']) bus.subscribe(topic, data => log.push(data))
     await sim.until(Promise.all([bus.publish('q.a', 1), bus.publish('q.*', 2)]))
-    await new Promise(setImmediate)
-    process.off('warning', note)
-    expect([log, codes]).toEqual([[2], ['TUTTI_LITERAL_TOPIC']])
+    expect(log).toEqual([2])
+    expect(await warningsOf('TUTTI_LITERAL_TOPIC')).toHaveLength(1)
   })
 })

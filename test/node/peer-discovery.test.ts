@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { type Group, type JoinOptions, join, openObserver } from 'tutti'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { freeRange } from '../ports.js'
+import { warningsOf } from '../warnings/warnings.js'
 import { fakeDns } from './fake-dns.js'
 
 const groups: Group[] = []
@@ -21,18 +22,13 @@ const at = (...ports: number[]): string[] => ports.map(port => `127.0.0.1:${port
 
 test('`join` waits for an unknown name and says so, until the name appears or the signal aborts', async () => {
   const { records } = fakeDns({})
-  const warnings = vi.fn()
-  process.on('warning', warnings)
-  onTestFinished(() => void process.off('warning', warnings))
   const stop = new AbortController()
   const waiting = vi.fn()
   const late = start(freeRange(), 'orders', { waiting })
   const mistyped = start(freeRange(), 'odrers', { signal: stop.signal })
   const throwing = start(freeRange(), 'orders', { waiting: () => JSON.parse('') })
   await expect(throwing).rejects.toMatchObject({ code: 'ERR_TUTTI_LISTENER' })
-  await expect
-    .poll(() => warnings.mock.calls)
-    .toMatchObject([[{ code: 'TUTTI_WAITING', message: expect.stringContaining('"odrers" cannot be found') }]])
+  await expect.poll(() => warningsOf('TUTTI_WAITING')).toEqual([expect.stringContaining('"odrers" cannot be found')])
   await expect
     .poll(() => waiting.mock.calls)
     .toEqual([[{ call: 'join', reason: 'peers', members: [], remedy: expect.stringContaining('"orders"') }]])

@@ -2,11 +2,12 @@ import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
 
 test('after a restart of the servers, a lock waits for a silent host with the only table until its lease has ended', async () => {
+  allowWarnings('TUTTI_NO_SIZE', 'TUTTI_STATE_LOST')
   const sim = new Simulation({ seed: 1 })
-  const start = (name: string, voter = true) =>
-    sim.join('shop', { name, voter, waiting() {}, logger: { info() {}, warn() {} } })
+  const start = (name: string, voter = true) => sim.join('shop', { name, voter, waiting() {}, logger: guardedLogger() })
   const [, , a, client] = [await start('b'), await start('c'), await start('a'), await start('client', false)]
   await sim.until(ReplicatedMap.open(client, 'stock').then(map => map.set('tea', 3)))
   await sim.until(lock(a, 'job', () => {}))

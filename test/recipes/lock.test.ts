@@ -4,6 +4,7 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { SOAK } from '../tier.js'
+import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 
 /** Notes the holders of one lock. A holder ends when its signal aborts or its work is done. */
 class Holders {
@@ -193,10 +194,8 @@ describe('a call that waits for a lock', () => {
   })
 
   test('may share its signal with many others', async () => {
+    allowWarnings('TUTTI_NO_SIZE')
     const { sim, groups, holders } = await open('a', 'b')
-    const warnings: string[] = []
-    const warned = ({ name }: Error) => warnings.push(name)
-    process.on('warning', warned)
     const controller = new AbortController()
     const calls = Array.from({ length: 30 }, () => holders.hold(groups[0], FOREVER, controller))
     await sim.run(100)
@@ -204,8 +203,7 @@ describe('a call that waits for a lock', () => {
     const results = await sim.until(Promise.allSettled(calls))
     expect(results.map(({ status }) => status)).toEqual(['fulfilled', ...Array(29).fill('rejected')])
     await sim.until(holders.hold(groups[1], 1))
-    process.off('warning', warned)
-    expect(warnings).not.toContain('MaxListenersExceededWarning')
+    expect(await warningsOf('MaxListenersExceededWarning')).toEqual([])
   })
 
   test('fails if its member leaves', { tags: 'slow' }, async () => {

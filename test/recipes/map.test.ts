@@ -5,6 +5,7 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { nested, values } from '../services/values.js'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 async function open<V>() {
   const sim = newWorld()
@@ -107,6 +108,7 @@ describe('update', () => {
   })
 
   test('continues with the next call after one has failed or given up', async () => {
+    allowWarnings('TUTTI_NO_SIZE')
     const {
       sim,
       maps: [a],

@@ -4,6 +4,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { guardedLogger } from '../warnings/warnings.js'
 
 test.each([
   ['the claims', 100_000],
@@ -11,7 +12,7 @@ test.each([
 ])('a claim that is confirmed as its lineage ends loses to the other winner, with %s first', async (_, bytes) => {
   const sim = new Simulation({ seed: 1 })
   const member = async (name: string) => {
-    const group = await sim.join('shop', { name, waiting() {}, logger: { info() {}, warn() {} } })
+    const group = await sim.join('shop', { name, waiting() {}, logger: guardedLogger() })
     const map = await sim.until(ReplicatedMap.open(group, 'data'))
     await sim.until(runOnce(group, 'warm-up'))
     return { group, map }

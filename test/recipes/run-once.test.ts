@@ -2,6 +2,7 @@ import type { RunCoordinator } from 'node-cron'
 import { runCoordinator, runOnce } from 'tutti/run-once'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 test('each key is for one member', { tags: 'slow' }, async () => {
   const sim = newWorld()
@@ -69,6 +70,7 @@ test('the error of a join that fails reaches each fire', async () => {
 })
 
 test('a coordinator is idle once it has lost a run, or completed it', async () => {
+  allowWarnings('TUTTI_NO_SIZE')
   const sim = newWorld()
   const coordinators = (await membersOf(sim, ['a', 'b'])).map(group => runCoordinator(group))
   const claims = coordinators.map(each => each.shouldRun('report', 30_000))

@@ -5,6 +5,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** A member that returns from a network partition has outdated maps for a while. */
 
@@ -62,6 +63,7 @@ test('a member whose map stays outdated holds up no other claim, and gets the lo
 })
 
 test('a claim whose turn comes while a merge replaces a map waits for it, and lets others go first', async () => {
+  allowWarnings('TUTTI_NO_SIZE')
   const sim = new Simulation({ seed: 1 })
   const join = (name: string, options = {}) => sim.join('shop', { name, waiting() {}, ...options })
   const [a, b, c] = [await join('a'), await join('b'), await join('c')]

@@ -5,6 +5,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { decode, encode } from '../../src/services/calls/payload.js'
 import { buildRelease, hasRelease, V0_1 } from '../compat/release.js'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -104,6 +105,7 @@ describe('the electorate', () => {
   )
 
   test('regains an excluded replica only when it has the state', async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const state = { snapshot: () => '', restore: () => sim.sleep(200) }
     const [a, , c] = await replicas([echo, echo, echo], { state })
     c.on('message', () => {})

@@ -10,7 +10,10 @@ import { loadRelease } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_5 } from '../compat/release.js'
 import { mapWorld } from '../setup/maps.js'
 import { SizedMemory } from '../setup/memory.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { values } from './values.js'
+
+allowWarnings('TUTTI_MEMORY')
 
 const REFUSED = { code: 'ERR_TUTTI_MEMORY' }
 const WHOLE = { depth: null, maxArrayLength: null }
@@ -176,7 +179,6 @@ test('a Byzantine sender refuses by its own budget alone', async () => {
       name === 'a' ? memory.open : undefined,
     )
   const [a, b] = await sim.until(Promise.all([...'abcd'].map(name => ReplicatedMap.open(start(name), 'data'))))
-  vi.spyOn(process, 'emitWarning').mockReturnValue()
   memory.reach(0.9)
   expect([await fill(sim, a, TEXT), await fill(sim, b, TEXT, 10)]).toEqual([8, 10])
 })

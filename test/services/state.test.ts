@@ -3,6 +3,7 @@ import type { Group, GroupState, JoinOptions, StateOrigin } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { SMALL_WINDOW } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -138,6 +139,7 @@ describe('a joiner receives the state of the application', () => {
   })
 
   test('and votes only when it has the state', async () => {
+    allowWarnings('TUTTI_WAITING')
     const a = await open('a')
     const late = new Journal()
     let release = () => {}
@@ -261,6 +263,7 @@ describe('a joiner gets the state in spite of changes of the view', () => {
   }
 
   test('if its lineage ends before `join` has resolved', async () => {
+    allowWarnings('TUTTI_POSSIBLE_LOSS')
     sim.partition(['a', 'b', 'c'], ['d', 'e'])
     const [a] = [await open('a'), await open('b'), await open('c')]
     const d = await open('d')

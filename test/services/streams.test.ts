@@ -10,6 +10,7 @@ import { IN_ORDER } from '../../src/runtime/traffic.js'
 import { ReleaseSurvey } from '../../src/services/compat/release-survey.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 const WINDOW = SMALL_WINDOW.windowBytesMax
 const CONTENT = Buffer.from(Array.from({ length: 100_000 }, (_, i) => i % 251))
@@ -261,6 +262,7 @@ describe('a reader fails', () => {
   })
 
   test('with its own member excluded, and so does a writer there', async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const [sim, a, b] = await setUp()
     const failure = contentAt(b).catch(error => error)
     a.createWriteStream().write('begun')

@@ -1,10 +1,10 @@
 import { text } from 'node:stream/consumers'
-import { pino } from 'pino'
 import { type FaultyEvent, type Group, type JoinOptions, openGroup, type TuttiError, type Waiting } from 'tutti'
 import { SeededRandom, type SimulationOptions } from 'tutti/sim'
 import { rosterOf } from '../../src/group/byzantine.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { Liar } from '../../src/sim/workloads/byzantine/liar.js'
+import { guardedLogger } from '../warnings/warnings.js'
 import { resizable } from './resizable.js'
 import { World } from './world.js'
 
@@ -63,7 +63,7 @@ export class ByzantineWorld extends World<App> {
       byzantine: { key: listed[name], members: listed, checkpointBytes, firstStart },
       state: hasState ? state : undefined,
       waiting: (waiting: Waiting) => this.reports.push(waiting),
-      logger: pino({ level: 'warn' }, { write: line => app.warnings.push(JSON.parse(line).code) }),
+      logger: guardedLogger(({ code }) => app.warnings.push(code)),
       ...rest,
     }
     app.group = await this.launch(host, 'g', options, (group, _, ports) => {

@@ -2,6 +2,7 @@ import { type Group, type JoinOptions, openGroup, type View, type Waiting } from
 import { Simulation, type SimulationOptions } from 'tutti/sim'
 import type { ViewEvent } from '../../src/base/types.js'
 import type { CrashOptions } from '../../src/sim/simulation.js'
+import { guardedLogger } from '../warnings/warnings.js'
 
 const GROUP = 'orders'
 
@@ -29,8 +30,8 @@ export class World<Spawned = Group> extends Simulation {
     const waiting = (report: Waiting) => {
       this.waits[name] = report
     }
-    const warn = ({ code }: { code?: string }, text?: string) => code && this.warnings.push(`${name} ${code}: ${text}`)
-    return { name, logger: { info() {}, warn }, waiting, ...this.#common, ...own }
+    const logger = guardedLogger(({ code, message }) => this.warnings.push(`${name} ${code}: ${message}`))
+    return { name, logger, waiting, ...this.#common, ...own }
   }
 
   /** Joins a member whose events the test reads itself. */

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Group } from '../../src/group/group.js'
 import { Simulation } from '../../src/sim/simulation.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** Collects the messages that a member delivers from now on. */
 function heard(group: Group): string[] {
@@ -204,6 +205,7 @@ it.for([true, false])('a restarted member has its old endpoint only with reusesP
 })
 
 it.for([true, false])('a host without a process refuses datagrams only while it is on: %s', async isOn => {
+  allowWarnings('TUTTI_WAITING')
   const sim = new Simulation()
   await sim.join('orders', { name: 'a' })
   const junior = await sim.join('orders', { name: 'b' })

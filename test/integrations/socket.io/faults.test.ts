@@ -3,6 +3,7 @@ import type { Group } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
+import { warningsOf } from '../../warnings/warnings.js'
 import { balance, client, closeAll, serve, settled, until } from './world.js'
 
 let sim: Simulation
@@ -234,11 +235,10 @@ test('malformed messages are dropped and counted', { tags: 'slow' }, async () =>
 })
 
 test('clients and callers receive the error of a server that cannot join', async () => {
-  const warning = new Promise<Error>(resolve => process.once('warning', resolve))
   const { io, port } = await serve(Promise.reject(new Error('no network')))
   const socket = client(port)
   const refused = new Promise<Error>(resolve => socket.on('connect_error', resolve))
   await expect(io.fetchSockets()).rejects.toThrow('no network')
   expect((await refused).message).toBe('no network')
-  expect((await warning).message).toBe('no network')
+  expect(await warningsOf('Error')).toContain('no network')
 })

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { DAMAGES, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const SETUP = { log: { dir: 'log' }, hasState: true, checkpointBytes: 131_072 }
 
@@ -30,6 +31,7 @@ async function busyGroup() {
 }
 
 test.each(['segment', 'newer checkpoint'])('a member with a damaged %s heals, and votes again', async place => {
+  allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED')
   const { world, apps } = await busyGroup()
   damage(world, 'd', place)
   const [d] = await world.startAll('d')
@@ -43,6 +45,7 @@ test.each(['segment', 'newer checkpoint'])('a member with a damaged %s heals, an
 })
 
 test('damage to the older checkpoint discards no votes', async () => {
+  allowWarnings('TUTTI_LOG_DAMAGED')
   const { world, apps } = await busyGroup()
   world.crash('c')
   damage(world, 'd', 'older checkpoint')
@@ -52,6 +55,7 @@ test('damage to the older checkpoint discards no votes', async () => {
 })
 
 test('B51: the log stays while fewer than 2k + 1 others vote, and the error names a remedy of this mode', async () => {
+  allowWarnings('TUTTI_DEGRADED', 'TUTTI_LOG_DAMAGED')
   const { world } = await busyGroup()
   for (const name of 'cd') damage(world, name)
   const before = filesOf(world, 'd', /^\d/)

@@ -5,6 +5,7 @@ import type { ByzantineStatus } from '../../../src/protocol/byzantine/messages.j
 import { signStatus } from '../../../src/protocol/byzantine/peers.js'
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
 import { SOAK } from '../../tier.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -274,6 +275,7 @@ describe('the call', () => {
 })
 
 test('without multicast, a key is replaced and the old one ends', async () => {
+  allowWarnings('TUTTI_BYZANTINE_MISMATCH', 'ERR_TUTTI_REMOVED')
   const world = new ByzantineWorld({}, { multicast: false })
   const apps = await world.startAll()
   const old = apps[3]
@@ -283,6 +285,7 @@ test('without multicast, a key is replaced and the old one ends', async () => {
 })
 
 test('B20: with firstStart, newcomers count each other where a grown group has too few voters', async () => {
+  allowWarnings('TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld()
   const [a, b, c, d] = await world.startAll()
   const first = enter(world, 'e', SEVEN, true)
@@ -338,6 +341,7 @@ test('a convicted primary cannot keep its place, and its conviction ends with th
 })
 
 test('B28: a removed member stays until a quorum of the new ones has the state', async () => {
+  allowWarnings('TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld()
   const [a, b, , d] = await world.startAll()
   await world.run(300)

@@ -8,6 +8,7 @@ import { pack } from '../../../src/services/msgpack/index.js'
 import { atOnce } from '../../../src/services/msgpack/slices.js'
 import { CustomMachine } from '../../../src/services/replica/custom-machine.js'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const OPEN = Object.freeze({ is: 'open' })
 /** Enough for a snapshot. */
@@ -107,6 +108,7 @@ test('`initial` does not count after the first change, even if all members resta
 })
 
 test.each([0, 50_000])('B49: a member with another initial state adopts the agreed one (%i bytes)', async length => {
+  allowWarnings('ERR_TUTTI_STATE')
   const filler = 'x'.repeat(length)
   const banks = await new Banks().open('abcd', name => ledgerWith(undefined, { cents: name === 'd' ? 50 : 0, filler }))
   await banks.pay()
@@ -115,12 +117,14 @@ test.each([0, 50_000])('B49: a member with another initial state adopts the agre
 })
 
 test('without k + 1 equal initial states, all members report an error', async () => {
+  allowWarnings('ERR_TUTTI_STATE')
   const banks = await new Banks().open('abcd', name => ledgerWith(undefined, { cents: name.charCodeAt(0) }))
   await banks.pay()
   expect(banks.reported.sort()).toEqual([...'abcd'].map(name => `${name} ERR_TUTTI_STATE`))
 })
 
 test('a state with instances of a class is still built from `initial`, with a warning', async () => {
+  allowWarnings('TUTTI_INITIAL_UNRECORDED', 'TUTTI_LOSSY_SNAPSHOT')
   class Account {
     cents = 0
     add() {
@@ -137,6 +141,7 @@ test('a state with instances of a class is still built from `initial`, with a wa
 })
 
 test.each(['the first epoch', 'a later epoch'])('the start of level 3 in %s mends a split copy', async epoch => {
+  allowWarnings('ERR_TUTTI_STATE', 'TUTTI_LOSSY_SNAPSHOT')
   const banks = await new Banks().open('abc', () => ledgerWith())
   const next = epoch === 'a later epoch' ? { ...members, d: 'new d' } : members
   await banks.pay(PADDING)

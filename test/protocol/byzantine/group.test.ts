@@ -4,6 +4,7 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
 import { SOAK } from '../../tier.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const code = (name: string) => ({ code: `ERR_TUTTI_${name}` })
 const LOGGED = { log: { dir: 'log' }, hasState: true, checkpointBytes: 65_536 }
@@ -244,6 +245,7 @@ describe('errors', () => {
   })
 
   test('two members with swapped keys are refused, and the others name them once', async () => {
+    allowWarnings('TUTTI_BYZANTINE_MISMATCH')
     const world = new ByzantineWorld()
     const lines: string[] = []
     void world.spawn('c', { logger: pino({ level: 'warn' }, { write: line => lines.push(line) }) })

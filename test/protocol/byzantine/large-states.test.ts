@@ -9,6 +9,7 @@ import { digestOf } from '../../../src/protocol/byzantine/roster.js'
 import { SnapshotStore } from '../../../src/protocol/byzantine/snapshot-store.js'
 import { StateTable } from '../../../src/services/byzantine/state-table.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const LOGGED = { log: { dir: 'log' }, checkpointBytes: 131_072 }
 const LARGE = 'x'.repeat(70_000)
@@ -69,6 +70,7 @@ describe('a large snapshot', () => {
   )
 
   test('B31: that of a faulty member is not fetched, and that of k + 1 members is', async () => {
+    allowWarnings('ERR_TUTTI_STATE')
     const world = new ByzantineWorld()
     const [a, b, c, d] = await world.startAll()
     const added = vi.spyOn(SnapshotStore.prototype, 'add')

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { certifiedOpenings } from '../../../src/protocol/byzantine/catch-up.js'
 import type { ByzantineStatus } from '../../../src/protocol/byzantine/messages.js'
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -62,6 +63,7 @@ test('B35: an opening needs the signatures of k + 1 members', () => {
 })
 
 test('B36: a newcomer that has no state yet finds its votes after a power cut, and its state after the next', async () => {
+  allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld(LOGGED)
   const apps = await world.startAll('abd', UNREAD)
   const [a, b] = apps
@@ -110,6 +112,7 @@ describe('a snapshot that fails', () => {
   }
 
   test('at the start of an epoch is repeated before later messages, and reported once', async () => {
+    allowWarnings('ERR_TUTTI_STATE', 'TUTTI_BYZANTINE_MISMATCH')
     const { world, apps, outage, joining } = await grow()
     await world.run(1_000)
     outage.isOn = false
@@ -156,6 +159,7 @@ test('B37: without `state`, a restart replays the messages from before several c
 })
 
 test('B38: members approve a list only while they hear a quorum of it, with the right keys', async () => {
+  allowWarnings('TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld()
   const apps = await world.startAll()
   const calls = Promise.all(apps.map(({ group }) => group.reconfigure({ members: SEVEN })))

@@ -7,6 +7,7 @@ import { Upgrade } from '../../../src/protocol/byzantine/upgrade.js'
 import { StateTable } from '../../../src/services/byzantine/state-table.js'
 import { channelTag, classOfChannel } from '../../../src/wire/channel-tags.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const SMALL = { hasState: true, checkpointBytes: 65_536 }
 const open = ({ group }: App) => ReplicatedMap.open<unknown>(group, 'm')
@@ -26,6 +27,7 @@ describe('checkpoints', () => {
     ['signs another state', { state: planted }, []],
     ['signs the right digest and sends other bytes', {}, ['poison']],
   ] as const)('a provider that %s cannot plant it', async (_, setup, lies) => {
+    allowWarnings('ERR_TUTTI_STATE')
     const world = new ByzantineWorld(SMALL)
     const [a, b, , d] = await world.startAll('abcd', { a: setup })
     const [source, copy] = await Promise.all([b, d].map(open))
@@ -91,6 +93,7 @@ describe('replicated states', () => {
   })
 
   test('a snapshot replaces the changes, even if one holder lies', async () => {
+    allowWarnings('ERR_TUTTI_STATE')
     const world = new ByzantineWorld()
     const [a, b, c, d] = await world.startAll()
     const sum = { initial: () => 0, apply: vi.fn((total: number, text: string) => total + text.length) }
@@ -175,6 +178,7 @@ describe('replicated states', () => {
   })
 
   test('increment, sync and watch work, and a faulty member cannot send the changes that 0.2 would skip', async () => {
+    allowWarnings('TUTTI_BAD_CHANGE')
     const world = new ByzantineWorld()
     const [a, ...others] = await world.startAll()
     const maps = await Promise.all(others.map(open))

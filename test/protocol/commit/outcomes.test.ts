@@ -4,6 +4,7 @@ import { HeuristicError, type Participant, type TransactionsOptions, transaction
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { hasRelease, importRelease, V0_2 } from '../../compat/release.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 /** Resources that outlive their members. A part is the time that `prepare` takes, or a reason to refuse. */
 function bank(join: JoinOptions = {}, options: TransactionsOptions = {}) {
@@ -174,6 +175,7 @@ async function commitWithoutWest({ sim, member, startAll }: ReturnType<typeof ba
 }
 
 test('every voter keeps the outcomes (T13)', async () => {
+  allowWarnings('TUTTI_EXCLUDED')
   const stage = bank({ expect: 2, quorumMin: 2 })
   const { east, west } = await commitWithoutWest(stage)
   await stage.sim.until(east.group.leave())

@@ -1,7 +1,7 @@
-import { once } from 'node:events'
 import { expect, test, vi } from 'vitest'
 import { report } from '../../../src/cli/exit.js'
 import { membersOf, newWorld } from '../../setup/world.js'
+import { warningsOf } from '../../warnings/warnings.js'
 
 /** Texts from the network must not control the terminal. */
 
@@ -18,8 +18,7 @@ test('the code of a refusal is printed without control characters', () => {
 test('the warning about a call that waits has no control characters of a name', { tags: 'slow' }, async () => {
   const sim = newWorld()
   await membersOf(sim, [TITLE, 'b'])
-  const warned = once(process, 'warning')
   sim.crash(TITLE, { isSilent: true })
   await sim.run(6_000)
-  expect((await warned)[0].message).toContain('without ]0;title,')
+  expect((await warningsOf('TUTTI_WAITING'))[0]).toContain('without ]0;title,')
 })

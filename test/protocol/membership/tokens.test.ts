@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 test('tokens grow for a member whose lineage ends in favour of an older one', async () => {
+  allowWarnings('TUTTI_POSSIBLE_LOSS')
   const sim = newWorld()
   const older = await membersOf(sim, ['a', 'b', 'c'])
   for (const group of older) group.on('message', () => {})

@@ -12,6 +12,7 @@ import { checkRestoreOptions, type RestoreOptions } from '../../../src/runtime/r
 import { SeededRandom } from '../../../src/sim/random.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 const CHECKPOINTS: JoinOptions = { log: { dir: 'log', sync: 'never', checkpointBytes: 2_000 } }
@@ -81,6 +82,7 @@ test.each<[string, JoinOptions, number]>([
 )
 
 test('the commands tell a restore on one server from a restore on two', async () => {
+  allowWarnings('ERR_TUTTI_LINEAGE')
   const world = new OperatedWorld()
   const [a] = await world.startAll('a')
   await world.confirm(a, 'one')

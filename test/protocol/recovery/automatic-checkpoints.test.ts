@@ -2,6 +2,7 @@ import { text } from 'node:stream/consumers'
 import type { JoinOptions } from 'tutti'
 import { expect, test, vi } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
+import { guardedLogger } from '../../warnings/warnings.js'
 
 const log = { dir: 'log', checkpointBytes: 3_000 }
 
@@ -52,7 +53,7 @@ test('a program without `state` keeps the messages that follow a checkpoint, als
 }, async () => {
   const world = new SmallLogs()
   const a = await world.spawn('a', stateless)
-  await world.spawn('w', { ...stateless, witness: true, logger: { info() {}, warn() {} } })
+  await world.spawn('w', { ...stateless, witness: true, logger: guardedLogger() })
   await world.count(a, 100)
   expect(world.sizes('a', '.state')).not.toEqual([])
   await world.fill(a)

@@ -4,6 +4,7 @@ import { summarize } from '../../../src/log/summary.js'
 import { DAMAGES, damageFile, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { MajorityWorld } from '../majority/world.js'
 
 type Files = ReadonlyMap<string, Uint8Array>
@@ -135,6 +136,7 @@ describe('at the start', () => {
   })
 
   test('a server keeps its files, founds nothing, and refuses after 30 s without a majority (R25)', async () => {
+    allowWarnings('TUTTI_LOG_DAMAGED')
     const world = worldWith([{ name: 'c', file: lastCheckpointOf('c'), how: 'deleted' }])
     const before = [...filesOf(world, 'c').keys()]
     await expect(world.spawn('c')).rejects.toMatchObject({
@@ -281,6 +283,7 @@ describe('a copy of a log', () => {
   }
 
   test('that restarts the group behind a partition is reported, and its side stops (S7)', async () => {
+    allowWarnings('ERR_TUTTI_LINEAGE')
     const { world, a, c } = await copied()
     world.partition(['a', 'b'])
     const copy = await world.spawn('copy')

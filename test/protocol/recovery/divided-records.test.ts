@@ -2,7 +2,10 @@ import { Readable } from 'node:stream'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { openBackup } from '../../../src/log/backup/reader.js'
 import type { Application } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { GUEST, MajorityWorld } from '../majority/world.js'
+
+allowWarnings('TUTTI_MESSAGES_REMOVED')
 
 let world: MajorityWorld
 let a: Application

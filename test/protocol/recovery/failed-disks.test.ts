@@ -1,8 +1,8 @@
-import { pino } from 'pino'
 import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
 import { SMALL_WINDOW } from '../../setup/world.js'
+import { guardedLogger } from '../../warnings/warnings.js'
 
 type Fault = 'hung' | 'hung in its syncs' | 'full'
 
@@ -173,7 +173,7 @@ describe.each(['quorumMin', 'servers'] as const)('three servers with %s', { tags
     await world.run(100)
     world.cutPower('a', 'b')
     world.crash('c')
-    world.spawn('c', { ...OPTIONS[option], logger: pino({ enabled: false }) }).catch(() => {})
+    world.spawn('c', { ...OPTIONS[option], logger: guardedLogger() }).catch(() => {})
     await world.run(500)
     world.break('c', 'hung')
     const fromMs = world.nowMs

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { beforeEach, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 let world: LoggedWorld
 let a: Application
@@ -101,6 +102,7 @@ test('a member that has trimmed its log up to a checkpoint with orphans loses no
 })
 
 test('a restarted member does not replay its orphans (R10, R12)', async () => {
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   await orphan(() => a.group.send('lost'))
   world.crash('a')
   world.heal()

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
 import { type Application, LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 describe('servers that have restarted the old group lose against a re-formed one', { tags: 'slow' }, () => {
   const writes: Record<string, (world: SeatedWorld, member: Application) => Promise<unknown>> = {
@@ -97,6 +98,7 @@ describe('a member that re-forms a running group by mistake loses', () => {
   }
 
   test('if it has written nothing', async () => {
+    allowWarnings('TUTTI_MESSAGES_REMOVED', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
     const world = new LoggedWorld()
     await reformApart(world, await world.startThree())
   })

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { openBackup } from '../../../src/log/backup/reader.js'
 import { SimFile } from '../../../src/sim/sim-file.js'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 type Copy = ReadonlyMap<string, Uint8Array>
 
@@ -76,6 +77,7 @@ describe.each([
   [{ servers: 3 }, 1],
 ])('with %j, the server that was not restored', (options, views) => {
   test('reports and keeps its newer messages', async () => {
+    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const world = new Copied(options)
     await world.restoreTwo(async a => {
       for (const text of ['today 1', 'today 2']) await world.confirm(a, text)

@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 let world: LoggedWorld
 beforeEach(() => {
@@ -77,6 +78,7 @@ test('a joiner gives up its log only when a quorum has the new view on disk', { 
 })
 
 test('a member does not restart the lineage that it has ended for another one', async () => {
+  allowWarnings('TUTTI_DISK')
   const a = await world.spawn('a')
   await world.confirm(a, 'one')
   const connect = world.partition(['a'])

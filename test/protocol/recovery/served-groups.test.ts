@@ -12,6 +12,7 @@ import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
 import { votersIn } from '../../setup/logged-world.js'
 import { SERVER, ServedWorld, WITNESS } from '../../setup/served-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
 const REFUSAL = { code: 'ERR_TUTTI_UNSUPPORTED', message: expect.stringContaining('application code at a server') }
@@ -24,6 +25,17 @@ test('witnesses found a group only once they fill all seats', { tags: 'slow' }, 
   const [c] = await world.serve('c')
   await Promise.all(early)
   expect(votersIn(c)).toEqual(['a', 'b', 'c'])
+})
+
+test('a client that waits for slow servers to open a map names them', async () => {
+  const world = new ServedWorld()
+  await world.serve('abc', { failureTimeoutMs: 10_000 })
+  const { group } = await world.client('x')
+  await world.until(ReplicatedMap.open(group, 'stock'))
+  for (const name of 'abc') world.pause(name, 3_000)
+  await world.until(ReplicatedMap.open(group, 'orders'))
+  expect(world.waits.x.members.toSorted()).toEqual(['a', 'b', 'c'])
+  expect(world.waits.x.remedy).toContain('map orders has not been opened yet at')
 })
 
 test('an ordinary server that starts last is the founder', async () => {
@@ -110,6 +122,7 @@ test('once witnesses have all seats, they discard the state that the messages ha
 })
 
 test('a custom state and an export are refused at once, also while a server is absent', async () => {
+  allowWarnings('TuttiWarning')
   const world = new ServedWorld()
   const [a] = await world.serve()
   await world.until(a.group.leave())

@@ -1,8 +1,11 @@
 import type { JoinOptions } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { ReplicatedMap } from 'tutti/map'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { World } from '../../setup/world.js'
+import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../../warnings/warnings.js'
+
+allowWarnings(...FAULT_WARNINGS)
 
 const SAFE = { order: 'total', safe: true } as const
 const UNKNOWN = 'ERR_TUTTI_FATE_UNKNOWN'
@@ -98,8 +101,6 @@ describe('a minority of the servers', () => {
   })
 
   test("says so, although a bus listens for 'blocked', and lets the bus queue", async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-    onTestFinished(() => warn.mockRestore())
     const world = await servers('abc', { logger: undefined, waiting: undefined })
     await world.keepOnly('a', 'b')
     await world.runUntil(() => world.groups.a.hasQuorum)
@@ -107,7 +108,7 @@ describe('a minority of the servers', () => {
     world.crash('b')
     await world.until(bus.publish('news', 1), 1_000)
     await world.run(2_500)
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('only 1 of 3'), expect.anything())
+    expect(await warningsOf('TUTTI_WAITING')).toContainEqual(expect.stringContaining('only 1 of 3'))
   })
 
   test.each([0, 300])(

@@ -1,13 +1,12 @@
 import { ReplicatedMap } from 'tutti/map'
-import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { Site } from '../../contract/site.js'
+import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
-let warnings: () => string[]
-beforeEach(() => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-  onTestFinished(() => warn.mockRestore())
-  warnings = () => warn.mock.calls.map(([, { code }]) => code).filter(code => /LOSS|EXCLUDED/.test(code))
-})
+async function warnings(): Promise<string[]> {
+  const [losses, exclusions] = [await warningsOf('TUTTI_POSSIBLE_LOSS'), await warningsOf('TUTTI_EXCLUDED')]
+  return [...losses.map(() => 'TUTTI_POSSIBLE_LOSS'), ...exclusions.map(() => 'TUTTI_EXCLUDED')]
+}
 
 /** a and b share a `state` with one confirmed order. */
 async function ledger({ seed = 1, hasState = true, ...options } = {}): Promise<Site> {
@@ -28,7 +27,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
     site.pause('b', 500)
     await greet(site, 'a')
     await site.untilWhole()
-    expect([site.texts, warnings()]).toEqual([{ a: ['order'], b: ['order'] }, ['TUTTI_POSSIBLE_LOSS']])
+    expect([site.texts, await warnings()]).toEqual([{ a: ['order'], b: ['order'] }, ['TUTTI_POSSIBLE_LOSS']])
   })
 
   describe.each([{}, { servers: 2 }])('that was excluded (%j)', options => {
@@ -36,6 +35,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
       ['is still at its breakpoint', 0],
       ['has resumed', 4_000],
     ])('and %s', async (_, ms) => {
+      allowWarnings('TUTTI_EXCLUDED', 'TUTTI_POSSIBLE_LOSS', 'TUTTI_WAITING')
       const site = await ledger(options)
       site.pause('b', 4_000)
       await site.run(2_500)
@@ -49,6 +49,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 
   test('that meets it when a partition heals', async () => {
+    allowWarnings('TUTTI_POSSIBLE_LOSS', 'TUTTI_WAITING')
     const site = await ledger()
     site.groups.b.once('rejoining', () => site.partition(['b']))
     site.pause('b', 2_000)
@@ -65,6 +66,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 
   test('that has lost its quorum', async () => {
+    allowWarnings('TUTTI_POSSIBLE_LOSS')
     const site = await ledger()
     site.partition(['a'])
     site.kill('a')
@@ -75,6 +77,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 
   test('that was excluded with a map', async () => {
+    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
     const site = await ledger({ hasState: false })
     const [, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
     await site.until(map.set('pears', 7))
@@ -101,7 +104,7 @@ test('an excluded member does not replace the newer state of a survivor that has
   await site.run(6_000)
   expect([site.texts.b, site.groups.b.view.members[0].name]).toEqual([['order', 'hello'], 'c'])
   // The first one is that of the re-form.
-  expect(warnings()).toEqual(['TUTTI_POSSIBLE_LOSS', 'TUTTI_EXCLUDED'])
+  expect(await warnings()).toEqual(['TUTTI_POSSIBLE_LOSS', 'TUTTI_EXCLUDED'])
 })
 
 test.each([
@@ -118,7 +121,7 @@ test.each([
   site.heal()
   await site.runUntil(() => site.groups.c.view.members.length === 3)
   await site.run(100)
-  expect(warnings()).toEqual(warns ? ['TUTTI_POSSIBLE_LOSS'] : [])
+  expect(await warnings()).toEqual(warns ? ['TUTTI_POSSIBLE_LOSS'] : [])
 })
 
 test.each([
@@ -130,5 +133,5 @@ test.each([
   site.groups.b.on(event, () => {})
   site.pause('b', 2_000)
   await site.run(2_100)
-  expect(warnings()).toEqual(expected)
+  expect(await warnings()).toEqual(expected)
 })

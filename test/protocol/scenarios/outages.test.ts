@@ -7,8 +7,11 @@ import { SimNetwork } from '../../../src/sim/sim-network.js'
 import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
 import { byTier } from '../../tier.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { total } from './orders.js'
 import { Story, viewsOf } from './story.js'
+
+allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
 
 /** A world in which every member opens one map. */
 class Shop extends World {

@@ -4,6 +4,9 @@ import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
+
+allowWarnings('TUTTI_NO_SIZE')
 
 /** What can happen between a joiner's first view and the moment at which its `join` resolves. */
 

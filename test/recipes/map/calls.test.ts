@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
+import { warningsOf } from '../../warnings/warnings.js'
 
 describe('increment', { tags: 'slow' }, () => {
   test('gives each call its own sum', async () => {
@@ -137,14 +138,10 @@ describe('watch', () => {
 
 test('released calls warn of options that they ignore, and still work', { tags: 'slow' }, async () => {
   const { sim, a } = await mapWorld()
-  const warnings: string[] = []
-  const listener = ({ message }: Error) => warnings.push(message)
-  process.on('warning', listener)
   const [misspelt, misplaced] = [{ tttl: 5 }, { ttl: 5 }] as never[]
   for (let i = 0; i < 2; i++)
     await sim.until(Promise.all([a.map.clear(misplaced), a.map.delete('k', misplaced), a.map.set('k', 1, misspelt)]))
-  await new Promise(resolve => setImmediate(resolve))
-  process.off('warning', listener)
+  const warnings = await warningsOf('TUTTI_UNKNOWN_OPTION')
   expect(warnings.map(text => text.split(';')[0])).toEqual([
     'map.clear ignores the unknown option ttl',
     'map.delete ignores the unknown option ttl',

@@ -3,6 +3,7 @@ import type * as tutti from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import ts from '../../typescript.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { filesIn, textOf } from './files.js'
 import { SETUPS } from './snippet-setups.js'
 
@@ -69,9 +70,10 @@ async function run(code: string, path = ''): Promise<string[]> {
 }
 
 test.each(snippets.map(snippet => [snippet.place, snippet] as const))(
-  '%s runs',
+  '%s runs, and warns only of what its page explains',
   { tags: 'slow' },
   async (_, { code, path }) => {
+    allowWarnings(...(textOf(path).match(/\bTUTTI_[A-Z_]+/g) ?? []))
     await expect(run(code, path)).resolves.not.toContainEqual(expect.stringContaining('[object '))
   },
 )

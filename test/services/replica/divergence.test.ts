@@ -1,6 +1,7 @@
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { verificationReport } from '../../../src/cli/verify.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { BOOK, LOGS, SHOP, servers } from './shop.js'
 
 const shopWith = free => ({ ...SHOP, initial: () => ({ free }) })
@@ -72,6 +73,7 @@ describe('with logs, the initial state', () => {
     ['state.log: a function', () => ({ log: console.log })],
     ['messageBytesMax', () => 'x'.repeat(70_000)],
   ])('comes from initial() with a warning if %s', async (why, initial) => {
+    allowWarnings('TUTTI_INITIAL_UNRECORDED', 'TUTTI_LOSSY_SNAPSHOT')
     const { start, reports } = servers({ ...LOGS, servers: 1, limits: { messageBytesMax: 65_536 } })
     expect((await start('a', { initial, apply() {} })).state).toStrictEqual(initial())
     expect(reports.at(-1)).toMatch(new RegExp(`^TUTTI_INITIAL_UNRECORDED.*${why}`))
@@ -108,6 +110,7 @@ describe('apply', () => {
   })
 
   test.each([false, 3])('that returns %s for an object gets a warning', async value => {
+    allowWarnings('TUTTI_STATE_REPLACED')
     expect(await applying(() => value)).toEqual([value, expect.stringMatching(/^TUTTI_STATE_REPLACED.*apply.*reply/)])
   })
 
@@ -181,6 +184,7 @@ test('sync is no change, so an empty map still yields to a returning copy', asyn
 })
 
 test('a durable message on a channel warns once that it is not replayed', async () => {
+  allowWarnings('TUTTI_NOT_REPLAYED')
   const { sim, join, reports } = servers({ ...LOGS, servers: 1 })
   const channel = (await join('a')).channel('events').on('message', () => {})
   for (const text of 'xy') await sim.until(channel.send(text, { durable: true }))

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { JOURNAL, LOGS, PARTS, servers } from './shop.js'
 
 const LAZY = { ...PARTS, snapshot: parts => PARTS.snapshot(parts).values() }
@@ -83,6 +84,7 @@ describe('a state that all have closed', { tags: 'slow' }, () => {
 })
 
 test('a change for which apply throws rejects, and so does its repetition, also after a restart', async () => {
+  allowWarnings('TUTTI_BAD_CHANGE')
   const { sim, startAll, cutPower } = servers(LOGS)
   const apply = (list, change, { reply }) => {
     reply(list.push(change))

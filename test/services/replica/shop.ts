@@ -1,6 +1,6 @@
-import { pino } from 'pino'
 import type { Group, JoinOptions, StateMachine } from 'tutti'
 import { Simulation } from 'tutti/sim'
+import { guardedLogger } from '../../warnings/warnings.js'
 
 export const LOGS = { log: { dir: 'log' } }
 
@@ -27,13 +27,13 @@ export function servers(options: JoinOptions = {}) {
   const sim = new Simulation({ seed: 3 })
   const reports: string[] = []
   const groups: Record<string, Group> = {}
-  const report = ({ code, msg }) => code && reports.push(`${code} ${msg}`)
-  const logger = pino({ level: 'warn' }, { write: line => report(JSON.parse(line)) })
+  const report = ({ code, message }) => reports.push(`${code} ${message}`)
+  const logger = guardedLogger(report)
   const join = async (name: string, own: JoinOptions = {}, openGroup = undefined) => {
     groups[name] = await sim.until(
       sim.launch(name, 'shop', { name, servers: 3, logger, ...options, ...own }, openGroup),
     )
-    return groups[name].on('error', ({ code, message }) => report({ code, msg: message }))
+    return groups[name].on('error', report)
   }
   const open = (name: string, machine) => sim.until(groups[name].replicate('shop', machine))
   const start = (name: string, machine, own = {}, openGroup = undefined) =>

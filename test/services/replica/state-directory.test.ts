@@ -5,6 +5,7 @@ import { runOnce } from 'tutti/run-once'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { byTier } from '../../tier.js'
+import { allowWarnings, guardedLogger } from '../../warnings/warnings.js'
 
 let sim: Simulation
 let warnings: string[]
@@ -16,8 +17,7 @@ beforeEach(() => {
 })
 
 function start(name: string, options: JoinOptions = {}) {
-  const warn = ({ code }: { code?: string }) => code && code !== 'TUTTI_NO_SIZE' && warnings.push(`${name} ${code}`)
-  const logger = { warn, info() {}, debug() {}, error() {} } as never
+  const logger = guardedLogger(({ code }) => code !== 'TUTTI_NO_SIZE' && warnings.push(`${name} ${code}`))
   return sim.join('shop', { name, logger, waiting: waiting => waits.push(waiting), ...options })
 }
 const mapAt = (group: Group, name = 'prices') => sim.until(ReplicatedMap.open<unknown>(group, name))
@@ -192,6 +192,7 @@ describe('a state whose only holder is outside the group', () => {
   })
 
   test('yields to the returning copy as long as it has no change of its own', async () => {
+    allowWarnings('TUTTI_STATE_LOST', 'TUTTI_NO_SIZE')
     const { b } = await absentHolder()
     await sim.until(b.acceptLoss('map prices'))
     const map = await mapAt(b)
@@ -270,6 +271,7 @@ describe('a state whose last holder has gone', () => {
     ['left', (a: Group) => a.leave()],
     ['died', () => sim.crash('a')],
   ])('opens with one warning, however long ago it has %s', async (_, end) => {
+    allowWarnings('TUTTI_STATE_LOST')
     const c = await abandoned(end)
     const map = await mapAt(c)
     map.close()
@@ -343,6 +345,7 @@ describe('two groups that merge', () => {
   })
 
   test('warn at the member that loses its copy if both have changed it', async () => {
+    allowWarnings('TUTTI_STATE_DISCARDED')
     const { maps } = await apart()
     await sim.until(Promise.all([maps[0].set('owner', 'a'), maps[1].set('owner', 'b')]))
     await merge()
@@ -517,6 +520,7 @@ describe('a state in a log', () => {
   })
 
   test('opens with a warning after a change that made apply throw, and keeps its partial effect', async () => {
+    allowWarnings('TUTTI_BAD_CHANGE')
     const apply = (state: unknown[], change: unknown) => {
       state.push(change)
       if (change === 'bad') throw new Error('no good')

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeKeyPairs } from '../../../src/cli/key-files.js'
 import { freePort } from '../../ports.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { examples, killExamples } from './example.js'
 
 function dirWithKeys(): string {
@@ -34,6 +35,7 @@ test('the ledger refuses an overdraft, and a late bank catches up', async () => 
 })
 
 test('all banks show the same balances after a restart, a replaced key and a damaged log', async () => {
+  allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED')
   const [cwd, port] = [dirWithKeys(), freePort()]
   const at = (...path: string[]) => join(cwd, ...path)
   const run = examples({ cwd, join: { port } })

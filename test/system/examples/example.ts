@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import type { JoinOptions } from 'tutti'
 import { expect } from 'vitest'
 import { ownGroup } from '../../cli/pipe-process.js'
+import { watchWarnings } from '../../warnings/warnings.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const preload = new URL('loopback.mjs', import.meta.url).href
@@ -41,7 +42,7 @@ export class Example {
 
   constructor(file: string, args: readonly string[], { cwd = root, env, node = [] }: ExampleOptions) {
     const all = ['--import', preload, ...node, `${root}/examples/${file}`, ...args]
-    this.#child = spawn(process.execPath, all, { cwd, env })
+    this.#child = watchWarnings(spawn(process.execPath, all, { cwd, env }))
     running.add(this)
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream.setEncoding('utf8').on('data', text => {

@@ -10,6 +10,7 @@ import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { ownGroup } from '../../cli/pipe-process.js'
+import { watchWarnings } from '../../warnings/warnings.js'
 
 const root = join(import.meta.dirname, '../../..')
 /** Vite's watcher ignores a change within 50 ms of the previous one to that file. */
@@ -37,6 +38,7 @@ test('edits under Vite leave one member, listener and leader', async () => {
   cpSync(join(root, 'examples/hot-reload'), project, { recursive: true })
   install(project)
   const server = spawn(process.execPath, ['dev.mjs'], { cwd: project, env: { ...process.env, PORT: '0' } })
+  watchWarnings(server)
   const closed = once(server, 'close')
   onTestFinished(async () => {
     server.kill('SIGKILL')

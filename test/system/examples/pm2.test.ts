@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { notePrintedWarnings } from '../../warnings/warnings.js'
 
 interface Trial {
   readonly clients: readonly { readonly events: string[]; readonly recovered: boolean[] }[]
@@ -59,6 +60,7 @@ describe.runIf(spawnSync('unshare', [...ISOLATED, 'true']).status === 0)('pm2 (r
       `${broadcasts.length} broadcasts, ${runs.length} runs\n${output.replace(/(report of|listening) .*\n/g, '')}`,
     )
 
+    notePrintedWarnings(output)
     expect(restarts).toEqual([RELOADS, RELOADS])
     expect(daemon).not.toContain('SIGKILL')
     expect(broadcasts.length).toBeGreaterThan(100)

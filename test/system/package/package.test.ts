@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Namespace } from '../../../bench/harness/namespaces/namespace.js'
 import manifest from '../../../package.json' with { type: 'json' }
 import { commandsIn } from '../../cli/run-here.js'
+import { notePrintedWarnings } from '../../warnings/warnings.js'
 import { SESSIONS } from './commands.js'
 import { UserShell } from './user-shell.js'
 
@@ -25,6 +26,14 @@ function readmeExample(): string {
   expect(example).toContain("from 'tutti'")
   return example
 }
+
+const SPAWN_OPTIONS = {
+  encoding: 'utf8',
+  // `npm test --ignore-scripts` passes its flag on, and a git URL needs `prepare`.
+  env: { ...process.env, NO_COLOR: '1', npm_config_ignore_scripts: undefined },
+  stdio: 'pipe',
+  timeout: 600_000,
+} as const
 
 const CHROMIUM = '/usr/bin/chromium'
 const OBSERVED = `
@@ -59,19 +68,16 @@ describe.runIf(isRoot)('the installed package (root)', () => {
   )
   /** A network namespace with only loopback, so that members with default settings reach no other network. */
   let host: Namespace
-  const run = (command: string, args: string[], cwd = folder) =>
-    execFileSync(command, args, {
-      cwd,
-      encoding: 'utf8',
-      // `npm test --ignore-scripts` passes its flag on, and a git URL needs `prepare`.
-      env: { ...process.env, NO_COLOR: '1', npm_config_ignore_scripts: undefined },
-      stdio: 'pipe',
-      timeout: 600_000,
-    })
+  const run = (command: string, args: string[], cwd = folder) => execFileSync(command, args, { ...SPAWN_OPTIONS, cwd })
 
   const tutti = join(folder, 'node_modules/.bin/tutti')
-  const runOnHost = (command: string, args: string[], cwd = folder) =>
-    run('ip', ['netns', 'exec', host.name, command, ...args], cwd)
+  function runOnHost(command: string, args: string[], cwd = folder): string {
+    const inHost = ['netns', 'exec', host.name, command, ...args]
+    const { status, stdout, stderr } = spawnSync('ip', inHost, { ...SPAWN_OPTIONS, cwd })
+    notePrintedWarnings(stderr)
+    expect(status, stderr).toBe(0)
+    return stdout
+  }
 
   /** Runs the example in two processes at the same time, as the README says. Returns the messages that both print. */
   const runTwice = (example: string, cwd = folder) =>

@@ -1,6 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect, onTestFinished } from 'vitest'
+import { watchWarnings } from '../../warnings/warnings.js'
 
 interface Job {
   readonly child: ChildProcessWithoutNullStreams
@@ -21,6 +22,7 @@ export class UserShell {
 
   start(args: string, program = 'node_modules/.bin/tutti'): Job {
     const child = spawn('ip', ['netns', 'exec', this.#namespace, program, ...args.split(' ')], { cwd: this.folder })
+    watchWarnings(child)
     onTestFinished(() => void child.kill('SIGKILL'))
     const output = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const)

@@ -12,6 +12,7 @@ import { deferred } from '../../../src/base/async.js'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { freePort } from '../../ports.js'
 import { SOAK } from '../../tier.js'
+import { warningsOf } from '../../warnings/warnings.js'
 import { examples, killExamples } from '../examples/example.js'
 import { Link } from './postgresql-link.js'
 import { hasPostgres, PostgresServer } from './postgresql-server.js'
@@ -215,9 +216,8 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
     )
     await expect(open(deposit, config)).rejects.toThrow('run GRANT UPDATE, DELETE ON public.tutti_aborted TO guest')
     await server.query('west', 'GRANT ALL ON tutti_aborted TO guest')
-    const warning = once(process, 'warning')
     const [database, tx] = [await open(() => {}, config), newTx()]
-    expect(await warning).toMatchObject([{ code: 'TUTTI_NO_MARKERS' }])
+    await expect.poll(() => warningsOf('TUTTI_NO_MARKERS')).toHaveLength(1)
     await database.prepare(1, tx)
     await database.commit(tx)
     await database.commit(tx)
@@ -294,7 +294,7 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
       `CREATE FUNCTION refuse() RETURNS trigger AS $$ BEGIN RAISE 'append only'; END $$ LANGUAGE plpgsql;
        CREATE TRIGGER refuse BEFORE DELETE ON tutti_committed EXECUTE FUNCTION refuse()`,
     )
-    const [now, warn] = [vi.spyOn(performance, 'now'), vi.spyOn(process, 'emitWarning').mockImplementation(() => {})]
+    const now = vi.spyOn(performance, 'now')
     onTestFinished(async () => {
       vi.restoreAllMocks()
       await server.query('east', 'DROP FUNCTION refuse CASCADE')
@@ -309,11 +309,11 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
           await database.prepare(1, tx)
           await database.commit(tx)
           await ageHorizons()
-          return warn.mock.calls
+          return warningsOf('TUTTI_PRUNING')
         },
         { timeout: 10_000 },
       )
-      .toEqual([[expect.stringContaining('append only'), { code: 'TUTTI_PRUNING' }]])
+      .toEqual([expect.stringContaining('append only')])
   })
 
   test('the example of the guide transfers money, and refuses an overdraft', async () => {
