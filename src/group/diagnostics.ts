@@ -22,6 +22,7 @@ import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
+import { exclusionWarning, type Unreplayed } from './exclusion-warning.js'
 import { type GroupEvents, type Listeners, listenerError } from './listeners.js'
 import { ignoredOptions, invisibleDifference, tooManyVoters } from './option-warnings.js'
 
@@ -39,9 +40,6 @@ const NEVER_BLOCKED: readonly Waiting['reason'][] = ['callback', 'conflict', 'vo
 
 const TOO_SLOW =
   'this member was excluded because it reads too slowly (see `slowMember`), and misses messages until it has rejoined: read faster, or in another process'
-
-const missedMessages = (reason: ExclusionReason): string =>
-  `this member was excluded (${reason}), and rejoins. It may have missed messages, and its own last ones may be lost: listen for 'excluded' and 'lost', or raise \`failureTimeoutMs\``
 
 const relisted = (names: readonly string[]): string =>
   `the names or keys in byzantine.members are not those that the group has (${names.join(', ')}), which apply: update the option, or change the members with reconfigure`
@@ -200,21 +198,23 @@ export class Diagnostics implements Reporter {
     }
   }
 
-  excluded(incarnation: string, reason: ExclusionReason): void {
+  excluded(incarnation: string, reason: ExclusionReason, unreplayed: Unreplayed | undefined): void {
     excludedChannel.publish({ group: this.#group, incarnation, reason })
     this.#quorum(false)
-    this.rejoining(incarnation, reason)
+    this.rejoining(incarnation, reason, unreplayed)
   }
 
-  /** This member has missed messages. If nobody listens, the process prints a warning. */
-  rejoining(incarnation: string, reason: ExclusionReason): void {
+  /** This member has fallen out of the group. If that can cost messages and nobody listens, the process warns. */
+  rejoining(incarnation: string, reason: ExclusionReason, unreplayed?: Unreplayed): void {
     const { logger } = this.#options
     logger?.warn({ incarnation, reason }, 'excluded; rejoining')
     const isHeard = logger !== undefined || this.#group.listenerCount('rejoining') > 0 || excludedChannel.hasSubscribers
     // A slow reader reaches the 'excluded' event late, or never.
     if (!isHeard && reason === 'slow') this.warn('TUTTI_SLOW_READER', TOO_SLOW)
-    else if (!isHeard && this.#hasJoined && this.#group.listenerCount('excluded') === 0)
-      this.warn('TUTTI_EXCLUDED', missedMessages(reason))
+    else if (!isHeard && this.#hasJoined && this.#group.listenerCount('excluded') === 0) {
+      const text = exclusionWarning(reason, unreplayed)
+      if (text !== undefined) this.warn('TUTTI_EXCLUDED', text)
+    }
     this.#emit('rejoining', incarnation, reason)
   }
 

@@ -57,6 +57,7 @@ import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel, type ChannelOptions } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
 import { Drains } from './drains.js'
+import type { Unreplayed } from './exclusion-warning.js'
 import type { GroupEvents } from './listeners.js'
 import { MergeLosses } from './merge-losses.js'
 import { type Messaging, Messenger } from './messenger.js'
@@ -697,8 +698,16 @@ export class Group extends Messenger<GroupEvents> {
     this.#context.journal?.undoReplacement()
   }
 
+  #unreplayed(): Unreplayed | undefined {
+    if (!this.hasLog || !this.#context.engine.isLogged) return undefined
+    const channels = [...this.#channels.values()].map(({ name }) => name)
+    return { channels, hasUnconfirmed: this.#sends.hasUnconfirmed }
+  }
+
   /** The group has excluded this member, which rejoins as a new incarnation. Its port may have moved. */
   #rejoin(lineage: string, isStale: boolean, reason: ExclusionReason): void {
+    const unreplayed = this.#unreplayed()
+    this.#sends.hasUnconfirmed = false
     // The next engine begins from the log, which must not be half that of another member.
     this.#context.journal?.undoReplacement()
     const config = { ...this.#config, ...engineConfigOf(this.#context.options, this.#ports, this.#config.persisted) }
@@ -707,7 +716,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#driver.restart(engine)
     // This comes after the restart, so that services see that this member has no view.
     this.#endStint(lineage, isStale, reason)
-    this.#diagnostics.excluded(incarnation, reason)
+    this.#diagnostics.excluded(incarnation, reason, unreplayed)
     this.#context.waits.begin()
     this.#transfer.abandon()
     if (this.#lifecycle.isLeaving) this.#depart()

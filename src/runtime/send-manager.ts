@@ -35,6 +35,8 @@ export class SendManager {
   readonly unreported = new Set<number>()
   /** An offer was refused, and the application waits for 'drain'. */
   isOfferRefused = false
+  /** This incarnation has offered a message, whose fate nothing tracks, or has lost a told one. No call rejects then. */
+  hasUnconfirmed = false
   /** 'drain' is due as soon as no send waits. */
   #isDrainDue = false
   /** Number of the messages of protocols that the engine has accepted. */
@@ -74,6 +76,7 @@ export class SendManager {
     const result = this.#context.driver.submit(data, null, messageClass, APPLICATION)
     if (result === PENDING) this.toGroup.onPartialOffer()
     if (result === REFUSED) this.isOfferRefused = true
+    else this.hasUnconfirmed = true
     return result !== REFUSED
   }
 
@@ -168,6 +171,7 @@ export class SendManager {
     this.#queues.get(incarnation)?.onStreamEnd()
     const lost = this.#lost({ lineage: null, upTo: stable, isKnown: false, isCausalKnown: true }, incarnation)
     this.#inFlight.delete(incarnation)
+    this.hasUnconfirmed ||= lost.length > 0
     return lost
   }
 

@@ -157,8 +157,15 @@ export const contractMutants = [
   {
     name: 'contract: an exclusion is silent',
     file: 'src/group/diagnostics.ts',
-    find: "this.warn('TUTTI_EXCLUDED', missedMessages(reason))",
-    replace: 'void reason',
+    find: "this.warn('TUTTI_EXCLUDED', text)",
+    replace: 'void text',
     tests: ['test/protocol/scenarios/newcomers.test.ts'],
+  },
+  {
+    name: 'contract: a log is taken to replay channels',
+    file: 'src/group/exclusion-warning.ts',
+    find: 'if (channels.length === 0) return',
+    replace: 'if (channels.length >= 0) return',
+    tests: ['test/group/exclusion-warning.test.ts'],
   },
 ]

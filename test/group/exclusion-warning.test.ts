@@ -1,0 +1,81 @@
+import type { Group, JoinOptions } from 'tutti'
+import { TopicBus } from 'tutti/bus'
+import { Simulation } from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { warningsOf } from '../warnings/warnings.js'
+
+/** a and b with logs, and c with these options. `texts` has the messages that c receives. */
+async function trio(own: JoinOptions = {}, servers = 3) {
+  const sim = new Simulation({ seed: 1 })
+  const common = { servers, log: { dir: 'log' }, confirm: 'majority', waiting() {} } as const
+  const start = async (name: string, options: JoinOptions = {}) =>
+    (await sim.join('orders', { name, ...common, ...options })).on('message', () => {})
+  const [a, b, c] = await Promise.all([start('a'), start('b'), start('c', own)])
+  const texts: string[] = []
+  c.on('message', message => texts.push(message.text()))
+
+  /** Cuts c off, lets it act, and lets it return once the others have gone on without it. */
+  async function excludeC(act: (c: Group) => unknown = () => {}): Promise<void> {
+    sim.partition(['c'])
+    act(c)
+    await sim.runUntil(() => a.view.members.length === 2)
+    await sim.until(a.send('meanwhile'))
+    sim.heal()
+    await sim.runUntil(() => c.stats().exclusions === 1 && c.view.members.length === 3)
+    await sim.run(500)
+  }
+  return { sim, start, a, b, c, texts, excludeC }
+}
+
+describe('a member with a log', () => {
+  test('does not warn after the two other servers have restarted', async () => {
+    const { sim, start, a, b, c, texts } = await trio()
+    await sim.until(a.send('before'))
+    await sim.until(Promise.all([a.leave(), b.leave()]))
+    await sim.run(500)
+    const [again] = await Promise.all([start('a'), start('b')])
+    await sim.until(again.send('after'))
+    await sim.run(1_000)
+    expect([c.stats().exclusions, texts]).toEqual([1, ['before', 'after']])
+    expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([])
+  })
+
+  test('does not warn of messages that it replays, of a send that rejects, or of a closed channel', async () => {
+    const { c, texts, excludeC } = await trio()
+    c.channel('news').close()
+    const codes: string[] = []
+    await excludeC(() => c.send('own').catch(({ code }) => codes.push(code)))
+    expect([texts, codes]).toEqual([['meanwhile'], [expect.stringMatching(/EXCLUDED|FATE_UNKNOWN/)]])
+    expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([])
+  })
+
+  test('names the channels and topics whose messages it may have missed', async () => {
+    const { c, excludeC } = await trio()
+    c.channel('news').on('message', () => {})
+    new TopicBus(c, 'quotes').subscribe('gold', () => {})
+    await excludeC()
+    expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([
+      expect.stringMatching(/It may have missed messages on channels, which no log replays \(news, quotes\): listen/),
+    ])
+  })
+
+  test.each([
+    ['offer', (c: Group) => c.offer('own')],
+    ['tell', (c: Group) => c.tell('a', 'own')],
+  ])('warns that the message of %s may be lost, but only at the next exclusion', async (_, send) => {
+    const { sim, c, excludeC } = await trio()
+    await excludeC(send)
+    sim.pause('c', 6_000)
+    await sim.runUntil(() => c.stats().exclusions === 2)
+    expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([
+      expect.stringContaining('and rejoins. Its own last messages may be lost: listen'),
+    ])
+  })
+})
+
+test('a member without a log warns in a group with logs, because it has missed messages', async () => {
+  const { texts, excludeC } = await trio({ log: undefined, voter: false }, 2)
+  await excludeC()
+  expect(texts).toEqual([])
+  expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([expect.stringContaining('It may have missed messages, and')])
+})
