@@ -7,6 +7,7 @@ import { hash32 } from '../../src/wire/checksum.js'
 import { encodeControl } from '../../src/wire/control-codec.js'
 import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { World } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 async function started(names: string, options = {}) {
   const world = new World({ seed: 1 }, options)
@@ -115,6 +116,7 @@ test.runIf(hasRelease(V0_4))('beside a member of 0.4, one that moves rejoins', {
 test('with peers, a member that has moved learns of its exclusion without reaching the coordinator', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_EXCLUDED')
   const sim = new Simulation({ seed: 1, multicast: false })
   const groups = []
   for (const name of 'abc') groups.push(await sim.join('moves', { name, peers: '10.0.0.1' }))

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { Message } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 let sim: ReturnType<typeof newWorld>
 beforeEach(() => {
@@ -209,6 +210,7 @@ test('the number of empty messages from a member to itself is bounded', { tags: 
 test('a member that cannot leave in order receives ERR_TUTTI_FATE_UNKNOWN for each sent message, and then "left"', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_WAITING')
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   const log = listen(c)
   for (const group of [a, b]) listen(group)

@@ -1,7 +1,7 @@
 import type { Group, Waiting } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { warningsOf } from '../warnings/warnings.js'
+import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 
 /** The place of a member in its group: leader, quorum, and the reasons for which calls wait. */
 
@@ -27,6 +27,7 @@ describe('the leader', { tags: 'slow' }, () => {
   })
 
   test('is gone on the side of a cut network without a quorum', async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     await sim.run(500)
     const changes: (string | undefined)[] = []
@@ -70,6 +71,7 @@ describe('a call that does not finish for two seconds', () => {
   })
 
   test('join: the group has lost its quorum', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_WAITING')
     await membersOf(sim, ['a', 'b', 'c'])
     await sim.run(1_000)
     for (const name of ['a', 'b']) sim.crash(name, { isSilent: true })
@@ -111,6 +113,7 @@ describe('a call that does not finish for two seconds', () => {
   })
 
   test('an excluded member does not blame multicast once its group has ended', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const [, , c] = await membersOf(sim, ['a', 'b', 'c'])
     c.on('waiting', waiting)
     for (const name of ['a', 'b']) sim.cut(name, 'c', { multicastOnly: true })
@@ -121,6 +124,7 @@ describe('a call that does not finish for two seconds', () => {
   })
 
   test('an excluded member: multicast does not arrive', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const [, , c] = await membersOf(sim, ['a', 'b', 'c'])
     c.on('waiting', waiting)
     for (const name of ['a', 'b']) sim.cut(name, 'c', { multicastOnly: true })

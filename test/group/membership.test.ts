@@ -2,6 +2,9 @@ import { type Group, type Sent, TuttiError } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { iterate, listen, membersOf, newWorld, votersOf } from '../setup/world.js'
+import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
+
+allowWarnings(...FAULT_WARNINGS)
 
 /** The events that an application receives when members crash, pause, or lose their connection. */
 

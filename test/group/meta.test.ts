@@ -12,6 +12,7 @@ import type { Peer } from '../../src/wire/view-codec.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { peerOf, viewOf } from '../protocol/membership/views.js'
 import { newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 const metasAt = ({ view }: Group) => Object.fromEntries(view.members.map(({ name, meta }) => [name, meta]))
 /** Metadata with so many bytes as JSON. */
@@ -20,6 +21,7 @@ const sized = (bytes: number) => ({ x: 'x'.repeat(bytes - 8) })
 test('every member has the metadata in views, messages and departures, also after an exclusion', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_EXCLUDED')
   const sim = newWorld()
   const own = { port: 1, zones: ['eu'], unset: undefined }
   const a = await sim.join('api', { name: 'a', meta: own })

@@ -3,7 +3,7 @@ import pino from 'pino'
 import { type JoinOptions, type NetworkHandler, openGroup, type Ports, TuttiError } from 'tutti'
 import { expect, test } from 'vitest'
 import { newWorld } from '../setup/world.js'
-import { guardedLogger, warningsOf } from '../warnings/warnings.js'
+import { allowWarnings, guardedLogger, warningsOf } from '../warnings/warnings.js'
 
 /** The warnings of the second of three members. */
 async function warningsOfJoiner(
@@ -35,6 +35,7 @@ test.each<[JoinOptions, string]>([
 test('a joiner is told that a higher failureTimeoutMs applies, but not if that is its own', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_OPTION_IGNORED')
   expect(await warningsOfJoiner('shop', { failureTimeoutMs: 900 }, { failureTimeoutMs: 5_000 })).toEqual([
     expect.stringMatching('^TUTTI_OPTION_IGNORED failureTimeoutMs: 900 .* 5000, until the members that state'),
   ])
@@ -56,6 +57,7 @@ test.each([
   ['sh\u200bop', '200B'],
   ['cafe\u0301', 'decomposed accent'],
 ])('the group name %j is kept, with a warning that names the %s', { tags: 'slow' }, async (name, cause) => {
+  allowWarnings('TUTTI_GROUP_NAME')
   expect(await warningsOfJoiner(name)).toEqual([expect.stringMatching(`^TUTTI_GROUP_NAME .*${cause}`)])
 })
 

@@ -2,6 +2,7 @@ import type { Order } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { iterate, listen, membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** When the promise of a safe send resolves, and when it rejects. */
 
@@ -110,6 +111,7 @@ describe.each(orders)('a safe message, %s', order => {
 })
 
 test('a safe message has an unknown fate if its sender gives up the lineage', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_POSSIBLE_LOSS', 'TUTTI_WAITING')
   // c crashes, and a and b do not receive each other, so each of them is alone.
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   sim.crash('c')
@@ -127,6 +129,7 @@ test('a safe message has an unknown fate if its sender gives up the lineage', { 
 test('a message in total order has an unknown fate if its sender never received its position', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_POSSIBLE_LOSS')
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   const log = listen(b)
   // The sequencer a does not receive the message of b, but c does. Then a and c crash.

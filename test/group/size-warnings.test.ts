@@ -3,6 +3,7 @@ import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { World } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 async function started(names: string, common: JoinOptions): Promise<World> {
   const world = new World({}, common)
@@ -24,6 +25,7 @@ describe('a group that outgrows its stated majority', { tags: 'slow' }, () => {
     ['ab', { servers: 1, log: { dir: 'log' } }, ''],
     ['ab', {}, ''],
   ])('%s with %j warns at %j', async (names, options, expected) => {
+    allowWarnings('TUTTI_OUTGROWN')
     const world = await started(names, options)
     await world.run(61_000)
     expect(warned(world, 'TUTTI_OUTGROWN')).toBe(expected)
@@ -43,6 +45,7 @@ describe('a group that outgrows its stated majority', { tags: 'slow' }, () => {
 
 describe('a program without a stated size', () => {
   test('is warned once, when its locks or maps span hosts', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_NO_SIZE')
     const world = await started('a', {})
     const { groups } = world
     await world.until(ReplicatedMap.open(groups.a, 'prices'))

@@ -3,7 +3,7 @@
 import type { Group, JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { guardedLogger } from '../warnings/warnings.js'
+import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
 
 async function trio(options: JoinOptions = {}): Promise<[Simulation, Group]> {
   const sim = new Simulation({ seed: 1 })
@@ -41,6 +41,7 @@ const ENDS: [string, JoinOptions, (sim: Simulation, a: Group) => unknown][] = [
 ]
 
 test.each(ENDS)('work that begins in the view after %s goes on', async (_, options, end) => {
+  allowWarnings('TUTTI_POSSIBLE_LOSS')
   const [sim, a] = await trio(options)
   const seen: string[] = []
   a.on('view', ({ members }) => {

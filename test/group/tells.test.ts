@@ -1,6 +1,7 @@
 import type { Group } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** Direct messages between members whose incarnations or lineages end. */
 
@@ -33,6 +34,7 @@ async function excludeAndRejoin(member: Group, others: readonly Group[]): Promis
 test('two members that meet again in another lineage receive each other’s direct messages', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_POSSIBLE_LOSS')
   const [, , c, d] = await membersOf(sim, ['a', 'b', 'c', 'd'])
   const [logOfC, logOfD] = [c, d].map(listen)
   await c.tell('d', 'one')
@@ -94,6 +96,7 @@ describe('an excluded member', () => {
   })
 
   test('reads messages to its earlier incarnation, and then those to the new one', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     for (const group of [a, b]) listen(group)
     const iterator = c[Symbol.asyncIterator]()
@@ -122,6 +125,7 @@ describe('an excluded member', () => {
   test('does not open the window of its new incarnation by reading messages to the earlier one', {
     tags: 'slow',
   }, async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     for (const group of [a, b]) listen(group)
     const iterator = c[Symbol.asyncIterator]()

@@ -4,6 +4,7 @@ import type { Channel, Group, GroupEvent, Member, ViewEvent } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -106,6 +107,7 @@ test('unread messages stay in their views', async () => {
 })
 
 test('of old exclusions the last one stays, and the view after it begins anew', async () => {
+  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING')
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   for (const group of [a, b]) listen(group)
   for (let i = 0; i < 3; i++) {

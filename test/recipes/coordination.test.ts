@@ -4,6 +4,7 @@ import { type Lease, lock } from 'tutti/lock'
 import { runOnce } from 'tutti/run-once'
 import { expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 async function open() {
   const sim = newWorld()
@@ -13,6 +14,7 @@ async function open() {
 }
 
 test('the first calls give up by their signal, and leave other calls waiting', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE')
   const { sim, a } = await open()
   sim.partition(['a'])
   await sim.run(2_000)
@@ -72,6 +74,7 @@ test.each([200, 600, 1_000, 1_500, 5_000])(
   'a member whose turn comes during a pause of %i ms starts only with a quorum',
   { tags: 'slow' },
   async ms => {
+    allowWarnings('TUTTI_EXCLUDED')
     const { sim, a, groups } = await open()
     const first = lock(a, 'k', () => sim.sleep(150))
     await sim.run(50)

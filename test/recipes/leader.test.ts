@@ -2,6 +2,7 @@ import type { Group } from 'tutti'
 import { type Lease, leader } from 'tutti/leader'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** Members that stand for one leadership. The work returns at once, as if it had started a timer. */
 async function candidates(...names: string[]) {
@@ -25,6 +26,7 @@ async function candidates(...names: string[]) {
 }
 
 test('one member leads, and the next one follows when it is gone, also after a return', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE')
   const { sim, groups, leading, log, tokens, work } = await candidates('a', 'b', 'c')
   const terms: Promise<void>[] = []
   for (const group of groups) {

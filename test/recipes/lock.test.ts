@@ -4,7 +4,9 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { SOAK } from '../tier.js'
-import { allowWarnings, warningsOf } from '../warnings/warnings.js'
+import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../warnings/warnings.js'
+
+allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
 
 /** Notes the holders of one lock. A holder ends when its signal aborts or its work is done. */
 class Holders {

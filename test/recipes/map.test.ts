@@ -7,6 +7,8 @@ import { nested, values } from '../services/values.js'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 async function open<V>() {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'], { waiting() {} })

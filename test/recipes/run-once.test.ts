@@ -28,6 +28,7 @@ test('a member that joins between two claims knows the first one', { tags: 'slow
 })
 
 test('a member that was excluded or merged during its claim learns the result', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING', 'TUTTI_NO_SIZE')
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'])
   await sim.until(Promise.all(groups.map(group => runOnce(group, 'first'))))
@@ -42,6 +43,7 @@ test('a member that was excluded or merged during its claim learns the result', 
 })
 
 test('a call without a quorum ends with its signal', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_WAITING')
   const sim = newWorld()
   const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
   await sim.until(runOnce(a, 'first'))

@@ -5,6 +5,7 @@ import { SeededRandom } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SHARDS_MACHINE, type ShardChange } from '../../src/services/machines/shards.js'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** Members whose work takes `cleanupMs` to stop, and fails if its shard is in use. */
 async function world(options: JoinOptions = {}, cleanupMs = 200) {
@@ -80,6 +81,7 @@ test('any sequence of workers keeps the table complete and balanced, with the fe
 test('a member that is cut off stops before the others take over, and gets a share when it returns', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING')
   const { sim, groups, owners, work, spread } = await world({}, 0)
   const names = ['ann', 'bob', 'eve']
   const calls = groups.map((group, i) => shards(group, 'jobs', i === 0 ? names.toReversed() : names, work(group)))
@@ -179,6 +181,7 @@ test('another list is refused while a member works on the first one, but not aft
 })
 
 test('with primaryOnly, a side without a quorum owns nothing', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_NOT_PRIMARY')
   const { sim, groups, work, spread } = await world({ partition: 'continue' }, 0)
   const calls = groups.map(group => shards(group, 'jobs', 6, work(group), { primaryOnly: true }))
   await sim.run(1_000)

@@ -1,5 +1,6 @@
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { allowWarnings } from '../warnings/warnings.js'
 
 async function start() {
   const sim = new Simulation({ seed: 1 })
@@ -17,6 +18,7 @@ test('a quorum is reachable from the start, long before the lease begins', async
 })
 
 test('no quorum is reachable behind a partition, or after the others have left', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_EXCLUDED')
   const { sim, groups } = await start()
   const heal = sim.partition(['c'])
   await sim.run(2_000)

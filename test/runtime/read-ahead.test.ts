@@ -3,6 +3,7 @@ import type { Group, SendOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** Loops that read a group and wait for their own sends. */
 
@@ -147,6 +148,7 @@ describe('a loop that sends more than it reads', { tags: 'slow' }, () => {
   const limits = { windowBytesMax: 16_384 }
 
   test('receives an error that names the remedy', async () => {
+    allowWarnings('TUTTI_WAITING')
     const members = await membersOf(sim, ['a', 'b'], { limits })
     for (const group of members) {
       // Two messages for each that is read: no bound is large enough.
@@ -166,6 +168,7 @@ describe('a loop that sends more than it reads', { tags: 'slow' }, () => {
 })
 
 test('a slow reader still limits the other senders while its own member sends', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_WAITING')
   const [a, b] = await membersOf(sim, ['a', 'b'], { limits: { windowBytesMax: 16_384 } })
   listen(a)
   let read = 0

@@ -6,6 +6,7 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { openGroup } from '../../src/group/open-group.js'
 import { membersOf } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** A member stalls or dies during a transfer that takes about six seconds. */
 
@@ -46,6 +47,7 @@ describe('a member that is loading', () => {
     ['a map as a follower', 'abc', { votersMax: 3 }],
     ["the application's state", 'ab', WITH_STATE],
   ])('%s outlasts a stall beyond the timeout, and not once it has loaded', async (_, names, options) => {
+    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE')
     const { sim, left, loaded } = await transfer(names, options)
     sim.pause('joiner', 750)
     await sim.until(loaded, 9_000)

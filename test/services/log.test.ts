@@ -4,6 +4,7 @@ import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { SMALL_WINDOW } from '../setup/world.js'
 import { SOAK } from '../tier.js'
+import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -381,6 +382,7 @@ describe('an application with a state', { tags: 'slow' }, () => {
   })
 
   test('does not get a checkpoint with messages that the group has lost', async () => {
+    allowWarnings('TUTTI_MESSAGES_REMOVED', ...FAULT_WARNINGS)
     const members = [await open('a', 'never'), await open('b', 'never'), await open('c', 'never')]
     const [a] = members
     await sim.until(a.group.send('one', { durable: true }))

@@ -5,6 +5,7 @@ import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldRecords } from '../../src/runtime/held-records.js'
 import { SMALL_WINDOW } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 const HELD_BYTES_MAX = 2_000
 
@@ -36,6 +37,7 @@ describe('a joiner that receives a long log while the others send', () => {
     ['and crashes, and returns', () => sim.crash('c')],
   ]
   test.each(disturbances)('keeps few of their messages, and has all in the end %s', async (_, disturb) => {
+    allowWarnings('TUTTI_WAITING')
     const [a, b] = [await open('a'), await open('b')]
     for (let i = 0; i < 200; i++) await sim.until(a.group.send(`${i}`.padEnd(2_000)))
     const add = vi.spyOn(HeldRecords.prototype, 'add')

@@ -85,6 +85,7 @@ test('the cache shrinks first, and overwritten values take none of it', async ()
 })
 
 test('a client stops nobody, and gives up a map only when that would end it', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_MEMORY')
   const { sim, a, group, map } = await budgetWorld({ voter: false })
   const errors = []
   group.removeAllListeners('error').on('error', error => errors.push(error))

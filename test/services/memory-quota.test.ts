@@ -11,6 +11,9 @@ import { loadRelease } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { mapWorld } from '../setup/maps.js'
 import { ScriptedMemory } from '../setup/memory.js'
+import { allowWarnings } from '../warnings/warnings.js'
+
+allowWarnings('TUTTI_MEMORY')
 
 const REFUSED = 'ERR_TUTTI_MEMORY'
 const LOGGED = { log: { dir: 'log' } }

@@ -2,6 +2,7 @@ import type { Group, Request } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -145,6 +146,7 @@ describe('a request rejects', () => {
   })
 
   test('if the group excludes this member, which can ask again then', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'])
     for (const group of [a, b, c]) group.on('request', echo)
     const heal = sim.partition(['a', 'b'], ['c'])
@@ -158,6 +160,7 @@ describe('a request rejects', () => {
 })
 
 test('a request waits for a quorum', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_WAITING')
   const [a, b] = await membersOf(sim, ['a', 'b', 'c'])
   b.on('request', echo)
   const heal = sim.partition(['a'], ['b'], ['c'])

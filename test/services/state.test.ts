@@ -118,6 +118,7 @@ describe('a joiner receives the state of the application', () => {
   })
 
   test('after each exclusion, also if it has not voted in between', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_WAITING')
     const [a, b, c] = [await open('a'), await open('b'), await open('c')]
     await sim.run(100)
     const log: string[] = []
@@ -197,6 +198,7 @@ test('a member whose snapshot fails emits an error, and the joiner fails with it
 })
 
 test('messages that wait for the state hold no window closed up to the limit (C17)', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_WAITING')
   const a = await open('a', { limits: SMALL_WINDOW })
   const late = new Journal()
   let release = () => {}

@@ -190,6 +190,7 @@ test.each([
   ['a stale copy', false],
   ['a new table', true],
 ])('after %s has replaced the outcome, a participant keeps its part (T13)', { tags: 'slow' }, async (_, isAfresh) => {
+  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_POSSIBLE_LOSS', 'TUTTI_STATE_LOST')
   const stage = bank({ expect: 2, quorumMin: 2 })
   const { sim, held, errors, start, member, settled } = stage
   const { east, west, third } = await commitWithoutWest(stage)
@@ -229,6 +230,7 @@ test.each([undefined, { dir: 'log' }])(
 )
 
 test('without a quorum, a signal ends a call, and close ends too', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_EXCLUDED')
   const { sim, startAll, settled } = bank({ expect: 3 }, { prepareMsMax: 500 })
   const [, , c] = await startAll('a', 'b', 'c')
   sim.partition(['c'])
@@ -245,6 +247,7 @@ test.each(['before', 'after'])(
   'a call that ends at its deadline has an outcome, asked %s the return',
   { tags: 'slow' },
   async when => {
+    allowWarnings('TUTTI_EXCLUDED')
     const { sim, startAll, settled } = bank({ expect: 3 })
     const [, , c] = await startAll('a', 'b', 'c')
     sim.partition(['c'])

@@ -169,6 +169,7 @@ test('a group with `servers` is restored to one server, and the others join it',
 })
 
 test('a restored group never merges with the old one', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_LINEAGE', 'TUTTI_NO_SIZE')
   const world = new OperatedWorld()
   const [a] = await world.startAll('ab')
   await world.confirm(a, 'both')

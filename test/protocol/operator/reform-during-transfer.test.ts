@@ -2,8 +2,10 @@
 
 import { expect, test } from 'vitest'
 import { SeatedWorld } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 test('a member that re-forms the group while its log is being replaced continues after its own messages', async () => {
+  allowWarnings('TUTTI_POSSIBLE_LOSS')
   const world = new SeatedWorld()
   const [a, , c] = await world.found()
   const map = await world.openMap(c)

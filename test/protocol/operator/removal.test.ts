@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { removeMember } from '../../../src/cli/operator/removal.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const PATIENT = { ...NO_LOG, failureTimeoutMs: 60_000 }
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
@@ -11,6 +12,7 @@ test.each([
   ['a member of a closed group', 'b', { secret }],
   ['a member without a log', 'c', NO_LOG],
 ])('%s leaves when it is removed, learns why, and stays away', { tags: 'slow' }, async (_, name, options) => {
+  allowWarnings('ERR_TUTTI_REMOVED')
   const world = new OperatedWorld({ loss: 0.05 })
   const members = await world.startAll('abc', options)
   const operator = await world.operator(options)

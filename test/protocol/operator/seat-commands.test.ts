@@ -7,6 +7,7 @@ import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
 import { removeSeat } from '../../../src/cli/operator/seats.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { OperatedWorld } from '../../setup/operated-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const SERVERS = { servers: 3 }
 
@@ -40,6 +41,7 @@ test('seats are listed with a quorum, without one, and without any view', async 
 })
 
 test.each(['runs', 'is absent'])('the log of a member that %s counts no more when its seat is removed', async how => {
+  allowWarnings('ERR_TUTTI_REMOVED')
   const { world, operator } = await three()
   if (how === 'is absent') world.cutPower('c')
   await world.run(2_000)
@@ -52,6 +54,7 @@ test.each(['runs', 'is absent'])('the log of a member that %s counts no more whe
 })
 
 test('a group that is re-formed from one seat gives new ones to new servers', async () => {
+  allowWarnings('TUTTI_POSSIBLE_LOSS')
   const { world, members, operator } = await three()
   const [a] = members
   await world.confirm(a, 'one')

@@ -5,6 +5,7 @@ import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
 import { removeMember } from '../../../src/cli/operator/removal.js'
 import { namesIn } from '../../setup/logged-world.js'
 import { OperatedWorld } from '../../setup/operated-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const SERVERS = { servers: 3 }
 
@@ -19,6 +20,7 @@ async function seated() {
 test.each(['fail', 'leave', 'fail, and the third restarts'])(
   'a group of three seats is re-formed after two servers %s, and writes with one replacement',
   async how => {
+    allowWarnings('TUTTI_POSSIBLE_LOSS')
     const { world, members, operator } = await seated()
     if (how === 'leave') for (const { group } of members.slice(0, 2)) await world.until(group.leave())
     else world.cutPower('a', 'b')
@@ -38,6 +40,7 @@ test.each(['fail', 'leave', 'fail, and the third restarts'])(
 )
 
 test('one of three seated servers can be removed, but not a second one', async () => {
+  allowWarnings('ERR_TUTTI_REMOVED')
   const { world, members, operator } = await seated()
   await world.until(removeMember(operator, 'a', 30_000))
   await expect(world.until(removeMember(operator, 'b', 30_000))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })

@@ -2,7 +2,7 @@ import { text } from 'node:stream/consumers'
 import type { JoinOptions } from 'tutti'
 import { expect, test, vi } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
-import { guardedLogger } from '../../warnings/warnings.js'
+import { allowWarnings, guardedLogger } from '../../warnings/warnings.js'
 
 const log = { dir: 'log', checkpointBytes: 3_000 }
 
@@ -51,6 +51,7 @@ test.each([
 test('a program without `state` keeps the messages that follow a checkpoint, also through a witness', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_NO_SIZE', 'TUTTI_LOG_LARGE')
   const world = new SmallLogs()
   const a = await world.spawn('a', stateless)
   await world.spawn('w', { ...stateless, witness: true, logger: guardedLogger() })
@@ -64,6 +65,7 @@ test('a program without `state` keeps the messages that follow a checkpoint, als
 })
 
 test('a state replaces its messages, and is carried over while only a map changes', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_REPLAY_INCOMPLETE')
   const world = new SmallLogs()
   const a = await world.spawn('a')
   await world.fill(a, 10)
@@ -108,6 +110,7 @@ test.each([
   ['never returns', { snapshot: () => new Promise<string>(() => {}) }, /^\w TUTTI_LOG_LARGE/],
   ['is for manual use', { snapshot: () => '[]', manualCheckpoints: true }, /^\w TUTTI_LOG_LARGE/],
 ])('a snapshot that %s costs no message, and causes one warning', { tags: 'slow' }, async (_, state, warning) => {
+  allowWarnings('TUTTI_CHECKPOINT_FAILED')
   const world = new SmallLogs()
   const a = await world.spawn('a', { state: { ...state, restore: () => {} } })
   await world.fill(a)
@@ -142,6 +145,7 @@ test.each(['automatic', 'manual'])(
   'an export that nobody runs pins the log, and is named once, with %s checkpoints',
   { tags: 'slow' },
   async mode => {
+    allowWarnings('TUTTI_LOG_PINNED')
     const world = new SmallLogs()
     const a = await world.spawn('a', { ...stateless, log: { dir: 'log' } })
     const b = await world.spawn('b', stateless)

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 test('a joiner receives the changes of a map that was not open when the checkpoint was written', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_NO_SIZE')
   const world = new LoggedWorld()
   let a = await world.spawn('a')
   for (let i = 0; i < 2; i++) {
@@ -60,6 +62,7 @@ test('a joiner writes a checkpoint to its disk while the rest arrives', { tags: 
 })
 
 test('a member ends with a clear error if `restore` throws', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_STATE')
   const world = new LoggedWorld()
   const a = await world.spawn('a')
   await world.confirm(a, 'one')
@@ -102,6 +105,7 @@ test('a checkpoint that is under way when the member leaves is written', async (
 test('a member that cannot read its checkpoint for a joiner ends, and another one sends it', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('ERR_TUTTI_LOG_CORRUPT')
   const world = new LoggedWorld()
   const members = await world.startThree()
   const [a] = members

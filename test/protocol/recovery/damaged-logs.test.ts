@@ -7,6 +7,8 @@ import { type Application, votersIn } from '../../setup/logged-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { MajorityWorld } from '../majority/world.js'
 
+allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED')
+
 type Files = ReadonlyMap<string, Uint8Array>
 
 const ORDERS = ['abc', 'acb', 'bac', 'bca', 'cab', 'cba']

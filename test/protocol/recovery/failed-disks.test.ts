@@ -2,7 +2,9 @@ import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
 import { SMALL_WINDOW } from '../../setup/world.js'
-import { guardedLogger } from '../../warnings/warnings.js'
+import { allowWarnings, guardedLogger } from '../../warnings/warnings.js'
+
+allowWarnings('TUTTI_DISK')
 
 type Fault = 'hung' | 'hung in its syncs' | 'full'
 

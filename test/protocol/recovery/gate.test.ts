@@ -2,6 +2,7 @@ import { type ExportStream, exportTo } from 'tutti/export'
 import { lock } from 'tutti/lock'
 import { describe, expect, test } from 'vitest'
 import type { Application } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { GUEST, MajorityWorld } from '../majority/world.js'
 
 /** A stream outside the group, which takes nothing while it is down. */
@@ -62,6 +63,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
   test('a lock passes on only when its release is durable, so tokens rise whatever the clocks say (R22)', {
     tags: 'slow',
   }, async () => {
+    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const { world, a, loseTail } = await start()
     const tokens: bigint[] = []
     void lock(a.group, 'k', () => world.sleep(1_000).then(() => world.stall('write', 'b', 'c')))
@@ -79,6 +81,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
   test('an excluded member drops the changes that wait, and keeps its direct messages (R23)', {
     tags: 'slow',
   }, async () => {
+    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const { world, a, b, loseTail } = await start()
     const [map, seen] = [await world.openMap(a), [] as string[]]
     map.on('change', key => seen.push(key))
@@ -147,6 +150,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
     'an export of the %s never has an orphan (R22, R23)',
     { tags: 'slow' },
     async kind => {
+      allowWarnings('TUTTI_MESSAGES_REMOVED')
       const { world, a, loseTail } = await start()
       const [stream, source] = [new Stream(), kind === 'group' ? a.group : a.group.channel('orders')]
       const exported = exportTo(source, stream).on('failed', () => {})
@@ -170,6 +174,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
 test('the export of a channel continues from checkpoints and logs after a restart of all', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_NOT_REPLAYED')
   const [world, stream] = [new MajorityWorld(), new Stream()]
   const open = async (servers: Application[]) => {
     await world.until(Promise.all(servers.map(({ group }) => exportTo(group.channel('orders'), stream).ready)))

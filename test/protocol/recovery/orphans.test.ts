@@ -51,6 +51,7 @@ test('a checkpoint replaces a state with orphans, without `reset`', { tags: 'slo
 })
 
 test('a member whose state with orphans cannot be replaced ends with the remedy', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_STATE', 'TUTTI_MESSAGES_REMOVED', 'TUTTI_NO_SIZE')
   a.group.removeAllListeners('reset')
   await orphan(() => a.group.send('lost'))
   world.heal()

@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
 import { type Application, LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
-import { allowWarnings } from '../../warnings/warnings.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
+
+allowWarnings(...FAULT_WARNINGS, 'TUTTI_MESSAGES_REMOVED', 'TUTTI_NOT_REPLAYED')
 
 describe('servers that have restarted the old group lose against a re-formed one', { tags: 'slow' }, () => {
   const writes: Record<string, (world: SeatedWorld, member: Application) => Promise<unknown>> = {

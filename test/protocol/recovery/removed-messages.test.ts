@@ -93,6 +93,7 @@ describe.each([
   })
 
   test('does so after more views, whose ids the restored group uses again', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const world = new Copied(options)
     const b = await world.restoreTwo(async a => {
       for (let i = 0; i < views; i++) {
@@ -118,6 +119,7 @@ describe.each([
   })
 
   test('keeps those that only its checkpoint has', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const world = new Copied(options)
     await world.restoreTwo(async a => {
       await world.confirm(a, 'today')
@@ -130,6 +132,7 @@ describe.each([
 })
 
 test('a member whose disk has no room for them says so, and joins', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   const world = new Copied({ quorumMin: 2, expect: 2 })
   await world.restoreTwo(a => world.fill(a, 50))
   world.disk('a', 'log').bytesMax = [...world.copy('a').values()].reduce((sum, { length }) => sum + length, 9_000)

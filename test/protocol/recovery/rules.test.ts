@@ -42,6 +42,7 @@ test.each([1, 2, 3, 4])(
 )
 
 test('a joiner votes only when the log is on its disk (R13)', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_DISK')
   const a = await world.spawn('a')
   await world.confirm(a, 'one')
   const joining = world.spawn('b')
@@ -58,6 +59,7 @@ test('a sender counts its own copy when that is on disk (R14)', async () => {
 })
 
 test('a founder admits no member before its first view is on disk (R15)', async () => {
+  allowWarnings('TUTTI_DISK')
   const a = await world.spawn('a')
   world.stall('sync', 'a')
   expect(await world.isPending(world.spawn('b'))).toBe(true)
@@ -65,6 +67,7 @@ test('a founder admits no member before its first view is on disk (R15)', async 
 })
 
 test('a joiner gives up its log only when a quorum has the new view on disk', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_DISK')
   const [a, b] = await world.startThree()
   await world.confirm(a, 'one')
   world.crash('c')

@@ -3,6 +3,7 @@ import { lock } from 'tutti/lock'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Application } from '../../setup/logged-world.js'
 import { namesIn, SeatedWorld, votersIn } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -134,6 +135,7 @@ describe('failureTimeoutMs', { tags: 'slow' }, () => {
   }
 
   test('rises with the first restart that states more, and falls with the last that states less', async () => {
+    allowWarnings('TUTTI_OPTION_IGNORED')
     const [a, b, c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
     const raised = await restart(c, { failureTimeoutMs: 5_000 })
     await restart(b, { failureTimeoutMs: 600 })
@@ -183,6 +185,7 @@ describe('a lock', () => {
   test('does not outlast a stall of its holder during a view change that lowers the timeout', {
     tags: 'slow',
   }, async () => {
+    allowWarnings('TUTTI_OPTION_IGNORED')
     const [, , c] = await world.found(['a', 'b', 'c'], { failureTimeoutMs: 600 })
     const patient = await world.spawn('d', { failureTimeoutMs: 10_000 })
     const signal = await hold(c)

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { namesIn, SeatedWorld, votersIn } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 let world: SeatedWorld
 beforeEach(() => {
@@ -203,6 +204,7 @@ test('a group without seats adopts them in a rolling restart', async () => {
 })
 
 test('a log that has promised a failed restart joins in a higher era (S3)', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   const [a] = await world.found()
   await world.write(a, 'one')
   // So c has the best log, and begins ballots that nobody receives.

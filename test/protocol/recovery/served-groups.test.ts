@@ -95,6 +95,7 @@ test('a leader and shards stay while the servers restart, and move when their cl
 })
 
 test('plain messages stay while an ordinary server has a seat, even an absent one', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_LOG_LARGE')
   const world = new ServedWorld()
   const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
   const x = await world.client('x')
@@ -133,6 +134,7 @@ test('a custom state and an export are refused at once, also while a server is a
 })
 
 test('an operator can remove one server of three, but not a second', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_REMOVED')
   const world = new ServedWorld()
   await world.serve()
   await world.client('x')
@@ -171,6 +173,7 @@ test.runIf(hasRelease(V0_4)).each([1, 2, 3])(
 test('a custom state closes when the last ordinary server is replaced, and does not pin the logs', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('ERR_TUTTI_UNSUPPORTED')
   const world = new ServedWorld()
   const [c] = await Promise.all([world.spawn('c', SERVER), world.serve('ab')])
   const x = await world.client('x')

@@ -3,6 +3,7 @@
 import type { Waiting } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const NAMES = ['a', 'b', 'c']
 
@@ -36,6 +37,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
   })
 
   test('passes over the best log if its disk hangs, without waiting for log.timeoutMs', async () => {
+    allowWarnings('TUTTI_DISK')
     const world = await afterPowerCut()
     void world.spawn('a', { log: { dir: 'log', timeoutMs: 30_000 } }).catch(() => {})
     await world.run(200)

@@ -1,6 +1,7 @@
 import type { Group, JoinOptions, Replica } from 'tutti'
 import { expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
 
@@ -78,6 +79,7 @@ test('a witness asks the next server if one has no checkpoint', { tags: 'slow' }
 })
 
 test('a witness warns if no server has one', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_LOG_LARGE')
   const world = new Witnessed()
   const a = await world.spawn('a', { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY }, quorumMin: 1 })
   await world.spawn('w')
