@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
 import { LOGS, PARTS, servers } from '../services/replica/shop.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, V0_4 } from './release.js'
 
 const older = async () => (await loadRelease(buildRelease(V0_4))).openGroup
@@ -40,6 +41,7 @@ describe.runIf(hasRelease(V0_4))('beside 0.4', () => {
   })
 
   test('a checkpoint neither carries a state nor frames its parts, so a server can go back', async () => {
+    allowWarnings('TUTTI_LOG_PINNED')
     const { sim, start, groups, checkpoint, reports } = servers(LOGS)
     const old = await older()
     const [a] = await Promise.all([start('a', PARTS), start('b', PARTS), start('c', PARTS, {}, old)])

@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
 import { BOOK, LOGS, SHOP, servers } from '../services/replica/shop.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, V0_3 } from './release.js'
 
 const PLAIN = { ...SHOP, apply: (state, count) => ({ free: state.free - count }) }
@@ -10,6 +11,7 @@ const older = async () => (await loadRelease(buildRelease(V0_3))).openGroup
 
 describe.runIf(hasRelease(V0_3)).each([{}, LOGS])('beside a member of 0.3 (%j)', options => {
   test('ids and --verify are refused and reply warns, each with its name', async () => {
+    allowWarnings('TUTTI_OUTDATED')
     const { sim, start, startAll, groups, reports } = servers(options)
     const [a] = await startAll(SHOP)
     const old = await start('old', PLAIN, {}, await older())

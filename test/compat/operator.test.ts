@@ -6,6 +6,7 @@ import { removeMember } from '../../src/cli/operator/removal.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { namesIn } from '../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../setup/operated-world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, V0_2 } from './release.js'
 
 /** Starts members of 0.2, which have the names in `older`, and then one of this release named z. */
@@ -28,6 +29,7 @@ test.runIf(hasRelease(V0_2))('a member of 0.2 cannot be told to leave, but helps
 })
 
 test.runIf(hasRelease(V0_2))('a member of 0.2 cannot be the founder, but joins it', async () => {
+  allowWarnings('TUTTI_POSSIBLE_LOSS')
   const { world, operator } = await mixed('abcd')
   await expect(world.until(planReform(operator))).rejects.toMatchObject({ code: 'ERR_TUTTI_QUORUM' })
   world.cutPower('a', 'b', 'c')

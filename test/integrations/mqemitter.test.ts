@@ -5,7 +5,10 @@ import { MQEmitterTutti } from 'tutti/mqemitter'
 import type { Simulation } from 'tutti/sim'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { leaveAll, localMembers } from './local-members.js'
+
+allowWarnings('ERR_TUTTI_OPTION')
 
 /** The published tests for every implementation of the interface. */
 const abstractTests = createRequire(import.meta.url)('mqemitter/abstractTest.js')

@@ -5,6 +5,7 @@ import { TuttiStore } from 'tutti/rate-limit'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 describe('the store', () => {
   let sim: Simulation
@@ -153,6 +154,7 @@ describe('the store', () => {
   })
 
   test('counts alone after the member has left, or if it cannot join', { tags: 'slow' }, async () => {
+    allowWarnings('Error')
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const other = new TuttiStore(b)
     const stores = [new TuttiStore(a), new TuttiStore(Promise.reject(new Error('no such interface')))]

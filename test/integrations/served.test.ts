@@ -9,6 +9,7 @@ import { adapterFactoryOf } from '../../src/services/machines/adapters.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_5 } from '../compat/release.js'
 import { SERVER, ServedWorld, WITNESS } from '../setup/served-world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { brokerAt, closeAll, Device, settle } from './mqtt-world.js'
 import { MemoryClient } from './socket.io/memory-client.js'
 import { settled, until } from './socket.io/world.js'
@@ -113,6 +114,7 @@ test('a server drops the windows of a rate limit after the length that the chang
 })
 
 test.runIf(hasRelease(V0_5))('a rate limit fails with a server of 0.5, and names it', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_UNSUPPORTED')
   const world = new ServedWorld()
   const { openGroup } = await loadRelease(buildRelease(V0_5))
   await Promise.all([world.until(world.start('orders', world.optionsOf('a', WITNESS), openGroup)), world.serve('bc')])

@@ -3,6 +3,7 @@
 import { checkTrace } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { LoggedWorld } from '../setup/logged-world.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 /** b and c lose a message with their power, and give its index to another one. Then a rejoins. */
 async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
@@ -23,6 +24,7 @@ async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
 }
 
 test.each([false, true])('replays and orphans are not violations (with a map: %s)', async hasMap => {
+  allowWarnings('TUTTI_MESSAGES_REMOVED', 'TUTTI_NO_SIZE')
   expect((await restartWithOrphan(hasMap)).check()).toEqual([])
 })
 
@@ -55,6 +57,7 @@ test('messages of its first view that a member restores from a checkpoint are no
 })
 
 test('a wrong index after a restart is a violation', async () => {
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   const { trace } = await restartWithOrphan(false)
   const broken = trace.map(line =>
     'index' in line && line.process === 'c#2' && !line.replay ? { ...line, index: 9 } : line,

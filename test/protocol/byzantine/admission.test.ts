@@ -3,6 +3,7 @@ import { STATUS } from '../../../src/protocol/byzantine/messages.js'
 import { skippedPrimaries } from '../../../src/protocol/byzantine/pacemaker.js'
 import { Liar } from '../../../src/sim/workloads/byzantine/liar.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { batchOf, Council } from './council.js'
 
 const LOGGED = { log: { dir: 'log' }, hasState: true, checkpointBytes: 65_536 }
@@ -122,6 +123,7 @@ describe('B20: firstStart', { tags: 'slow' }, () => {
   })
 
   test('is void for a member that has run before, which is told to remove it', async () => {
+    allowWarnings('TUTTI_FIRST_START')
     const world = new ByzantineWorld(LOGGED)
     await world.startAll()
     for (const name of 'cd') world.crash(name)

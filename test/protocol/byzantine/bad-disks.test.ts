@@ -3,8 +3,10 @@
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 test('a checkpoint that does not fit on the disk is a warning, each time that the disk fills up', async () => {
+  allowWarnings('TUTTI_CHECKPOINT_FAILED')
   const state = {
     snapshot: () => Buffer.alloc(400_000),
     restore: () => Promise.reject(new Error('nobody falls behind')),

@@ -70,6 +70,7 @@ test.each([0, 20])(
   'B51: replaced keys cannot make a member give up its log, %i heights later',
   { tags: 'slow' },
   async heights => {
+    allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH', 'TUTTI_LOG_DAMAGED')
     const { world, apps } = await busyGroup()
     const next = { ...members, a: 'new a' }
     await world.until(Promise.all(apps.slice(1).map(({ group }) => group.reconfigure({ members: next }))))

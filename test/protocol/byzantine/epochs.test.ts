@@ -360,6 +360,7 @@ test('B28: a removed member stays until a quorum of the new ones has the state',
 test('B26, B28: a lagging member catches up although only one honest member has decided the last batch', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('ERR_TUTTI_STATE', 'ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MEMBERS', 'TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld(SETUP)
   const [a, b, c, d] = await world.startAll()
   const entering = enter(world, 'd', NEW_D, true)

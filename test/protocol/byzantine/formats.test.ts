@@ -11,6 +11,7 @@ import { digestOf, MEMBERS_MAX } from '../../../src/protocol/byzantine/roster.js
 import { Outbox } from '../../../src/protocol/contract/outbox.js'
 import { lengthOf } from '../../../src/wire/header.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { batchOf, Council } from './council.js'
 
 const council = new Council()
@@ -104,6 +105,7 @@ describe('wire format', () => {
   })
 
   test('a member that garbles its frames stops nobody', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_BYZANTINE_MISMATCH', 'TUTTI_DEGRADED')
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll()
     const random = new SeededRandom(1)

@@ -206,6 +206,7 @@ describe('restarts', () => {
   })
 
   test('a survivor of another history stops with an error', { tags: 'slow' }, async () => {
+    allowWarnings('ERR_TUTTI_LINEAGE')
     const world = new ByzantineWorld()
     const [, , , d] = await world.startAll()
     world.partition(['d'])
@@ -237,6 +238,7 @@ describe('errors', () => {
   })
 
   test('a member with another list is refused, and the others continue', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_BYZANTINE_MISMATCH')
     const world = new ByzantineWorld()
     const [b] = await world.startAll('bcd')
     const a = { byzantine: { key: 'new', members: { ...members, a: 'new' } } }
@@ -262,6 +264,7 @@ describe('errors', () => {
     'both sides warn if one omits the option; secret: %s',
     { tags: 'slow' },
     async secret => {
+      allowWarnings('TUTTI_BYZANTINE_MISMATCH')
       const world = new ByzantineWorld({ secret })
       const [b] = await world.startAll('bcd')
       const lines: string[] = []

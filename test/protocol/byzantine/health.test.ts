@@ -5,6 +5,7 @@ import { commonHealth, healthOf, healthText } from '../../../src/base/health.js'
 import { linesOf } from '../../../src/cli/top/lines.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const textAt = ({ group }: App): string => healthText(group.stats().health!)
 
@@ -17,6 +18,7 @@ function healthz({ group }: App): [number, string] {
 test('a member that dies shows in the event, the stats, /healthz and one warning, until it is back', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_DEGRADED')
   const world = new ByzantineWorld()
   const [, b] = await world.startAll()
   const events: number[] = []

@@ -100,6 +100,7 @@ describe('a large snapshot', () => {
   })
 
   test('B32: it outlives a power cut, although no member opens the state again', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_REPLAY_INCOMPLETE')
     const world = new ByzantineWorld({ log: { dir: 'log' }, checkpointBytes: 524_288 })
     const [a, b] = await world.startAll()
     const [replica] = await begin(world, [a, b])
@@ -114,6 +115,7 @@ describe('a large snapshot', () => {
   })
 
   test('B33: a promise outlives the checkpoints that lack it', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_REPLAY_INCOMPLETE')
     const world = new ByzantineWorld(LOGGED)
     const [a, b] = await world.startAll()
     const [replica, other] = await begin(world, [a, b])
@@ -128,6 +130,7 @@ describe('a large snapshot', () => {
   test('B34: a member that cannot fetch it warns, opens the state from the changes, and then makes checkpoints', {
     tags: 'slow',
   }, async () => {
+    allowWarnings('TUTTI_CHECKPOINT_SKIPPED')
     const world = new ByzantineWorld({ checkpointBytes: 65_536 })
     const [a, b, c, d] = await world.startAll()
     const [replica] = await begin(world, [a, b, c])
@@ -146,6 +149,7 @@ describe('a large snapshot', () => {
   })
 
   test('one that is due when a key is replaced is completed by the new members', { tags: 'slow' }, async () => {
+    allowWarnings('ERR_TUTTI_REMOVED')
     const world = new ByzantineWorld(LOGGED)
     const [a, b, c, d] = await world.startAll()
     const [replica] = await begin(world, [a, b])

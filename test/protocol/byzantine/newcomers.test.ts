@@ -38,6 +38,7 @@ describe.each([
     ['a group that grows', 'abcd', 'e', SEVEN],
     ['a group that replaces a key while a member is down', 'abd', 'd', NEW_D],
   ])('%s', async (_, names, newcomer, list) => {
+    allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH')
     const world = new ByzantineWorld(setup)
     const apps = await world.startAll(names, UNREAD)
     for (const app of apps) answerOrders(app).catch(() => {})
@@ -123,6 +124,7 @@ describe('a snapshot that fails', () => {
   })
 
   test('for good holds those messages back for half a minute, and is then given up', { tags: 'slow' }, async () => {
+    allowWarnings('ERR_TUTTI_STATE', 'TUTTI_BYZANTINE_MISMATCH', 'TUTTI_DEGRADED')
     const { world, apps, outage, joining } = await grow()
     let hasJoined = false
     joining.then(() => (hasJoined = true))
@@ -134,6 +136,7 @@ describe('a snapshot that fails', () => {
   })
 
   test('at another checkpoint holds back nothing', { tags: 'slow' }, async () => {
+    allowWarnings('ERR_TUTTI_STATE')
     const { world, apps } = await failingWorld(65_536)
     await world.talk(apps[0], 8)
     expect([apps[0].errors.length > 0, apps[0].texts.length]).toEqual([true, 8])
@@ -141,6 +144,7 @@ describe('a snapshot that fails', () => {
 })
 
 test('B37: without `state`, a restart replays the messages from before several changes', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_REMOVED')
   const world = new ByzantineWorld({ log: { dir: 'log' } })
   const apps = await world.startAll()
   const [a] = apps
@@ -173,6 +177,7 @@ test('B38: members approve a list only while they hear a quorum of it, with the 
 })
 
 test('B38: a group shrinks only once enough of the remaining members vote again', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_REMOVED')
   const world = new ByzantineWorld({ members: SEVEN })
   const others = (await world.startAll('abcdefg')).slice(2)
   for (const name of 'ab') {

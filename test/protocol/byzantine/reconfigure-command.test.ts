@@ -7,6 +7,7 @@ import { approvalText, listDigest } from '../../../src/protocol/byzantine/succes
 import { checkOptions } from '../../../src/runtime/options.js'
 import { decodeAnswer } from '../../../src/wire/approval.js'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 const NEW_D = { ...members, d: 'new d' }
 const SECRET = 'a secret that is long enough for a group'
@@ -68,6 +69,7 @@ test('two operators and a call replace a key while a member is down', { tags: 's
 test('one operator with 2k + 1 keys changes a group with a secret to a list of several packets', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld()
   const start = (name: string) => world.launch(name, 'g', { name, secret: SECRET, byzantine: { key: name, members } })
   const [a] = await world.until(Promise.all([...'abcd'].map(start)))
@@ -82,6 +84,7 @@ test('one operator with 2k + 1 keys changes a group with a secret to a list of s
 test('B38: the command waits until a quorum of the new members runs, and names the others', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld()
   const [a] = await world.startAll()
   world.crash('c')

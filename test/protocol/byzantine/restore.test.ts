@@ -13,6 +13,7 @@ import { type Audited, audit } from '../../../src/services/byzantine/backup/audi
 import { checkTrust, restoreArchive } from '../../../src/services/byzantine/backup/restore.js'
 import { archiveLog } from '../../../src/services/byzantine/backup/stopped-log.js'
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 type List = Readonly<Record<string, string>>
 
@@ -154,6 +155,7 @@ describe('a restored group', { tags: 'slow' }, () => {
   })
 
   test('comes from a log in which the members have changed, and can shrink', async () => {
+    allowWarnings('TUTTI_BYZANTINE_MISMATCH')
     const { site, old } = await siteWith(2)
     const seven = { ...members, ...listOf('efg') }
     const first = site.spawn('e', { members: seven, host: seven.e, firstStart: true })

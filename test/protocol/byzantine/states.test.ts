@@ -52,6 +52,7 @@ describe('checkpoints', () => {
   })
 
   test('a failing snapshot is reported, and a failing restore rejects join', { tags: 'slow' }, async () => {
+    allowWarnings('ERR_TUTTI_STATE')
     const world = new ByzantineWorld(SMALL)
     const fail = () => Promise.reject(new Error('broken'))
     const broken = { state: { snapshot: fail, restore: fail } }
@@ -110,6 +111,7 @@ describe('replicated states', () => {
   test('malformed changes and service messages leave the others running, with one warning', {
     tags: 'slow',
   }, async () => {
+    allowWarnings('TUTTI_BAD_CHANGE')
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll()
     const map = await open(b)

@@ -4,6 +4,7 @@ import { STATUS } from '../../../src/protocol/byzantine/messages.js'
 import { MinimumRate } from '../../../src/protocol/byzantine/minimum-rate.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
 afterEach(() => vi.restoreAllMocks())
@@ -53,11 +54,13 @@ describe('a member behind a slow port', { tags: 'slow' }, () => {
   })
 
   test('is left behind if even the floor is too fast for it', async () => {
+    allowWarnings('TUTTI_DEGRADED')
     const { world, apps } = await floodWith(50)
     expect(await goodputAt(world, apps[1], 10_000)).toBeGreaterThan(0.4)
   })
 
   test('catches up after an outage while the sender continues', async () => {
+    allowWarnings('TUTTI_DEGRADED')
     const { world, apps } = await floodWith(5)
     const [, b, , d] = apps
     world.pause('d', 3_000)
@@ -91,6 +94,7 @@ describe('a faulty member that poses as a straggler', { tags: 'slow' }, () => {
   })
 
   test('and pretends to be far behind leaves it half of that', async () => {
+    allowWarnings('TUTTI_DEGRADED')
     const { world, apps } = await floodBesideLiar()
     const { liar, group } = apps[3]
     const { encode } = STATUS

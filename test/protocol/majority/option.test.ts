@@ -2,6 +2,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { checkOptions } from '../../../src/runtime/options.js'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_3 } from '../../compat/release.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 let world: MajorityWorld
@@ -64,6 +65,7 @@ test('a single server has it, and does not wait for its guest', { tags: 'slow' }
 })
 
 test('a server that lacks it for a minute is named', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_CONFIRM')
   await Promise.all([world.spawn('a'), world.spawn('b', { confirm: undefined }), world.spawn('c', { confirm: 'all' })])
   await world.run(61_000)
   expect(world.warnings).toEqual([expect.stringMatching(/^a TUTTI_CONFIRM: .* at b, c$/)])
@@ -73,6 +75,7 @@ test.runIf(hasRelease(V0_3))(
   'a member of 0.3 keeps it off while it is there, and is named (M6)',
   { tags: 'slow' },
   async () => {
+    allowWarnings('TUTTI_CONFIRM')
     const [a] = await world.found()
     const { openGroup } = await loadRelease(buildRelease(V0_3))
     const old = await world.until(world.start('orders', { name: 'old', voter: false, receive: false }, openGroup))

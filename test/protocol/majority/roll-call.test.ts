@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
 import { type Application, namesIn } from '../../setup/logged-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 /** Three servers and the clients x, y and z. */
@@ -121,6 +122,7 @@ test('a server that the group needs for its writes does not wait (M7)', async ()
 })
 
 test.runIf(hasRelease(V0_4))('a client of 0.4 joins and leaves during stalls (M7)', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_WAITING')
   const world = await Deployment.start()
   const { openGroup } = await loadRelease(buildRelease(V0_4))
   await world.expectUndisturbed(async () => {

@@ -1,6 +1,7 @@
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 /** The time for which a member can act for the group: `hasQuorum`, the event 'quorum', `signal` and `gone`. */
 
@@ -13,6 +14,7 @@ describe('a member has lost its quorum before the others learn that it is gone',
     ['cannot receive', (sim, name) => NAMES.forEach(other => void (other !== name && sim.cut(other, name)))],
   ]
   test.each(cuts)('if it %s', async (_, cut) => {
+    allowWarnings('TUTTI_EXCLUDED')
     for (const [seed, name] of [...NAMES, ...NAMES].entries()) {
       const sim = new Simulation({ seed })
       const groups = await membersOf(sim, NAMES)

@@ -77,7 +77,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 
   test('that was excluded with a map', async () => {
-    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
+    allowWarnings('TUTTI_POSSIBLE_LOSS', 'TUTTI_EXCLUDED', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
     const site = await ledger({ hasState: false })
     const [, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
     await site.until(map.set('pears', 7))

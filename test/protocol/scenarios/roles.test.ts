@@ -1,6 +1,7 @@
 import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { Story, viewsOf } from './story.js'
 
 /** Starts members in this order; w is a witness. */
@@ -42,6 +43,7 @@ describe('a witness', () => {
     'admits the servers %s again after their hosts have rebooted',
     { tags: 'slow' },
     async names => {
+      allowWarnings('TUTTI_POSSIBLE_LOSS')
       const world = await started(`${names}w`)
       for (const name of names) world.crash(name, { isSilent: true })
       await world.run(5_000)

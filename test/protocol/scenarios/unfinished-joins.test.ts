@@ -82,6 +82,7 @@ test.each(SEEDS)(
   'a joiner without the state outlasts the last messages of a lineage that ends (%i)',
   { tags: 'slow' },
   async seed => {
+    allowWarnings('TUTTI_POSSIBLE_LOSS')
     const sim = new Simulation({ seed })
     sim.partition(['a', 'j'])
     const b = await join(sim, 'b', { state: stateOf('b') })
