@@ -3,7 +3,10 @@
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { allowWarnings } from '../warnings/warnings.js'
 import { hasRelease, importRelease, V0_2 } from './release.js'
+
+allowWarnings('TUTTI_NO_SIZE')
 
 const BACKLOG = 500
 

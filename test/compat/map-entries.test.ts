@@ -5,8 +5,11 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ReplicaLog } from '../../src/services/replica/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { follow, mapWorld } from '../setup/maps.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { buildRelease, hasRelease, type Release, V0_1, V0_2, V0_3 } from './release.js'
+
+allowWarnings('TUTTI_NO_SIZE', 'TUTTI_OUTDATED')
 
 /** @param current  options that only the current members get */
 async function mixedWorld(commit: Release, options = {}, current = {}) {

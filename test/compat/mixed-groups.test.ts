@@ -4,7 +4,10 @@ import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { loadRelease, Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { SOAK } from '../tier.js'
+import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, importRelease, PREVIOUS_RELEASE, V0_2 } from './release.js'
+
+allowWarnings(...FAULT_WARNINGS, 'TUTTI_OUTDATED')
 
 const NAMES = ['a', 'b', 'c', 'd']
 const NETWORK = { loss: 0.03, duplicate: 0.01, reorder: 0.02 }

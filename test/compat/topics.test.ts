@@ -4,7 +4,10 @@ import { TopicBus } from 'tutti/bus'
 import { loadRelease, runWorkload, Simulation, topicsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SOAK } from '../tier.js'
+import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, V0_1, V0_2, V0_3 } from './release.js'
+
+allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE', 'TUTTI_OUTDATED')
 
 for (const commit of [V0_1, V0_2] as const)
   test.runIf(hasRelease(commit))(

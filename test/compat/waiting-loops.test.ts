@@ -5,7 +5,10 @@ import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { transactions } from 'tutti/transactions'
 import { describe, expect, test, vi } from 'vitest'
+import { allowWarnings } from '../warnings/warnings.js'
 import { hasRelease, importRelease, V0_2 } from './release.js'
+
+allowWarnings('TUTTI_NO_SIZE')
 
 async function mixedPair() {
   const release = await importRelease<typeof import('tutti')>('tutti', V0_2)

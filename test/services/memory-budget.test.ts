@@ -131,6 +131,7 @@ test('a refusal for garbage ends without a collection, until one confirms it', a
 })
 
 test('a client gives up a growing map only after a second reading', { tags: 'slow' }, async () => {
+  allowWarnings('ERR_TUTTI_MEMORY')
   const { sim, a, group, memory, map } = await budgetWorld({ voter: false })
   const errors = []
   group.removeAllListeners('error').on('error', error => errors.push(error))

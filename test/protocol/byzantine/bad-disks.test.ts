@@ -25,6 +25,7 @@ test('a checkpoint that does not fit on the disk is a warning, each time that th
 })
 
 test('a failed checkpoint is written once there is room, although the log does not grow', async () => {
+  allowWarnings('TUTTI_CHECKPOINT_FAILED')
   const state = { snapshot: () => Buffer.alloc(400_000), restore: chunks => buffer(chunks) }
   const world = new ByzantineWorld({ log: { dir: 'log' }, checkpointBytes: 65_536, state })
   const [a, b] = await world.startAll()

@@ -7,7 +7,10 @@ import { type ByzantineReport, STATUS } from '../../../src/protocol/byzantine/me
 import { QuorumReports } from '../../../src/protocol/byzantine/quorum-reports.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
+
+allowWarnings('TUTTI_DEGRADED')
 
 afterEach(() => vi.restoreAllMocks())
 

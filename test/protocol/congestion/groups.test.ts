@@ -3,6 +3,9 @@ import { ReplicatedMap } from 'tutti/map'
 import { Simulation, type SimulationOptions } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SOAK } from '../../tier.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
+
+allowWarnings(...FAULT_WARNINGS)
 
 /** 100 Mbit/s. */
 const LINK = 12_500

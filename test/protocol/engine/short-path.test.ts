@@ -5,6 +5,9 @@ import { Engine } from '../../../src/protocol/engine/engine.js'
 import { ViewStreams } from '../../../src/protocol/view/view-streams.js'
 import { otherSimulationsEnd } from '../../setup/other-simulations.js'
 import { SOAK } from '../../tier.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
+
+allowWarnings(...FAULT_WARNINGS)
 
 const { endShortTurn } = Engine.prototype
 const { endExpectedTurn } = ViewStreams.prototype

@@ -2,7 +2,10 @@ import type { Group, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation, type SimulationOptions } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { packetsOf } from '../engine/packet.js'
+
+allowWarnings(...FAULT_WARNINGS)
 
 /** Timers and periodic traffic among many members, and with members that are far or on Wi-Fi. */
 

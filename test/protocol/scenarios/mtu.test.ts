@@ -5,6 +5,9 @@ import { hasRelease, importRelease, V0_1 } from '../../compat/release.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { resizable } from '../../setup/resizable.js'
 import { World } from '../../setup/world.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
+
+allowWarnings(...FAULT_WARNINGS)
 
 const LONG = 'x'.repeat(5_000)
 

@@ -2,6 +2,9 @@
 
 import { expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
+
+allowWarnings('TUTTI_WAITING')
 
 const ROUNDS = 12
 const MAJORITY = { servers: 3, confirm: 'majority', log: { dir: 'log' } } as const
