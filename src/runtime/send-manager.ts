@@ -35,7 +35,7 @@ export class SendManager {
   readonly unreported = new Set<number>()
   /** An offer was refused, and the application waits for 'drain'. */
   isOfferRefused = false
-  /** This incarnation has offered a message, whose fate nothing tracks, or has lost a told one. No call rejects then. */
+  /** This incarnation has offered a message, whose fate nothing tracks, or has lost a told one. */
   hasUnconfirmed = false
   /** 'drain' is due as soon as no send waits. */
   #isDrainDue = false

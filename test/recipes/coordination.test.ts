@@ -6,6 +6,8 @@ import { expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 async function open() {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'], { waiting() {} })
@@ -14,7 +16,7 @@ async function open() {
 }
 
 test('the first calls give up by their signal, and leave other calls waiting', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE')
+  allowWarnings('TUTTI_EXCLUDED')
   const { sim, a } = await open()
   sim.partition(['a'])
   await sim.run(2_000)

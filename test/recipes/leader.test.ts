@@ -4,6 +4,8 @@ import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 /** Members that stand for one leadership. The work returns at once, as if it had started a timer. */
 async function candidates(...names: string[]) {
   const sim = newWorld()
@@ -26,7 +28,7 @@ async function candidates(...names: string[]) {
 }
 
 test('one member leads, and the next one follows when it is gone, also after a return', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE')
+  allowWarnings('TUTTI_EXCLUDED')
   const { sim, groups, leading, log, tokens, work } = await candidates('a', 'b', 'c')
   const terms: Promise<void>[] = []
   for (const group of groups) {

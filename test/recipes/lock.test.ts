@@ -196,7 +196,6 @@ describe('a call that waits for a lock', () => {
   })
 
   test('may share its signal with many others', async () => {
-    allowWarnings('TUTTI_NO_SIZE')
     const { sim, groups, holders } = await open('a', 'b')
     const controller = new AbortController()
     const calls = Array.from({ length: 30 }, () => holders.hold(groups[0], FOREVER, controller))

@@ -110,7 +110,6 @@ describe('update', () => {
   })
 
   test('continues with the next call after one has failed or given up', async () => {
-    allowWarnings('TUTTI_NO_SIZE')
     const {
       sim,
       maps: [a],

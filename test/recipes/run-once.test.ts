@@ -4,6 +4,8 @@ import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 test('each key is for one member', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'])
@@ -28,7 +30,7 @@ test('a member that joins between two claims knows the first one', { tags: 'slow
 })
 
 test('a member that was excluded or merged during its claim learns the result', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING', 'TUTTI_NO_SIZE')
+  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING')
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'])
   await sim.until(Promise.all(groups.map(group => runOnce(group, 'first'))))
@@ -72,7 +74,6 @@ test('the error of a join that fails reaches each fire', async () => {
 })
 
 test('a coordinator is idle once it has lost a run, or completed it', async () => {
-  allowWarnings('TUTTI_NO_SIZE')
   const sim = newWorld()
   const coordinators = (await membersOf(sim, ['a', 'b'])).map(group => runCoordinator(group))
   const claims = coordinators.map(each => each.shouldRun('report', 30_000))

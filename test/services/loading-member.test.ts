@@ -8,6 +8,8 @@ import { openGroup } from '../../src/group/open-group.js'
 import { membersOf } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 /** A member stalls or dies during a transfer that takes about six seconds. */
 
 const STATE = 'x'.repeat(300_000)
@@ -47,7 +49,7 @@ describe('a member that is loading', () => {
     ['a map as a follower', 'abc', { votersMax: 3 }],
     ["the application's state", 'ab', WITH_STATE],
   ])('%s outlasts a stall beyond the timeout, and not once it has loaded', async (_, names, options) => {
-    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE')
+    allowWarnings('TUTTI_EXCLUDED')
     const { sim, left, loaded } = await transfer(names, options)
     sim.pause('joiner', 750)
     await sim.until(loaded, 9_000)

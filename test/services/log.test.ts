@@ -6,6 +6,8 @@ import { SMALL_WINDOW } from '../setup/world.js'
 import { SOAK } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 
+allowWarnings(...FAULT_WARNINGS)
+
 let sim: Simulation
 beforeEach(() => {
   sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536 })
@@ -382,7 +384,7 @@ describe('an application with a state', { tags: 'slow' }, () => {
   })
 
   test('does not get a checkpoint with messages that the group has lost', async () => {
-    allowWarnings('TUTTI_MESSAGES_REMOVED', ...FAULT_WARNINGS)
+    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const members = [await open('a', 'never'), await open('b', 'never'), await open('c', 'never')]
     const [a] = members
     await sim.until(a.group.send('one', { durable: true }))

@@ -3,6 +3,8 @@ import { DAMAGES, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_LOG_DAMAGED')
+
 const SETUP = { log: { dir: 'log' }, hasState: true, checkpointBytes: 131_072 }
 
 const filesOf = (world, name, pattern) =>
@@ -31,7 +33,7 @@ async function busyGroup() {
 }
 
 test.each(['segment', 'newer checkpoint'])('a member with a damaged %s heals, and votes again', async place => {
-  allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED')
+  allowWarnings('TUTTI_LOG_REPLACED')
   const { world, apps } = await busyGroup()
   damage(world, 'd', place)
   const [d] = await world.startAll('d')
@@ -45,7 +47,6 @@ test.each(['segment', 'newer checkpoint'])('a member with a damaged %s heals, an
 })
 
 test('damage to the older checkpoint discards no votes', async () => {
-  allowWarnings('TUTTI_LOG_DAMAGED')
   const { world, apps } = await busyGroup()
   world.crash('c')
   damage(world, 'd', 'older checkpoint')
@@ -55,7 +56,7 @@ test('damage to the older checkpoint discards no votes', async () => {
 })
 
 test('B51: the log stays while fewer than 2k + 1 others vote, and the error names a remedy of this mode', async () => {
-  allowWarnings('TUTTI_DEGRADED', 'TUTTI_LOG_DAMAGED')
+  allowWarnings('TUTTI_DEGRADED')
   const { world } = await busyGroup()
   for (const name of 'cd') damage(world, name)
   const before = filesOf(world, 'd', /^\d/)
@@ -70,7 +71,7 @@ test.each([0, 20])(
   'B51: replaced keys cannot make a member give up its log, %i heights later',
   { tags: 'slow' },
   async heights => {
-    allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH', 'TUTTI_LOG_DAMAGED')
+    allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH')
     const { world, apps } = await busyGroup()
     const next = { ...members, a: 'new a' }
     await world.until(Promise.all(apps.slice(1).map(({ group }) => group.reconfigure({ members: next }))))

@@ -7,6 +7,8 @@ import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.j
 import { SOAK } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MEMBERS', 'TUTTI_BYZANTINE_MISMATCH')
+
 type List = Readonly<Record<string, string>>
 
 const SETUP = { hasState: true, checkpointBytes: 131_072 }
@@ -275,7 +277,6 @@ describe('the call', () => {
 })
 
 test('without multicast, a key is replaced and the old one ends', async () => {
-  allowWarnings('TUTTI_BYZANTINE_MISMATCH', 'ERR_TUTTI_REMOVED')
   const world = new ByzantineWorld({}, { multicast: false })
   const apps = await world.startAll()
   const old = apps[3]
@@ -285,7 +286,6 @@ test('without multicast, a key is replaced and the old one ends', async () => {
 })
 
 test('B20: with firstStart, newcomers count each other where a grown group has too few voters', async () => {
-  allowWarnings('TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld()
   const [a, b, c, d] = await world.startAll()
   const first = enter(world, 'e', SEVEN, true)
@@ -341,7 +341,6 @@ test('a convicted primary cannot keep its place, and its conviction ends with th
 })
 
 test('B28: a removed member stays until a quorum of the new ones has the state', async () => {
-  allowWarnings('TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld()
   const [a, b, , d] = await world.startAll()
   await world.run(300)
@@ -360,7 +359,7 @@ test('B28: a removed member stays until a quorum of the new ones has the state',
 test('B26, B28: a lagging member catches up although only one honest member has decided the last batch', {
   tags: 'slow',
 }, async () => {
-  allowWarnings('ERR_TUTTI_STATE', 'ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MEMBERS', 'TUTTI_BYZANTINE_MISMATCH')
+  allowWarnings('ERR_TUTTI_STATE')
   const world = new ByzantineWorld(SETUP)
   const [a, b, c, d] = await world.startAll()
   const entering = enter(world, 'd', NEW_D, true)

@@ -6,6 +6,8 @@ import type { ByzantineStatus } from '../../../src/protocol/byzantine/messages.j
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH')
+
 type List = Readonly<Record<string, string>>
 
 const SETUP = { hasState: true }
@@ -38,7 +40,6 @@ describe.each([
     ['a group that grows', 'abcd', 'e', SEVEN],
     ['a group that replaces a key while a member is down', 'abd', 'd', NEW_D],
   ])('%s', async (_, names, newcomer, list) => {
-    allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH')
     const world = new ByzantineWorld(setup)
     const apps = await world.startAll(names, UNREAD)
     for (const app of apps) answerOrders(app).catch(() => {})
@@ -64,7 +65,6 @@ test('B35: an opening needs the signatures of k + 1 members', () => {
 })
 
 test('B36: a newcomer that has no state yet finds its votes after a power cut, and its state after the next', async () => {
-  allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld(LOGGED)
   const apps = await world.startAll('abd', UNREAD)
   const [a, b] = apps
@@ -113,7 +113,7 @@ describe('a snapshot that fails', () => {
   }
 
   test('at the start of an epoch is repeated before later messages, and reported once', async () => {
-    allowWarnings('ERR_TUTTI_STATE', 'TUTTI_BYZANTINE_MISMATCH')
+    allowWarnings('ERR_TUTTI_STATE')
     const { world, apps, outage, joining } = await grow()
     await world.run(1_000)
     outage.isOn = false
@@ -124,7 +124,7 @@ describe('a snapshot that fails', () => {
   })
 
   test('for good holds those messages back for half a minute, and is then given up', { tags: 'slow' }, async () => {
-    allowWarnings('ERR_TUTTI_STATE', 'TUTTI_BYZANTINE_MISMATCH', 'TUTTI_DEGRADED')
+    allowWarnings('ERR_TUTTI_STATE', 'TUTTI_DEGRADED')
     const { world, apps, outage, joining } = await grow()
     let hasJoined = false
     joining.then(() => (hasJoined = true))
@@ -144,7 +144,6 @@ describe('a snapshot that fails', () => {
 })
 
 test('B37: without `state`, a restart replays the messages from before several changes', { tags: 'slow' }, async () => {
-  allowWarnings('ERR_TUTTI_REMOVED')
   const world = new ByzantineWorld({ log: { dir: 'log' } })
   const apps = await world.startAll()
   const [a] = apps
@@ -163,7 +162,6 @@ test('B37: without `state`, a restart replays the messages from before several c
 })
 
 test('B38: members approve a list only while they hear a quorum of it, with the right keys', async () => {
-  allowWarnings('TUTTI_BYZANTINE_MISMATCH')
   const world = new ByzantineWorld()
   const apps = await world.startAll()
   const calls = Promise.all(apps.map(({ group }) => group.reconfigure({ members: SEVEN })))
@@ -177,7 +175,6 @@ test('B38: members approve a list only while they hear a quorum of it, with the 
 })
 
 test('B38: a group shrinks only once enough of the remaining members vote again', { tags: 'slow' }, async () => {
-  allowWarnings('ERR_TUTTI_REMOVED')
   const world = new ByzantineWorld({ members: SEVEN })
   const others = (await world.startAll('abcdefg')).slice(2)
   for (const name of 'ab') {

@@ -6,6 +6,8 @@ import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { hasRelease, importRelease, V0_2 } from '../../compat/release.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_EXCLUDED')
+
 /** Resources that outlive their members. A part is the time that `prepare` takes, or a reason to refuse. */
 function bank(join: JoinOptions = {}, options: TransactionsOptions = {}) {
   const sim = new Simulation()
@@ -175,7 +177,6 @@ async function commitWithoutWest({ sim, member, startAll }: ReturnType<typeof ba
 }
 
 test('every voter keeps the outcomes (T13)', async () => {
-  allowWarnings('TUTTI_EXCLUDED')
   const stage = bank({ expect: 2, quorumMin: 2 })
   const { east, west } = await commitWithoutWest(stage)
   await stage.sim.until(east.group.leave())
@@ -190,7 +191,7 @@ test.each([
   ['a stale copy', false],
   ['a new table', true],
 ])('after %s has replaced the outcome, a participant keeps its part (T13)', { tags: 'slow' }, async (_, isAfresh) => {
-  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_POSSIBLE_LOSS', 'TUTTI_STATE_LOST')
+  allowWarnings('TUTTI_POSSIBLE_LOSS', 'TUTTI_STATE_LOST')
   const stage = bank({ expect: 2, quorumMin: 2 })
   const { sim, held, errors, start, member, settled } = stage
   const { east, west, third } = await commitWithoutWest(stage)
@@ -230,7 +231,6 @@ test.each([undefined, { dir: 'log' }])(
 )
 
 test('without a quorum, a signal ends a call, and close ends too', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_EXCLUDED')
   const { sim, startAll, settled } = bank({ expect: 3 }, { prepareMsMax: 500 })
   const [, , c] = await startAll('a', 'b', 'c')
   sim.partition(['c'])
@@ -247,7 +247,6 @@ test.each(['before', 'after'])(
   'a call that ends at its deadline has an outcome, asked %s the return',
   { tags: 'slow' },
   async when => {
-    allowWarnings('TUTTI_EXCLUDED')
     const { sim, startAll, settled } = bank({ expect: 3 })
     const [, , c] = await startAll('a', 'b', 'c')
     sim.partition(['c'])

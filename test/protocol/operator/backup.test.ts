@@ -14,6 +14,8 @@ import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 const CHECKPOINTS: JoinOptions = { log: { dir: 'log', sync: 'never', checkpointBytes: 2_000 } }
 const SUM = { initial: () => 0, apply: (sum: number, more: number) => sum + more }
@@ -169,7 +171,7 @@ test('a group with `servers` is restored to one server, and the others join it',
 })
 
 test('a restored group never merges with the old one', { tags: 'slow' }, async () => {
-  allowWarnings('ERR_TUTTI_LINEAGE', 'TUTTI_NO_SIZE')
+  allowWarnings('ERR_TUTTI_LINEAGE')
   const world = new OperatedWorld()
   const [a] = await world.startAll('ab')
   await world.confirm(a, 'both')

@@ -5,6 +5,8 @@ import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_POSSIBLE_LOSS')
+
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 
 /** Five members, of which d and e survive. */
@@ -112,7 +114,7 @@ test('a plan is void once its founder is in another view', { tags: 'slow' }, asy
 })
 
 test('an operator without the secret of a closed group reaches nobody', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_SECRET_MISMATCH', 'TUTTI_POSSIBLE_LOSS')
+  allowWarnings('TUTTI_SECRET_MISMATCH')
   const { world, d, operator } = await stranded({ secret })
   const { founder } = await world.until(planReform(operator))
   expect(await world.until((await world.operator()).instruct(founder, { action: 'reform' }))).toBeUndefined()

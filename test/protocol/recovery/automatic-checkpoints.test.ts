@@ -4,6 +4,8 @@ import { expect, test, vi } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { allowWarnings, guardedLogger } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_LOG_LARGE')
+
 const log = { dir: 'log', checkpointBytes: 3_000 }
 
 class SmallLogs extends LoggedWorld {
@@ -51,7 +53,7 @@ test.each([
 test('a program without `state` keeps the messages that follow a checkpoint, also through a witness', {
   tags: 'slow',
 }, async () => {
-  allowWarnings('TUTTI_NO_SIZE', 'TUTTI_LOG_LARGE')
+  allowWarnings('TUTTI_NO_SIZE')
   const world = new SmallLogs()
   const a = await world.spawn('a', stateless)
   await world.spawn('w', { ...stateless, witness: true, logger: guardedLogger() })

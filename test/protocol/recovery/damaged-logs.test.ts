@@ -138,7 +138,6 @@ describe('at the start', () => {
   })
 
   test('a server keeps its files, founds nothing, and refuses after 30 s without a majority (R25)', async () => {
-    allowWarnings('TUTTI_LOG_DAMAGED')
     const world = worldWith([{ name: 'c', file: lastCheckpointOf('c'), how: 'deleted' }])
     const before = [...filesOf(world, 'c').keys()]
     await expect(world.spawn('c')).rejects.toMatchObject({

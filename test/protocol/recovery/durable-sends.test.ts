@@ -6,6 +6,8 @@ import { describe, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 test('a durable send reports the disks for which it waits', { tags: 'slow' }, async () => {
   const world = new LoggedWorld()
   const [a] = await world.startThree()
@@ -101,7 +103,7 @@ describe('a member without a log in a group with logs', () => {
   const GUEST = { log: undefined, state: undefined }
 
   test('waits for the disks of the voters with a durable send', { tags: 'slow' }, async () => {
-    allowWarnings('TUTTI_DISK', 'TUTTI_NO_SIZE')
+    allowWarnings('TUTTI_DISK')
     const world = new LoggedWorld()
     await world.startThree()
     const guest = await world.spawn('guest', GUEST)

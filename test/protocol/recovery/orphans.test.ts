@@ -3,6 +3,8 @@ import { beforeEach, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_MESSAGES_REMOVED', 'TUTTI_NO_SIZE')
+
 let world: LoggedWorld
 let a: Application
 let others: Application[]
@@ -51,7 +53,7 @@ test('a checkpoint replaces a state with orphans, without `reset`', { tags: 'slo
 })
 
 test('a member whose state with orphans cannot be replaced ends with the remedy', { tags: 'slow' }, async () => {
-  allowWarnings('ERR_TUTTI_STATE', 'TUTTI_MESSAGES_REMOVED', 'TUTTI_NO_SIZE')
+  allowWarnings('ERR_TUTTI_STATE')
   a.group.removeAllListeners('reset')
   await orphan(() => a.group.send('lost'))
   world.heal()
@@ -103,7 +105,6 @@ test('a member that has trimmed its log up to a checkpoint with orphans loses no
 })
 
 test('a restarted member does not replay its orphans (R10, R12)', async () => {
-  allowWarnings('TUTTI_MESSAGES_REMOVED')
   await orphan(() => a.group.send('lost'))
   world.crash('a')
   world.heal()

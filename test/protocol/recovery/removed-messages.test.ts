@@ -5,6 +5,8 @@ import { SimFile } from '../../../src/sim/sim-file.js'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_MESSAGES_REMOVED')
+
 type Copy = ReadonlyMap<string, Uint8Array>
 
 /** Servers whose disks can be copied and put back. */
@@ -77,7 +79,6 @@ describe.each([
   [{ servers: 3 }, 1],
 ])('with %j, the server that was not restored', (options, views) => {
   test('reports and keeps its newer messages', async () => {
-    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const world = new Copied(options)
     await world.restoreTwo(async a => {
       for (const text of ['today 1', 'today 2']) await world.confirm(a, text)
@@ -93,7 +94,6 @@ describe.each([
   })
 
   test('does so after more views, whose ids the restored group uses again', { tags: 'slow' }, async () => {
-    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const world = new Copied(options)
     const b = await world.restoreTwo(async a => {
       for (let i = 0; i < views; i++) {
@@ -119,7 +119,6 @@ describe.each([
   })
 
   test('keeps those that only its checkpoint has', { tags: 'slow' }, async () => {
-    allowWarnings('TUTTI_MESSAGES_REMOVED')
     const world = new Copied(options)
     await world.restoreTwo(async a => {
       await world.confirm(a, 'today')
@@ -132,7 +131,6 @@ describe.each([
 })
 
 test('a member whose disk has no room for them says so, and joins', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_MESSAGES_REMOVED')
   const world = new Copied({ quorumMin: 2, expect: 2 })
   await world.restoreTwo(a => world.fill(a, 50))
   world.disk('a', 'log').bytesMax = [...world.copy('a').values()].reduce((sum, { length }) => sum + length, 9_000)

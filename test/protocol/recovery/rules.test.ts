@@ -2,6 +2,8 @@ import { beforeEach, expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_DISK')
+
 let world: LoggedWorld
 beforeEach(() => {
   world = new LoggedWorld()
@@ -42,7 +44,6 @@ test.each([1, 2, 3, 4])(
 )
 
 test('a joiner votes only when the log is on its disk (R13)', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_DISK')
   const a = await world.spawn('a')
   await world.confirm(a, 'one')
   const joining = world.spawn('b')
@@ -59,7 +60,6 @@ test('a sender counts its own copy when that is on disk (R14)', async () => {
 })
 
 test('a founder admits no member before its first view is on disk (R15)', async () => {
-  allowWarnings('TUTTI_DISK')
   const a = await world.spawn('a')
   world.stall('sync', 'a')
   expect(await world.isPending(world.spawn('b'))).toBe(true)
@@ -67,7 +67,6 @@ test('a founder admits no member before its first view is on disk (R15)', async 
 })
 
 test('a joiner gives up its log only when a quorum has the new view on disk', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_DISK')
   const [a, b] = await world.startThree()
   await world.confirm(a, 'one')
   world.crash('c')
@@ -81,7 +80,6 @@ test('a joiner gives up its log only when a quorum has the new view on disk', { 
 })
 
 test('a member does not restart the lineage that it has ended for another one', async () => {
-  allowWarnings('TUTTI_DISK')
   const a = await world.spawn('a')
   await world.confirm(a, 'one')
   const connect = world.partition(['a'])

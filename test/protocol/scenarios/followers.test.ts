@@ -5,6 +5,8 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 /** With three voters: the core is abc, and the sections are abcd, efgh and ijkl. */
 const NAMES = [...'abcdefghijkl']
 
@@ -114,7 +116,7 @@ describe('failures', { tags: 'slow' }, () => {
   })
 
   test('followers without voters wait, keep a new process from founding, and can re-form', async () => {
-    allowWarnings('TUTTI_POSSIBLE_LOSS', 'TUTTI_NO_SIZE')
+    allowWarnings('TUTTI_POSSIBLE_LOSS')
     const world = await largeGroup()
     for (const name of 'abc') world.crash(name, { isSilent: true })
     await world.run(1_500)

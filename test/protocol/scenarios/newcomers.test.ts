@@ -3,6 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { Site } from '../../contract/site.js'
 import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_POSSIBLE_LOSS')
+
 async function warnings(): Promise<string[]> {
   const [losses, exclusions] = [await warningsOf('TUTTI_POSSIBLE_LOSS'), await warningsOf('TUTTI_EXCLUDED')]
   return [...losses.map(() => 'TUTTI_POSSIBLE_LOSS'), ...exclusions.map(() => 'TUTTI_EXCLUDED')]
@@ -35,7 +37,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
       ['is still at its breakpoint', 0],
       ['has resumed', 4_000],
     ])('and %s', async (_, ms) => {
-      allowWarnings('TUTTI_EXCLUDED', 'TUTTI_POSSIBLE_LOSS', 'TUTTI_WAITING')
+      allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING')
       const site = await ledger(options)
       site.pause('b', 4_000)
       await site.run(2_500)
@@ -49,7 +51,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 
   test('that meets it when a partition heals', async () => {
-    allowWarnings('TUTTI_POSSIBLE_LOSS', 'TUTTI_WAITING')
+    allowWarnings('TUTTI_WAITING')
     const site = await ledger()
     site.groups.b.once('rejoining', () => site.partition(['b']))
     site.pause('b', 2_000)
@@ -66,7 +68,6 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 
   test('that has lost its quorum', async () => {
-    allowWarnings('TUTTI_POSSIBLE_LOSS')
     const site = await ledger()
     site.partition(['a'])
     site.kill('a')
@@ -77,7 +78,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 
   test('that was excluded with a map', async () => {
-    allowWarnings('TUTTI_POSSIBLE_LOSS', 'TUTTI_EXCLUDED', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
+    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
     const site = await ledger({ hasState: false })
     const [, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
     await site.until(map.set('pears', 7))

@@ -7,6 +7,8 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { byTier } from '../../tier.js'
 import { allowWarnings, guardedLogger } from '../../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 let sim: Simulation
 let warnings: string[]
 let waits: Waiting[]
@@ -192,7 +194,7 @@ describe('a state whose only holder is outside the group', () => {
   })
 
   test('yields to the returning copy as long as it has no change of its own', async () => {
-    allowWarnings('TUTTI_STATE_LOST', 'TUTTI_NO_SIZE')
+    allowWarnings('TUTTI_STATE_LOST')
     const { b } = await absentHolder()
     await sim.until(b.acceptLoss('map prices'))
     const map = await mapAt(b)
