@@ -5,8 +5,11 @@ import { pino } from 'pino'
 import { join, openObserver } from 'tutti'
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readSecrets } from '../../src/cli/secrets.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { ownGroup, runTutti } from './pipe-process.js'
 import { runHere } from './run-here.js'
+
+allowWarnings('TUTTI_SECRET_MISMATCH')
 
 const SECRET = 'the secret of a test'
 const dir = mkdtempSync(`${tmpdir()}/tutti-secret-`)
@@ -58,9 +61,9 @@ test.each([{}, { peers: '127.0.0.1' }, { faults: 'loss=0.05,duplicate=0.1,corrup
   { tags: 'slow' },
   async more => {
     const [name, , , , port] = ownGroup()
-    const options = { interface: '127.0.0.1', port: Number(port), secret: SECRET, ...more }
+    const options = { interface: '127.0.0.1', port: Number(port), secret: SECRET }
     const [a, b] = await Promise.all(
-      [`${SECRET}\n`, Buffer.from(SECRET)].map(secret => join(name, { ...options, secret, expect: 2 })),
+      [`${SECRET}\n`, Buffer.from(SECRET)].map(secret => join(name, { ...options, ...more, secret, expect: 2 })),
     )
     const observer = await openObserver(name, options)
     const surveys = setInterval(() => observer.survey(), 200)

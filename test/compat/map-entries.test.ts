@@ -103,6 +103,7 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
   })
 
   test('that has read the map from its log, a current member reads its own log', async () => {
+    allowWarnings('TUTTI_BAD_CHANGE')
     admitOlderLogs()
     const { sim, join, open, a, b, c } = await mixedWorld(V0_2, { log: { dir: 'log' } })
     await sim.until(a.map.increment('k'))
@@ -113,6 +114,7 @@ describe.runIf(hasRelease(V0_2))('with an older member', () => {
   })
 
   test('its checkpoint, which has skipped an increment, is not trusted after its upgrade', async () => {
+    allowWarnings('TUTTI_BAD_CHANGE')
     admitOlderLogs()
     const options = { log: { dir: 'log' } }
     const { sim, join, open, a, b, c } = await mixedWorld(V0_2, options)

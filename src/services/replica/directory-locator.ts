@@ -255,7 +255,8 @@ export class DirectoryLocator implements Locator {
     const { position, context } = this.#states
     if (position.view.logged) {
       if (context.journal !== undefined || directory.holdersOf(name).length > 0) return undefined
-      return awaitsKeepers(directory, name, this.round!.view) ?? needsLog(name)
+      const keepers = this.round!.view.members.filter(member => keeps(directory, member, name, position.view))
+      return keepers.length > 0 ? awaitsKeepers(name, keepers) : needsLog(name)
     }
     const members = directory.awaited(name).map(holder => holder.name)
     if (members.length === 0) return undefined
@@ -518,9 +519,8 @@ function lossOf({ lostCount, isRevived }: DirectoryEntry): string | undefined {
 }
 
 /** Nobody holds the state yet, but these members open it by themselves, as dedicated servers do with a map. */
-function awaitsKeepers(directory: Directory, name: string, view: AgreedView): StateBlocker | undefined {
-  const members = view.members.filter(member => keeps(directory, member, name, view)).map(keeper => keeper.name)
-  if (members.length === 0) return undefined
+function awaitsKeepers(name: string, keepers: readonly Member[]): StateBlocker {
+  const members = keepers.map(keeper => keeper.name)
   const problem = `the replicated state ${name} has not been opened yet at ${members.join(', ')}`
   return { members, remedy: `${problem}: if this lasts, check the load and the disks there` }
 }
