@@ -11,7 +11,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { MQEmitterTutti } from 'tutti/mqemitter'
 import { shards } from 'tutti/shards'
 import { transactions } from 'tutti/transactions'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, type ExpectStatic, test } from 'vitest'
 import { freeRange } from '../ports.js'
 
 const storage = new AsyncLocalStorage<string>()
@@ -19,6 +19,8 @@ const storage = new AsyncLocalStorage<string>()
 const own = <T>(call: () => T): T => storage.run('own', call)
 
 interface Stage {
+  /** That of the test. The global one fails whenever a concurrent test has just ended. */
+  readonly expect: ExpectStatic
   readonly port: number
   member(name: string, options?: JoinOptions): Promise<Group>
   /** Returns a callback that records its context under that name. */
@@ -155,7 +157,7 @@ const SCENES: Record<string, Scene> = {
   },
   'leaders and shards': {
     own: ['leader', 'shard', 'lease'],
-    async play({ member, spy }) {
+    async play({ expect, member, spy }) {
       const a = await member('a')
       const signals: AbortSignal[] = []
       void own(() => leader(a, 'leader', ({ signal }) => signals.push(spy('leader', signal)())))
@@ -167,7 +169,7 @@ const SCENES: Record<string, Scene> = {
   },
   'a participant': {
     own: ['recover', 'prepare', 'commit', 'abort'],
-    async play({ member, spy }) {
+    async play({ expect, member, spy }) {
       const a = await member('a')
       const prepare = (isValid: boolean) => spy('prepare', isValid)() || Promise.reject(new Error('no'))
       const participant = { prepare, recover: spy('recover', []), commit: spy('commit'), abort: spy('abort') }
@@ -202,6 +204,7 @@ test.concurrent.for(Object.entries(SCENES))('the context of %s', async ([, scene
   const seen: Record<string, Set<string | undefined>> = {}
   const port = freeRange()
   const stage: Stage = {
+    expect,
     port,
     async member(name, options) {
       const all = { name, interface: '127.0.0.1', port, failureTimeoutMs: 30_000, ...options }

@@ -10,7 +10,7 @@ const unnamedCodes = async () => (await takeUnnamed()).map(({ code }) => code)
 
 allowWarnings('NAMED_BY_FILE')
 
-describe('the guard fails a test', () => {
+describe.skipIf(process.env.LIST_WARNINGS)('the guard fails a test', () => {
   test.fails('whose last statement warns', () => warn('UNNAMED'))
 
   test.fails('whose cleanup warns', () => onTestFinished(() => warn('UNNAMED')))
