@@ -1,30 +1,30 @@
 import { readFileSync } from 'node:fs'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { byTier } from '../tier.js'
+import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../warnings/warnings.js'
 import { FEATURES } from './features.js'
 import { FORMS, type FormName } from './forms.js'
 import { GUARANTEES } from './guarantees.js'
 import { type Cell, cellOf, type Row } from './row.js'
 import { Site } from './site.js'
 
+allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
+
 const NAMES = Object.keys(FORMS) as FormName[]
 const SEEDS = byTier(1, 1, 50)
 
 async function check(row: Row, form: FormName, seed: number): Promise<void> {
-  const warn = vi
-    .spyOn(process, 'emitWarning')
-    .mockClear()
-    .mockImplementation(() => {})
-  onTestFinished(() => warn.mockRestore())
-  const playing = row.play(new Site(FORMS[form], seed))
   const cell = cellOf(row, form)
+  const reports = async () => (cell.is === 'reported' ? (await warningsOf(cell.code)).length : 0)
+  const before = await reports()
+  const playing = row.play(new Site(FORMS[form], seed))
   if (cell.is === 'refused')
     return expect(playing).rejects.toMatchObject({
       code: cell.code,
       message: expect.stringContaining(cell.alternative),
     })
   expect(await playing, `seed ${seed}`).toBe(cell.is === 'held')
-  if (cell.is === 'reported') expect(warn.mock.calls.map(([, options]) => options?.code)).toContain(cell.code)
+  if (cell.is === 'reported') expect(await reports(), cell.code).toBeGreaterThan(before)
 }
 
 for (const row of [...GUARANTEES, ...FEATURES])

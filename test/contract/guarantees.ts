@@ -7,6 +7,7 @@ import { transactions } from 'tutti/transactions'
 import { expect } from 'vitest'
 import { damageFile, logFilesOf } from '../../src/sim/damage.js'
 import type { CrashOptions } from '../../src/sim/simulation.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { type Row, refused, reported } from './row.js'
 import { OUTAGE_MS, SAFE, type Site } from './site.js'
 
@@ -288,6 +289,7 @@ export const GUARANTEES: Row[] = [
     promise: 'A server with a damaged log heals from the others',
     except: { default: NO_LOG, servers: NO_LOG },
     async play(site) {
+      allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED')
       const [a] = await site.open()
       const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
       for (let i = 1; i <= 7; i++)
@@ -322,6 +324,7 @@ export const GUARANTEES: Row[] = [
   {
     promise: 'Maps stop growing before the servers run out of memory',
     async play(site) {
+      allowWarnings('TUTTI_MEMORY')
       await site.open()
       const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
       await site.until(map.set('pears', 7))

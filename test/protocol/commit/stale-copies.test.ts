@@ -177,7 +177,7 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
 test.each([
   ['continues', undefined],
   ['is merged into that of newcomers', 'third'],
-])('a stale table of run-once keys that %s reports the possible loss', async (_, key) => {
+])('a stale table of run-once keys that %s reports the possible loss', { tags: 'slow' }, async (_, key) => {
   const site = reportingSite('abc', { servers: 3 })
   await site.open()
   await site.until(runOnce(site.groups.c, 'first'))
@@ -215,7 +215,7 @@ describe.each(SEEDS)('an undecided transaction aborts, and nobody reports a loss
     expect(site.reports).toEqual([])
   })
 
-  test('the member was excluded, and returns to its group', async () => {
+  test('the member was excluded, and returns to its group', { tags: 'slow' }, async () => {
     const { site, orders } = await shop('abc', {}, seed)
     void orders.a.transaction({ a: 0, c: 60_000 }, { id: 'x' }).catch(() => {})
     await site.run(20)

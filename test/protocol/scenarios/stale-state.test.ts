@@ -38,17 +38,23 @@ describe('a replaced `state` is reported', () => {
   test.each([
     ['view', [`c ${LOSS}`]],
     ['merged', []],
-  ] as const)('by the merge, at a member without a quorum that listens for %s', async (event, reports) => {
-    const site = await ledger('abc', { servers: 3 })
-    site.groups.c.on(event, () => {})
-    site.partition(['c'])
-    site.kill('ab')
-    await site.until(site.boot('ab'))
-    await site.untilWhole()
-    expect([site.texts.c, site.reports]).toEqual([[], reports])
-  })
+  ] as const)(
+    'by the merge, at a member without a quorum that listens for %s',
+    { tags: 'slow' },
+    async (event, reports) => {
+      const site = await ledger('abc', { servers: 3 })
+      site.groups.c.on(event, () => {})
+      site.partition(['c'])
+      site.kill('ab')
+      await site.until(site.boot('ab'))
+      await site.untilWhole()
+      expect([site.texts.c, site.reports]).toEqual([[], reports])
+    },
+  )
 
-  test('but not when the member rejoins its lineage, or one that survivors have continued', async () => {
+  test('but not when the member rejoins its lineage, or one that survivors have continued', {
+    tags: 'slow',
+  }, async () => {
     const site = await ledger('abcd')
     for (const killed of ['', 'ab']) {
       site.pause('d', 8_000)
@@ -148,7 +154,7 @@ describe('behind a rejecting firewall, the side that gives way', () => {
     ['reports a lock that it held before', site => held(site, 'c'), nothing, [`c ${LOSS}`]],
     ['reports a lock that it has taken', nothing, site => lock(site.groups.c, 'door', () => {}), [`c ${LOSS}`]],
     ['reports a run-once key', nothing, site => Promise.all(site.all.map(group => runOnce(group, 'x'))), [`c ${LOSS}`]],
-  ])('%s', async (_, before, during, reports) => {
+  ])('%s', { tags: 'slow' }, async (_, before, during, reports) => {
     const site = reportingSite('abc')
     await site.open()
     void before(site)
@@ -162,17 +168,21 @@ describe('behind a rejecting firewall, the side that gives way', () => {
     expect(site.reports).toEqual(reports)
   })
 
-  test.each([false, true])('reports a message that was in flight (with `state`: %s)', async hasState => {
-    const site = reportingSite('abc')
-    await site.open({ hasState })
-    await site.run(3_000)
-    site.reject(['c'])
-    await site.groups.c.send('hi')
-    await site.run(3_000)
-    await site.until(site.confirm('a', 'on'))
-    await site.untilWhole()
-    expect([site.texts.a, site.reports]).toEqual([['on'], [`c ${LOSS}`]])
-  })
+  test.each([false, true])(
+    'reports a message that was in flight (with `state`: %s)',
+    { tags: 'slow' },
+    async hasState => {
+      const site = reportingSite('abc')
+      await site.open({ hasState })
+      await site.run(3_000)
+      site.reject(['c'])
+      await site.groups.c.send('hi')
+      await site.run(3_000)
+      await site.until(site.confirm('a', 'on'))
+      await site.untilWhole()
+      expect([site.texts.a, site.reports]).toEqual([['on'], [`c ${LOSS}`]])
+    },
+  )
 })
 
 describe.each<JoinOptions>([{}, { servers: 3 }])('with %j', options => {
@@ -195,22 +205,26 @@ describe.each<JoinOptions>([{}, { servers: 3 }])('with %j', options => {
     },
   )
 
-  test.each(seeds(1, 15))('every confirmed message is in the final `state`, or a loss is reported (%i)', async seed => {
-    const random = new SeededRandom(seed)
-    const site = await ledger('abc', options, seed)
-    const stalled = random.pick(['a', 'b', 'c'])
-    const others = 'abc'.replace(stalled, '')
-    if (random.chance(0.7)) site.pause(stalled, random.between(300, 6_000))
-    else site.at(site.nowMs + random.between(300, 6_000), site.partition([stalled]))
-    if (random.chance(0.7)) void site.confirm(others[0], 'second')
-    for (const name of others) await site.run(random.between(0, 1_500)).then(() => site.kill(name))
-    await site.run(random.between(0, 3_000))
-    for (const name of others) {
-      void site.boot(name).then(() => random.chance(0.3) && site.confirm(name, `of ${name}`))
-      await site.run(random.between(0, 1_000))
-    }
-    await site.run(6_000)
-    await site.untilWhole()
-    expect(site.haveConfirmed() || site.reports.some(report => report.endsWith(LOSS))).toBe(true)
-  })
+  test.each(seeds(1, 15))(
+    'every confirmed message is in the final `state`, or a loss is reported (%i)',
+    { tags: 'slow' },
+    async seed => {
+      const random = new SeededRandom(seed)
+      const site = await ledger('abc', options, seed)
+      const stalled = random.pick(['a', 'b', 'c'])
+      const others = 'abc'.replace(stalled, '')
+      if (random.chance(0.7)) site.pause(stalled, random.between(300, 6_000))
+      else site.at(site.nowMs + random.between(300, 6_000), site.partition([stalled]))
+      if (random.chance(0.7)) void site.confirm(others[0], 'second')
+      for (const name of others) await site.run(random.between(0, 1_500)).then(() => site.kill(name))
+      await site.run(random.between(0, 3_000))
+      for (const name of others) {
+        void site.boot(name).then(() => random.chance(0.3) && site.confirm(name, `of ${name}`))
+        await site.run(random.between(0, 1_000))
+      }
+      await site.run(6_000)
+      await site.untilWhole()
+      expect(site.haveConfirmed() || site.reports.some(report => report.endsWith(LOSS))).toBe(true)
+    },
+  )
 })
