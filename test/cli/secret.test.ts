@@ -65,7 +65,7 @@ test.each([{}, { peers: '127.0.0.1' }, { faults: 'loss=0.05,duplicate=0.1,corrup
     const [a, b] = await Promise.all(
       [`${SECRET}\n`, Buffer.from(SECRET)].map(secret => join(name, { ...options, ...more, secret, expect: 2 })),
     )
-    const observer = await openObserver(name, options)
+    const observer = await openObserver(name, { ...options, peers: more.peers })
     const surveys = setInterval(() => observer.survey(), 200)
     onTestFinished(async () => {
       clearInterval(surveys)

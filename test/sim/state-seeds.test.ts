@@ -11,8 +11,11 @@ test(`shared state keeps its guarantees in ${SEEDS} seeds`, async () => {
   const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)
   expect(failed).toEqual([])
   if (!FULL) return
+  // Only a third of those seeds have logs, which is too few to draw every fault of a disk.
+  const logged = await runWorkload(stateWorkload({ logs: true }), 1, 8)
+  expect(logged.failed).toEqual([])
   const situations = Object.keys(figures).filter(name => /^(runs|fault|copies|winners|leases)/.test(name))
-  expect(situations.filter(name => figures[name] === 0)).toEqual([])
+  expect(situations.filter(name => figures[name] === 0 && !logged.figures[name])).toEqual([])
   const excused = Object.keys(figures).filter(name => name.startsWith('excused: write'))
   expect(excused.reduce((sum, name) => sum + figures[name], 0)).toBeLessThan(figures['confirmed writes'] / 3)
 })

@@ -5,7 +5,8 @@ import { join } from 'tutti'
 import { createAdapter } from 'tutti/socket.io'
 import { expect, onTestFinished, test } from 'vitest'
 import { loopback, until } from '../../compat/loopback.js'
-import { hasRelease, importRelease, PREVIOUS_RELEASE, V0_1 } from '../../compat/release.js'
+import { hasRelease, importRelease, PREVIOUS_RELEASE, V0_1, V0_6 } from '../../compat/release.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { MemoryClient } from './memory-client.js'
 
 test.runIf([PREVIOUS_RELEASE, V0_1].every(hasRelease)).for([
@@ -18,6 +19,8 @@ test.runIf([PREVIOUS_RELEASE, V0_1].every(hasRelease)).for([
 ] as const)(
   'a server of %s shares a cluster with a current one; the %s one starts first; order: %s',
   async ([commit, first, order]) => {
+    // The adapter of 0.6 warns of its own options.
+    if (commit === V0_6) allowWarnings('TUTTI_UNKNOWN_OPTION')
     const old = {
       ...(await importRelease<typeof import('tutti')>('tutti', commit)),
       ...(await importRelease<typeof import('tutti/socket.io')>('tutti/socket.io', commit)),

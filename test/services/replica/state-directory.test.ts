@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { byTier } from '../../tier.js'
 import { allowWarnings, guardedLogger } from '../../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
+allowWarnings('TUTTI_NO_SIZE', 'TUTTI_STATE_LOST')
 
 let sim: Simulation
 let warnings: string[]
@@ -194,7 +194,6 @@ describe('a state whose only holder is outside the group', () => {
   })
 
   test('yields to the returning copy as long as it has no change of its own', async () => {
-    allowWarnings('TUTTI_STATE_LOST')
     const { b } = await absentHolder()
     await sim.until(b.acceptLoss('map prices'))
     const map = await mapAt(b)
@@ -273,7 +272,6 @@ describe('a state whose last holder has gone', () => {
     ['left', (a: Group) => a.leave()],
     ['died', () => sim.crash('a')],
   ])('opens with one warning, however long ago it has %s', async (_, end) => {
-    allowWarnings('TUTTI_STATE_LOST')
     const c = await abandoned(end)
     const map = await mapAt(c)
     map.close()

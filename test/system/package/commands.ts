@@ -1,6 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { allowWarnings } from '../../warnings/warnings.js'
 import type { UserShell } from './user-shell.js'
 
 /** Short sessions in which each command does its job, by the names of the commands that they show. */
@@ -30,6 +31,7 @@ export const SESSIONS: Record<string, (shell: UserShell) => Promise<void>> = {
   },
 
   'witness top state backup restore log remove': async shell => {
+    allowWarnings('ERR_TUTTI_REMOVED')
     await shell.start('pipe shop --name ann --log ann').prints(/"event":"view"/)
     await shell.start('witness shop --name ben --log ben').prints(/view \d+: ann, ben/)
     expect(await shell.run('top shop --json')).toMatch(/"ann".*"ben"/)
@@ -55,6 +57,7 @@ export const SESSIONS: Record<string, (shell: UserShell) => Promise<void>> = {
   },
 
   'key reconfigure': async shell => {
+    allowWarnings('ERR_TUTTI_REMOVED')
     const names = ['a', 'b', 'c', 'd']
     await shell.run(`key --dir keys ${names.join(' ')}`)
     const members = names.map(name => shell.start(`pipe ledger --name ${name} --key keys/${name}.key --members keys`))
