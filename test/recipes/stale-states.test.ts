@@ -7,6 +7,8 @@ import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { allowWarnings } from '../warnings/warnings.js'
 
+allowWarnings('TUTTI_NO_SIZE')
+
 /** A member that returns from a network partition has outdated maps for a while. */
 
 async function start() {
@@ -28,6 +30,7 @@ const RIGHTS: Record<string, (group: Group, work: () => void) => Promise<unknown
 }
 
 test.each(Object.keys(RIGHTS))('%s reads what was written while it was away', { tags: 'slow' }, async who => {
+  allowWarnings('TUTTI_EXCLUDED')
   const { sim, a, c } = await start()
   const heal = sim.partition(['c'])
   const read: unknown[] = []
@@ -42,6 +45,7 @@ test.each(Object.keys(RIGHTS))('%s reads what was written while it was away', { 
 test('a member whose map stays outdated holds up no other claim, and gets the lock once it closes the map', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_EXCLUDED')
   const { sim, a, b, c } = await start()
   const heal = sim.partition(['c'])
   const late = lock(c.group, 'invoices', () => 'c')

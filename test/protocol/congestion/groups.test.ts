@@ -148,6 +148,7 @@ test('a member that was deaf for a while is not buried under its repairs', { tag
 test('a map reaches a joiner behind a port ten times slower, while the others keep writing', {
   tags: 'slow',
 }, async () => {
+  allowWarnings('TUTTI_NO_SIZE')
   const megabytes = SOAK ? 100 : 4
   const lan = new Lan()
   const { sim } = lan

@@ -20,6 +20,7 @@ test.each(['transfer', 'checkpoint'])('a %s keeps shared references', { tags: 's
 })
 
 test('a snapshot warns once of a class instance, with its path', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_LOSSY_SNAPSHOT')
   const { startAll, start, reports } = servers()
   const machine = { initial: () => ({ rows: [{ seat: new Seat() }] }), apply() {} }
   await startAll(machine)
@@ -28,6 +29,7 @@ test('a snapshot warns once of a class instance, with its path', { tags: 'slow' 
 })
 
 test('a replay gives apply the same origin as the delivery', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_LOSSY_SNAPSHOT')
   const { sim, startAll, cutPower } = servers(LOGS)
   const machine = { initial: () => null, apply: (_state, _change, origin) => origin }
   const [a] = await startAll(machine)

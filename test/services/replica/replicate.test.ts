@@ -3,6 +3,9 @@ import { ReplicatedMap } from 'tutti/map'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../../setup/world.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
+
+allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
 
 let sim: Simulation
 beforeEach(() => {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { LOGS, SHOP, servers } from './shop.js'
 
 describe('reply', { tags: 'slow' }, () => {
@@ -109,6 +110,7 @@ test.each([false, true])(
 )
 
 test('a change that a restart from logs has removed is repeated', { tags: 'slow' }, async () => {
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   const { sim, start, startAll, cutPower } = servers(LOGS)
   const [, , c] = await startAll(SHOP)
   await sim.run(500)

@@ -4,7 +4,7 @@ import { fromHex, toHex } from '../../../wire/bytes.js'
 import { hash32 } from '../../../wire/checksum.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
 import { keyOf, textOf } from '../../../wire/endpoints.js'
-import { ANCESTRY, hasFeature, MINORITIES, REFORMS, SHARED_STATE, STORAGE, WEIGHT } from '../../../wire/features.js'
+import { hasFeature, MINORITIES, REFORMS, SHARED_STATE, STORAGE, WEIGHT } from '../../../wire/features.js'
 import { tutti } from '../../../wire/generated/control.js'
 import { MEMBERS_MAX } from '../../../wire/limits.js'
 import { reformsOf } from '../../../wire/reforms.js'
@@ -174,7 +174,7 @@ export class Beacons {
         confirms: hasChanges && view.quorumMin > 1 && !lacksVoters(view),
         minoritySince:
           hasFeature(view, MINORITIES) && view.servers !== undefined ? (view.minoritySince ?? 0) : undefined,
-        parentView: hasFeature(view, ANCESTRY) ? (view.ancestors?.at(-1)?.viewId ?? 0) : undefined,
+        parentView: view.ancestors?.at(-1)?.viewId,
       }
     const isCounted = hasFeature(view, REFORMS) && view.logged
     const reforms = isCounted ? (reformsOf(view, this.#options.writeIndex()).reforms ?? 0) : undefined
