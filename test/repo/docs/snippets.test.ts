@@ -5,16 +5,20 @@ import { expect, test } from 'vitest'
 import ts from '../../typescript.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { filesIn, textOf } from './files.js'
+import { outputsIn, shows } from './outputs.js'
 import { SETUPS } from './snippet-setups.js'
 
+const pages = ['README.md', 'llms.txt', ...filesIn('docs', /\.md$/)]
+
 /** Code blocks of the documents, except for copies of example files, which examples.test.ts covers. */
-const snippets = ['README.md', 'llms.txt', ...filesIn('docs', /\.md$/)].flatMap(path => {
+const snippets = pages.flatMap(path => {
   const text = textOf(path)
   return [...text.matchAll(/(?<!^\[[^\]]+\]\([^\s)]+\):\n\n)^```[jt]s\n([\s\S]*?)^```$/gm)].map(
-    ({ 1: code, index }) => ({
+    ({ 0: block, 1: code, index }) => ({
       place: `${path}:${text.slice(0, index).split('\n').length}`,
       path,
       code,
+      output: outputsIn(text).find(({ name, offset }) => !name && offset === text.indexOf('```', index + block.length)),
     }),
   )
 })
@@ -38,27 +42,32 @@ async function compile(code: string) {
   }
 }
 
-/** Runs a snippet at every member of a simulated group, which then leave. Returns the lines that they print. */
+/** Runs a snippet at the members a, b, ... of a simulated group, which then leave. Returns what each has printed. */
 async function run(code: string, path = ''): Promise<string[]> {
   const program = await compile(code)
-  const lines: string[] = []
-  const print = (...values: unknown[]) => lines.push(format(...values))
-  const console = { log: print, warn: print, error: print }
-  if (code.includes('new Simulation')) return program({ console }).then(() => lines)
+  const printed: string[] = []
+  const consoleOf = (i: number) => {
+    printed[i] = ''
+    const print = (...values: unknown[]) => {
+      printed[i] += `${format(...values)}\n`
+    }
+    return { log: print, warn: print, error: print }
+  }
+  if (code.includes('new Simulation')) return program({ console: consoleOf(0) }).then(() => printed)
 
   const sim = new Simulation()
   const groups: tutti.Group[] = []
   const errors: unknown[] = []
   const size = Number(/(?:expect|servers): (\d+)/.exec(code)?.[1] ?? 2)
   const runs = Array.from({ length: size }, async (_, i) => {
-    const name = `member-${i}`
+    const name = 'abcdefghij'[i]
     const join = async (groupName: string, options?: tutti.JoinOptions) => {
       const group = await sim.join(groupName, { ...options, name })
       groups.push(group.on('error', error => errors.push(error)))
       return group
     }
     const group = /(?<!\.)\bjoin\(/.test(code) ? undefined : await join('docs', { expect: size })
-    await program({ console, join, group, ...(await SETUPS[path]?.(group!)) })
+    await program({ console: consoleOf(i), join, group, ...(await SETUPS[path]?.(group!)) })
   }).map(run => run.catch(error => errors.push(error)))
   await sim.run(3_000)
   // This ends loops over the group, and rejects any call that is stuck.
@@ -66,20 +75,23 @@ async function run(code: string, path = ''): Promise<string[]> {
   await sim.until(Promise.all(runs))
   if (errors.length > 0) throw errors[0]
   expect(groups).toHaveLength(size)
-  return lines
+  return printed
 }
 
 test.each(snippets.map(snippet => [snippet.place, snippet] as const))(
-  '%s runs, and warns only of what its page explains',
+  '%s runs, prints what its page shows, and warns only of what its page explains',
   { tags: 'slow' },
-  async (_, { code, path }) => {
+  async (_, { code, path, output }) => {
     allowWarnings(...(textOf(path).match(/\bTUTTI_[A-Z_]+/g) ?? []))
-    await expect(run(code, path)).resolves.not.toContainEqual(expect.stringContaining('[object '))
+    const printed = await run(code, path)
+    expect(printed.join('')).not.toContain('[object ')
+    if (output) expect(printed).toContainEqual(expect.toSatisfy(text => shows(output, text), `${output.pattern}`))
   },
 )
 
-test("both members of the README's example print both greetings", async () => {
-  expect((await run(snippets[0].code)).filter(line => line.endsWith(': hello'))).toHaveLength(4)
+test('each output without a name follows a snippet', () => {
+  const outputs = pages.flatMap(path => outputsIn(textOf(path)).flatMap(({ name }) => (name ? [] : [path])))
+  expect(snippets.filter(({ output }) => output).map(({ path }) => path)).toEqual(outputs)
 })
 
 test.each([
