@@ -17,12 +17,12 @@ group.on('message', message => console.log(`${message.from.name}: ${message.text
 const server = createServer(async (request, response) => {
   let answer = 'accepted'
   try {
-    await group.send(await text(request), { safe: true }) // every server has the order now
+    await group.send(await text(request), { safe: true }) // every member has the order now
   } catch (error) {
     response.statusCode = 503
     answer = error.message
   }
-  // After the signal, a client has to send its next order to another server.
+  // After the signal, an HTTP client has to send its next order to another web server.
   if (!server.listening) response.setHeader('connection', 'close')
   response.end(`${answer}\n`)
 })
@@ -35,5 +35,5 @@ async function stop() {
   await group.off('left', fail).leave()
 }
 
-// Repeating the signal ends the process immediately.
+// Repeating the signal stops the process immediately.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, stop)

@@ -1,18 +1,18 @@
 /**
- * One pod. The manifests beside this file set the variables.
+ * One pod. The manifests next to this file set the variables.
  *
- *     PEERS=127.0.0.1 TUTTI_SECRET=$(tutti key --secret) node member.mjs
+ *     PEERS=127.0.0.1 TUTTI_SECRET=$(npx --no -- tutti key --secret) node member.mjs
  */
 import { createServer } from 'node:http'
 import { join } from 'tutti'
 import { observe } from 'tutti/observe'
 
-const { PEERS = '', SERVERS = '3', TUTTI_SECRET = '', POD_NAME, LOG_DIR, STATUS_PORT = '7476' } = process.env
+const { PEERS = '', SERVERS = '3', POD_NAME, LOG_DIR, STATUS_PORT = '7476' } = process.env
 
 const joining = join('orders', {
   name: POD_NAME,
   peers: PEERS,
-  secret: TUTTI_SECRET,
+  secret: process.env.TUTTI_SECRET ?? '', // an unset variable is an error, and does not turn encryption off
   log: LOG_DIR ? { dir: LOG_DIR } : undefined,
   servers: Number(SERVERS),
   confirm: LOG_DIR ? 'majority' : 'all', // with logs, writes do not wait for a stalled or dead pod
@@ -28,6 +28,7 @@ const server = createServer((request, response) => {
 server.listen(Number(STATUS_PORT))
 
 const group = await joining
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 console.log(`${group.self.name} is in the group`)
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))

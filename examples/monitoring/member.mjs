@@ -8,6 +8,7 @@ const joining = join('orders', { name, leaveOn: ['SIGINT', 'SIGTERM'] })
 createServer(observe(joining)).listen(Number(port), '127.0.0.1')
 
 const group = await joining
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 console.log(`${group.self.name} is in the group: http://127.0.0.1:${port}/`)
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))

@@ -1,0 +1,13 @@
+FROM node:22-slim
+WORKDIR /app
+
+COPY package.json package-lock.json tutti-*.tgz ./
+RUN npm ci --omit=dev --ignore-scripts
+COPY server.mjs ./
+
+# The log goes here. Mount a volume on this folder, and the secret on /app/secret.
+RUN mkdir data && chown node:node data
+USER node
+
+# Node.js runs without a shell or npm in between, so that it receives SIGTERM.
+ENTRYPOINT ["node", "server.mjs"]
