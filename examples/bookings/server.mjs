@@ -1,13 +1,14 @@
 /**
- * A booking service on three servers. A client that gets no answer repeats its request, with the same idempotency key,
- * at any of them.
+ * A booking service on three servers. An HTTP client that gets no answer can repeat its request at any server. With the
+ * same idempotency key, the request takes effect only once.
  *
  *     PORT=3000 node server.mjs a        # and b and c, with other ports or on other machines
  *     curl localhost:3000/bookings -H 'Idempotency-Key: 4f1c' --data '{"guest":"ann","count":2}'
  *     curl localhost:3001/bookings/1 -H 'Idempotency-Key: 9b07' -X DELETE
  *     curl localhost:3002/seats
  *
- * RULES is the version of the changes that a server sends. Raise it only when all servers have the code for it.
+ * The environment variable RULES sets the version of the changes that this server sends. Raise it only when all
+ * servers have the code for the new version.
  */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -21,10 +22,11 @@ if (!(version >= 1 && version <= VERSION)) throw new Error(`RULES must be from 1
 
 const log = { dir: `${process.env.DATA ?? 'data'}/${name}` }
 const group = await join('bookings', { name, servers: 3, log, leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+group.on('left', () => setImmediate(process.exit, 1))
 const show = await group.replicate('show', bookings)
 
-/** Input is checked here: whatever makes `apply` throw does so at every server. */
+/** Validates the input before it is sent, because a change that makes `apply` throw would throw at every server. */
 async function changeOf(request) {
   const number = /^\/bookings\/(\d+)$/.exec(request.url)?.[1]
   if (request.method === 'DELETE' && number) return { op: 'cancel', number: Number(number) }

@@ -1,3 +1,4 @@
+// One of four banks that keep a common ledger. Start it with: node ledger.mjs NAME
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { join } from 'tutti'
@@ -15,12 +16,13 @@ const group = await join('ledger', {
   receive: false, // This program reads no plain messages.
 })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // exit if a fatal error removes this member from the group
 group.on('faulty', ({ member, proof }) => console.log(`${member.name} cheats: ${JSON.stringify(proof)}`))
 
 const accounts = await group.replicate('accounts', {
   initial: () => Object.fromEntries(BANKS.map(bank => [bank, 100])),
-  // A faulty bank can send any change, but only under its own name. BANKS may change, so this reads only the state.
+  // A faulty bank can send any change, but only under its own name, so `from` can be trusted.
+  // `apply` does not read BANKS: that list can differ between banks while members are added or removed.
   apply(balances, { to, amount }, { from }) {
     balances[from.name] ??= 0 // A new bank opens its account with its first change.
     const isCovered = Number.isInteger(amount) && amount > 0 && amount <= balances[from.name]

@@ -1,4 +1,4 @@
-/** A web server with a cache. All servers that run this file have the same entries in their caches. */
+/** A web server with a cache. All web servers that run this file have the same entries in their caches. */
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { Cacheable } from 'cacheable'
@@ -6,11 +6,12 @@ import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
 const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+group.on('left', () => setImmediate(process.exit, 1))
 const bus = new TopicBus(group)
 const cache = new Cacheable({ ttl: '1h', sync: { qified: bus.cacheable() } })
 
-// This server was cut off from the others, and has not received their changes.
+// This web server was cut off from the others and has missed their changes, so its entries may be stale.
 bus.on('missed', () => cache.clear())
 
 const server = createServer(async (request, response) => {

@@ -1,22 +1,22 @@
 /**
- * Runs each job on only one server. Start this file on all of them: node jobs.mjs
+ * Runs each job in only one process. Start this file on every machine: node jobs.mjs
  */
 import cron from 'node-cron'
 import { join } from 'tutti'
 import { runCoordinator } from 'tutti/run-once'
 
 const group = await join('jobs', {
-  servers: 3, // all servers and witnesses; a majority of them must run
+  servers: 3, // the number of members that vote; a majority of them must run
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // exit if a fatal error removes this member from the group
 group.on('view', ({ members }) => console.log(`servers: ${members.map(({ name }) => name).join(', ')}`))
 group.on('error', error => console.error(error.message))
 
 cron.setRunCoordinator(runCoordinator(group))
 
-// Each distributed task needs a name, which is the same on all servers.
+// Each distributed task needs a name, which must be the same in all processes.
 cron.schedule('* * * * * *', ({ date }) => console.log(`report of ${date.toISOString()}`), {
   name: 'report',
   distributed: true,

@@ -9,7 +9,7 @@ redis.on('error', error => console.error(`Redis: ${error.message}`))
 
 const group = await join('orders', { name: process.argv[2], servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // exit if a fatal error removes this member from the group
 const orders = exportTo(group, redisStream(redis, 'orders'))
 
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))
@@ -18,8 +18,8 @@ group.on('left', () => redis.disconnect())
 orders.on('failed', error => console.error(`export: ${error.message}`))
 
 for await (const line of createInterface({ input: process.stdin })) {
-  await group.send(line, { order: 'total', safe: true }) // other messages are not exported
+  await group.send(line, { order: 'total', safe: true }) // only safe, totally ordered messages are exported
 }
-// The members that stay may lack a quorum, and then nobody can write the rest.
+// Write the backlog before leaving: the remaining members may lack a quorum, and could not write it then.
 await orders.flush({ signal: AbortSignal.timeout(5_000) }).catch(() => console.error('Redis lacks some orders'))
 await group.off('left', fail).leave()

@@ -1,11 +1,12 @@
-/** An MQTT broker. Clients of all brokers that run this file receive each other's messages. */
+/** An MQTT broker. The MQTT clients of all brokers that run this file receive each other's messages. */
 import { createServer } from 'node:net'
 import { Aedes } from 'aedes'
 import { join } from 'tutti'
 import { MQEmitterTutti } from 'tutti/mqemitter'
 
 const group = await join('factory', { leaveOn: ['SIGINT', 'SIGTERM'], partition: 'continue' })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+group.on('left', () => setImmediate(process.exit, 1))
 
 const mq = new MQEmitterTutti(group)
 const broker = await Aedes.createBroker({ mq, persistence: mq.persistence })

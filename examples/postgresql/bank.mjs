@@ -1,4 +1,4 @@
-// DATABASE_URL=postgres://localhost/east node bank.mjs east
+// A bank with its own database. Start it with: DATABASE_URL=postgres://localhost/east node bank.mjs east
 import { createInterface } from 'node:readline'
 import { join } from 'tutti'
 import { postgres } from 'tutti/postgresql'
@@ -12,7 +12,7 @@ const database = postgres(process.env.DATABASE_URL, async (client, { account, ce
 
 const group = await join('bank', { name, servers: 3, log: { dir: `log-${name}` } })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // exit if a fatal error removes this member from the group
 const transfers = await transactions(group, 'transfers', database)
 await transfers.waitFor(['east', 'west'])
 console.log('type an account in east, one in west, and an amount')

@@ -1,11 +1,12 @@
-/** A web server that accepts 100 requests a minute from each client, together with all servers that run this file. */
+/** All web servers that run this file together accept 100 requests a minute from each IP address. */
 import express from 'express'
 import { rateLimit } from 'express-rate-limit'
 import { join } from 'tutti'
 import { TuttiStore } from 'tutti/rate-limit'
 
 const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+group.on('left', () => setImmediate(process.exit, 1))
 
 const app = express()
 app.use(rateLimit({ windowMs: 60_000, limit: 100, store: new TuttiStore(group) }))

@@ -1,17 +1,19 @@
 /**
- * Polls twelve mailboxes, spread over all machines that run this file: node worker.mjs
+ * Polls twelve mailboxes, spread over all workers. Start each worker with: node worker.mjs NAME
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { join } from 'tutti'
 import { shards } from 'tutti/shards'
 
 const group = await join('jobs', {
-  servers: 3, // all servers and witnesses; a majority of them must run
+  name: process.argv[2],
+  servers: 3, // the number of members that vote; a majority of them must run
   meta: { pid: process.pid },
   leaveOn: ['SIGINT', 'SIGTERM'],
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+group.on('left', () => setImmediate(process.exit, 1))
 
 group.on('view', (_, { joined, departures }) => {
   for (const { name, meta } of joined) if (meta) console.log(`${name} is here, as process ${meta.pid}`)

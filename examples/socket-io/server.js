@@ -1,4 +1,4 @@
-// A chat on any number of servers. Start it on each of them: node server.js [PORT]
+// A chat on any number of web servers. Start it on each of them: node server.js [PORT]
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { hostname } from 'node:os'
@@ -10,13 +10,13 @@ const port = Number(process.argv[2] ?? 3000)
 const page = readFileSync(new URL('index.html', import.meta.url))
 const http = createServer((_request, response) => response.setHeader('content-type', 'text/html').end(page))
 
-// The servers find each other by the name of the group. If the network between them is cut, each side continues.
+// The web servers find each other by the group's name. If the network between them is cut, each side continues.
 const group = join('chat', { partition: 'continue' })
 const fail = () => setImmediate(process.exit, 1)
-group.then(member => member.on('left', fail)) // after a fatal error
+group.then(member => member.on('left', fail)) // exit if a fatal error removes this member from the group
 const io = new Server(http, {
   adapter: createAdapter(group),
-  connectionStateRecovery: {}, // a client that was disconnected for up to two minutes receives what it has missed
+  connectionStateRecovery: {}, // a browser that was disconnected for up to two minutes receives what it has missed
 })
 
 io.on('connection', socket => {
@@ -28,7 +28,7 @@ http.listen(port, () => console.log(`open http://${hostname()}:${port}`))
 
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.once(signal, async () => {
-    await io.close() // its clients connect to another server, or to this one after its restart
+    await io.close() // the browsers reconnect to another web server, or to this one after its restart
     await (await group).off('left', fail).leave()
   })
 }

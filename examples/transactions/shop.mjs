@@ -1,7 +1,7 @@
 import { join } from 'tutti'
 import { transactions } from 'tutti/transactions'
 
-// A member that owns a supply of something. In production, each one is a process with its own database.
+// A member that owns a supply of something. In production, each supplier is a process with its own database.
 async function supplier(name, supply) {
   const held = new Map()
   const group = await join('shop', { name, expect: 2 })

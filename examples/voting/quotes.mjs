@@ -1,4 +1,5 @@
-// Three replicas quote a price, and one has an outdated list. They share a process here; give each a machine.
+// Three replicas quote a price, and one of them has an outdated price list.
+// They share a process here. In production, each replica runs on its own machine.
 import { join } from 'tutti'
 
 const priceLists = { a: { apple: 30 }, b: { apple: 30 }, c: { apple: 25 } }

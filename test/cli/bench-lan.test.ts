@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { distFile } from '../../src/base/package-files.js'
 import { warnIfBusy } from '../../src/cli/bench/output.js'
+import { expectShown } from '../repo/docs/outputs.js'
 import { ownGroup } from './pipe-process.js'
 
 /** Returns a function that starts a member of one run. */
@@ -73,8 +74,10 @@ test('a run with logs leaves their directory as it was', async () => {
   onTestFinished(() => rmSync(dir, { recursive: true }))
   writeFileSync(join(dir, 'kept'), '')
   const start = run('--members', '3', '--seconds', '0.5', '--log', dir, '--servers', '3', '--confirm', 'majority')
-  for (const { code, stdout, stderr } of await Promise.all(['a', 'b', 'c'].map(name => start(name).ended)))
-    expect(code, stdout + stderr).toBe(0)
+  const results = await Promise.all(['a', 'b', 'c'].map(name => start(name).ended))
+  for (const { code, stdout, stderr } of results) expect(code, stdout + stderr).toBe(0)
+  // A member that has completed no round trip in so short a run shows a dash for its latency.
+  expectShown('docs/guides/measuring.md', 'lan', results[0].stdout.replace(/ -(?= )/g, ' 0'))
   expect(readdirSync(dir)).toEqual(['kept'])
 })
 

@@ -6,21 +6,24 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeKeyPairs } from '../../../src/cli/key-files.js'
 import { freePort } from '../../ports.js'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { examples, killExamples } from './example.js'
 
-function dirWithKeys(): string {
+async function dirWithKeys(): Promise<string> {
   const cwd = mkdtempSync(join(tmpdir(), 'tutti-ledger-'))
   onTestFinished(() => {
     killExamples()
     rmSync(cwd, { recursive: true, force: true, maxRetries: 5 })
   })
-  writeKeyPairs(join(cwd, 'keys'), ['north', 'east', 'south', 'west'])
+  const keys = examples({ cwd })('../dist/src/cli/main.js', ...'key north east south west --dir keys'.split(' '))
+  expect(await keys.ended).toBe(0)
+  expectShown('docs/guides/byzantine.md', 'keys', keys.output)
   return cwd
 }
 
 test('the ledger refuses an overdraft, and a late bank catches up', async () => {
-  const cwd = dirWithKeys()
+  const cwd = await dirWithKeys()
   const run = examples({ cwd })
   const [north, east] = ['north', 'east', 'south'].map(name => run('byzantine/ledger.mjs', name))
   north.type('east 500')
@@ -36,7 +39,7 @@ test('the ledger refuses an overdraft, and a late bank catches up', async () => 
 
 test('all banks show the same balances after a restart, a replaced key and a damaged log', async () => {
   allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED')
-  const [cwd, port] = [dirWithKeys(), freePort()]
+  const [cwd, port] = [await dirWithKeys(), freePort()]
   const at = (...path: string[]) => join(cwd, ...path)
   const run = examples({ cwd, join: { port } })
   const start = (name: string) => run('byzantine/ledger.mjs', name)
@@ -46,6 +49,8 @@ test('all banks show the same balances after a restart, a replaced key and a dam
     for (const bank of Object.values(banks)) await bank.shows(balances)
   }
   await pay('north', 'west 30', 'north 70, east 100, south 100, west 130')
+  const balances = new Set(banks.north.output.match(/^north \d.*/gm))
+  expectShown('docs/guides/byzantine.md', 'payment', [...balances].join('\n'))
   await banks.east.kill()
   banks.east = start('east')
   await pay('east', 'south 1', 'north 70, east 99, south 101, west 130')

@@ -1,6 +1,7 @@
 // @module-tag slow
 
 import { afterEach, expect, test } from 'vitest'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
 
 const run = examples({ join: { expect: 3, failureTimeoutMs: 10_000 } })
@@ -17,4 +18,9 @@ test('three servers change the same keys at once, and have equal caches', async 
   const differentCaches = async () => new Set((await Promise.all(urls.map(entriesOf))).map(String)).size
   await expect.poll(differentCaches).toBe(1)
   expect((await entriesOf(urls[0])).every(entry => entry.startsWith('from http'))).toBe(true)
+
+  const apples = async () => (await fetch(`${urls[1]}/apples`)).text()
+  await fetch(`${urls[0]}/apples`, { method: 'PUT', body: 'in stock' })
+  await expect.poll(apples).not.toContain('not in the cache')
+  expectShown('docs/integrations/caches.md', 'apples', await apples())
 })

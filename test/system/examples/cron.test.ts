@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { SOAK } from '../../tier.js'
 import { type Example, examples, killExamples } from './example.js'
 
@@ -18,7 +19,9 @@ const runsOf = ({ output }: Example): number[] =>
 test('one of two servers runs a fire, and both finish on a signal', async () => {
   const run = examples()
   const servers = [run('cron/jobs.mjs'), run('cron/jobs.mjs')]
-  await expect.poll(() => servers.flatMap(runsOf)).not.toEqual([])
+  const reports = () => servers.flatMap(({ output }) => output.match(/^report .*/gm) ?? [])
+  await expect.poll(() => reports().length).toBeGreaterThanOrEqual(3)
+  expectShown('docs/integrations/cron.md', 'reports', reports().slice(0, 3).join('\n'))
   expect(await Promise.all(servers.map(server => server.kill('SIGTERM')))).toEqual([0, 0])
   const runs = servers.flatMap(runsOf)
   expect(new Set(runs).size).toBe(runs.length)

@@ -1,6 +1,7 @@
 // @module-tag slow
 
 import { afterEach, expect, test } from 'vitest'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
 
 const run = examples({ join: { expect: 3, failureTimeoutMs: 10_000 } })
@@ -14,4 +15,5 @@ test('three servers count a parallel burst against one limit of 100', async () =
   expect(statuses.filter(status => status === 200).length).toBeGreaterThanOrEqual(100)
   // Each of them has received 60 requests, so it would accept 40 more if it counted alone. The poll makes fewer.
   for (const url of urls) await expect.poll(() => statusOf(url), { interval: 500, timeout: 15_000 }).toBe(429)
+  expectShown('docs/integrations/rate-limit.md', 'refusal', await (await fetch(urls[1])).text())
 })

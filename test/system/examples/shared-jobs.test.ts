@@ -1,7 +1,11 @@
 // @module-tag slow
 
 import { afterEach, expect, test } from 'vitest'
+import { runTutti } from '../../cli/pipe-process.js'
+import { freePort } from '../../ports.js'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { type Example, examples, killExamples } from './example.js'
+import { withoutWaiting } from './without-waiting.js'
 
 const run = examples({ join: { failureTimeoutMs: 10_000 } })
 afterEach(killExamples)
@@ -28,4 +32,17 @@ test('the mailboxes are spread as workers leave, come and die', async () => {
   await Promise.all([spread(4), workers[2].shows(/is here, as process \d+/)])
   await workers.shift()!.kill()
   await Promise.all([spread(6), workers[0].shows('is gone: excluded')])
+})
+
+test('the guide shows the shards of two workers, and what a third takes over', async () => {
+  const port = freePort()
+  const run = examples({ join: { port, failureTimeoutMs: 10_000 } })
+  const start = (name: string) => run('shared-jobs/worker.mjs', name)
+  const workers = ['worker-1', 'worker-2'].map(start)
+  await expect.poll(() => workers.map(worker => mailboxesOf(worker).length)).toEqual([6, 6])
+  const { stdout } = await runTutti(['state', 'jobs', '--interface', '127.0.0.1', '--port', `${port}`])
+  expectShown('docs/guides/shared-jobs.md', 'state', stdout)
+  const third = start('worker-3')
+  await expect.poll(() => mailboxesOf(third)).toHaveLength(4)
+  expectShown('docs/guides/shared-jobs.md', 'third', withoutWaiting(third))
 })

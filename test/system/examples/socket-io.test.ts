@@ -5,7 +5,9 @@ import { io } from 'socket.io-client'
 import { afterEach, expect, test } from 'vitest'
 import { hasBrowser, launchBrowser } from '../../browser.js'
 import { freePort } from '../../ports.js'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { type Example, examples, killExamples } from './example.js'
+import { withoutWaiting } from './without-waiting.js'
 
 const run = examples({ join: { expect: 2 } })
 afterEach(killExamples)
@@ -24,7 +26,8 @@ async function say(page: Page, name: string, text: string): Promise<void> {
 
 test('a client of one server receives the message of a client of the other one', async () => {
   const ports = [freePort(), freePort()]
-  await Promise.all(ports.map(start))
+  const [first] = await Promise.all(ports.map(start))
+  expectShown('docs/integrations/socket-io.md', 'address', withoutWaiting(first))
   const clients = ports.map(port => io(`http://127.0.0.1:${port}`, { transports: ['websocket'] }))
   try {
     await Promise.all(clients.map(client => new Promise(resolve => client.once('server', resolve))))

@@ -1,7 +1,9 @@
 // @module-tag slow
 
+import { execFileSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { type Example, examples, killExamples } from '../examples/example.js'
 import { DUPLICATE_WINDOW_MS, isInstalled, nats, RunningServer, redis } from './export-servers.js'
 
@@ -99,7 +101,8 @@ describe.each([redis, nats])('$program', server => {
 
     test('has a message when the members have ended', async () => {
       const run = examples({ env: { [server.variable]: host.url } })
-      const members = ['a', 'b'].map(name => new Member(name, run(server.example, name)))
+      const [a, b] = ['a', 'b'].map(name => run(server.example, name))
+      const members = [new Member('a', a), new Member('b', b)]
       await Promise.all(members.map(member => member.sees(2)))
       members[0].type(['3 apples'])
       // A member that left before the message would take the quorum with it.
@@ -108,6 +111,10 @@ describe.each([redis, nats])('$program', server => {
       const client = await server.connect(host.url)
       expect((await client.read()).at(-1)).toBe('3 apples')
       await client.close()
+      expectShown('docs/integrations/export.md', 'order', b.output)
+      if (server !== redis) return
+      const args = `-u redis://${host.url} --no-raw XREVRANGE orders + - COUNT 1`.split(' ')
+      expectShown('docs/integrations/export.md', 'entry', execFileSync('redis-cli', args, { encoding: 'utf8' }))
     })
 
     test('refuses a copy of a message, however late it comes', async () => {

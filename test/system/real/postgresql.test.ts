@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { deferred } from '../../../src/base/async.js'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { freePort } from '../../ports.js'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { SOAK } from '../../tier.js'
 import { warningsOf } from '../../warnings/warnings.js'
 import { examples, killExamples } from '../examples/example.js'
@@ -333,6 +334,7 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
     await east.shows('type an account')
     east.type('ann bob 300\nann bob 999999')
     await east.shows(/committed .*refused by east: .*check constraint/s)
+    expectShown('docs/integrations/postgresql.md', 'transfers', east.output)
     expect([await west.end(), await east.end(), await sumOf('west'), await prepared()]).toEqual([
       0,
       0,
