@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { pictureOf, scalePictureOf } from './picture.mjs'
-import { conditionList, headlineTable, sectionTable } from './tables.mjs'
+import { summaryTable } from './summary.mjs'
+import { headlineTable, sectionTable } from './tables.mjs'
 
 const at = path => new URL(path, import.meta.url)
 
@@ -16,25 +17,13 @@ export const readResults = () => JSON.parse(readFileSync(RESULTS, 'utf8'))
 /** Yields the URL of each document, its text as generated from `results`, and any markers that it lacks. */
 export function* documents(results) {
   const further = readFileSync(at('../results.md'), 'utf8')
-  const isFurther = name => further.includes(`<!-- ${name} -->`)
-  const names = [...SECTIONS.keys()]
-  yield page(
-    'docs/performance.md',
-    names.filter(name => !isFurther(name)),
-    results,
-  )
-  yield page('bench/results.md', names.filter(isFurther), results)
+  const isFurther = ([name]) => further.includes(`<!-- ${name} -->`)
+  const tables = [...SECTIONS.keys()].map(name => [name, sectionTable(name, results[name])])
+  yield filled('docs/performance.md', [['summary', summaryTable(results)], ...tables.filter(each => !isFurther(each))])
+  yield filled('bench/results.md', tables.filter(isFurther))
   yield [at('../../docs/performance.svg'), pictureOf(results), []]
   yield [at('../../docs/scale.svg'), scalePictureOf(results), []]
   yield filled('README.md', [['headline', headlineTable(results)]])
-}
-
-function page(path, names, results) {
-  const shown = Object.fromEntries(Object.entries(results).filter(([name]) => names.includes(name)))
-  return filled(path, [
-    ['conditions', conditionList(shown)],
-    ...names.map(name => [name, sectionTable(name, results[name])]),
-  ])
 }
 
 function filled(path, blocks) {

@@ -37,7 +37,7 @@ export function scalePictureOf({ scale }) {
     const transfers = { lossless: { messagesPerSecond: lossless, reports }, lossy: { messagesPerSecond: lossy } }
     return { members, votersMax, idleBytesPerSecond: idleKilobytes * 1_000, viewChangeMs, ...transfers }
   })
-  return picture({ title: 'Simulated groups: the table of large groups in docs/performance.md', scale: points })
+  return picture({ title: 'Simulated groups: the table of large groups in bench/results.md', scale: points })
 }
 
 function bars(rows, labels, bytes) {

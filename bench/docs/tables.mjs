@@ -15,11 +15,12 @@ export const HEADLINE_SECTIONS = new Set(HEADLINE.map(([, name]) => name))
 export function sectionTable(name, result) {
   const command = `\`npm run bench:docs -- ${name}\``
   if (result === undefined) return `No results: run ${command}.\n`
-  const { columns, rows, method, rounds, failedRounds, isSimulated } = result
+  const { columns, rows, method, rounds, failedRounds, isSimulated, version, date, machine } = result
   const lines = Object.entries(rows).map(([label, row]) => [label, ...Object.keys(columns).map(key => cell(row[key]))])
   const count = `${isSimulated ? 'One run' : `${rounds} ${rounds === 1 ? 'round' : 'rounds'}`} of ${command}`
   const failed = failedRounds > 0 ? `; ${failedRounds} more did not finish` : ''
-  return `${table(['', ...Object.values(columns)], lines)}\n${wrapped(method)}${count}${failed}.\n`
+  const conditions = `${wrapped(`Measured with tutti ${version} on ${date}, on ${machine}.`)}${count}${failed}.\n`
+  return [table(['', ...Object.values(columns)], lines), wrapped(method), conditions].join('\n')
 }
 
 export function headlineTable(results) {
@@ -34,18 +35,6 @@ export function headlineTable(results) {
   const method = `Medians and ranges, with all processes on one machine: ${machines}. The first three rows use
     shaped links between network namespaces, and the others loopback.`
   return `${table(['', 'tutti', 'for comparison'], lines)}\n${wrapped(method)}`
-}
-
-/** Where and when the sections were measured. They are named only if their conditions differ. */
-export function conditionList(results) {
-  const sections = new Map()
-  for (const [name, { version, date, machine }] of Object.entries(results)) {
-    const text = `tutti ${version}, measured on ${date} on ${machine}`
-    sections.set(text, [...(sections.get(text) ?? []), name])
-  }
-  return [...sections]
-    .map(([text, names]) => wrapped(`${text}${sections.size > 1 ? `: ${names.join(', ')}` : ''}.`))
-    .join('\n')
 }
 
 /** Median and range. `null` stands for a run that failed. */

@@ -12,8 +12,9 @@ export default {
   settings: { mbit: 50, seconds: 2, warmUpSeconds: 2 },
   smoke: { seconds: 0.5, warmUpSeconds: 0.5 },
   columns: { one: '1 subscriber', three: '3 subscribers', eight: '8 subscribers' },
-  method: ({ mbit, seconds, warmUpSeconds }) => `Messages of 1,000 B a second at the slowest subscriber, on links of
-    ${mbit} Mbit/s. Each run lasts ${seconds} s after a warm-up of ${warmUpSeconds} s.`,
+  method: ({ mbit, seconds, warmUpSeconds }) => `Each cell is the messages/s at the slowest subscriber.
+    Messages have 1,000 B, and links have ${mbit} Mbit/s. Each run lasts ${seconds} s
+    after a warm-up of ${warmUpSeconds} s.`,
   async *round({ mbit, seconds, warmUpSeconds }) {
     const norm = prepareNorm(tmpdir())
     const base = { ...realScenario('one', seconds), mbit, warmUpMs: 1_000 * warmUpSeconds }

@@ -26,7 +26,7 @@ export default {
   method: ({
     seeds,
   }) => `One sender on links of 100 Mbit/s, with ${seeds.length} seeds. At full rate, messages have 8,000 B.
-    Packets per message leave idle traffic out.`,
+    The packets per message do not include idle traffic.`,
   async *round({ seeds }) {
     for (const [name, label] of Object.entries(ROWS)) {
       const scenario = LINK_SCENARIOS.find(each => each.name === `${name}/8M`)

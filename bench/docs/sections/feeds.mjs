@@ -22,7 +22,7 @@ export default {
   method: ({
     seeds,
   }) => `The 99th percentile of the latency at the worst healthy member, in ms, with ${seeds.length} seeds.
-    It counts from when a message was due, and one that has not arrived counts with its age.`,
+    Latency is measured from when a message was due. For a message that has not arrived, it is the message's age.`,
   async *round({ seeds }) {
     for (const [fault, label] of Object.entries(FAULTS))
       for (const workload of Object.keys(WORKLOADS)) {

@@ -5,7 +5,7 @@ export default {
   roundSeconds: 93,
   settings: { seconds: 3 },
   smoke: { seconds: 0.5 },
-  columns: { ...COMPARED, tcpShare: 'that TCP flow gets' },
+  columns: { ...COMPARED, tcp: 'next to a TCP flow', tcpShare: 'goodput of that TCP flow' },
   method: ({ seconds }) => `Payload at the slowest receiver, in percent of the slowest link. Each run lasts ${seconds} s
     after a warm-up of 2 s, or ${TCP_WARM_UP_MS / 1_000} s for TCP.`,
   async *round({ seconds }) {

@@ -1,10 +1,7 @@
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { TRIALS } from '../../memory/measure.mjs'
 
 const ROOT = join(import.meta.dirname, '../../..')
-/** `node test/compat/build-releases.mjs` builds the earlier one. */
-const CHECKOUTS = { tutti: ROOT, 'tutti 0.5': `${ROOT}/node_modules/.cache/tutti-releases/b658a424` }
 
 const count = number => number.toLocaleString('en-US')
 
@@ -21,12 +18,12 @@ export default {
     sets: 'sets/s',
   },
   method: ({ orders, objects, hot }) =>
-    `Heap and buffers of a process with a heap of 1 GiB, for ${count(orders)} orders of 100 lines or ${count(objects)}
-    unread objects of four fields. The rates are for ${count(hot)} such objects, two members, and 300 writes in flight.`,
+    `Memory is the heap and the buffers of a process whose heap limit is 1 GiB.
+    The map has ${count(orders)} orders of 100 lines or ${count(objects)} unread objects of four fields.
+    The rates are for ${count(hot)} such objects, two members, and 300 writes in flight.`,
   async *round(settings) {
-    const rows = Object.keys(CHECKOUTS).flatMap(label => (existsSync(CHECKOUTS[label]) ? [[label, {}]] : []))
-    for (const trial of TRIALS)
-      for (const [label, figures] of rows) Object.assign(figures, await trial(CHECKOUTS[label], settings))
-    yield* rows
+    const figures = {}
+    for (const trial of TRIALS) Object.assign(figures, await trial(ROOT, settings))
+    yield ['tutti', figures]
   },
 }

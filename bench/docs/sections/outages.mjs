@@ -8,7 +8,7 @@ export default {
   roundSeconds: 120,
   settings: SETTINGS,
   smoke: { downSeconds: 0.1 },
-  columns: { firstWriteMs: 'first write, ms', lost: 'confirmed writes lost', operators: 'needs an operator (1: yes)' },
+  columns: { firstWriteMs: 'first write, ms', lost: 'committed writes lost', operators: 'needs an operator (1: yes)' },
   method: ({ downSeconds, patienceSeconds }) =>
     `A reboot takes ${downSeconds} s.
     A store needs an operator if a running server does not work again within ${patienceSeconds} s.`,

@@ -7,8 +7,8 @@ export default {
   smoke: { ephemerals: 1_000, watchers: 10, watched: 1_000, retained: 1_000 },
   columns: {
     seconds: 'from rejoining to caught up, s',
-    turnMs: 'its longest turn, ms',
-    othersTurnMs: "the others' longest turn, ms",
+    turnMs: 'its longest loop iteration, ms',
+    othersTurnMs: "the others' longest iteration, ms",
     exclusions: 'exclusions',
   },
   method: () => 'Three processes. One is stopped with SIGSTOP until the others have excluded it and changed the data.',

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { documents, readResults, SECTIONS } from '../../../bench/docs/documents.mjs'
 import { measureSections } from '../../../bench/docs/measure.mjs'
-import { conditionList, headlineTable, sectionTable } from '../../../bench/docs/tables.mjs'
+import { summaryTable } from '../../../bench/docs/summary.mjs'
+import { headlineTable, sectionTable } from '../../../bench/docs/tables.mjs'
 
 const latency = {
   version: '1.0.0',
@@ -35,12 +36,14 @@ describe('the published figures', () => {
     expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, true, false, true, false])
   })
 
-  it('show median, range, method and failures', () => {
+  it('show median, range, method, conditions and failures', () => {
     expect(sectionTable('latency', latency).split('\n').slice(2, -1)).toEqual([
       '| echo | 1, 1 failed |  |',
       '| no load | 0.2 (0.123–0.9) | 12,300 |',
       '',
       'Timed.',
+      '',
+      'Measured with tutti 1.0.0 on 2030-01-01, on a laptop.',
       '3 rounds of `npm run bench:docs -- latency`; 1 more did not finish.',
     ])
   })
@@ -51,9 +54,22 @@ describe('the published figures', () => {
     expect(sectionTable('wire', undefined)).toBe('No results: run `npm run bench:docs -- wire`.\n')
   })
 
-  it('say which section ran on which machine', () => {
-    const list = conditionList({ latency, state: { ...latency, machine: 'a server' } })
-    expect(list).toMatch(/a laptop: latency\..*a server: state\./s)
+  it.each([
+    [[90, 92, 99], [9, 10, 11], ['9.2 times the rate']],
+    [[5, null], [10], ['0.5 times the rate']],
+    [[106], [100], ['1.06 times the rate']],
+    [[10, 20, 30], [5, 6, 10], ['about the same rate']],
+    [[null], [10], []],
+  ])('compare the runs %j with %j in the summary as %j', (own, other, results) => {
+    const rows = { tutti: { eight: own }, 'NATS 2.9.10': { eight: other } }
+    const lines = summaryTable({ 'fan-out': { rows } }).split('\n')
+    expect(lines.slice(2, -1)).toEqual(
+      results.map(text => `| [Fan-out to eight subscribers](#fan-out) | NATS | ${text} |`),
+    )
+  })
+
+  it('have a result for every comparison of the summary', () => {
+    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(17)
   })
 })
 

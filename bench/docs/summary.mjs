@@ -1,0 +1,67 @@
+import { median } from '../../build/bench/harness/figures.js'
+
+/** The heading in docs/performance.md under which each compared section stands. */
+const HEADINGS = {
+  'fan-out': 'fan-out',
+  stores: 'map-writes',
+  peers: 'packet-loss-and-other-systems',
+  links: 'real-links',
+  files: 'large-files',
+  'feed-cost': 'the-cost-of-a-modest-feed',
+  outages: 'outages',
+}
+
+/** For each workload: section, column, what that column measures, the row of tutti, and the other systems' rows. */
+// biome-ignore format: one workload an entry
+const WORKLOADS = {
+  'Fan-out to eight subscribers':
+    ['fan-out', 'eight', 'rate', /^tutti/, { NATS: /^NATS/ }],
+  'Durable writes, 300 in flight':
+    ['stores', 'writesPerSecond', 'rate', /^tutti with logs/, { etcd: /^etcd/ }],
+  'Writes to memory, 300 in flight':
+    ['stores', 'writesPerSecond', 'rate', /^tutti$/, { 'NATS KV': /^NATS/, 'one Redis server': /^Redis/ }],
+  'One durable write at a time, warmed up':
+    ['stores', 'p50Ms', 'median latency', /^tutti with logs/, { etcd: /^etcd/ }],
+  'FIFO order at 5 % packet loss':
+    ['peers', 'loss5', 'rate', /^tutti.*FIFO/, { 'Cyclone DDS': /^Cyclone/ }],
+  'Total order at 5 % packet loss':
+    ['peers', 'loss5', 'rate', /^tutti.*total/, { Corosync: /^Corosync/ }],
+  'Filling a link':
+    ['links', 'one', 'rate', /^tutti/, { TCP: /^TCP/, NORM: /^NORM/ }],
+  'Filling a link at 1 % packet loss':
+    ['links', 'loss1', 'rate', /^tutti/, { TCP: /^TCP/, NORM: /^NORM/ }],
+  'Sending a large file':
+    ['files', 'linkPercent', 'rate', /^tutti/, { uftp: /^uftp/ }],
+  'Receiving a large file':
+    ['files', 'receiverCpuSeconds', 'CPU time', /^tutti/, { uftp: /^uftp/ }],
+  'A feed of 100 messages/s':
+    ['feed-cost', 'totalMicros', 'CPU time', /^tutti, 100 /, { NATS: /^NATS, 100 / }],
+  'A feed of 1,000 messages/s':
+    ['feed-cost', 'p99Ms', 'p99 latency', /^tutti, 1,000/, { NATS: /^NATS, 1,000/, Redis: /^Redis/ }],
+  "The leader's host fails silently":
+    ['outages', 'firstWriteMs', 'time to the next write', /^one reboots: tutti/, { etcd: /^one reboots: etcd/ }],
+}
+
+/** The table at the top of docs/performance.md. It leaves out a comparison if either system has no successful run. */
+export function summaryTable(results) {
+  const lines = Object.entries(WORKLOADS).flatMap(([workload, [section, column, measure, ownRow, otherRows]]) =>
+    Object.entries(otherRows).flatMap(([system, otherRow]) => {
+      const [own, other] = [ownRow, otherRow].map(row => runsOf(results[section], row, column))
+      if (own.length === 0 || other.length === 0) return []
+      return `| [${workload}](#${HEADINGS[section]}) | ${system} | ${comparison(own, other)} ${measure} |\n`
+    }),
+  )
+  return `| Workload | Compared with | Result |\n| --- | --- | --- |\n${lines.join('')}`
+}
+
+function runsOf(result, row, column) {
+  const [, figures] = Object.entries(result?.rows ?? {}).find(([label]) => row.test(label)) ?? []
+  return (figures?.[column] ?? []).filter(value => value !== null)
+}
+
+function comparison(own, other) {
+  if (Math.min(...own) <= Math.max(...other) && Math.min(...other) <= Math.max(...own)) return 'about the same'
+  const ratio = median(own) / median(other)
+  const digits = ratio >= 1 && ratio < 1.1 ? 3 : 2
+  return `${ratio.toLocaleString('en-US', { maximumSignificantDigits: digits })} times the`
+}
