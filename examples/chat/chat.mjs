@@ -4,7 +4,7 @@ import { join } from 'tutti'
 
 const group = await join('chat', { name: process.argv[2] })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // a fatal error makes the member leave
 const names = members => members.map(member => member.name).join(', ')
 
 group.on('view', (view, { joined, left }) => {

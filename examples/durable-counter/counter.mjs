@@ -1,11 +1,11 @@
 /**
- * A counter that survives the end of all its processes. Start three, each in a terminal of its own:
+ * A counter that survives a crash of all its processes. Start three of them, each in its own terminal:
  *
  *     node counter.mjs a
  *     node counter.mjs b
  *     node counter.mjs c
  *
- * Each line that you type adds its number. Kill all three, even with `kill -9`, and start them again: the count is
+ * Type a number to add it to the count. Kill all three, even with `kill -9`, and start them again: the count is
  * still there.
  */
 import { createInterface } from 'node:readline'
@@ -14,7 +14,7 @@ import { join } from 'tutti'
 const name = process.argv[2] ?? 'a'
 const group = await join('counter', { name, servers: 3, log: { dir: `./counter-${name}` }, leaveOn: ['SIGINT'] })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // a fatal error makes the member leave
 
 const counter = await group.replicate('count', {
   initial: () => 0,

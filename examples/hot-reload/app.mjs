@@ -9,12 +9,12 @@ const VERSION = 'first' // change this while the server runs
 const group = await keep('group', () => join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] }))
 const counts = await keep('counts', () => ReplicatedMap.open(group, 'counts'))
 
-// Listeners and leaders run the code of one load, so they end with it.
+// Listeners and leaders would keep running the old code, so this signal stops them at the next reload.
 const signal = untilReload('app')
 const print = message => console.log(`${VERSION} version received ${message.text()}`)
 group.on('message', print)
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // a fatal error makes the member leave
 signal.addEventListener('abort', () => group.off('message', print).off('left', fail))
 leader(group, 'reports', () => console.log(`${VERSION} version leads`), { signal }).catch(console.error)
 

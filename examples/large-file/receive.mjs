@@ -1,4 +1,4 @@
-// node receive.mjs FILE
+// Stores each stream that send.mjs sends under the path FILE: node receive.mjs FILE
 import { randomUUID } from 'node:crypto'
 import { createWriteStream } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
@@ -7,12 +7,13 @@ import { join } from 'tutti'
 
 const [file] = process.argv.slice(2)
 const group = await join('images', { partition: 'continue', leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 group.on('stream', stream => stream.waitUntil(store(stream)).catch(error => console.error(error.message)))
 console.log(`${group.self.name} waits for an image`)
 
 async function store(stream) {
-  // A stream can fail halfway, so the file gets its name only when it is whole.
+  // A stream can fail halfway, so the file gets its name only when it is complete.
   const part = `${file}.${randomUUID()}.part`
   try {
     await pipeline(stream, createWriteStream(part, { flush: true }))

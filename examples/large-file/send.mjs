@@ -1,4 +1,4 @@
-// node send.mjs FILE RECEIVERS
+// Waits until RECEIVERS processes run receive.mjs, and sends them FILE: node send.mjs FILE RECEIVERS
 import { createReadStream } from 'node:fs'
 import { basename } from 'node:path'
 import { pipeline } from 'node:stream/promises'

@@ -4,7 +4,8 @@ import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
 const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 const bus = new TopicBus(group)
 const quotes = bus.subscribe(process.argv[2] ?? 'quotes.*', { overflow: 'latest', highWaterMark: 1 })
 

@@ -3,9 +3,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
-// `quorumMin: 1` accepts that a merge may lose retained values, since new ones follow soon.
+// `quorumMin: 1` accepts that retained prices may be lost when two groups merge, because new prices follow soon.
 const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 const bus = new TopicBus(group)
 const prices = new Map(process.argv.slice(2).map(symbol => [symbol, 100]))
 

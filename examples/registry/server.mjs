@@ -1,5 +1,5 @@
 /**
- * Servers that find each other, and share sessions that expire unless they are used.
+ * Web servers that find each other, and share sessions that expire unless they are used.
  *
  *     PORT=3000 node server.mjs                            # in one terminal
  *     PORT=3001 node server.mjs                            # in another one, or on another machine
@@ -18,11 +18,12 @@ const ttl = Number(process.env.SESSION_MS ?? 30_000)
 const meta = { zone: process.env.ZONE ?? 'local' }
 
 const group = await join('registry', { servers: 3, meta, leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 const services = await ReplicatedMap.open(group, 'services')
 const sessions = await ReplicatedMap.open(group, 'sessions')
 
-/** Restarts the session's time. Throws if it has ended, so that a late request cannot bring it back. */
+/** Counts a visit. Throws if the session has expired, so that a late request cannot bring the session back. */
 function visit(session) {
   if (session === undefined) throw Object.assign(new Error('no such session'), { status: 401 })
   return { ...session, visits: session.visits + 1 }

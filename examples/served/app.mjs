@@ -1,3 +1,4 @@
+/** A client of `tutti serve` that takes orders over HTTP. It uses a map, a lock and a leader. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { join } from 'tutti'
@@ -5,10 +6,16 @@ import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 
-const { PEERS, TUTTI_SECRET, PORT = 3000 } = process.env
+const { PEERS, PORT = 3000 } = process.env
 
-const group = await join('orders', { voter: false, peers: PEERS, secret: TUTTI_SECRET, leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+const group = await join('orders', {
+  voter: false, // a client: the dedicated servers vote and keep the logs
+  peers: PEERS, // the hosts of the dedicated servers
+  secret: process.env.TUTTI_SECRET ?? '', // an unset variable is an error, and does not turn encryption off
+  leaveOn: ['SIGINT', 'SIGTERM'],
+})
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 const orders = await ReplicatedMap.open(group, 'orders')
 
 leader(group, 'mailer', () => console.log('this process leads'))
@@ -20,10 +27,10 @@ async function place(item, signal) {
 }
 
 const server = createServer(({ method, url }, response) => {
-  if (method !== 'POST') return response.end(JSON.stringify(Object.fromEntries(orders)))
+  if (method !== 'POST') return response.end(`${JSON.stringify(Object.fromEntries(orders))}\n`)
   lock(group, 'numbers', ({ signal }) => place(url.slice(1), signal), { signal: AbortSignal.timeout(10_000) }).then(
-    number => response.end(number),
-    error => response.writeHead(503).end(error.message),
+    number => response.end(`${number}\n`),
+    error => response.writeHead(503).end(`${error.message}\n`),
   )
 })
 await once(server.listen(Number(PORT)), 'listening')

@@ -9,10 +9,16 @@ import { ReplicatedMap } from 'tutti/map'
 import { TuttiStore } from 'tutti/rate-limit'
 import { createAdapter } from 'tutti/socket.io'
 
-const { PEERS, TUTTI_SECRET, PORT = 3000, SESSION_MS = 3_600_000 } = process.env
+const { PEERS, PORT = 3000, SESSION_MS = 3_600_000 } = process.env
 
-const group = await join('orders', { voter: false, peers: PEERS, secret: TUTTI_SECRET, leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+const group = await join('orders', {
+  voter: false, // a client: the dedicated servers vote and keep the logs
+  peers: PEERS, // the hosts of the dedicated servers
+  secret: process.env.TUTTI_SECRET ?? '', // an unset variable is an error, and does not turn encryption off
+  leaveOn: ['SIGINT', 'SIGTERM'],
+})
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 const logins = rateLimit({ windowMs: 900_000, limit: 5, store: new TuttiStore(group, 'login') })
 const sessions = await ReplicatedMap.open(group, 'sessions')
 

@@ -12,7 +12,8 @@ import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
 const group = await join('settings', { servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
-group.on('left', () => setImmediate(process.exit, 1)) // after a fatal error; a signal ends the process before this
+// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+group.on('left', () => setImmediate(process.exit, 1))
 const settings = await ReplicatedMap.open(group, 'settings')
 
 settings.on('change', (name, value, from) => console.log(`${from.name} has set ${name} to ${value}`))

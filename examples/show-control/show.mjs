@@ -16,7 +16,7 @@ const group = await join('show', {
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // a fatal error makes the member leave
 const report = error => console.error(error.message)
 group.on('view', ({ members }) => console.log(`machines: ${members.map(({ name }) => name).join(', ')}`))
 group.on('error', report)
@@ -26,7 +26,7 @@ const cues = await ReplicatedMap.open(group, 'cues')
 /** `now` is the running cue (0: none yet), with the seconds since it began. */
 const stage = await ReplicatedMap.open(group, 'stage')
 
-// A machine that comes back during the show finds all of this, and adds nothing.
+// A machine that comes back during the show finds these entries in place, so `add` changes nothing.
 for (const [i, text] of CUE_SHEET.entries()) await cues.add(String(i + 1), text)
 await stage.add('now', { cue: 0, seconds: 0 })
 // A machine has its quorum a moment after `join`, and takes no cues until then.

@@ -1,4 +1,4 @@
-/** node --test */
+/** Tests the box office on a simulated network, with packet loss and a partition. Run it with: node --test */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from 'tutti/sim'
@@ -23,7 +23,7 @@ for (let seed = 1; seed <= 10; seed++) {
         try {
           if (await office.sell(seat, guest)) tickets.push([seat, guest])
         } catch (error) {
-          // The group had excluded this counter. The map has the truth about the seat.
+          // The group had excluded this counter. The map shows whether the sale was applied.
           assert.match(error.code, /EXCLUDED|FATE_UNKNOWN/)
           if (office.seats.get(seat) === guest) tickets.push([seat, guest])
         }

@@ -1,32 +1,41 @@
 /**
- * Socket.IO, a cron job, a shared map and monitoring in one group. Start it on each server: node server.mjs
+ * Express with a rate limit, Socket.IO, a cron job, a shared map and monitoring, all in one group.
+ * Start it on each host: node server.mjs
  */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
+import express from 'express'
+import { rateLimit } from 'express-rate-limit'
 import cron from 'node-cron'
 import { Server } from 'socket.io'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { observe } from 'tutti/observe'
+import { TuttiStore } from 'tutti/rate-limit'
 import { runCoordinator } from 'tutti/run-once'
 import { createAdapter } from 'tutti/socket.io'
 
 const { PORT = 3000, MONITOR_PORT = 7476, NODE_APP_INSTANCE = 0, PEERS } = process.env
 
+// The monitor listens before `join` resolves, so that it can answer health checks while the member waits.
 const joining = join('web-app', { partition: 'continue', peers: PEERS })
 const monitor = createServer(observe(joining)).listen(Number(MONITOR_PORT) + Number(NODE_APP_INSTANCE), '127.0.0.1')
 const group = await joining
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+group.on('left', fail) // a fatal error makes the member leave
 const reports = await ReplicatedMap.open(group, 'reports')
 
-const http = createServer((_request, response) => response.end(JSON.stringify(Object.fromEntries(reports))))
+const app = express()
+app.use(rateLimit({ windowMs: 60_000, limit: 100, store: new TuttiStore(group) }))
+app.get('/', (_request, response) => response.json(Object.fromEntries(reports)))
+
+const http = createServer(app)
 const io = new Server(http, { adapter: createAdapter(group), connectionStateRecovery: {}, transports: ['websocket'] })
 io.on('connection', socket => {
   socket.emit('server', group.self.name)
   socket.on('say', text => io.emit('say', text))
 })
-await io.sockets.adapter.serverCount() // resolves once this server has the sessions and recent broadcasts
+await io.sockets.adapter.serverCount() // resolves once this process has the sessions and recent broadcasts
 
 async function report({ date }) {
   const time = date.toISOString()
@@ -45,7 +54,7 @@ cron.schedule('* * * * * *', report, { name: 'report', distributed: true })
 async function stop() {
   await cron.shutdown()
   await coordinator.idle() // a running job still needs the map and Socket.IO
-  await io.close() // its clients recover at another server
+  await io.close() // its Socket.IO clients reconnect to another process
   await group.off('left', fail).leave()
   monitor.close().closeAllConnections()
   process.disconnect?.() // the channel to pm2 would keep the process alive

@@ -4,12 +4,15 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, expect, test } from 'vitest'
-import { examples, killExamples } from './example.js'
+import { expectShown } from '../../repo/docs/outputs.js'
+import { type Example, examples, killExamples } from './example.js'
 
 const cwd = mkdtempSync(join(tmpdir(), 'tutti-counter-'))
 const run = examples({ cwd })
 afterEach(killExamples)
 afterAll(() => rmSync(cwd, { recursive: true }))
+
+const countsOf = ({ output }: Example): string => output.match(/^count: .*/gm)!.join('\n')
 
 test('the count survives the death of all processes', async () => {
   const start = () => ['a', 'b', 'c'].map(name => run('durable-counter/counter.mjs', name))
@@ -17,10 +20,12 @@ test('the count survives the death of all processes', async () => {
   await Promise.all(counters.map(counter => counter.shows('count: 0\n')))
   for (const counter of counters) counter.type('5')
   await Promise.all(counters.map(counter => counter.shows('count: 15\n')))
+  for (const counter of counters) expectShown('docs/guides/persistence.md', 'counting', countsOf(counter))
   await Promise.all(counters.map(counter => counter.kill()))
 
   const returned = start()
   await Promise.all(returned.map(counter => counter.shows(/count: \d+\n/)))
   expect(returned.map(({ output }) => /count: (\d+)/.exec(output)![1])).toEqual(['15', '15', '15'])
   expect(await Promise.all(returned.map(counter => counter.end()))).toEqual([0, 0, 0])
+  for (const counter of returned) expectShown('docs/guides/persistence.md', 'restarted', countsOf(counter))
 })

@@ -10,6 +10,7 @@ import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { ownGroup } from '../../cli/pipe-process.js'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { watchWarnings } from '../../warnings/warnings.js'
 
 const root = join(import.meta.dirname, '../../..')
@@ -64,7 +65,9 @@ test('edits under Vite leave one member, listener and leader', async () => {
     await expect.poll(async () => (await get()).version).toBe(version)
   }
 
-  expect(await get()).toEqual({ version: 'first', visits: 1, members: 1 })
+  const first = await get()
+  expect(first).toEqual({ version: 'first', visits: 1, members: 1 })
+  expectShown('docs/guides/developing.md', 'hot-reload', JSON.stringify(first))
   for (const version of ['second', 'third']) {
     if (version === 'third') edit('reload.mjs', text => `${text}// edited\n`)
     await serve(version)

@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -21,6 +22,9 @@ test('one receiver stores the image, and the sender learns why the other cannot'
   expect(await sender.ended).toBe(1)
   expect(sender.output).toMatch(/ done \n/)
   expect(sender.output).toMatch(/ failed ENOENT/)
+  // The names come from the host's name, and the receivers join in any order.
+  const results = sender.output.match(/(?<=^\S+ )(done|failed) .*/gm)!.sort()
+  expectShown('docs/guides/streams.md', 'receivers', `kiosk-40ace2 ${results[0]}\nkiosk-9b07f1 ${results[1]}`)
   await receiver.shows('stored image.iso from')
   expect(readFileSync(join(dir, 'copy.iso')).equals(image)).toBe(true)
   expect(readdirSync(dir)).toEqual(['copy.iso', 'image.iso'])

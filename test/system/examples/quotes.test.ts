@@ -1,6 +1,7 @@
 // @module-tag slow
 
 import { afterEach, expect, test } from 'vitest'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -12,6 +13,7 @@ test('a board skips quotes, and a later one has the last prices of a feed that h
   await board.shows(/^quotes\.globex [\d.]+ from .*, [1-9]\d* skipped$/m)
   await feed.kill('SIGINT')
   expect(feed.output).toBe('')
-  const [, price] = await run('quotes/board.mjs', '*.acme').shows(/^quotes\.acme ([\d.]+) \(retained\)\n$/)
+  const [line, price] = await run('quotes/board.mjs', '*.acme').shows(/^quotes\.acme ([\d.]+) \(retained\)\n$/)
+  expectShown('docs/guides/topics.md', 'retained', line)
   await expect.poll(() => board.output.match(/(?<=^quotes\.acme )[\d.]+/gm)?.at(-1)).toBe(price)
 })

@@ -9,7 +9,9 @@ import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, launchBrowser } from '../../browser.js'
 import { runHere } from '../../cli/run-here.js'
 import { freePort, freeRange } from '../../ports.js'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
+import { withoutWaiting } from './without-waiting.js'
 
 afterEach(killExamples)
 
@@ -65,14 +67,23 @@ test("the guide's orders outlive the application and all servers", { tags: 'slow
   for (const { probe } of servers) await expect.poll(() => probe('healthz')).toBe(200)
   expect(await (await fetch(`${servers[0].url}metrics`)).text()).toContain('tutti_lag_seconds')
   expect(existsSync(join(cwd, 'data/a'))).toBe(true)
+  expectShown('docs/guides/serve.md', 'healthz', await (await fetch(`${servers[0].url}healthz`)).text())
   const first = await startApp()
-  expect(await (await fetch(`${first.url}apples`, { method: 'POST' })).text()).toBe('1')
+  expectShown('docs/guides/serve.md', 'client', withoutWaiting(first.child))
+  const number = await (await fetch(`${first.url}apples`, { method: 'POST' })).text()
+  expectShown('docs/guides/serve.md', 'orders', number + (await (await fetch(first.url)).text()))
   await first.child.kill('SIGTERM')
   expect(await servers[0].child.kill('SIGTERM')).toBe(0)
   await Promise.all(servers.map(({ child }) => child.kill()))
 
   await Promise.all(['a', 'c'].map(serve))
   expect(await (await fetch((await startApp()).url)).json()).toEqual({ 1: 'apples' })
+})
+
+test.each(['app.mjs', 'chat.mjs'])('%s refuses to run without a secret', { tags: 'slow' }, async file => {
+  const env = { PEERS: '127.0.0.1', PORT: '0', TUTTI_SECRET: undefined }
+  const client = examples({ env, join: { port: freeRange() } })(`served/${file}`)
+  expect([await client.ended, client.output]).toEqual([1, expect.stringMatching(/secret.*ERR_TUTTI_OPTION/s)])
 })
 
 test.runIf(hasBrowser)(

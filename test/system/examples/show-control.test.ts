@@ -1,10 +1,14 @@
 // @module-tag slow
 
 import { afterEach, expect, test } from 'vitest'
-import { examples, killExamples } from './example.js'
+import { expectShown } from '../../repo/docs/outputs.js'
+import { type Example, examples, killExamples } from './example.js'
 
 const run = examples()
 afterEach(killExamples)
+
+/** The two lines with which a machine takes control of the first cue. */
+const firstCueAt = ({ output }: Example): string => /.*\n.*here: House.*/.exec(output)![0]
 
 test('the show goes on without the machine that ran it, which returns with the cues', async () => {
   const machines = new Map(['desk', 'booth', 'spare'].map(name => [name, run('show-control/show.mjs', name)]))
@@ -16,11 +20,13 @@ test('the show goes on without the machine that ran it, which returns with the c
   await allShow('has changed cue 3')
   await expect.poll(controllers).toHaveLength(1)
   const [[name, failing]] = controllers()
+  expectShown('examples/show-control/README.md', 'running', firstCueAt(failing).replace(name, 'desk'))
 
   machines.delete(name)
   await failing.kill()
   await expect.poll(controllers).toHaveLength(1)
-  const [[, other]] = controllers()
+  const [[otherName, other]] = controllers()
+  expectShown('examples/show-control/README.md', 'failover', firstCueAt(other).replace(otherName, 'booth'))
   other.type('go')
   await other.shows('lights and sound here: Overture')
 

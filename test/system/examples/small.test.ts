@@ -1,6 +1,7 @@
 // @module-tag slow
 
 import { afterEach, expect, test } from 'vitest'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -39,4 +40,5 @@ test('testing: the tests of the application pass', async () => {
   const run = examples({ node: ['--test', '--test-reporter', 'tap'] })
   const tests = run('testing/box-office.test.mjs')
   expect([await tests.ended, tests.output]).toEqual([0, expect.stringContaining('# pass 10')])
+  expectShown('docs/guides/testing.md', 'box-office', tests.output)
 })

@@ -1,6 +1,8 @@
+import { randomBytes } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import type { UserShell } from './user-shell.js'
 
@@ -25,9 +27,16 @@ export const SESSIONS: Record<string, (shell: UserShell) => Promise<void>> = {
   },
 
   'send receive': async shell => {
-    writeFileSync(join(shell.folder, 'score.txt'), 'allegro')
-    await Promise.all([shell.run('receive files inbox --count 1'), shell.run('send files score.txt')])
-    expect(readFileSync(join(shell.folder, 'inbox/score.txt'), 'utf8')).toBe('allegro')
+    const image = randomBytes(10_000_000)
+    writeFileSync(join(shell.folder, 'image.iso'), image)
+    const names = ['kiosk-1', 'kiosk-2']
+    const [sent] = await Promise.all([
+      shell.run('send images image.iso --receivers 2'),
+      ...names.map(name => shell.run(`receive images ./${name} --name ${name} --count 1`)),
+    ])
+    for (const name of names) expect(readFileSync(join(shell.folder, name, 'image.iso')).equals(image)).toBe(true)
+    const [summary, ...receivers] = sent.trimEnd().split('\n')
+    expectShown('docs/guides/streams.md', 'send', [summary, ...receivers.sort()].join('\n'))
   },
 
   'witness top state backup restore log remove': async shell => {
