@@ -26,7 +26,7 @@ const LEDGER = {
 
 export const FEATURES: Row[] = [
   {
-    promise: '[State machines](../guides/replicated-state.md) stay equal through a restart',
+    promise: '[State machines](../guides/replicated-state.md) are equal at all members after one of them restarts',
     except: { serve: refused('a map') },
     async play(site) {
       await site.open()
@@ -44,7 +44,8 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: '[Map entries](../guides/shared-map.md) with a `ttl` expire, also after their writer has died',
+    promise:
+      '[Map entries](../guides/shared-map.md) with a `ttl` expire, even if the member that wrote them has crashed',
     except: { byzantine: refused('`delete`') },
     async play(site) {
       await site.open()
@@ -57,7 +58,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: 'A [leader](../guides/leader-and-lock.md) that dies has one successor',
+    promise: 'A [leader](../guides/leader-and-lock.md) that crashes has exactly one successor',
     except: BY_REPLICATE,
     async play(site) {
       await site.open()
@@ -71,7 +72,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: '[Shards](../guides/shared-jobs.md) move to the survivors',
+    promise: 'The [shards](../guides/shared-jobs.md) of a crashed member move to the survivors',
     except: BY_REPLICATE,
     async play(site) {
       await site.open()
@@ -87,7 +88,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: '[`runOnce`](api/run-once.md) has one winner',
+    promise: '[`runOnce`](api/run-once.md) succeeds at exactly one member',
     except: BY_REPLICATE,
     async play(site) {
       await site.open()
@@ -106,7 +107,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: '[`tell` and `ask`](../guides/messaging.md) reach one member',
+    promise: '[`tell` and `ask`](../guides/messaging.md) reach a single member',
     except: BY_SEND,
     async play(site) {
       const [a, b] = await site.open()
@@ -117,7 +118,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: 'A [call](../guides/voting.md) outvotes a wrong answer',
+    promise: 'A [call](../guides/voting.md) returns the right answer if one replica is wrong',
     except: BY_REPLICATE,
     async play(site) {
       const [a] = await site.open()
@@ -137,7 +138,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: 'A [transaction](../guides/transactions.md) commits everywhere or nowhere',
+    promise: 'A [transaction](../guides/transactions.md) commits at all of its participants or at none',
     except: BY_REPLICATE,
     async play(site) {
       await site.open()
@@ -156,7 +157,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: "Views carry the members' [`meta`](../guides/presence.md)",
+    promise: "Each member sees the other members' [`meta`](../guides/presence.md)",
     except: { byzantine: refused('a map') },
     async play(site) {
       const [a] = await site.open({ meta: { zone: 1 } })

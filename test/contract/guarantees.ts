@@ -46,9 +46,32 @@ async function confirmsAlone(site: Site, how: CrashOptions): Promise<boolean> {
   return isConfirmed
 }
 
+/** Lets c stop reading while a sends far more than a window, and then lets c read again. */
+async function stopReading(site: Site): Promise<{ haveSendersWaited: boolean; hasEveryMessage: boolean }> {
+  const [, , c] = await site.open({ limits: { windowBytesMax: 16_384, heldBytesMax: 65_536 } })
+  const reader = c[Symbol.asyncIterator]()
+  void reader.next()
+  const count = 30
+  const send = async () => {
+    for (let i = 0; i < count; i++) await site.confirm('a', `${i}`.padEnd(50_000), {})
+  }
+  const sending = send()
+  await site.run(2 * OUTAGE_MS)
+  // A sender that is merely slow would make progress.
+  const sent = site.confirmed.length
+  await site.run(2 * OUTAGE_MS)
+  const haveSendersWaited = sent < count && site.confirmed.length === sent
+  await reader.return!()
+  await site.until(sending)
+  await site.untilWhole()
+  await site.run(OUTAGE_MS)
+  // The iterator has taken the first message.
+  return { haveSendersWaited, hasEveryMessage: equal(site.texts.c, site.confirmed.slice(1)) }
+}
+
 export const GUARANTEES: Row[] = [
   {
-    promise: "Each sender's messages arrive once and in order, although packets are lost, repeated and reordered",
+    promise: "Each sender's messages arrive once and in order, even if packets are lost, duplicated or reordered",
     async play(site) {
       const [a] = await site.open()
       const texts = Array.from({ length: 20 }, (_, i) => `${i}`.padEnd(i * 200))
@@ -59,7 +82,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'With causal order, no answer overtakes its question',
+    promise: 'With causal order, an answer never arrives before its question',
     except: { byzantine: refused('total order') },
     async play(site) {
       const [a, b] = await site.open({ order: 'causal' })
@@ -71,7 +94,8 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'With total order, the survivors of a crash have one sequence, with every safe message, and go on',
+    promise:
+      'With total order, the survivors of a crash continue, and deliver the same sequence with every safe message',
     async play(site) {
       await site.open()
       site.impair({ loss: 0.05 })
@@ -87,7 +111,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'Topics and changes of a state have one order, also while a member takes a snapshot',
+    promise: 'Topic messages and changes of a state machine share one order, even while a member takes a snapshot',
     except: { serve: refused('a map') },
     async play(site) {
       await site.open()
@@ -112,7 +136,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A member misses no message while its network is down for some seconds',
+    promise: 'A member whose network is down for a few seconds misses no message of `group.send`',
     except: { default: EXCLUDED, servers: EXCLUDED, serve: EXCLUDED },
     async play(site) {
       await site.open()
@@ -125,7 +149,23 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A member misses no message when its address changes',
+    promise: 'A member whose network is down for a few seconds misses no message of a channel',
+    except: { default: EXCLUDED, servers: EXCLUDED, logs: EXCLUDED, serve: EXCLUDED },
+    async play(site) {
+      const [a, b, c] = (await site.open()).map(group => group.channel('news', { receive: false }))
+      const texts: string[] = []
+      c.on('message', message => texts.push(message.text()))
+      site.partition(['c'])
+      await site.run(OUTAGE_MS)
+      await site.until(a.send('during', SAFE))
+      await site.untilWhole()
+      await site.until(b.send('after', SAFE))
+      await site.runUntil(() => texts.includes('after'))
+      return equal(texts, ['during', 'after'])
+    },
+  },
+  {
+    promise: 'A member misses no message when its IP address changes',
     async play(site) {
       await site.open()
       const stop = site.keepSending('ac')
@@ -135,14 +175,17 @@ export const GUARANTEES: Row[] = [
       return site.haveConfirmed()
     },
   },
-  { promise: 'Only one side of a network partition confirms', play: site => confirmsOnOneSide(site, 'partition') },
   {
-    promise: 'The same, if a firewall rejects packets as if the processes had ended',
+    promise: 'Only one side of a network partition commits safe messages',
+    play: site => confirmsOnOneSide(site, 'partition'),
+  },
+  {
+    promise: 'Only one side commits, even if a firewall rejects packets so that the other side appears to have exited',
     except: { default: POSSIBLE_LOSS },
     play: site => confirmsOnOneSide(site, 'reject'),
   },
   {
-    promise: 'A lock has one holder, whatever a firewall answers',
+    promise: 'A lock has only one holder, even if a firewall rejects packets',
     except: { default: POSSIBLE_LOSS, byzantine: refused('`replicate`') },
     async play(site) {
       const [a, , c] = await site.open()
@@ -168,7 +211,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A process that starts behind a partition founds no second group',
+    promise: 'A process that starts behind a partition does not create a second group',
     except: { default: POSSIBLE_LOSS },
     async play(site) {
       await site.open()
@@ -184,7 +227,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A majority that restarts behind a partition uses no index twice',
+    promise: 'A majority that restarts behind a partition does not give a new message an `index` that was already used',
     except: { default: POSSIBLE_LOSS, servers: POSSIBLE_LOSS },
     async play(site) {
       const [a] = await site.open()
@@ -202,17 +245,17 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'The last survivor confirms safe messages after the other processes were killed',
+    promise: 'The last survivor still commits safe messages after all other processes were killed',
     except: { servers: WAITS, logs: WAITS, serve: WAITS, byzantine: WAITS },
     play: site => confirmsAlone(site, {}),
   },
   {
-    promise: 'The same, if their hosts have gone silent, as in a power cut',
+    promise: 'The last survivor still commits safe messages after all other hosts went silent, as in a power cut',
     except: { default: WAITS, servers: WAITS, logs: WAITS, serve: WAITS, byzantine: WAITS },
     play: site => confirmsAlone(site, { isSilent: true }),
   },
   {
-    promise: 'A member at a breakpoint keeps its `state` while the others restart',
+    promise: 'A paused member keeps its application state (the `state` option) while all others restart',
     except: { servers: POSSIBLE_LOSS, serve: refused('a map', 'ERR_TUTTI_OPTION') },
     async play(site) {
       await site.open({ hasState: true })
@@ -231,7 +274,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A transaction that has committed is never aborted by a member that was at a breakpoint',
+    promise: 'A member that was paused never aborts a transaction that the others have committed',
     except: { byzantine: refused('`replicate`') },
     async play(site) {
       await site.open()
@@ -257,7 +300,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A confirmed write survives while all hosts crash in turn',
+    promise: 'A committed write survives if all hosts crash and restart, one at a time',
     async play(site) {
       await site.open()
       const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
@@ -272,7 +315,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A write survives a power cut of all hosts, and `send` takes `durable: true`',
+    promise: 'A write survives a power cut of all hosts, and `send` accepts `durable: true`',
     except: { default: NO_LOG, servers: NO_LOG },
     async play(site) {
       const [a] = await site.open()
@@ -286,7 +329,7 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A server with a damaged log heals from the others',
+    promise: 'A server with a damaged log fetches a new copy from the other servers',
     except: { default: NO_LOG, servers: NO_LOG },
     async play(site) {
       allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED')
@@ -303,22 +346,17 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A member that stops reading holds the senders back, however long that lasts, and misses nothing',
-    except: { logs: SLOW_READER, serve: SLOW_READER },
+    promise: 'Senders wait for a member that has stopped reading, for as long as it takes',
+    except: { logs: SLOW_READER, serve: SLOW_READER, byzantine: reported('TUTTI_DEGRADED') },
+    play: async site => (await stopReading(site)).haveSendersWaited,
+  },
+  {
+    promise: 'A member that has stopped reading gets every message of `group.send` once it reads again',
+    except: { serve: SLOW_READER },
     async play(site) {
-      const [, , c] = await site.open({ limits: { windowBytesMax: 16_384, heldBytesMax: 65_536 } })
-      const { incarnation } = c.self
-      const reader = c[Symbol.asyncIterator]()
-      void reader.next()
-      const send = async () => {
-        for (let i = 0; i < 150; i++) await site.confirm('a', `${i}`.padEnd(10_000), {})
-      }
-      const sending = send()
-      const isHeldBack = !(await site.resolves(sending)) && !(await site.resolves(sending))
-      await reader.return!()
-      await site.until(sending)
-      await site.untilWhole()
-      return isHeldBack && c.self.incarnation === incarnation && equal(site.texts.c, site.confirmed.slice(1))
+      // With logs, the reader is excluded, and catches up afterwards.
+      allowWarnings('TUTTI_SLOW_READER')
+      return (await stopReading(site)).hasEveryMessage
     },
   },
   {
