@@ -7,7 +7,7 @@ import { filesIn, textOf } from './files.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const documents = [
-  ...['README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'llms.txt'],
+  ...['README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'llms.txt', 'test/exemptions.md'],
   ...['docs', 'examples', 'proto', 'bench'].flatMap(folder => filesIn(folder, /\.md$/)),
 ]
 
