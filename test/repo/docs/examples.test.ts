@@ -11,11 +11,17 @@ const TESTED_BY = {
   postgresql: 'real/postgresql',
 }
 
+const names = new Set(filesIn('examples', /\.(m?js|ts)$/).map(path => path.split('/')[1]))
+
 test('every example has a test file', () => {
-  const names = new Set(filesIn('examples', /\.(m?js|ts)$/).map(path => path.split('/')[1]))
   const wanted = [...names].map(name => `test/system/${TESTED_BY[name] ?? `examples/${name}`}.test.ts`)
   expect(wanted).toContain('test/system/examples/production.test.ts')
   expect(filesIn('test/system', /\.test\.ts$/)).toEqual(expect.arrayContaining(wanted))
+})
+
+test('the index lists every example', () => {
+  const listed = [...textOf('examples/README.md').matchAll(/^\| \[([\w-]+)\]\(\1\)/gm)].map(([, name]) => name)
+  expect(listed.sort()).toEqual([...names].sort())
 })
 
 test('a guide shows the present text of an example: a block of code after a line with only a link to its file', () => {

@@ -2,6 +2,7 @@
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Namespace } from '../../../bench/harness/namespaces/namespace.js'
 import manifest from '../../../package.json' with { type: 'json' }
 import { commandsIn } from '../../cli/run-here.js'
+import { expectShown } from '../../repo/docs/outputs.js'
 import { notePrintedWarnings } from '../../warnings/warnings.js'
 import { SESSIONS } from './commands.js'
 import { UserShell } from './user-shell.js'
@@ -63,7 +65,7 @@ describe.runIf(isRoot)('the installed package (root)', () => {
   /** The project that has installed the tarball. */
   const folder = join(temporary, 'project')
   const gitFolder = join(temporary, 'git-project')
-  const [gitUrl, tarball] = [/^npm install (git\+\S+)/m, /^npm install (\S+\.tgz)/m].map(line =>
+  const [gitUrl, tarball] = [/`npm install (git\+[^\s`]+)/, /^npm install (\S+\.tgz)/m].map(line =>
     line.exec(readme)![1].replace('/path/to/tutti', clone),
   )
   /** A network namespace with only loopback, so that members with default settings reach no other network. */
@@ -81,7 +83,9 @@ describe.runIf(isRoot)('the installed package (root)', () => {
 
   /** Runs the example in two processes at the same time, as the README says. Returns the messages that both print. */
   const runTwice = (example: string, cwd = folder) =>
-    runOnHost('sh', ['-c', `timeout 40 node ${example} & timeout 40 node ${example}; wait`], cwd).match(/: hello$/gm)
+    runOnHost('sh', ['-c', `timeout 40 node ${example} & timeout 40 node ${example}; wait`], cwd).match(
+      / says hello$/gm,
+    )
 
   function install(project: string, ...args: string[]): void {
     mkdirSync(project)
@@ -123,8 +127,8 @@ describe.runIf(isRoot)('the installed package (root)', () => {
     expect(files).not.toContain('src')
   })
 
-  test('npx --no tutti demo ends with equal digests', () => {
-    expect(runOnHost('npx', ['--no', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
+  test('npx --no -- tutti demo ends with equal digests', () => {
+    expect(runOnHost('npx', ['--no', '--', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
   })
 
   test('every entry point imports', () => {
@@ -170,9 +174,17 @@ describe.runIf(isRoot)('the installed package (root)', () => {
   test.each([
     ['a git URL', gitFolder],
     ['a tarball', folder],
-  ])('the README example runs from JavaScript, installed from %s', (_, project) => {
-    writeFileSync(join(project, 'example.mjs'), readmeExample())
-    expect(runTwice('example.mjs', project)).toHaveLength(4)
+  ])('the README example prints what the README shows, and no warning, installed from %s', async (_, project) => {
+    writeFileSync(join(project, 'hello.mjs'), readmeExample())
+    const shell = new UserShell(project, host.name)
+    const [first, second] = [...readme.matchAll(/^node (hello\.mjs.*)$/gm)].map(([, args]) => args)
+    const a = shell.start(first, 'node')
+    await a.prints(/waiting/)
+    const b = shell.start(second, 'node')
+    expect(await Promise.all([a, b].map(({ child }) => once(child, 'close')))).toEqual(Array(2).fill([0, null]))
+    expectShown('README.md', 'hello', a.output.stdout.replace(/(b says hello\n)(a says hello\n)/, '$2$1'))
+    expect(b.output.stdout.match(/^. says hello$/gm)).toHaveLength(2)
+    expect(a.output.stderr + b.output.stderr).toBe('')
   })
 
   test('the README example compiles and runs from TypeScript', () => {
@@ -208,7 +220,7 @@ describe.runIf(isRoot)('the installed package (root)', () => {
   test('works without koffi', () => {
     for (const name of ['koffi', '@koromix'])
       rmSync(join(folder, 'node_modules', name), { recursive: true, force: true })
-    expect(runOnHost('npx', ['--no', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
-    expect(runTwice('example.mjs')).toHaveLength(4)
+    expect(runOnHost('npx', ['--no', '--', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
+    expect(runTwice('hello.mjs')).toHaveLength(4)
   })
 })
