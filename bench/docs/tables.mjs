@@ -32,8 +32,8 @@ export function headlineTable(results) {
     return [text, cell(own[1][key]), peer ? `${name}: ${cell(peer[1][key])}` : '']
   })
   const machines = [...new Set(measured.map(([, name]) => results[name].machine))].join('; ')
-  const method = `Medians and ranges, with all processes on one machine: ${machines}. The first three rows use
-    shaped links between network namespaces, and the others loopback.`
+  const method = `Each cell gives the median, and the range in brackets. All processes ran on one machine: ${machines}.
+    The first three rows use virtual network links with a limited rate. The other rows use the loopback interface.`
   return `${table(['', 'tutti', 'for comparison'], lines)}\n${wrapped(method)}`
 }
 
