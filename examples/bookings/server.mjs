@@ -22,7 +22,7 @@ if (!(version >= 1 && version <= VERSION)) throw new Error(`RULES must be from 1
 
 const log = { dir: `${process.env.DATA ?? 'data'}/${name}` }
 const group = await join('bookings', { name, servers: 3, log, leaveOn: ['SIGINT', 'SIGTERM'] })
-// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 const show = await group.replicate('show', bookings)
 

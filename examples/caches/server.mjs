@@ -6,7 +6,7 @@ import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
 const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
-// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 const bus = new TopicBus(group)
 const cache = new Cacheable({ ttl: '1h', sync: { qified: bus.cacheable() } })

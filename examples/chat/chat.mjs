@@ -4,7 +4,7 @@ import { join } from 'tutti'
 
 const group = await join('chat', { name: process.argv[2] })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // a fatal error makes the member leave
+group.on('left', fail) // exit if a fatal error removes this member from the group
 const names = members => members.map(member => member.name).join(', ')
 
 group.on('view', (view, { joined, left }) => {

@@ -14,7 +14,7 @@ import { join } from 'tutti'
 const name = process.argv[2] ?? 'a'
 const group = await join('counter', { name, servers: 3, log: { dir: `./counter-${name}` }, leaveOn: ['SIGINT'] })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // a fatal error makes the member leave
+group.on('left', fail) // exit if a fatal error removes this member from the group
 
 const counter = await group.replicate('count', {
   initial: () => 0,

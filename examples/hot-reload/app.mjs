@@ -14,7 +14,7 @@ const signal = untilReload('app')
 const print = message => console.log(`${VERSION} version received ${message.text()}`)
 group.on('message', print)
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // a fatal error makes the member leave
+group.on('left', fail) // exit if a fatal error removes this member from the group
 signal.addEventListener('abort', () => group.off('message', print).off('left', fail))
 leader(group, 'reports', () => console.log(`${VERSION} version leads`), { signal }).catch(console.error)
 

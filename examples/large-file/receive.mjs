@@ -7,7 +7,7 @@ import { join } from 'tutti'
 
 const [file] = process.argv.slice(2)
 const group = await join('images', { partition: 'continue', leaveOn: ['SIGINT', 'SIGTERM'] })
-// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 group.on('stream', stream => stream.waitUntil(store(stream)).catch(error => console.error(error.message)))
 console.log(`${group.self.name} waits for an image`)

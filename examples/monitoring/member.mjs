@@ -8,7 +8,7 @@ const joining = join('orders', { name, leaveOn: ['SIGINT', 'SIGTERM'] })
 createServer(observe(joining)).listen(Number(port), '127.0.0.1')
 
 const group = await joining
-// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 console.log(`${group.self.name} is in the group: http://127.0.0.1:${port}/`)
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))

@@ -5,7 +5,7 @@ import { join } from 'tutti'
 import { MQEmitterTutti } from 'tutti/mqemitter'
 
 const group = await join('factory', { leaveOn: ['SIGINT', 'SIGTERM'], partition: 'continue' })
-// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 
 const mq = new MQEmitterTutti(group)

@@ -15,7 +15,7 @@ const group = await join('orders', {
   leaveOn: ['SIGINT', 'SIGTERM'], // the others continue at once when this server stops
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
-// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 // Without this listener, an exception in another listener would crash the process.
 group.on('error', error => console.error(error))

@@ -4,7 +4,7 @@ import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
 const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'] })
-// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 const bus = new TopicBus(group)
 const quotes = bus.subscribe(process.argv[2] ?? 'quotes.*', { overflow: 'latest', highWaterMark: 1 })

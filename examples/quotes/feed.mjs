@@ -5,7 +5,7 @@ import { TopicBus } from 'tutti/bus'
 
 // `quorumMin: 1` accepts that retained prices may be lost when two groups merge, because new prices follow soon.
 const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'] })
-// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 const bus = new TopicBus(group)
 const prices = new Map(process.argv.slice(2).map(symbol => [symbol, 100]))

@@ -17,7 +17,7 @@ const group = await join('orders', {
   secret: process.env.TUTTI_SECRET ?? '', // an unset variable is an error, and does not turn encryption off
   leaveOn: ['SIGINT', 'SIGTERM'],
 })
-// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 const logins = rateLimit({ windowMs: 900_000, limit: 5, store: new TuttiStore(group, 'login') })
 const sessions = await ReplicatedMap.open(group, 'sessions')

@@ -12,7 +12,7 @@ const group = await join('jobs', {
   leaveOn: ['SIGINT', 'SIGTERM'],
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
-// Exit if a fatal error removes this member from the group. After a signal, `leaveOn` exits first.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 
 group.on('view', (_, { joined, departures }) => {

@@ -12,7 +12,7 @@ import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
 const group = await join('settings', { servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
-// A fatal error makes the member leave. After a signal, the process exits before this exit code is set.
+// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
 group.on('left', () => setImmediate(process.exit, 1))
 const settings = await ReplicatedMap.open(group, 'settings')
 

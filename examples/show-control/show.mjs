@@ -16,7 +16,7 @@ const group = await join('show', {
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // a fatal error makes the member leave
+group.on('left', fail) // exit if a fatal error removes this member from the group
 const report = error => console.error(error.message)
 group.on('view', ({ members }) => console.log(`machines: ${members.map(({ name }) => name).join(', ')}`))
 group.on('error', report)

@@ -22,7 +22,7 @@ const joining = join('web-app', { partition: 'continue', peers: PEERS })
 const monitor = createServer(observe(joining)).listen(Number(MONITOR_PORT) + Number(NODE_APP_INSTANCE), '127.0.0.1')
 const group = await joining
 const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // a fatal error makes the member leave
+group.on('left', fail) // exit if a fatal error removes this member from the group
 const reports = await ReplicatedMap.open(group, 'reports')
 
 const app = express()
