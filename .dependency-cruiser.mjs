@@ -216,7 +216,7 @@ const LAYERS = {
     ],
     api: true,
     node: true,
-    packages: ['commander', 'pino'],
+    packages: ['commander', 'lru-cache', 'pino'],
   },
 }
 

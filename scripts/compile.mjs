@@ -9,6 +9,7 @@ import { commands, entryPoints, manifest, sourceOfImport } from './entry-points.
 /** Files that are loaded by their path: in a process or thread of their own, or by another release's simulator. */
 const LOADED_BY_PATH = [
   'src/sim/release.ts',
+  'src/cli/demo/web/simulator-worker.ts',
   'bench/ceiling/member.ts',
   'bench/feed/process.ts',
   'bench/harness/byzantine-member.ts',

@@ -14,6 +14,7 @@ export interface DiagramFlags {
 
 const WEB_PORT = 7477
 const PORT_MAX = 65_535
+const SEED = 1
 const LOOPBACK = '127.0.0.1'
 /** The options of the demo with real processes. */
 const OTHERS = ['members', 'seconds', 'loss', 'json']
@@ -26,14 +27,18 @@ export function addDiagramOptions(command: Command): Command {
     .addOption(new Option('--web [port]', web).argParser(atMost(PORT_MAX)).conflicts(OTHERS))
     .option('--listen <address>', `with --web: local address to serve the page on (default: ${LOOPBACK})`)
     .addOption(new Option('--svg <file>', svg).conflicts([...OTHERS, 'web']))
-    .option('--seed <n>', 'with --web or --svg: seed of the simulator (default: 1)', atMost(Number.MAX_SAFE_INTEGER))
+    .option(
+      '--seed <n>',
+      `with --web or --svg: seed of the simulator (default: ${SEED})`,
+      atMost(Number.MAX_SAFE_INTEGER),
+    )
 }
 
 /** Resolves to false if the flags ask for no diagram. The simulator is loaded only if they do. */
 export async function showDiagram({ web, listen, svg, seed }: DiagramFlags, command: Command): Promise<boolean> {
   if (listen !== undefined && web === undefined) command.error("error: option '--listen' needs '--web'")
   if (web !== undefined) await serve(listen ?? LOOPBACK, web, seed)
-  else if (svg !== undefined) await writeFile(svg, await (await import('./picture.js')).pictureOf(seed ?? 1))
+  else if (svg !== undefined) await writeFile(svg, await (await import('./picture.js')).pictureOf(seed ?? SEED))
   else if (seed !== undefined) command.error("error: option '--seed' needs '--web' or '--svg'")
   return web !== undefined || svg !== undefined
 }
@@ -42,12 +47,13 @@ async function serve(host: string, wanted: true | number, seed: number | undefin
   const { DemoSite } = await import('./site.js')
   const site = new DemoSite(error => process.stderr.write(`${printable(error.message)}\n`))
   const port = await site.listen(host, wanted === true ? undefined : wanted, WEB_PORT)
+  site.prepare(seed ?? SEED)
   const style = styler(process.stdout)
   const urls = addressesOf(host).map(address => {
     const url = `http://${isIP(address) === 6 ? `[${address}]` : address}:${port}/`
     return `  ${style('bold', seed === undefined ? url : `${url}#seed=${seed}`)}`
   })
-  const hint = host === LOOPBACK ? 'For phones and other machines, add --listen 0.0.0.0. ' : ''
+  const hint = host === LOOPBACK ? 'To open it on other devices, add --listen 0.0.0.0. ' : ''
   print(['The demo is open at', '', ...urls, '', style('dim', `${hint}Press Ctrl-C to stop.`)])
   await new Promise(resolve => process.once('SIGINT', resolve).once('SIGTERM', resolve))
   site.close()

@@ -1,39 +1,58 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { json } from 'node:stream/consumers'
+import { CHAPTERS } from '../../../sim/diagram/chapters/index.js'
 import { PageServer, reply } from '../../page-server.js'
-import { Runs, UnknownRun } from './runs.js'
+import { ChapterCache } from './chapter-cache.js'
+import { contents, type RunRequest } from './runs.js'
+import { FailedCall, SimulatorThread } from './simulator-thread.js'
 
-const CALLS = ['contents', 'chapter', 'open', 'advance'] as const
 const BODY_BYTES_MAX = 65_536
 
-/** Serves the page, and runs the simulator for it. Each page has a run of its own. */
+/** Serves the page, and runs the simulator for it. All pages share the chapters, and each has its own playground. */
 export class DemoSite extends PageServer {
-  readonly #runs = new Runs()
-  readonly #failed: (error: Error) => void
-  /** Calls run one at a time, because two must not advance the same run at once. */
-  #last: Promise<unknown> = Promise.resolve()
+  /** Two threads, so that the playgrounds keep moving while a chapter is computed. */
+  readonly #chapterThread: SimulatorThread
+  readonly #playgroundThread: SimulatorThread
+  readonly #chapters = new ChapterCache(request => this.#chapterThread.call({ name: 'chapter', request }))
+  /** By path: the calls of the page. Each returns its result as JSON. */
+  readonly #calls = new Map<string, (request: RunRequest) => string | Promise<Buffer>>([
+    ['/contents', () => JSON.stringify(contents())],
+    ['/chapter', request => this.#chapters.get(request)],
+    ['/open', request => this.#playgroundThread.call({ name: 'open', request })],
+    ['/advance', request => this.#playgroundThread.call({ name: 'advance', request })],
+  ])
 
   /** @param failed  called if a run fails */
   constructor(failed: (error: Error) => void) {
     super('demo')
-    this.#failed = failed
+    this.#chapterThread = new SimulatorThread(failed)
+    this.#playgroundThread = new SimulatorThread(failed)
+  }
+
+  /** Starts to compute the chapter that a visitor sees first. */
+  prepare(seed: number): void {
+    // The thread has reported a failure, and the first visitor's request will try again.
+    this.#chapters.get({ name: CHAPTERS[0].name, seed }).catch(() => {})
+  }
+
+  override close(): void {
+    super.close()
+    this.#chapterThread.close()
+    this.#playgroundThread.close()
   }
 
   protected async post(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const call = CALLS.find(name => path === `/${name}`)
+    const call = this.#calls.get(path)
     if (call === undefined) return reply(response, 404, 'There is no such call.\n')
     if (!(Number(request.headers['content-length']) <= BODY_BYTES_MAX))
       return reply(response, 413, `The body needs a length of at most ${BODY_BYTES_MAX} bytes.\n`)
     const body = await json(request).catch(() => null)
     if (typeof body !== 'object' || body === null) return reply(response, 400, 'The body must be a JSON object.\n')
-    const result = this.#last.then(() => this.#runs[call](body as Record<string, unknown>))
-    this.#last = result.then(
-      value => reply(response, 200, JSON.stringify(value), 'application/json'),
-      (error: Error) => {
-        const status = error instanceof RangeError ? 400 : error instanceof UnknownRun ? 410 : 500
-        if (status === 500) this.#failed(error)
-        reply(response, status, error.message)
-      },
-    )
+    try {
+      reply(response, 200, await call(body as RunRequest), 'application/json')
+    } catch (error) {
+      if (!(error instanceof FailedCall)) throw error
+      reply(response, error.status, error.message)
+    }
   }
 }
