@@ -112,7 +112,7 @@ const EFFECTS: Readonly<Record<string, Pick<ProtocolStep, 'phase' | 'vote'>>> = 
   prepare: { phase: 'collects promises', vote: 'promise' },
   promise: { phase: 'has promised', vote: 'promise' },
   fill: { phase: 'waits for the flush' },
-  filled: { phase: 'holds all messages' },
+  filled: { phase: 'has all messages' },
   accept: { phase: 'has proposed the view', vote: 'accepted' },
   accepted: { phase: 'has accepted the view', vote: 'accepted' },
   'vote request': { phase: 'WAIT' },

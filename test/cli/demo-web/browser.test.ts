@@ -1,6 +1,6 @@
 // @module-tag slow
 
-import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
+import type { Browser, BrowserContextOptions, Locator, Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { DemoSite } from '../../../src/cli/demo/web/site.js'
 import { CHAPTERS } from '../../../src/sim/diagram/chapters/index.js'
@@ -78,6 +78,38 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
       expect(await drawnIn(panel)).toEqual(facts)
       expect(await panel.locator('.counters b').allTextContents()).toEqual(countersOf(scene.take()))
     }
+  })
+
+  test('says that it is loading until the chapter arrives, and shows nothing of the previous run', async () => {
+    const page = await open('chapter=playground')
+    expect(await page.isVisible('#loading')).toBe(false)
+    const requested = new Promise<Route>(resolve => page.route('**/chapter', resolve))
+    await page.keyboard.press('3')
+    const route = await requested
+    expect(await page.isVisible('#loading')).toBe(true)
+    expect(await page.locator('.panel, #legend li, #faults:visible').count()).toBe(0)
+    await route.continue()
+    await page.waitForSelector('.panel')
+    expect(await page.isVisible('#loading')).toBe(false)
+  })
+
+  test('opens with the chapter that the server prepares, and shows its losses in the first three seconds', async () => {
+    const page = await open('', { reducedMotion: 'reduce' })
+    expect(await page.textContent('#title')).toBe(CHAPTERS[0].title)
+    // The page's clock advances in 30 frames of 100 ms, and then stands still.
+    await page.evaluate(`new Promise(resolve => {
+      const next = requestAnimationFrame
+      let frame = 0
+      globalThis.requestAnimationFrame = draw => next(() => {
+        draw(1e6 + 100 * Math.min(frame, 30))
+        if (frame === 0) document.getElementById('replay').click()
+        if (frame++ === 30) resolve()
+      })
+    })`)
+    const [suppressing, flooding] = await page.locator('.panel').all()
+    expect(await suppressing.locator('.loss').count()).toBe(15)
+    expect(await suppressing.locator('.counters li').first().textContent()).toBe('Losses noticed 15')
+    expect(await flooding.locator('.counters li').nth(1).textContent()).toBe('NACKs sent 15')
   })
 
   test('works by keyboard, and draws nothing before its time', async () => {
@@ -189,6 +221,7 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     const page = await open('chapter=coda')
     const shows = (problem: string) => expect.poll(() => page.textContent('#problem')).toContain(problem)
     await shows('there is no chapter named coda')
+    expect(await page.isVisible('#loading')).toBe(false)
     await page.goto(`${url}#chapter=flush&seed=<i>`)
     await shows('the seed must be a whole number')
     await page.goto(`${url}#act=0,kill,<i>nobody`)

@@ -28,13 +28,14 @@ const phasesOf = (marks: readonly Mark[], lane: string): string[] => {
 
 /** By chapter: what its text claims, checked with the counters and marks of its panels. */
 const POINTS: Record<string, (counters: string[][], marks: Mark[][]) => void> = {
-  nacks: ([[sent, suppressed], without], [, marks]) => {
+  nacks: ([[noticed, sent, suppressed], without], [, marks]) => {
     expect(knownAt(marks, 'cello', arrivalOf(marks, '2', 'cello'), 'data')).toEqual({
       'Sequence numbers': 'horn #2 (lacks #1)',
       'Held back': 'message 2',
     })
     expect(knownAt(marks, 'cello', Infinity, 'data')).toEqual({ 'Sequence numbers': 'horn #2', 'Held back': '' })
-    expect(without).toEqual(['15', '0'])
+    expect(without).toEqual(['15', '15', '0'])
+    expect(noticed).toBe('15')
     expect(Number(sent) + Number(suppressed)).toBe(15)
   },
   orders: ([fifo, causal, total], [, marks]) => {
@@ -59,7 +60,7 @@ const POINTS: Record<string, (counters: string[][], marks: Mark[][]) => void> = 
     expect(knownAt(marks, 'viola', packetsOf(marks, 'accept')[0].atMs)).toMatchObject({
       View: 'violin, viola, cello, flute, oboe',
       'Held back': 'message 2',
-      Ballot: expect.stringMatching(/^no\. 1 of violin, for view \d+\nholds all messages$/),
+      Ballot: expect.stringMatching(/^no\. 1 of violin, for view \d+\nhas all messages$/),
     })
     expect(knownAt(marks, 'oboe', Infinity)).toEqual({})
     expect(packetsOf(marks, 'suspect').filter(({ isRedundant }) => !isRedundant)).toHaveLength(1)
@@ -121,7 +122,7 @@ describe.each(CHAPTERS)('the chapter $name', chapter => {
 test('suppression saves most NACKs on average', async () => {
   const script = CHAPTERS.find(({ name }) => name === 'nacks')!.scripts['With suppression']
   let sent = 0
-  for (const seed of SEEDS) sent += Number(countersOf((await script(seed)).take())[0])
+  for (const seed of SEEDS) sent += Number(countersOf((await script(seed)).take())[1])
   expect(sent / SEEDS.length).toBeLessThan(15 / 2)
 })
 

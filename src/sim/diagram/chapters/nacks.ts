@@ -10,9 +10,10 @@ export const nacks: Chapter = {
   tab: 'NACKs',
   title: 'A few NACKs speak for everyone',
   text:
-    `All 15 receivers lose message 1 from ${SENDER}, and notice the gap when message 2 arrives. ` +
-    'Each waits for a random time before it asks with a negative acknowledgement (NACK). The first NACKs reach the others, which suppress their own. ' +
-    'If each asked at once, the repair would come sooner, but the sender would be flooded.',
+    `All 15 receivers lose message 1 from ${SENDER}, and notice the loss when message 2 arrives. ` +
+    'Each receiver waits for a random time, and then asks for message 1 with a negative acknowledgement (NACK). ' +
+    'A receiver that hears another NACK first suppresses its own. ' +
+    'Without the wait, the repair comes sooner, but all 15 NACKs flood the sender.',
   focus: ['data', 'nack', 'repair'],
   selected: NAMES[2],
   scripts: {
@@ -22,15 +23,19 @@ export const nacks: Chapter = {
 }
 
 async function perform(seed: number, waits: boolean): Promise<Scene> {
+  const noticed = new Set<string>()
   let sent = 0
   let suppressed = 0
   let delivered = 0
   const scene: Scene = new Scene({
     seed,
     score: mark => {
+      // The only message that arrives without a repair is the second one, which reveals the gap.
+      if (mark.kind === 'knowledge' && mark.cause?.type === 'data') noticed.add(mark.lane)
       if (mark.kind === 'packet' && mark.type === 'nack') sent++
       if (mark.kind === 'suppression') suppressed++
       return [
+        { label: 'Losses noticed', value: `${noticed.size}` },
         { label: 'NACKs sent', value: `${sent}` },
         { label: 'Suppressed', value: `${suppressed}` },
       ]

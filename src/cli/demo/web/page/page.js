@@ -9,7 +9,10 @@ import { call, openChapter, PlaygroundRun } from './runs.js'
 const FRAME_MS_MAX = 250
 const SEEDS = 10_000
 
-const { captions, rules } = await call('contents')
+const { captions, rules } = await call('contents').catch(error => {
+  fail(error)
+  throw error
+})
 const faults = new FaultControls(rules, act)
 let address
 let player
@@ -24,18 +27,28 @@ async function open() {
   const caption = captions.find(({ name }) => name === address.chapter)
   showCaption(caption)
   report(undefined)
-  byId('panels').ariaBusy = true
+  showLoading()
   try {
     if (caption === undefined) throw new Error(`there is no chapter named ${address.chapter}`)
     const run =
       caption === captions[0] ? await PlaygroundRun.open(address, rules, report) : await openChapter(caption, address)
     if (address === opened) start(run, caption)
   } catch (error) {
-    if (address !== opened) return
-    byId('panels').replaceChildren()
-    report(error)
+    if (address === opened) fail(error)
   }
-  if (address === opened) byId('panels').ariaBusy = false
+}
+
+/** Removes the previous run. While the panels are busy, the style sheet shows a notice in their place. */
+function showLoading() {
+  for (const id of ['panels', 'legend', 'clock', 'event']) byId(id).replaceChildren()
+  byId('faults').hidden = true
+  byId('position').value = 0
+  byId('panels').ariaBusy = true
+}
+
+function fail(error) {
+  byId('panels').ariaBusy = false
+  report(error)
 }
 
 function showCaption(caption) {
@@ -50,6 +63,7 @@ function showCaption(caption) {
 }
 
 function start(run, caption) {
+  byId('panels').ariaBusy = false
   player = new RunPlayer(run, caption)
   byId('faults').hidden = !player.isEndless
   faults.reset()

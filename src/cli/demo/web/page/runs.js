@@ -4,8 +4,10 @@
 import { foldedAxis, LINEAR } from '../axis.js'
 import { since } from '../sheet.js'
 
-/** How many seconds a chapter takes at normal speed. */
-const CHAPTER_SECONDS = 16
+/** How many seconds a chapter takes at normal speed, at most. */
+const CHAPTER_SECONDS_MAX = 16
+/** A short chapter is not stretched to that time. It shows at least this many units of its axis per second. */
+const CHAPTER_RATE_MIN = 5
 /** How many simulated milliseconds the playground shows per second at normal speed. */
 const PLAYGROUND_RATE = 50
 /** How far the user can rewind the playground. One more screen of marks is kept before that. */
@@ -17,7 +19,7 @@ const LEAD_SECONDS = 0.4
 /** Calls the server, and resolves with its answer. Rejects with an error that has its explanation and the `status`. */
 export async function call(name, request = {}) {
   const response = await fetch(`/${name}`, { method: 'POST', body: JSON.stringify(request) }).catch(cause => {
-    throw new Error('the server does not answer; start `tutti demo --web` again, and replay', { cause })
+    throw new Error('the web server does not answer; start `tutti demo --web` again, and reload this page', { cause })
   })
   if (response.ok) return response.json()
   throw Object.assign(new Error(await response.text()), { status: response.status })
@@ -29,7 +31,8 @@ export async function openChapter({ name, focus }, { seed }) {
     panels.flatMap(({ marks }) => marks),
     focus,
   )
-  return { panels, axis, from: 0, to: axis.length, isComplete: true, rate: axis.length / CHAPTER_SECONDS }
+  const rate = Math.max(CHAPTER_RATE_MIN, axis.length / CHAPTER_SECONDS_MAX)
+  return { panels, axis, from: 0, to: axis.length, isComplete: true, rate }
 }
 
 export class PlaygroundRun {
