@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { expectShown } from '../repo/docs/outputs.js'
 import { ownGroup, runTutti } from './pipe-process.js'
 import { commandsIn, runHere } from './run-here.js'
 
@@ -126,8 +127,9 @@ describe('demo', { tags: 'slow' }, () => {
     expect(stderr).toBe('')
     expect(stdout).toMatch(/view \d+: .*\n +because cello was excluded/)
     expect(stdout).toMatch(/cello is killed \(kill -9\)\n[\s\S]*cello starts again, and reads its log\n/)
-    expect(stdout).toMatch(/cello was killed, and has all [\d,]+ earlier messages again from its log/)
+    expect(stdout).toMatch(/cello was killed\. After its restart, it replayed all [\d,]+ earlier\s+messages/)
     expect(stdout).toMatch(/Digests are equal/)
+    expectShown('docs/guides/demo.md', 'demo', stdout)
     expect(stdout.split('\n').filter(line => line.length > 80)).toEqual([])
     expect(stdout).not.toContain('\x1b')
     expect(code).toBe(0)

@@ -21,8 +21,8 @@ export const byzantineDemo: DemoScript = async (stage, say) => {
   writeKeyPairs(stage.dir, MEMBERS)
   const [faulty, ...honest] = await Promise.all(MEMBERS.map(name => start(stage, name)))
 
-  say(style('bold', `\nThe primary ${FAULTY} cheats`))
-  say('  It runs its key in two processes, which propose different payments for the\n  same place in the ledger.')
+  say(style('bold', `\n${FAULTY} is the primary, which proposes the next entries, and it cheats`))
+  say('  It uses its key in two processes, which propose different payments for the\n  same place in the ledger.')
   const proof = await equivocate(stage, [faulty, await start(stage, FAULTY, '--twin')], honest)
   const isProven = verifyProof(proof, readPublicKeys('the keys', stage.dir)[FAULTY])
 
@@ -39,7 +39,7 @@ export const byzantineDemo: DemoScript = async (stage, say) => {
     )
   }
   const held = isProven && members.every(({ digest }) => digest === members[0].digest)
-  if (held) say(style('green', '\nThe digests are equal, and the public key alone confirms the proof.'))
+  if (held) say(style('green', '\nThe digests are equal. Anyone can verify the proof with the public key.'))
   else say(style('red', isProven ? '\nThe digests differ.' : '\nThe proof is invalid.'))
   return { held, members, proof }
 }
@@ -66,7 +66,7 @@ async function equivocate(stage: DemoStage, twins: DemoPlayer[], honest: DemoPla
     await stage.until('two payments', () => twins.every(({ events }) => events.some(event => event.id === id)))
     if (honest.every(member => eventsOf(member, 'faulty').length > 0)) return eventsOf(honest[0], 'faulty')[0].proof
   }
-  throw new Error(`${FAULTY} lost its role before it could equivocate, probably because this machine is busy`)
+  throw new Error(`${FAULTY} was replaced as the primary before it could cheat, probably because this machine is busy`)
 }
 
 async function digests(

@@ -20,8 +20,8 @@ const NAMED_DEMOS: readonly Parameters<typeof namedDemo>[] = [
     'the coordinator of a transaction is killed: two-phase commit blocks, the other protocols finish',
     commitDemo,
   ],
-  ['vote', 'three processes answer a call, and the one that is wrong is outvoted', voteDemo],
-  ['byzantine', 'one of four members equivocates; the others agree anyway, and prove it', byzantineDemo],
+  ['vote', 'three processes answer a call, and the wrong answer is outvoted', voteDemo],
+  ['byzantine', 'one of four members lies; the others agree anyway, and prove that it lied', byzantineDemo],
 ]
 
 /** The strongest order: all members deliver the messages of all senders in one sequence. */
@@ -35,22 +35,22 @@ const STATS_EVERY_TICKS = 25
 
 export function demoCommand(): Command {
   const command: Command = new Command('demo')
-    .description('five processes on this machine send messages to each other; packets are lost, one process is killed')
+    .description('five processes on this machine exchange messages, while packets are lost and one process is killed')
     .summary('see a group survive faults: in the terminal, or with --web as diagrams in a browser')
-    .option('--members <n>', `member processes, ${MEMBERS_MIN} to ${NAMES.length}`, membersOf, 5)
-    .option('--seconds <s>', 'how long they send', positiveNumber, 8)
-    .option('--loss <share>', 'share of packets that each member loses, 0 to 0.5', lossOf, 0.1)
+    .option('--members <n>', `number of member processes, from ${MEMBERS_MIN} to ${NAMES.length}`, membersOf, 5)
+    .option('--seconds <s>', 'how long the members send messages, in seconds', positiveNumber, 8)
+    .option('--loss <share>', 'share of packets that each member loses, from 0 to 0.5', lossOf, 0.1)
     .option('--json', 'print only one JSON object, at the end')
     .addHelpText(
       'after',
       `
 One member joins late, one is killed (kill -9) and started again, and one leaves
-gracefully. Each one keeps a message log in a temporary directory, so the killed
-one returns with all messages. At the end, the demo compares digests of the
-messages that each member delivered. The exit code is 1 if they differ.
+gracefully. Each member keeps a log in a temporary directory, so the killed
+member recovers all messages. At the end, the demo compares digests (hashes) of
+the messages that each member delivered. The exit code is 1 if they differ.
 
-With --web or --svg, no process starts: the members run in the simulator, and
-a space-time diagram shows their packets.
+With --web or --svg, the members run in the simulator instead of in processes,
+and a space-time diagram shows their packets.
 
 Examples:
   tutti demo --members 4 --seconds 3 --loss 0.2

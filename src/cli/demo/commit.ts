@@ -20,7 +20,8 @@ interface Result {
 
 export const commitDemo: DemoScript = async (stage, say) => {
   const style = styler(process.stdout)
-  say(`Three processes with logs take part in each order: ${NAMES.join(', ')}.`)
+  say(`Three processes handle each order in one transaction: ${NAMES.join(', ')}.`)
+  say(`Each process keeps a log, and ${COORDINATOR} is the coordinator.`)
   const results: Result[] = []
   for (const protocol of PROTOCOLS) {
     say(style('bold', `\nprotocol: ${protocol}`))
@@ -32,7 +33,7 @@ export const commitDemo: DemoScript = async (stage, say) => {
   )
   say(
     held
-      ? style('green', '\nEvery order had one outcome. Only two-phase commit blocked.')
+      ? style('green', '\nEach order had the same outcome at all three. Only two-phase commit blocked.')
       : style('red', '\nA protocol had an unexpected result.'),
   )
   return { held, results }
@@ -60,22 +61,27 @@ async function killCoordinator(stage: DemoStage, protocol: Protocol, say: (line:
   survivors[0].narrateViews(line => survivors[0].isKilled || say(style('cyan', line)))
   coordinator.kill()
   const killedMs = performance.now()
-  say(`order 2: stock and payments vote yes; ${COORDINATOR}, its coordinator, is killed (kill -9)`)
+  say(`order 2: stock and payments vote yes, and then ${COORDINATOR} is killed (kill -9)`)
 
   const isOutcome = (event: PipeEvent): boolean => event.tx === tx && ['commit', 'abort'].includes(event.event)
   const isBlock = ({ event, reason }: PipeEvent): boolean => event === 'blocked' && reason === 'commit'
   const [first] = await atAll(survivors, 'the survivors', event => isOutcome(event) || isBlock(event))
   const released = atAll(survivors, 'the outcome', isOutcome).then(() => Math.round(performance.now() - killedMs))
   const blocked = isBlock(first)
-  if (blocked) say(style('yellow', `blocked: they hold their parts and wait for ${first.waiting.join(', ')}`))
-  else say(style('green', `they ${first.event} without it, after ${await released} ms`))
+  if (blocked)
+    say(
+      style(
+        'yellow',
+        `stock and payments are blocked: they keep their locks, and wait for ${first.waiting.join(', ')}`,
+      ),
+    )
+  else say(style('green', `stock and payments ${first.event} without ${COORDINATOR}, after ${await released} ms`))
 
   await coordinator.exited
   const members = [start(stage, protocol, COORDINATOR), ...survivors]
   const [heldMs, ends] = await Promise.all([released, atAll(members, 'the recovery', isOutcome)])
-  say(
-    `${COORDINATOR} restarts and ${ends[0].event}s${blocked ? `; only now the others do, after ${heldMs} ms` : ' too'}`,
-  )
+  const others = blocked ? `; only now can the others finish, after ${heldMs} ms` : ' too'
+  say(`${COORDINATOR} restarts and ${ends[0].event}s${others}`)
   for (const member of members) member.kill()
   return { protocol, blocked, heldMs, outcomes: Object.fromEntries(NAMES.map((name, i) => [name, ends[i].event])) }
 }

@@ -47,14 +47,15 @@ export class DemoDisplay {
     const { members, loss } = this.#flags
     this.#write([
       ...wrapped(
-        `${members} processes on this machine form a group, and each one sends messages to all. ` +
+        `${members} processes on this machine form a group, and each one sends messages to all the others. ` +
           `Each process loses ${percent(loss)} of the packets that it receives. ` +
-          'All members must still deliver the same messages in the same order. Each one logs them to disk.',
+          'All members must still deliver the same messages in the same order. ' +
+          'Each member also writes the messages to a log on disk.',
       ),
       '',
       ...wrapped(
-        'A view is the current list of members. A member in brackets is new and cannot vote on views yet. ' +
-          'A member that stops answering is excluded.',
+        'A view is the current list of members. A member in parentheses has just joined, and cannot vote on the ' +
+          'next view yet. A member that stops answering is excluded from the next view.',
       ),
       '',
     ])
@@ -151,7 +152,7 @@ export class DemoDisplay {
     )
     const [head, ...lines] = columns([['view', 'messages', 'digest'], ...rows.map(({ cells }) => cells)])
     return [
-      ...wrapped('The digest of the messages that each member delivered in a view, in their order:'),
+      ...wrapped('Each member has a digest (a hash) of the messages that it delivered in each view, in their order:'),
       this.#style('bold', `${head}  members with this digest`),
       ...lines.flatMap((line, i) => wrapped(rows[i].names, `${line}  `)),
     ]
@@ -163,10 +164,10 @@ export class DemoDisplay {
     const loss =
       `${percent(this.#flags.loss)} of all packets were lost on purpose. The members sent ${thousands(nacks)} ` +
       `requests for lost packets (NACKs) and resent ${thousands(repairs)} packets.`
-    const died = `${thousands(lost)} messages were lost with their sender when it failed: no member delivered them.`
+    const died = `${thousands(lost)} messages were lost because their sender failed. No member delivered them.`
     const delivered =
-      `Digests are equal: all members delivered the same ${thousands(sent - lost)} messages in the same order, ` +
-      'each message once, until they left.'
+      'Digests are equal. While they were in the group, all members delivered the same ' +
+      `${thousands(sent - lost)} messages in the same order, each message exactly once.`
     return [
       ...wrapped(loss),
       ...(lost > 0 ? wrapped(died) : []),
@@ -180,7 +181,7 @@ export class DemoDisplay {
     const killed = new Set(this.#members.filter(({ isKilled }) => isKilled).map(({ name }) => name))
     const returned = this.#members.filter(({ name, isKilled }) => !isKilled && killed.has(name))
     return returned.flatMap(({ name, recovered }) =>
-      wrapped(`${name} was killed, and has all ${thousands(recovered)} earlier messages again from its log.`),
+      wrapped(`${name} was killed. After its restart, it replayed all ${thousands(recovered)} earlier messages.`),
     )
   }
 

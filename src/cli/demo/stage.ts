@@ -116,7 +116,7 @@ export class DemoStage {
 
 export function notInTime(awaited: string): Error {
   const remedy =
-    'Either this machine is too busy for so many members, or `tutti probe --interface 127.0.0.1` finds a fault.'
+    'This machine may be too busy for so many members. If it is not, run `tutti probe --interface 127.0.0.1`.'
   return new Error(`waited ${STEP_MS_MAX / 1000} s for ${awaited}. ${remedy}`)
 }
 

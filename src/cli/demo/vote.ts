@@ -22,7 +22,7 @@ function divide(request: string, isFaulty: boolean): string {
 
 export const voteDemo: DemoScript = async (stage, say) => {
   const style = styler(process.stdout)
-  say(`Three replicas compute ${REQUEST}. ${FAULTY} has a faulty divider.`)
+  say(`Three replicas compute ${REQUEST}. ${FAULTY} divides incorrectly.`)
   const [caller, victim] = await Promise.all(REPLICAS.map(name => startReplica(stage, name)))
   const call = (id: string, options: object): Promise<PipeEvent> => {
     caller.command({ op: 'call', id, data: REQUEST, ...options })
@@ -57,13 +57,13 @@ export const voteDemo: DemoScript = async (stage, say) => {
 
   await untilVoters(REPLICAS.length)
   caller.narrateViews(line => say(style('cyan', `  ${line}`)))
-  say(style('bold', `\n${CALLER} calls for all answers`))
+  say(style('bold', `\n${CALLER} calls all replicas, and waits for every answer`))
   const { answers = [] } = await call('all', { answer: 'all' })
   show(answers)
-  say(style('bold', `\n${CALLER} calls for a majority`))
+  say(style('bold', `\n${CALLER} calls all replicas, and takes the answer of the majority`))
   const masked = await vote('masked')
 
-  say(style('bold', `\n${VICTIM} is killed (kill -9): two faults are one too many, so the call fails`))
+  say(style('bold', `\n${VICTIM} is killed (kill -9). With two faulty replicas, the call must fail`))
   victim.kill()
   await victim.exited
   await untilVoters(REPLICAS.length - 1)

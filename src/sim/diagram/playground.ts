@@ -19,9 +19,12 @@ export const PLAYGROUND: Caption = {
   tab: 'Playground',
   title: 'Reliable multicast on an unreliable network',
   text:
-    'Members multicast numbered messages. One that misses a message learns of it from the sender’s next packet or tail probe (“my last number is n”), and asks for it with a negative acknowledgement (NACK). ' +
-    'Lose more packets, kill a member or split the network, and watch the others agree on a new view. ' +
-    'With more than eight members, they suppress each other’s NACKs.',
+    'The members multicast numbered messages. ' +
+    'A member notices a loss from the sender’s next packet or tail probe (“my last number is n”). ' +
+    'It then asks for the message with a negative acknowledgement (NACK). ' +
+    'Raise the loss, kill a member or split the network, ' +
+    'and watch the group agree on a new view (its list of members). ' +
+    'In a group of more than eight, members suppress each other’s NACKs.',
   focus: ['data', 'hint', 'nack', 'repair', 'ballot', 'transfer'],
   selected: NAMES[0],
 }

@@ -5,10 +5,14 @@ import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { RUNS_MAX } from '../../../src/cli/demo/web/runs.js'
+import { SimulatorThread } from '../../../src/cli/demo/web/simulator-thread.js'
 import { DemoSite } from '../../../src/cli/demo/web/site.js'
+import { CHAPTERS } from '../../../src/sim/diagram/chapters/index.js'
 import { overture } from '../../../src/sim/diagram/overture.js'
+import { PLAYGROUND } from '../../../src/sim/diagram/playground.js'
+import { textOf } from '../../repo/docs/files.js'
 import { observe } from '../../sim/diagram/facts.js'
 import { runHere } from '../run-here.js'
 
@@ -25,6 +29,26 @@ test('--web serves the page on loopback until it is interrupted', { tags: 'slow'
   expect(await (await fetch(url)).text()).toContain('Production code in a simulated network')
   child.kill('SIGINT')
   expect(await once(child, 'close')).toEqual([0, null])
+})
+
+test.each([
+  [[], 1],
+  [['--seed', '7'], 7],
+])('--web %j computes the first chapter before any page asks for it', async (args, seed) => {
+  const call = vi.spyOn(SimulatorThread.prototype, 'call').mockResolvedValue(Buffer.from('[]'))
+  const signals = vi.spyOn(process, 'once').mockReturnThis()
+  onTestFinished(() => void vi.restoreAllMocks())
+  const ended = runHere('demo', '--web', '0', ...args)
+  const [, interrupt] = await vi.waitUntil(() => signals.mock.calls.find(([name]) => name === 'SIGINT'), 60_000)
+  interrupt()
+  expect(await ended).toMatchObject({ code: 0, stderr: '' })
+  expect(call.mock.calls).toEqual([[{ name: 'chapter', request: { name: 'nacks', seed } }]])
+})
+
+test('the guide lists each chapter with its key and its name', () => {
+  const rows = [...textOf('docs/guides/demo.md').matchAll(/^\| (\d) \| `(\w+)`/gm)]
+  const listed = rows.map(([, key, name]) => `${key} ${name}`)
+  expect(listed.sort()).toEqual([PLAYGROUND, ...CHAPTERS].map(({ name }, key) => `${key} ${name}`))
 })
 
 test('--svg draws the loss, the repair, the deliveries and the views of a real run', { tags: 'slow' }, async () => {
@@ -99,6 +123,21 @@ describe('the server', () => {
     ]
     for (const [path, body, status, error] of cases)
       expect(await ask('POST', path, body)).toEqual([status, expect.stringContaining(error)])
+  })
+
+  test('computes a chapter once for a class, and answers other requests meanwhile', { tags: 'slow' }, async () => {
+    const cached = await ask('POST', '/chapter', { name: 'flush', seed: 5 })
+    const call = vi.spyOn(SimulatorThread.prototype, 'call')
+    onTestFinished(() => call.mockRestore())
+    site.prepare(5)
+    const visits = Array.from({ length: 30 }, () => ask('POST', '/chapter', { name: 'nacks', seed: 5 }))
+    expect((await ask('GET', '/'))[0]).toBe(200)
+    expect((await ask('POST', '/contents', {}))[0]).toBe(200)
+    expect(await ask('POST', '/chapter', { name: 'flush', seed: 5 })).toEqual(cached)
+    expect(call.mock.settledResults).toMatchObject([{ type: 'incomplete' }])
+    const answers = new Set((await Promise.all(visits)).map(answer => answer.join(' ')))
+    expect([...answers]).toEqual([expect.stringMatching(/^200 \[\{"title":"With suppression"/)])
+    expect(call).toHaveBeenCalledTimes(1)
   })
 
   test('ends the playground that has been idle for longest', { tags: 'slow' }, async () => {

@@ -12,14 +12,14 @@ const STATES: Readonly<Record<LaneState, string>> = {
 /** What a packet says, by its label. */
 const MEANINGS = new Map([
   ['tail probe', 'this is my last sequence number'],
-  ['suspect', 'a member does not answer'],
-  ['prepare', 'stop sending, and tell me what you hold'],
-  ['promise', 'I hold these messages, and will ignore older ballots'],
-  ['fill', 'these messages belong to the view; fetch those that you lack'],
-  ['filled', 'I have them all'],
+  ['suspect', 'a member has stopped answering'],
+  ['prepare', 'stop sending, and tell me which messages you have'],
+  ['promise', 'I have these messages, and will ignore older ballots'],
+  ['fill', 'these messages belong to the current view; fetch any that you lack'],
+  ['filled', 'I have all messages of the current view'],
   ['accept', 'I propose the next view'],
   ['decide', 'a majority has accepted the view'],
-  ['precommit', 'everyone is ready'],
+  ['precommit', 'all participants are ready'],
 ])
 
 /** Returns a sentence about a mark, or undefined if the mark is not an event. */
@@ -29,7 +29,7 @@ export function describe(mark: Mark): string | undefined {
       return describePacket(mark)
     case 'delivery': {
       const heldMs = Math.round(mark.atMs - mark.arrivedMs)
-      const held = heldMs > 0 ? `, which it has held back for ${heldMs} ms` : ''
+      const held = heldMs > 0 ? `, which arrived ${heldMs} ms ago` : ''
       return `${mark.lane} ${mark.isReplay ? 'replays' : 'delivers'} message ${mark.label}${held}`
     }
     case 'suppression':
@@ -41,7 +41,7 @@ export function describe(mark: Mark): string | undefined {
     case 'note':
       return `${mark.lane}: ${mark.label}`
     case 'split':
-      return mark.above === null ? 'The partition ends' : `The network splits above ${mark.above}`
+      return mark.above === null ? 'The network heals' : `The network splits above ${mark.above}`
     case 'knowledge':
       return mark.cause && `${mark.lane} receives ${nameOf(mark.cause)} from ${mark.cause.lane}`
     case 'score':

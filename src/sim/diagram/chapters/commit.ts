@@ -12,9 +12,11 @@ export const commit: Chapter = {
   tab: 'Commit',
   title: 'The coordinator of a transaction crashes',
   text:
-    'stock and payments lock their parts of an order and vote “ready”; then shop, the coordinator, crashes. Two-phase commit blocks until shop is back. ' +
-    'Three-phase commit announces a commit with “precommit”, so the survivors commit if one of them has seen that, and abort otherwise. ' +
-    '“Group commit” is tutti’s name for commit by atomic multicast: all see every vote. The time scales differ.',
+    'stock and payments lock their parts of an order and vote “ready”. Then the coordinator, shop, crashes. ' +
+    'Two-phase commit blocks until shop is back. ' +
+    'In group commit (commit by atomic multicast), all members see every vote, so the survivors can decide. ' +
+    'In three-phase commit, the survivors commit if one of them has seen “precommit”, and abort otherwise. ' +
+    'Each diagram has its own time scale.',
   focus: ['commit'],
   hasOwnAxes: true,
   selected: PARTICIPANTS[0],

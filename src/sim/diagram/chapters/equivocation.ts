@@ -14,9 +14,11 @@ export const equivocation: Chapter = {
   tab: 'Byzantine',
   title: 'The primary tells two stories',
   text:
-    `The primary, ${PRIMARY}, runs its key in two processes: one proposes A to cello and viola, and the other proposes B to ${DECEIVED}, for the same place in the ledger. ` +
-    'A member votes “prepare” for the proposal that it has seen, and “commit” once three of the four agree; three commits decide. So only one proposal can win. ' +
-    `${DECEIVED} learns the decision, and the two signatures of ${PRIMARY} prove to everyone that it lied.`,
+    `The primary, ${PRIMARY}, proposes the next entry of a ledger. It cheats by using its key in two processes: ` +
+    `one proposes A to cello and viola, and the other proposes B to ${DECEIVED}. ` +
+    'A member votes “prepare” for the proposal that it has seen, and “commit” once three of the four members agree. ' +
+    'Three commits decide, so only one proposal can win. ' +
+    `${DECEIVED} learns the decision, and the two signed proposals prove that ${PRIMARY} lied.`,
   focus: ['vote', 'transfer', 'nack', 'repair'],
   selected: DECEIVED,
   tinted: ['A', 'B'],
@@ -40,9 +42,9 @@ async function perform(seed: number): Promise<Scene> {
       if (mark.kind === 'note' && HONEST.includes(mark.lane)) accusers.add(mark.lane)
       const agreeing = [...firsts.values()].filter(label => label === 'A').length
       return [
-        { label: 'Proposals for one place', value: `${proposed.size}` },
+        { label: 'Proposals for one entry', value: `${proposed.size}` },
         { label: 'Honest members that decided A', value: `${agreeing} of ${HONEST.length}` },
-        { label: 'Hold the proof', value: `${accusers.size} of ${HONEST.length}` },
+        { label: 'Have the proof', value: `${accusers.size} of ${HONEST.length}` },
       ]
     },
     join: lane => {

@@ -12,9 +12,10 @@ export const flush: Chapter = {
   title: 'A sender crashes halfway through a multicast',
   text:
     `Message 2 reaches only ${RECIPIENT} before ${SENDER} crashes. ` +
-    `The coordinator, ${COORDINATOR}, runs a Paxos ballot, and each “promise” tells it which messages a member holds. ` +
-    `“fill” lists them all: members fetch what they lack from ${RECIPIENT}, and answer “filled”. Only after this flush is the next view proposed, ` +
-    'so every survivor delivers 2 before the view changes.',
+    `${COORDINATOR} coordinates a Paxos ballot on the next view (the list of members). ` +
+    'Each “promise” says which messages a member has, and “fill” lists all of these messages. ' +
+    `The members fetch message 2 from ${RECIPIENT}, and answer “filled”. ` +
+    `Only after this flush does ${COORDINATOR} propose the view, so every survivor delivers message 2 first.`,
   focus: ['data', 'nack', 'repair', 'ballot'],
   selected: COORDINATOR,
   scripts: { 'View synchrony': perform },
@@ -30,7 +31,7 @@ async function perform(seed: number): Promise<Scene> {
       if (mark.kind === 'delivery' && mark.label === '2' && mark.lane !== SENDER && !installed.has(mark.lane))
         holders.add(mark.lane)
       return [
-        { label: 'Delivered 2 before the view change', value: `${holders.size} of ${SURVIVORS}` },
+        { label: 'Delivered message 2 before the view change', value: `${holders.size} of ${SURVIVORS}` },
         { label: 'Installed the new view', value: `${installed.size} of ${SURVIVORS}` },
       ]
     },

@@ -13,9 +13,10 @@ export const orders: Chapter = {
   tab: 'Order',
   title: 'The same messages in three orders',
   text:
-    `${ASKER} asks a question (Q), which is slow to reach ${FAR}, and ${ANSWERER} answers it (A); then X and Y are sent at the same time. ` +
-    'FIFO order lets the answer overtake the question, while causal order holds it back. ' +
-    `Only total order, in which ${SEQUENCER} is the sequencer, also gives X and Y one order everywhere.`,
+    `${ASKER} sends a question (Q), which is slow to reach ${FAR}. ${ANSWERER} sends the answer (A). ` +
+    'Later, two members send X and Y at the same time. In FIFO order, the answer overtakes the question. ' +
+    'Causal order delays the answer until the question has arrived. ' +
+    `Only total order also delivers X and Y in the same order everywhere: ${SEQUENCER}, the sequencer, decides it.`,
   focus: ['data', 'order'],
   selected: FAR,
   tinted: MESSAGES,

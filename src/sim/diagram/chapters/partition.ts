@@ -11,9 +11,11 @@ export const partition: Chapter = {
   tab: 'Partition',
   title: 'The network splits, and heals',
   text:
-    'Neither side can tell a partition from a crash, but a new view needs three votes of five. The majority installs one, and goes on with B. ' +
-    `${MINORITY.join(' and ')} block, so C has to wait. ` +
-    'When the network heals, they learn that they were excluded, join again and restore the majority’s state. Then everyone delivers C.',
+    'Neither side can tell a partition from a crash, but a new view (the list of members) needs three of five votes. ' +
+    'The majority installs a new view, and delivers message B. ' +
+    `${MINORITY.join(' and ')} are blocked, so message C has to wait. ` +
+    'When the network heals, they learn that they were excluded, join again, and restore the majority’s state. ' +
+    'Then all members deliver C.',
   focus: ['data', 'ballot', 'transfer'],
   selected: WAITER,
   tinted: ['A', 'B', 'C'],

@@ -12,9 +12,11 @@ export const restart: Chapter = {
   tab: 'Restart',
   title: 'A member restarts from its checkpoint and its log',
   text:
-    `Every member logs the messages, and ${VICTIM} writes a checkpoint of its state after the third. ` +
-    'It crashes, and the others go on without it. ' +
-    'When it restarts, it fetches only what it missed, restores the checkpoint, and replays the log from there.',
+    'Every member writes the messages to its log. ' +
+    `After message 3, ${VICTIM} also saves its state in a checkpoint. ` +
+    `Later ${VICTIM} crashes, and the others continue without it. ` +
+    `When ${VICTIM} restarts, it fetches only the messages that it has missed. ` +
+    'It then restores the checkpoint, and replays the later messages from the log.',
   focus: ['data', 'transfer'],
   selected: VICTIM,
   scripts: { Recovery: perform },
