@@ -19,7 +19,14 @@ import { NativeReceiver } from '../sockets/native-receiver.js'
 import { loadNative } from '../sockets/native-socket.js'
 import { ProbeSockets } from '../sockets/probe-sockets.js'
 import { explain } from '../sockets/socket-errors.js'
-import { checkRoute, multicastInterface, openSocket, type SocketPlan, type UdpSocket } from '../sockets/udp-socket.js'
+import {
+  CAN_SIZE_BUFFERS,
+  checkRoute,
+  multicastInterface,
+  openSocket,
+  type SocketPlan,
+  type UdpSocket,
+} from '../sockets/udp-socket.js'
 import { DataRoute } from './data-route.js'
 import { FailureReports } from './failure-reports.js'
 import { remedies } from './remedies.js'
@@ -166,7 +173,8 @@ export class UdpNetwork implements NetworkPort {
     this.#receiving = receiving
     this.#isReadByDgram = sending.watcher === undefined || (receiving !== undefined && receiving.watcher === undefined)
     this.receiveBufferBytes = (receiving ?? sending).promised.getRecvBufferSize()
-    if (this.receiveBufferBytes < RECEIVE_BUFFER_BYTES_LOW) options.warn?.(smallBuffer(this.receiveBufferBytes))
+    if (CAN_SIZE_BUFFERS && this.receiveBufferBytes < RECEIVE_BUFFER_BYTES_LOW)
+      options.warn?.(smallBuffer(this.receiveBufferBytes))
     this.#failures = new FailureReports(
       error => this.#handler?.failed(error),
       () => this.#size.remedy,

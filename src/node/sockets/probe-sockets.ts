@@ -1,6 +1,7 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
 import type { Endpoint } from '../../base/types.js'
 import { hostOf, type InterfaceAddress } from '../addresses/interfaces.js'
+import { RUNTIME } from '../process/runtime.js'
 import { isFree } from './udp-socket.js'
 
 const SOCKETS_MAX = 64
@@ -8,6 +9,9 @@ const SOCKETS_MAX = 64
 const IDLE_MS = 2_000
 /** How long a probe of this host waits for an answer or a refusal before it tries to bind the port. */
 const BIND_AFTER_MS = 20
+
+/** On Windows, libuv discards "port unreachable". Deno only pretends to connect a socket, so it never gets one. */
+const areRefusalsReported = (): boolean => process.platform !== 'win32' && RUNTIME !== 'deno'
 
 type Host = Pick<InterfaceAddress, 'family' | 'address'>
 
@@ -26,8 +30,8 @@ interface Probing {
  * Short-lived sockets that probe whether a process is alive, one for each endpoint. If the process has ended, its host
  * answers with ICMP "port unreachable". The system passes that answer on only to a connected socket.
  *
- * A firewall can send that answer too, so on this host a process counts as dead only if its port can be bound. On
- * Windows, libuv discards the answer, so only processes on this host are found dead.
+ * A firewall can send that answer too, so on this host a process counts as dead only if its port can be bound.
+ * Where the answer is not reported, only processes on this host are found dead.
  */
 export class ProbeSockets {
   readonly #host: Host
@@ -57,7 +61,7 @@ export class ProbeSockets {
     if (probing.isConnected) this.#send(probing, to, bytes)
     else probing.waiting = bytes
     // The timer wakes the process even if it is cancelled. Where refusals arrive, a process that answers needs none.
-    const isRoutine = probing.isAnswered && process.platform !== 'win32'
+    const isRoutine = probing.isAnswered && areRefusalsReported()
     probing.isAnswered = false
     if (!isRoutine && this.#isLocal(to)) this.#bindAfter(BIND_AFTER_MS, probing, to)
     return true

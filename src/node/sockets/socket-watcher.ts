@@ -1,4 +1,5 @@
 import type { Socket } from 'node:dgram'
+import { RUNTIME } from '../process/runtime.js'
 import type { Libc, PollHandle } from './native-socket.js'
 
 /** The part of dgram's handle that Node has no public call for. */
@@ -14,7 +15,7 @@ const POLL_MS = 1
 /** Undefined if this runtime's dgram is built differently, or a watcher would endanger the process. */
 export function handleOf(socket: Socket): DgramHandle | undefined {
   // Bun imitates Node's handle, but ends the process when an addon asks libuv to watch a descriptor.
-  if (process.versions.bun !== undefined) return undefined
+  if (RUNTIME === 'bun') return undefined
   const state = Object.getOwnPropertySymbols(socket).find(({ description }) => description === 'state symbol')
   const handle = state && (socket as never as Record<symbol, { handle?: DgramHandle }>)[state]?.handle
   return typeof handle?.recvStop === 'function' && typeof handle.recvStart === 'function' ? handle : undefined

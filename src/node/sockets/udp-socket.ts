@@ -1,5 +1,6 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
 import { type Family, type InterfaceAddress, zoneOf } from '../addresses/interfaces.js'
+import { RUNTIME } from '../process/runtime.js'
 import { type Libc, NativeSocket } from './native-socket.js'
 import { handleOf, SocketWatcher } from './socket-watcher.js'
 
@@ -15,6 +16,8 @@ import { handleOf, SocketWatcher } from './socket-watcher.js'
 /** Room for a few trains. */
 const SEND_BUFFER_BYTES = 4 << 20
 const BUFFER_BYTES_MIN = 1 << 16
+/** Deno does not pass a buffer's size to the system. Instead, it allocates that many bytes for every datagram. */
+export const CAN_SIZE_BUFFERS: boolean = RUNTIME !== 'deno'
 
 export interface SocketPlan {
   readonly at: InterfaceAddress
@@ -42,8 +45,10 @@ export async function openSocket(plan: SocketPlan): Promise<UdpSocket> {
   try {
     if (!plan.libc) {
       await promised.bind({ address: plan.address, port: plan.port, exclusive: true })
-      requestBuffer(plan.receiveBufferBytes, bytes => promised.setRecvBufferSize(bytes))
-      requestBuffer(SEND_BUFFER_BYTES, bytes => promised.setSendBufferSize(bytes))
+      if (CAN_SIZE_BUFFERS) {
+        requestBuffer(plan.receiveBufferBytes, bytes => promised.setRecvBufferSize(bytes))
+        requestBuffer(SEND_BUFFER_BYTES, bytes => promised.setSendBufferSize(bytes))
+      }
       return readByDgram(promised, undefined)
     }
     const native = new NativeSocket(plan.libc, plan.at.family)

@@ -1,16 +1,20 @@
-// The short set for other systems and versions of Node.js. It needs only the build, and uses only loopback.
+// The short set for other systems, versions of Node.js and runtimes. It needs only the build, and uses only loopback.
+// Its optional argument is the executable of another runtime, whose member then shares a group with this one.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
+import { randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { join } from 'tutti'
+import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 
 const MAIN = path.join(import.meta.dirname, '../../../dist/src/cli/main.js')
+const ECHO = path.join(import.meta.dirname, 'echo-member.mjs')
+const RUNTIME = ['bun', 'deno', 'node'].find(name => process.versions[name])
 const STEP_MS_MAX = 120_000
 const port = randomInt(20_000, 32_000)
 const flags = ['--interface', '127.0.0.1', '--port', `${port}`]
@@ -61,8 +65,38 @@ const STEPS = {
     await sending
     assert.deepEqual(received, messages)
     const hasKoffi = process.platform === 'linux' && (await import('koffi').then(Boolean, () => false))
-    assert.equal(b.stats().readPath !== 'datagrams', hasKoffi)
+    assert.equal(b.stats().readPath !== 'datagrams', hasKoffi && RUNTIME === 'node')
     for (const group of [a, b]) await group.leave()
+  },
+
+  async 'an encrypted group with another process shares a burst, a map and a lock, and notices its crash'() {
+    const shared = { ...options, expect: 2, secret: randomUUID(), failureTimeoutMs: 60_000 }
+    const stdio = ['ignore', 'pipe', 'inherit']
+    const echo = spawn(process.argv[2] ?? process.execPath, [ECHO, JSON.stringify(shared)], { stdio })
+    process.on('exit', () => echo.kill('SIGKILL'))
+    const [group] = await Promise.all([join('mixed', shared), once(echo.stdout, 'data')])
+    const notes = await ReplicatedMap.open(group, 'notes')
+    await notes.set('reply', 'hi')
+    assert.deepEqual(notes.get('greeting'), { text: 'héllo', at: new Date(0), id: 2n ** 60n })
+
+    const messages = Array.from({ length: 300 }, (_, i) => Buffer.alloc(1_000, i))
+    const echoes = []
+    const echoed = new Promise(resolve => {
+      group.on(
+        'message',
+        ({ from, data }) => from.name === 'echo' && echoes.push(data) === messages.length && resolve(),
+      )
+    })
+    for (const data of messages) await group.send(data)
+    await echoed
+    assert.deepEqual(echoes, messages)
+
+    assert.equal(await lock(group, 'printer', lease => lease, { ifAvailable: true }), null)
+    echo.kill('SIGKILL')
+    // The crash must be noticed without the failure timeout.
+    const signal = AbortSignal.timeout(50_000)
+    await lock(group, 'printer', () => assert.equal(group.view.members.length, 1), { signal })
+    await group.leave()
   },
 
   async 'the pipe reaches a member through peers'() {
@@ -85,7 +119,7 @@ const STEPS = {
   },
 }
 
-console.log(`Node.js ${process.version} on ${process.platform}`)
+console.log(`${RUNTIME} ${process.versions[RUNTIME]} on ${process.platform}`)
 for (const [name, step] of Object.entries(STEPS)) {
   const timer = setTimeout(() => assert.fail(`timed out: ${name}`), STEP_MS_MAX)
   await step()
