@@ -5,6 +5,11 @@ import { summaryTable } from './summary.mjs'
 import { headlineTable, sectionTable } from './tables.mjs'
 
 const at = path => new URL(path, import.meta.url)
+const textOf = path => readFileSync(at(`../../${path}`), 'utf8')
+
+/** A section's table goes to the main page, unless a further page has its markers. */
+const MAIN_PAGE = 'docs/performance.md'
+const FURTHER_PAGES = ['bench/results.md', 'docs/operations/platforms.md']
 
 export const RESULTS = at('results.json')
 /** The URL of each section's module, by name. */
@@ -16,11 +21,11 @@ export const readResults = () => JSON.parse(readFileSync(RESULTS, 'utf8'))
 
 /** Yields the URL of each document, its text as generated from `results`, and any markers that it lacks. */
 export function* documents(results) {
-  const further = readFileSync(at('../results.md'), 'utf8')
-  const isFurther = ([name]) => further.includes(`<!-- ${name} -->`)
-  const tables = [...SECTIONS.keys()].map(name => [name, sectionTable(name, results[name])])
-  yield filled('docs/performance.md', [['summary', summaryTable(results)], ...tables.filter(each => !isFurther(each))])
-  yield filled('bench/results.md', tables.filter(isFurther))
+  const pageOf = name => FURTHER_PAGES.find(path => textOf(path).includes(`<!-- ${name} -->`)) ?? MAIN_PAGE
+  const tablesOf = path =>
+    [...SECTIONS.keys()].filter(name => pageOf(name) === path).map(name => [name, sectionTable(name, results[name])])
+  yield filled(MAIN_PAGE, [['summary', summaryTable(results)], ...tablesOf(MAIN_PAGE)])
+  for (const path of FURTHER_PAGES) yield filled(path, tablesOf(path))
   yield [at('../../docs/performance.svg'), pictureOf(results), []]
   yield [at('../../docs/scale.svg'), scalePictureOf(results), []]
   yield filled('README.md', [['headline', headlineTable(results)]])
@@ -28,7 +33,7 @@ export function* documents(results) {
 
 function filled(path, blocks) {
   const url = at(`../../${path}`)
-  let text = readFileSync(url, 'utf8')
+  let text = textOf(path)
   const problems = []
   for (const [name, content] of blocks) {
     const [open, close] = [`<!-- ${name} -->`, `<!-- /${name} -->`]

@@ -15,7 +15,9 @@ import {
   interfaceAddresses,
   isSameAddress,
 } from '../addresses/interfaces.js'
+import { RUNTIME } from '../process/runtime.js'
 import { loadNative } from '../sockets/native-socket.js'
+import { CAN_SIZE_BUFFERS } from '../sockets/udp-socket.js'
 import { remedies } from './remedies.js'
 import { openUdpNetwork, type UdpNetwork } from './udp-network.js'
 import { checkUdpOptions } from './udp-options.js'
@@ -104,7 +106,11 @@ export async function probe(options: ProbeOptions = {}): Promise<ProbeReport> {
     const { listenMs = at === main ? MEET_MS : LISTEN_MS } = options
     reports[all.indexOf(at)] = await probeInterface(at, listenMs, options, native)
   }
-  return { platform: `${process.platform} ${process.arch}, Node ${process.version}`, native, interfaces: reports }
+  return {
+    platform: `${process.platform} ${process.arch}, ${RUNTIME} ${process.versions[RUNTIME]}`,
+    native,
+    interfaces: reports,
+  }
 }
 
 const KNOWN = new Set(['interfaces', 'address', 'port', 'listenMs'])
@@ -284,7 +290,9 @@ function adviceFor(
       `${unheard.address} answers, but its multicasts do not arrive on ${at.name}: open UDP port ${port} and IGMP in the firewall, check the switch for IGMP snooping, or use \`peers\`.`,
     )
   }
-  if (process.platform === 'linux' && !native) {
+  if (RUNTIME !== 'node') {
+    advice.push('For full speed, run tutti on Node.js: see docs/operations/platforms.md.')
+  } else if (process.platform === 'linux' && !native) {
     advice.push(
       `${isMainThread ? 'Install' : 'Only the main thread can use'} the optional package koffi: without it each packet needs its own system call, at a tenth of the rate.`,
     )
@@ -293,15 +301,13 @@ function adviceFor(
       `The system cannot send several packets in one call on ${at.name}: check the MTU with \`ip link show ${at.name}\`, and try \`ethtool -K ${at.name} tx-checksum-ip-generic on\`.`,
     )
   }
-  if (native && !seen.batchedReads) {
-    advice.push(
-      'Each packet is read by its own system call, at three times the cost: allow `recvmmsg` in the sandbox, and use Node.js.',
-    )
+  if (RUNTIME === 'node' && native && !seen.batchedReads) {
+    advice.push('Each packet is read by its own system call, at three times the cost: allow `recvmmsg` in the sandbox.')
   }
   if (seen.groForwarding === 'off') {
     advice.push(`For higher rates from other hosts, run \`ethtool -K ${at.name} rx-udp-gro-forwarding on\`.`)
   }
-  if (seen.receiveBufferBytes < BUFFER_BYTES_LOW) {
+  if (CAN_SIZE_BUFFERS && seen.receiveBufferBytes < BUFFER_BYTES_LOW) {
     advice.push(
       `The receive buffer has only ${seen.receiveBufferBytes} bytes: ${remedies().raiseReceiveBuffer(8 << 20)}.`,
     )

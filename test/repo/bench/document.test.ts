@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { documents, readResults, SECTIONS } from '../../../bench/docs/documents.mjs'
 import { measureSections } from '../../../bench/docs/measure.mjs'
@@ -33,7 +34,8 @@ describe('the published figures', () => {
 
   it('differ in the page, the picture and the README once a result differs', { tags: 'slow' }, () => {
     const changed = [...documents({ ...readResults(), latency, wire })]
-    expect(changed.map(([url, text]) => readFileSync(url, 'utf8') === text)).toEqual([false, true, false, true, false])
+    const names = changed.flatMap(([url, text]) => (readFileSync(url, 'utf8') === text ? [] : basename(url.pathname)))
+    expect(names).toEqual(['performance.md', 'performance.svg', 'README.md'])
   })
 
   it('show median, range, method, conditions and failures', () => {

@@ -114,6 +114,12 @@ const STEPS = {
     for (const output of await Promise.all([tutti(args), tutti(args)])) assert.match(output, /every message, in order/)
   },
 
+  async 'the probe names the runtime'() {
+    const output = await tutti(['probe', ...flags, '--seconds', '1'])
+    assert.match(output, new RegExp(`, ${RUNTIME} \\d`))
+    if (RUNTIME === 'deno') assert.doesNotMatch(output, /fix: .*(koffi|sysctl)/)
+  },
+
   async 'the demo ends with equal digests'() {
     assert.match(await tutti(['demo', '--members', '3', '--seconds', '2']), /equal/i)
   },
