@@ -12,6 +12,7 @@ import { PacketSize } from '../addresses/packet-size.js'
 import { PeerSearch } from '../addresses/peer-search.js'
 import { isTaken, portRange } from '../addresses/port-range.js'
 import { everySecond } from '../process/every-second.js'
+import { rethrowing } from '../process/runtime.js'
 import { DatagramSender } from '../sockets/datagram-sender.js'
 import { DgramReceiver } from '../sockets/dgram-receiver.js'
 import { Memberships } from '../sockets/memberships.js'
@@ -396,7 +397,7 @@ export class UdpNetwork implements NetworkPort {
       else this.#dgramReceivers[0].afterTrains(() => pass(bytes, from, slab, false))
     })
     this.#dgramReceivers.push(fallback)
-    promised.socket.on('message', fallback.onMessage)
+    promised.socket.on('message', rethrowing(fallback.onMessage))
     promised.socket.on('error', error => this.#onError(error))
     if (receiver === undefined) return
     this.#receivers.push(receiver)

@@ -4,6 +4,7 @@ import type { Endpoint } from '../../base/types.js'
 import { textOf } from '../../wire/endpoints.js'
 import { TRAIN_BYTES_MAX } from '../../wire/limits.js'
 import { type InterfaceAddress, scoped } from '../addresses/interfaces.js'
+import { RUNTIME } from '../process/runtime.js'
 import { FanOut, type SocketAddress } from './fan-out.js'
 import { MSG_DONTWAIT, type NativeSocket, sockaddr } from './native-socket.js'
 
@@ -185,8 +186,20 @@ export class DatagramSender {
       this.pending++
       this.sent++
       const datagram = Buffer.from(this.#copies, from + at, Math.min(step, length - at))
-      this.#socket.send(datagram, to.port, to.address, this.#done)
+      if (RUNTIME === 'bun') this.#sendDespiteRefusals(datagram, to)
+      else this.#socket.send(datagram, to.port, to.address, this.#done)
     }
+  }
+
+  /**
+   * When a datagram reaches a closed port, Bun fails the socket's next send, whatever its destination. So one dead peer
+   * could starve the peer after it. Each refusal fails only one send, so the repetitions end.
+   */
+  #sendDespiteRefusals(datagram: Buffer, to: Endpoint): void {
+    this.#socket.send(datagram, to.port, to.address, (error: NodeJS.ErrnoException | null) => {
+      if (error?.code === 'ECONNREFUSED' && !this.closed) this.#sendDespiteRefusals(datagram, to)
+      else this.#done(error)
+    })
   }
 
   /** dgram may read the bytes after the caller has written to them again. Returns the offset of their copy. */

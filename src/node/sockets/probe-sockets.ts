@@ -1,7 +1,7 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
 import type { Endpoint } from '../../base/types.js'
 import { hostOf, type InterfaceAddress } from '../addresses/interfaces.js'
-import { RUNTIME } from '../process/runtime.js'
+import { RUNTIME, rethrowing } from '../process/runtime.js'
 import { isFree } from './udp-socket.js'
 
 const SOCKETS_MAX = 64
@@ -101,11 +101,12 @@ export class ProbeSockets {
       // The connection failed, for example without a route. The next probe opens a new socket.
       if (!probing.isConnected && this.#sockets.get(key) === probing) this.#close(key)
     })
-    promised.socket.on('message', bytes => {
+    const onAnswer = (bytes: Buffer): void => {
       probing.isAnswered = true
       cancelBinding(probing)
       this.#onAnswer(new Uint8Array(bytes), to)
-    })
+    }
+    promised.socket.on('message', rethrowing(onAnswer))
     promised.socket.once('connect', () => {
       probing.isConnected = true
       if (this.#sockets.get(key) === probing) this.#send(probing, to, probing.waiting)

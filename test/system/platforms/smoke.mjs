@@ -11,6 +11,7 @@ import { promisify } from 'node:util'
 import { join } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
+import { openUdpNetwork } from '../../../build/src/node/network/udp-network.js'
 
 const MAIN = path.join(import.meta.dirname, '../../../dist/src/cli/main.js')
 const ECHO = path.join(import.meta.dirname, 'echo-member.mjs')
@@ -112,6 +113,25 @@ const STEPS = {
   async 'two bulk senders get all messages of each other'() {
     const args = ['bench', 'lan', ...flags, '--warm-up', '0.2', '--seconds', '0.5']
     for (const output of await Promise.all([tutti(args), tutti(args)])) assert.match(output, /every message, in order/)
+  },
+
+  async 'a datagram to a closed port does not cost the next datagram'() {
+    const open = () => openUdpNetwork({ interface: '127.0.0.1', port: 0, peers: [] })
+    const [sender, receiver, closed] = await Promise.all([open(), open(), open()])
+    await closed.close()
+    await new Promise((resolve, reject) => {
+      let count = 0
+      sender.start({ failed: reject })
+      receiver.start({ datagram: () => ++count === 20 && resolve() })
+      for (let i = 0; i < 20; i++)
+        for (const to of [closed, receiver]) sender.unicast(to.endpoint, Buffer.alloc(8), 0, 8)
+    })
+    await Promise.all([sender.close(), receiver.close()])
+  },
+
+  async 'an exception in the protocols stops the process'() {
+    const running = promisify(execFile)(process.execPath, [path.join(import.meta.dirname, 'throwing-handler.mjs')])
+    await assert.rejects(running, /thrown by the handler/)
   },
 
   async 'the probe names the runtime'() {
