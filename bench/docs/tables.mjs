@@ -3,7 +3,7 @@ import { median } from '../../build/bench/harness/figures.js'
 /** The README's figures: description, section, column, the row of tutti and that of its peer. */
 // biome-ignore format: one figure a line
 const HEADLINE = [
-  ['1 kB messages/s to eight subscribers, 50 Mbit/s links', 'fan-out', 'eight', /^tutti/, /^NATS/],
+  ['Messages/s at each of eight subscribers (1 kB each, 50 Mbit/s links)', 'fan-out', 'eight', /^tutti/, /^NATS/],
   ['Goodput at 1 % loss, % of a 100 Mbit/s link', 'links', 'loss1', /^tutti$/, /^TCP/],
   ['Receiving 100 Mbit/s: CPU, % of a core', 'wire', 'receiverPercent', /^tutti, 100 M/, /^TCP, 100 M/],
   ['Durable writes/s, 300 in flight', 'stores', 'writesPerSecond', /^tutti with logs/, /^etcd/],
