@@ -1,13 +1,13 @@
 // A process of the section `memory`. It answers each command with the command's result.
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { join } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
 import { liveMemory } from '../size/meters.mjs'
 
 const IN_FLIGHT = 300
 const READS = 5_000_000
 
-const { checkout, group: name, options } = JSON.parse(process.argv[2])
-const { join } = await import(`${checkout}/dist/src/index.js`)
-const { ReplicatedMap } = await import(`${checkout}/dist/src/recipes/map.js`)
+const { group: name, options } = JSON.parse(process.argv[2])
 const lines = Array.from({ length: 100 }, (_, item) => ({ item, n: 1 }))
 const VALUES = {
   order: () => ({ lines }),

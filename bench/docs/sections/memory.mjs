@@ -1,7 +1,4 @@
-import { join } from 'node:path'
 import { TRIALS } from '../../memory/measure.mjs'
-
-const ROOT = join(import.meta.dirname, '../../..')
 
 const count = number => number.toLocaleString('en-US')
 
@@ -23,7 +20,7 @@ export default {
     The rates are for ${count(hot)} such objects, two members, and 300 writes in flight.`,
   async *round(settings) {
     const figures = {}
-    for (const trial of TRIALS) Object.assign(figures, await trial(ROOT, settings))
+    for (const trial of TRIALS) Object.assign(figures, await trial(settings))
     yield ['tutti', figures]
   },
 }
