@@ -1,7 +1,7 @@
 // The import rules of the architecture. `npm run lint` checks them. Imports of types count like all others.
 import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
 
-const BASICS = ['recent', 'types', 'health', 'errors', 'inspect', 'slab', 'delivery', 'wire']
+const BASICS = ['recent', 'types', 'health', 'errors', 'prose', 'inspect', 'slab', 'delivery', 'wire']
 const BELOW_RUNTIME = [...BASICS, 'async', 'async-scope', 'unknown-options', 'ports', 'log', 'contract', 'view']
 
 /**
@@ -14,6 +14,7 @@ const BELOW_RUNTIME = [...BASICS, 'async', 'async-scope', 'unknown-options', 'po
  */
 const LAYERS = {
   errors: {},
+  prose: {},
   inspect: {},
   columns: {},
   version: { node: true },
@@ -30,7 +31,7 @@ const LAYERS = {
   types: { layers: ['members', 'agreed-view'] },
   health: { layers: ['types'] },
   reports: { layers: ['types'] },
-  'view-cause': { layers: ['types'] },
+  'view-cause': { layers: ['types', 'prose'] },
   message: { layers: ['types', 'inspect', 'copies'] },
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'agreed-view'] },
   ports: { layers: ['types', 'errors', 'slab'] },
@@ -47,7 +48,7 @@ const LAYERS = {
     node: ['crypto'],
     packages: ['lru-cache'],
   },
-  membership: { layers: ['recent', 'types', 'errors', 'wire', 'paxos'], packages: ['lru-cache'] },
+  membership: { layers: ['recent', 'types', 'errors', 'prose', 'wire', 'paxos'], packages: ['lru-cache'] },
   log: { layers: ['types', 'errors', 'async', 'ports', 'wire'], node: ['zlib'] },
   contract: { layers: [...BASICS, 'membership'] },
   view: { layers: [...BASICS, 'contract', 'multicast', 'congestion', 'ordering', 'membership'] },

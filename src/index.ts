@@ -93,8 +93,10 @@ export async function openObserver(group: string, options: ObserverOptions = {})
 
 /** Whoever has set the variable believes that the group is encrypted. */
 function warnOfUnusedSecret(options: CheckedOptions): void {
-  const remedy = 'pass `secret: process.env.TUTTI_SECRET`, or `secret: undefined` to keep it open'
-  warn(options, 'TUTTI_SECRET_UNUSED', `the group is open, because only commands read TUTTI_SECRET: ${remedy}`)
+  const problem = 'TUTTI_SECRET is set, but the group is not encrypted, because only commands read that variable'
+  const remedy =
+    "Pass `secret: process.env.TUTTI_SECRET ?? ''` to encrypt the group, or `secret: undefined` to keep it open"
+  warn(options, 'TUTTI_SECRET_UNUSED', `${problem}. ${remedy}`)
 }
 
 /** Containers share host names and process ids, and worker threads the process id. */

@@ -72,7 +72,9 @@ function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: 
   const own = [roster, previous].find(each => each?.keeps(listed, name))
   if (own !== undefined) return own
   if (position.successions.some(({ roster }) => roster === listed.digest)) throw removal(listed.settings.group)
-  const problem = `the log ends while ${name} has another key: restore that key, or start the new one with an empty log.dir`
+  const problem =
+    `the log was last written while ${name} had another key. ` +
+    'Restore that key, or start with the new key and an empty log.dir'
   throw optionError(problem)
 }
 
@@ -117,9 +119,9 @@ function reportDamage(journal: ByzantineJournal, roster: Roster, { context, disk
   const { damage, spareDamage } = journal
   const warn = ({ message }: Error, plan: string): void =>
     context.reporter.warn('TUTTI_LOG_DAMAGED', `${withoutRemedy(message)} ${plan}`)
-  if (spareDamage !== undefined) warn(spareDamage, 'This member continues from the newer checkpoint: check the disk.')
+  if (spareDamage !== undefined) warn(spareDamage, 'This member continues from the newer checkpoint. Check the disk.')
   if (damage === undefined) return
-  warn(damage, `This member replaces its log as soon as ${roster.quorum} others vote.`)
+  warn(damage, `This member replaces its log as soon as ${roster.quorum} other members are running and can vote.`)
   disk.onCondition('retired')
   context.driver.after(HEALING_WAIT_MS_MAX, () => {
     if (journal.damage !== undefined && !journal.isReplacing) logFailed(unhealed(damage, roster))

@@ -38,7 +38,7 @@ export class ConfirmWarnings {
     if (lacking !== '' && lacking !== this.#lacking)
       driver.after(RESTART_MS, () => {
         if (lacking === this.#lacking)
-          this.#warn(`until all servers state it: pass it (--confirm majority) at ${lacking}`)
+          this.#warn(`until all servers set it. Pass it (--confirm majority) at ${lacking}`)
       })
     this.#lacking = lacking
   }
@@ -51,7 +51,7 @@ export class ConfirmWarnings {
     if (outdated.length === 0 || (silent.length > 0 && !isOverdue)) return
     for (const { name } of outdated) this.#named.add(name)
     const names = outdated.map(({ name, version }) => `${name} (${version})`).join(', ')
-    this.#warn(`until all members run tutti ${releaseOf(MAJORITY)} or later: upgrade ${names}`)
+    this.#warn(`until all members run tutti ${releaseOf(MAJORITY)} or later. Upgrade ${names}`)
   }
 
   #warn(until: string): void {

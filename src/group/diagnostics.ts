@@ -3,6 +3,7 @@ import type { EventEmitter } from 'node:events'
 import { TuttiError } from '../base/errors.js'
 import { healthText } from '../base/health.js'
 import type { ClockPort } from '../base/ports.js'
+import { clause, listed } from '../base/prose.js'
 import type {
   DiskFault,
   Endpoint,
@@ -22,7 +23,7 @@ import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
-import { exclusionWarning, type Unreplayed } from './exclusion-warning.js'
+import { exclusionText, exclusionWarning, type Unreplayed } from './exclusion-warning.js'
 import { type GroupEvents, type Listeners, listenerError } from './listeners.js'
 import { ignoredOptions, invisibleDifference, tooManyVoters } from './option-warnings.js'
 
@@ -38,17 +39,18 @@ const excludedChannel = channel('tutti:excluded')
 /** The reasons to wait of which a listener for 'blocked' learns nothing. */
 const NEVER_BLOCKED: readonly Waiting['reason'][] = ['callback', 'conflict', 'voters', 'members']
 
-const TOO_SLOW =
-  'this member was excluded because it reads too slowly (see `slowMember`), and misses messages until it has rejoined: read faster, or in another process'
-
 const relisted = (names: readonly string[]): string =>
-  `the names or keys in byzantine.members are not those that the group has (${names.join(', ')}), which apply: update the option, or change the members with reconfigure`
+  `the names or keys in byzantine.members differ from the group's own list (${names.join(', ')}). ` +
+  "The group's list applies. Update the option, or change the members with reconfigure"
 const STARTED_BEFORE =
-  'this member has run in the group before: remove byzantine.firstStart (--first-start), because with it a member that has lost its disk could contradict its votes'
+  'this member has run in the group before, but still has byzantine.firstStart (--first-start). ' +
+  'With that option, a member that has lost its disk could contradict its earlier votes. Remove the option'
 
 const DISK_PROBLEMS: Record<'hung' | 'full', string> = {
-  hung: 'does not answer: repair it, or raise log.timeoutMs if it is only slow. The member continues by itself afterwards',
-  full: 'is full: free space there. The member continues by itself afterwards',
+  hung:
+    'does not answer. Repair the disk, or raise log.timeoutMs if it is only slow. ' +
+    'The member continues by itself afterwards',
+  full: 'is full. Free space there. The member continues by itself afterwards',
 }
 
 /**
@@ -153,7 +155,11 @@ export class Diagnostics implements Reporter {
   #faulty(fault: FaultyEvent): void {
     if (this.#earlyFaults !== null) this.#earlyFaults.push(fault)
     else if (this.#group.listenerCount('faulty') > 0) this.#emit('faulty', fault)
-    else this.warn('TUTTI_FAULTY', `${fault.member.name} is faulty; proof: ${JSON.stringify(fault.proof)}`)
+    else
+      this.warn(
+        'TUTTI_FAULTY',
+        `${fault.member.name} is faulty. Check its host, and keep this proof: ${JSON.stringify(fault.proof)}`,
+      )
   }
 
   #health(health: Health): void {
@@ -163,13 +169,16 @@ export class Diagnostics implements Reporter {
 
   #degraded(health: Health): void {
     if (this.#options.logger !== undefined || this.#group.listenerCount('health') === 0)
-      this.warn('TUTTI_DEGRADED', `${healthText(health)}: restart no other member until that is repaired`)
+      this.warn('TUTTI_DEGRADED', `${healthText(health)}. Do not restart any other member until that is repaired`)
   }
 
   #diverged(index: number, members: readonly string[]): void {
-    const problem = `this member's checkpoint at index ${index} differs from those of ${members.join(', ')}`
+    const problem = `this member's checkpoint at index ${index} differs from the checkpoints of ${listed(members)}`
     this.alert(
-      new TuttiError('ERR_TUTTI_STATE', `${problem}: state.snapshot must return the same bytes at all members`),
+      new TuttiError(
+        'ERR_TUTTI_STATE',
+        `${problem}. Make sure that state.snapshot returns the same bytes at all members`,
+      ),
     )
   }
 
@@ -207,10 +216,10 @@ export class Diagnostics implements Reporter {
   /** This member has fallen out of the group. If that can cost messages and nobody listens, the process warns. */
   rejoining(incarnation: string, reason: ExclusionReason, unreplayed?: Unreplayed): void {
     const { logger } = this.#options
-    logger?.warn({ incarnation, reason }, 'excluded; rejoining')
+    logger?.warn({ incarnation, reason }, exclusionText(reason, unreplayed))
     const isHeard = logger !== undefined || this.#group.listenerCount('rejoining') > 0 || excludedChannel.hasSubscribers
     // A slow reader reaches the 'excluded' event late, or never.
-    if (!isHeard && reason === 'slow') this.warn('TUTTI_SLOW_READER', TOO_SLOW)
+    if (!isHeard && reason === 'slow') this.warn('TUTTI_SLOW_READER', exclusionText(reason, unreplayed))
     else if (!isHeard && this.#hasJoined && this.#group.listenerCount('excluded') === 0) {
       const text = exclusionWarning(reason, unreplayed)
       if (text !== undefined) this.warn('TUTTI_EXCLUDED', text)
@@ -226,44 +235,52 @@ export class Diagnostics implements Reporter {
   }
 
   #outdated(at: Endpoint): void {
-    const problem = `another group of this name, with a member at ${textOf(at)}, runs a release without quorumMin`
-    this.warn('TUTTI_OUTDATED', `${problem} and cannot join: upgrade its members`)
+    const problem = `another group with this name has a member at ${textOf(at)}, and runs a release without quorumMin`
+    this.warn('TUTTI_OUTDATED', `${problem}. The two groups cannot merge until you upgrade its members`)
   }
 
   #stale({ as, missing }: Extract<EngineEvent, { type: 'stale' }>): void {
     const without = missing.length > 0 ? ` without ${missing.join(', ')}` : ''
     const cause = {
-      survivor: `the quorum was lost with ${missing.join(', ')}`,
+      survivor: `the quorum was lost, and ${clause(missing, 'is', 'are')} presumed dead`,
       heir: 'this member was excluded, and its group has not returned',
       're-former': `this member has re-formed the group${without}`,
     }[as]
-    const loss = 'messages and changes that the others confirmed without this member are lost'
-    const remedy = as === 're-former' ? '' : '. Only logs rule that out'
-    this.possibleLoss(`${cause}, so the group continues from this member's state: ${loss}${remedy}`)
+    const loss = 'Any messages and changes that the other members committed without this member are lost'
+    const remedy = as === 're-former' ? '' : '. To prevent such a loss, use logs'
+    this.possibleLoss(`${cause}, so the group continues from this member's state. ${loss}${remedy}`)
   }
 
   /** The lineage of that view has given way after the application had relied on it. */
   gaveWay({ servers }: AgreedView): void {
     if (this.#group.listenerCount('merged') > 0) return
     const problem =
-      "the group has run in two parts, and this member's has given way. The other may lack its messages, even safe ones, and may have granted the same locks"
+      'split brain: the group has run as two separate sides. They have now merged, and this member was on the losing ' +
+      "side. The other side may lack this side's messages, even safe ones, and may have granted the same locks"
     const remedy =
-      servers === undefined ? 'pass `servers`, so that only a quorum confirms' : 'use logs as well as `servers`'
-    this.possibleLoss(`${problem}: ${remedy}, or listen for 'merged'`)
+      servers === undefined ? 'pass `servers`, so that only a quorum can commit' : 'use logs as well as `servers`'
+    this.possibleLoss(`${problem}. To prevent that, ${remedy}. To handle it yourself, listen for 'merged'`)
   }
 
   /** This member is back in a group that it had taken for dead. */
   returned(): void {
     if (this.#group.listenerCount('merged') > 0) return
-    const problem = 'this member took the others for dead, and has rejoined them. It may have missed messages'
-    this.warn('TUTTI_EXCLUDED', `${problem}: listen for 'merged', and check whether a firewall rejects packets`)
+    const problem =
+      'this member wrongly considered the other members dead, and has now rejoined them. It may have missed messages'
+    this.warn(
+      'TUTTI_EXCLUDED',
+      `${problem}. Check whether a firewall rejects packets. To handle this yourself, listen for 'merged'`,
+    )
   }
 
   /** See `TransferListener.onOverwritten`. */
   overwritten(hasMerged: boolean): void {
     if (hasMerged && this.#group.listenerCount('merged') > 0) return
-    const problem = "this member's `state` was replaced by that of a group which may lack its changes"
-    this.possibleLoss(`${problem}, for example because the other members have restarted. Only logs rule that out`)
+    const problem =
+      "this member's application state (the option `state`) was replaced by a group that may lack its changes"
+    this.possibleLoss(
+      `${problem}. That can happen when the other members have restarted. To prevent such a loss, use logs`,
+    )
   }
 
   possibleLoss(text: string): void {
@@ -272,9 +289,16 @@ export class Diagnostics implements Reporter {
   }
 
   #conflict(at: Endpoint): void {
-    const remedy = 'stop the members of one, run `tutti log DIR --adopt` for their logs, and start them again'
-    const problem = `another group named ${this.#group.name}, with a member at ${textOf(at)}, has a log of its own`
-    this.alert(new TuttiError('ERR_TUTTI_LINEAGE', `${problem}, and neither can join the other: ${remedy}`))
+    const remedy =
+      'Choose which history to keep. ' +
+      'Stop the members of the other group, run `tutti log DIR --adopt` for each of their logs, and start them again'
+    const problem = `another group named ${this.#group.name} has a member at ${textOf(at)}, and a log of its own`
+    this.alert(
+      new TuttiError(
+        'ERR_TUTTI_LINEAGE',
+        `${problem}. The logs have no common history, so the two groups cannot merge. ${remedy}`,
+      ),
+    )
   }
 
   /** Reports a call that is taking long. If nobody listens, the process prints a warning. */

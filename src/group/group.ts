@@ -293,7 +293,9 @@ export class Group extends Messenger<GroupEvents> {
       throw optionError(`${problem}: pass the same option everywhere, or close it first`)
     }
     if (open !== undefined || this.#registry.has(tag))
-      throw optionError(`the channels ${open?.name ?? 'of tutti'} and ${name} have the same tag: rename one of them`)
+      throw optionError(
+        `the names of the channels ${open?.name ?? 'of tutti'} and ${name} have the same hash. Rename one of them`,
+      )
     const channel: Channel = new Channel(name, this, this.#messaging, receive ?? this.#context.options.receive, () => {
       if (this.#channels.get(tag) !== channel) return
       this.#channels.delete(tag)

@@ -134,8 +134,10 @@ export class Listeners implements EventQueueOutlet {
   }
 
   onDrop(): void {
-    const remedy = "add one for 'message' or 'batch' at once, which may do nothing, or iterate over the group"
-    process.emitWarning(`messages of the group ${this.#group} are dropped, because they have no listener: ${remedy}`, {
+    const remedy =
+      "Add a listener for 'message' or 'batch' right after joining, or iterate over the group. " +
+      'The listener may do nothing'
+    process.emitWarning(`messages of the group ${this.#group} are dropped, because they have no listener. ${remedy}`, {
       type: 'TuttiWarning',
       code: 'TUTTI_MESSAGES_DROPPED',
     })

@@ -39,8 +39,8 @@ export interface Messaging {
 const LOGGED_CLASS = classOf('total', true)
 
 const NOT_REPLAYED =
-  'a member that is down never gets the messages of a channel, even with `durable: true`: ' +
-  'use group.send or group.replicate, which the log replays'
+  'a member that is down never gets the messages of a channel, even with `durable: true`, because the log does not ' +
+  'replay channels. Use group.send or group.replicate, which the log does replay'
 
 /** The base class of a group and its channels, which send messages and pass events to listeners or to an iterator. */
 export abstract class Messenger<
@@ -216,7 +216,8 @@ export abstract class Messenger<
     const { context } = this.#messaging
     const messageClass = classWith(options, context.options, this.#class)
     const { isLogged } = context.engine
-    if (options?.durable && !isLogged) throw optionError('the group keeps no logs: found it with the option `log`')
+    if (options?.durable && !isLogged)
+      throw optionError('`durable` needs logs, but the group keeps no logs. Create the group with the option `log`')
     if (options?.durable && this.#tag !== 0 && !this.#hasWarnedOfDurable) {
       this.#hasWarnedOfDurable = true
       context.reporter.warn('TUTTI_NOT_REPLAYED', NOT_REPLAYED)

@@ -82,8 +82,9 @@ const importByzantineMode = async (): Promise<typeof openByzantineMode> =>
 const salvaged = (dir = 'DIR') =>
   new TuttiError(
     'ERR_TUTTI_LOG_CORRUPT',
-    `The log in ${dir} was salvaged, so it may lack messages and votes. If another member has a whole log, start with an empty directory. ` +
-      `Otherwise \`tutti log ${dir} --reform\` re-forms the group from this one.`,
+    `The log in ${dir} was salvaged, so it may lack messages and votes. ` +
+      'If another member has a complete log, start this member with an empty directory. ' +
+      `Otherwise, run \`tutti log ${dir} --reform\` to re-form the group from this log.`,
   )
 
 async function close({ network, log }: Ports): Promise<void> {

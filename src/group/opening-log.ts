@@ -20,7 +20,8 @@ export async function awaitLog(
       waitingToJoin(
         options,
         'log',
-        `the log in ${options.log!.dir} is still being read: if it is small, check its disk`,
+        `the log in ${options.log!.dir} is still being read. That is normal for a large log. ` +
+          'If the log is small, check its disk',
       )
     } catch (error) {
       listener.reject(error)

@@ -21,16 +21,22 @@ const NAMES: Readonly<Record<string, string>> = {
  * Says why a group name differs from the one that it looks like. The name stays as it is, because logs depend on it.
  */
 export function invisibleDifference(name: string): string | undefined {
-  const effect = 'so it is not the group whose name looks the same'
+  const effect = 'It does not match a group name that merely looks the same'
   const [character] = INVISIBLE.exec(name) ?? []
   if (character !== undefined) {
     const code = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')
     const cause = `${NAMES[character] ?? 'an invisible character'} (U+${code})`
-    return `the name has ${cause}, ${effect}: remove it, unless the other members or a log have it too`
+    return (
+      `the name has ${cause}. ${effect}. ` +
+      'Remove the character, unless the other members or an existing log have it too'
+    )
   }
   if (name === name.normalize()) return undefined
   const cause = 'a decomposed accent, or is otherwise not in Unicode form NFC'
-  return `the name has ${cause}, ${effect}: pass name.normalize(), unless the other members or a log have this form too`
+  return (
+    `the name has ${cause}. ${effect}. ` +
+    'Pass name.normalize(), unless the other members or an existing log have this form too'
+  )
 }
 
 /** With more voters than this, heartbeats are a noticeable load. */
@@ -39,7 +45,10 @@ const UNLIMITED_VOTERS_MAX = 32
 /** Recommends `votersMax` if a large group lacks it. */
 export function tooManyVoters({ members, votersMax }: AgreedView): string | undefined {
   if (votersMax !== undefined || members.length <= UNLIMITED_VOTERS_MAX) return undefined
-  return `all ${members.length} members send heartbeats to each other, which does not scale: set \`votersMax\`, for example to 7`
+  return (
+    `all ${members.length} members send heartbeats to each other, which does not scale. ` +
+    'Set `votersMax`, for example to 7'
+  )
 }
 
 type GroupWide = Pick<AgreedView, 'failureTimeoutMs' | 'continues' | 'slowMs' | 'messageBytesMax'>
@@ -61,18 +70,22 @@ export function ignoredOptions(
   const differing = explicit.filter(option => own[option] !== agreed[option])
   const ignored = differing
     .filter(option => option !== 'failureTimeoutMs')
-    .map(option => `${option}: ${own[option]} has no effect, because the group was founded with ${agreed[option]}`)
+    .map(option => `${option}: ${own[option]} has no effect, because the group was created with ${agreed[option]}`)
   const timeout = differing.includes('failureTimeoutMs') ? [ignoredTimeout(own.failureTimeoutMs, voter, view)] : []
   if (ignored.length === 0) return timeout[0]
   const remedy = view.logged
-    ? 'found a new group with `tutti backup` and `tutti restore`, because the logs keep the old value'
+    ? 'create a new group with `tutti backup` and `tutti restore`, because the logs keep the old value'
     : 'stop all members, including witnesses and pipes, and start one with the new value first'
   return [`${ignored.join('; ')}. To change that, ${remedy}`, ...timeout].join('. ')
 }
 
 function ignoredTimeout(ownMs: number, isVoter: boolean, view: AgreedView): string {
   const fact = `failureTimeoutMs: ${ownMs} has no effect, and the group uses ${view.failureTimeoutMs}`
-  if (!isVoter) return `${fact}, because a member with voter: false has no say in it`
-  if (!hasFeature(view, TIMEOUT_CHANGES)) return `${fact}, until all members run a release that can change it`
-  return `${fact}, until the members that state this higher value have left or restarted with a lower one`
+  if (!isVoter) return `${fact}. A client (voter: false) cannot change this value`
+  if (!hasFeature(view, TIMEOUT_CHANGES))
+    return `${fact}. The value can change only when all members run a release that supports that`
+  return (
+    `${fact}. That higher value applies until the members that set it have left, ` +
+    'or have restarted with a lower value'
+  )
 }

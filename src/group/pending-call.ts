@@ -1,3 +1,4 @@
+import { clause, listed } from '../base/prose.js'
 import type { Blocker } from '../protocol/engine/engine.js'
 import type { MemberEngine } from '../protocol/engine/member-engine.js'
 import type { MemberContext } from '../runtime/context.js'
@@ -57,8 +58,9 @@ const ABSENCES: readonly Waiting['reason'][] = [
 
 export function blamingSecrets(pending: Pending | null): Pending | null {
   if (pending === null || !ABSENCES.includes(pending.reason)) return pending
-  const problem = "a process with this group's name has a different secret, or only one side has any"
-  return { ...pending, remedy: `${problem}: compare the secrets first. Otherwise, ${pending.remedy}` }
+  const problem =
+    "another process uses this group's name with a different secret, or only one of the two processes has a secret"
+  return { ...pending, remedy: `${problem}. Compare the secrets first. If they are not the cause: ${pending.remedy}` }
 }
 
 /** Without a link all others seem absent, and the usual remedies, such as `reform`, would do harm. */
@@ -66,7 +68,8 @@ export const blamingLink = (pending: Pending | null, problem: string): Pending |
   pending === null || pending.reason === 'log' ? pending : { ...pending, remedy: problem }
 
 const DAMAGED =
-  "this member's log is damaged, and is replaced once a majority of the servers runs without it: start the others"
+  "this member's log is damaged. It will be replaced once a majority of the servers is running without this member. " +
+  'Start the other servers'
 
 export const blamingDamage = (pending: Pending | null): Pending | null =>
   pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
@@ -75,14 +78,22 @@ export const blamingDamage = (pending: Pending | null): Pending | null =>
 function tooFewVoters(call: Waiting['call'], { options, engine }: MemberContext): Pending | null {
   if (call !== 'send' || engine.view === null) return null
   if (!mayConfirm(engine.view)) {
-    const remedy = `this member's group has only ${headcount(engine.view)} of ${engine.view.servers} \`servers\`, so it has no leader, and safe messages, locks and writes wait: start or reconnect the others`
+    const remedy =
+      `this member's group has only ${headcount(engine.view)} of ${engine.view.servers} \`servers\`, so it has no ` +
+      'leader. Safe messages, locks and writes wait until more servers are present. ' +
+      'Start or reconnect the other servers'
     return { call, reason: lacksVoters(engine.view) ? 'voters' : 'members', members: [], remedy }
   }
   if (!lacksVoters(engine.view)) {
-    const remedy = `this member is in a new group with fewer than ${engine.view.expect} members (\`${sizeOption(options, engine.view.expect)}\`), so it has no leader, and locks and writes wait: start or reconnect the others`
+    const remedy =
+      `this member is in a new group with fewer than ${engine.view.expect} members ` +
+      `(\`${sizeOption(options, engine.view.expect)}\`), so it has no leader. ` +
+      'Locks and writes wait until more members are present. Start or reconnect the other members'
     return engine.view.expect > 0 ? { call, reason: 'members', members: [], remedy } : null
   }
-  const remedy = `the group has fewer than ${engine.view.quorumMin} voters (\`quorumMin\`), so it has no leader, and locks and writes wait: start or reconnect the others`
+  const remedy =
+    `the group has fewer than ${engine.view.quorumMin} voters (\`quorumMin\`), so it has no leader. ` +
+    'Locks and writes wait until more voters are present. Start or reconnect the other voters'
   return { call, reason: 'voters', members: [], remedy }
 }
 
@@ -99,45 +110,55 @@ function blocked(
   const lacksMembers = phase === 'joining' && (!engine.view || headcount(engine.view) < expect)
   const { provider, receivedBytes } = transfer
   if (engineBlocker === null && provider !== undefined && phase !== 'leaving') {
-    const remedy = `${provider.name} sends the group's state, ${Math.round(receivedBytes / 1e6)} MB so far`
+    const remedy = `${provider.name} is sending the group's state, ${Math.round(receivedBytes / 1e6)} MB so far`
     return { call: 'join', reason: 'state', members: [provider.name], remedy }
   }
   const seatless = engineBlocker === null && phase === 'joining' ? withoutSeat(engine) : null
   if (seatless !== null) return seatless
   const blocker = engineBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
   if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine))) {
-    const names = blocker.members.join(', ')
-    const remedy = `${names} cannot keep more messages while it receives the group's state: wait, or raise limits.heldBytesMax there`
+    const receivers = clause(blocker.members, 'is', 'are')
+    const remedy =
+      `${receivers} still receiving the group's state, and cannot buffer more messages meanwhile. ` +
+      'Wait, or raise limits.heldBytesMax there'
     return { call, ...blocker, remedy }
   }
   if (blocker === null) return null
   if (blocker.reason === 'search' && (options.witness || !options.voter)) {
-    const who = options.witness ? 'a witness' : 'a member without a vote'
+    const who = options.witness ? 'a witness' : 'a client (voter: false)'
     const mayServe = options.witness && options.log !== undefined && options.servers !== undefined
     const advice = mayServe
-      ? `a new one needs all ${options.servers} servers: start the others, each with its own name`
-      : `${who} does not found one: start another member`
-    const remedy = `no group has answered, and ${advice}, or check the network with \`tutti probe\``
+      ? `a new group needs all ${options.servers} servers. Start the other servers, each with its own name`
+      : `${who} does not create a group. Start a member that can create it`
+    const remedy =
+      `no group has answered, and ${advice}. ` +
+      'If the other members are already running, check the network with `tutti probe`'
     return { call, ...blocker, remedy }
   }
   if (blocker.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
     // This member does not wait for its own earlier incarnation, because it has that one's log.
     const members = blocker.members.filter(name => name !== engine.self.name || options.servers !== undefined)
     if (journal?.isIncomplete) {
-      const remedy = `this member has lost the group before it had the whole log: start or reconnect ${members.join(', ')}`
+      const remedy =
+        'this member lost contact with the group before it had received the whole log. ' +
+        `Start or reconnect ${listed(members)}`
       return { call, reason: 'no-quorum', members, remedy }
     }
-    const last = `if none is, stop this one and run \`tutti log ${options.log.dir} --reform\``
+    const last = `If there is no such member, stop this process and run \`tutti log ${options.log.dir} --reform\``
     return {
       call,
       reason: 'no-quorum',
       members,
-      remedy: `${remedyFor('no-quorum', members, options, expect)}; ${last}`,
+      remedy: `${remedyFor('no-quorum', members, options, expect)}. ${last}`,
     }
   }
   const remedy = remedyFor(blocker.reason, blocker.members, options, expect)
   const mayBeDisk = (blocker.reason === 'window' || blocker.reason === 'view-change') && engine.isLogged
-  return { call, ...blocker, remedy: mayBeDisk ? `${remedy}; or the disk of the log there is full or slow` : remedy }
+  return {
+    call,
+    ...blocker,
+    remedy: mayBeDisk ? `${remedy}. A full or slow log disk there can also be the cause` : remedy,
+  }
 }
 
 /** This member has the log, but its join waits for the seats. */
@@ -146,18 +167,22 @@ function withoutSeat({ view, self }: MemberEngine): Pending | null {
   const rank = view.members.findIndex(({ incarnation }) => incarnation === self.incarnation)
   if (!awaitsSeat(view, rank)) return null
   if (view.seats === undefined && headcount(view) < view.servers!) {
-    const problem = `a group with logs begins only when all ${view.servers} servers are there, not ${headcount(view)}`
+    const problem =
+      `a new group with logs needs all ${view.servers} servers for its first start, ` +
+      `and has only ${headcount(view)}`
     return {
       call: 'join',
       reason: 'members',
       members: [],
-      remedy: `${problem}: start the others, or lower \`servers\``,
+      remedy: `${problem}. Start the other servers, or lower \`servers\``,
     }
   }
   const members = view.members
     .filter(peer => peer.state === 'awaited' && (view.seats === undefined || holdsSeat(view, peer)))
     .map(({ name }) => name)
-  const remedy = `this member's new seat counts once ${members.join(', ') || 'a quorum'} has the log: wait, or check the disk there`
+  const remedy =
+    `this server is waiting for ${listed(members) || 'a quorum of the servers'} to receive the log. ` +
+    'That is normal while servers are starting. If it lasts, check the disks there'
   return { call: 'join', reason: 'view-change', members, remedy }
 }
 
@@ -172,7 +197,8 @@ function heldTell(context: MemberContext, sends: SendManager): Pending | null {
     const members = reason === 'cap' ? [] : [name]
     const remedy =
       reason === 'window'
-        ? `${name} has not read the messages to it: add a listener for 'told' there, or read faster`
+        ? `${name} has not read the messages that were sent to it alone. ` +
+          "Add a listener for 'told' there, or read faster"
         : remedyFor(reason, members, options, options.expect)
     // Successive waits for a slow reader count as one long wait.
     return { call: 'send', reason, members, remedy, ...(isSlow() ? { lasts: isSlow } : { subject }) }
@@ -188,7 +214,9 @@ function unanswered(call: Waiting['call'], { driver, options }: MemberContext, s
     return { call, reason: 'cap', members: [], remedy: remedyFor('cap', [], options, options.expect) }
   }
   const members = driver.unanswered
-  const remedy = `no answer of ${members.join(', ')} has arrived: check the process and the network there, or lower \`failureTimeoutMs\``
+  const remedy =
+    `${clause(members, 'has', 'have')} not answered. Check the process and the network there. ` +
+    'To exclude silent members sooner, lower `failureTimeoutMs`'
   return { call, reason: 'unanswered', members, remedy, subject }
 }
 
@@ -211,36 +239,69 @@ function remedyFor(
   expect: number,
 ): string {
   const { port } = options
-  const names = members.join(', ') || 'the missing members'
+  const names = listed(members) || 'the missing members'
   switch (reason) {
     case 'no-quorum':
-      return `the group has lost its quorum without ${names}: start them again, or call reform() at a member that is still running`
+      return (
+        `the group has lost its quorum, because ${clause(members, 'is', 'are')} missing. Start or reconnect the ` +
+        'missing members. If they are gone for good, call reform() at a member that is still running'
+      )
     case 'window':
-      return `${names} ${members.length === 1 ? 'has' : 'have'} not read the messages of the group: add a listener there, read faster, or join there with receive: false`
+      return (
+        `${clause(members, 'has', 'have')} not read the messages of the group. Add a listener there, or read faster. ` +
+        'A member that only sends should join with receive: false'
+      )
     case 'network':
-      return `packets reach ${members.join(', ') || 'the others'} too slowly or not at all: check the network and the process there, and try \`trains: false\` if only large messages suffer`
+      return (
+        `packets reach ${listed(members) || 'the other members'} too slowly or not at all. ` +
+        'Check the network and the process there. If only large messages are affected, try `trains: false`'
+      )
     case 'cap':
-      return 'this member sends as much as its `bytesPerSecondMax` allows: send less, or raise it'
+      return 'this member is sending as fast as its `bytesPerSecondMax` allows. Send less, or raise that option'
     case 'log':
-      return `the disk with the message log of ${names} is full or does not answer: free space there, or repair it`
+      return `the disk with the log of ${names} is full or does not answer. Free space there, or repair the disk`
     case 'view-change':
-      return `${names} ${members.length === 1 ? 'has' : 'have'} not agreed to the next view yet: if this lasts, check the network there`
+      return (
+        `the members are changing, and ${clause(members, 'has', 'have')} not agreed to the next view yet. ` +
+        'If this lasts, check the network there'
+      )
     case 'name':
-      return `the group has a member named ${names} that does not answer: wait until the group excludes it, or pass another \`name\``
+      return (
+        `the group still has a member named ${names}, which does not answer. That is normal just after a crash. ` +
+        'Wait until the group excludes that member, or pass another `name`'
+      )
     case 'refused':
-      return 'the group refuses this member: stop the other process with its `name`, or use the option `log` as the group does'
+      return (
+        'the group refuses this member. If another process has the same `name`, stop that process. ' +
+        'Otherwise, use the option `log` in the same way as the other members'
+      )
     case 'answers':
-      return `the group is there, but its answers do not arrive: open the UDP ports ${port} to ${port + PORTS - 1} in the firewall of this host`
+      return (
+        'the group is there, but its answers do not arrive. Its members may be overloaded, or a firewall may drop ' +
+        `the answers. If this lasts, check that the UDP ports ${port} to ${port + PORTS - 1} of this host are open`
+      )
     case 'multicast':
-      return `multicast packets of the group do not arrive: check the firewall and the switch with \`tutti probe\`, or use \`peers\``
+      return (
+        'multicast packets of the group do not arrive. A firewall or a switch may drop them. ' +
+        'Check the network with `tutti probe`, or use `peers` instead of multicast'
+      )
     case 'packet-size':
-      return 'packets of full size do not arrive from the group: lower `packetBytes`, or repair the MTU of the path'
+      return (
+        'small packets arrive from the group, but packets of full size do not. ' +
+        'Lower `packetBytes`, or repair the MTU of the network path'
+      )
     case 'excluded':
-      return 'the group has excluded this member more than once, so it waits for up to 30 s: check its network and its CPU load'
+      return (
+        'the group has excluded this member more than once, so this member pauses for up to 30 s before it rejoins. ' +
+        'Check its network and its CPU load'
+      )
     case 'members':
-      return `the group has fewer than ${expect} members: start the others, or lower \`${sizeOption(options, expect)}\``
+      return (
+        `the group has fewer than ${expect} members. ` +
+        `Start the other members, or lower \`${sizeOption(options, expect)}\``
+      )
     case 'search':
-      return 'no coordinator of the group has answered yet: check the network with `tutti probe`'
+      return 'no member that can admit this one has answered yet. If this lasts, check the network with `tutti probe`'
   }
 }
 

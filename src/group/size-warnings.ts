@@ -6,7 +6,9 @@ import type { AgreedView } from '../wire/view-codec.js'
 const SURGE_MS = 60_000
 
 const NO_SIZE =
-  'this group uses locks or maps on several hosts, but does not know how many servers it has. Servers that restart behind a partition can then grant the same lock twice, and confirm writes that are later discarded: pass `servers` (--servers) at every server, or quorumMin: 1 to accept this'
+  'this group uses locks or maps on several hosts, but does not know how many servers it has. ' +
+  'Servers that restart behind a partition can then grant the same lock twice, and commit writes that are later ' +
+  'discarded. Pass `servers` (--servers) at every server, or quorumMin: 1 to accept this risk'
 
 /**
  * Warns if the group's stated size does not protect its locks and writes, because none is stated or the group has
@@ -71,6 +73,9 @@ function outgrown({ members, servers, quorumMin, logged }: AgreedView): string |
   const voters = members.filter(({ voter }) => voter).length
   if (voters <= (servers ?? 2 * quorumMin - 1)) return undefined
   const stated = servers === undefined ? `quorumMin: ${quorumMin}` : `servers: ${servers}`
-  const remedy = `pass servers: ${voters}, or voter: false at the members that are no servers`
-  return `the group has ${voters} voters, more than ${stated} allows for, so it may not keep two sides of a partition from both granting locks and confirming writes: ${remedy}`
+  const remedy = `Pass servers: ${voters}, or pass voter: false at the members that should be clients`
+  return (
+    `the group has ${voters} voters, more than ${stated} allows for. ` +
+    `In a partition, both sides could grant locks and commit writes. ${remedy}`
+  )
 }

@@ -181,7 +181,10 @@ export class StateRelay<State, Change> {
 }
 
 export const tooMany = (max: number): TuttiError =>
-  new TuttiError('ERR_TUTTI_OVERFLOW', `${max} messages wait already (limits.waitingSendsMax): wait for \`publish\``)
+  new TuttiError(
+    'ERR_TUTTI_OVERFLOW',
+    `${max} messages are already waiting (limits.waitingSendsMax). Await \`publish\` before you publish more`,
+  )
 
 const NO_PACKETS = { type: 'messages', order: 'total', rank: 0, first: 0, slab: NOT_REUSED, packetsMax: 0 } as const
 

@@ -63,8 +63,8 @@ export async function openLog(directory: Disk, timer: StartTimer, settings: LogS
     } catch (error) {
       const { cause } = error as Error
       if (!isFullError(cause)) throw error
-      const problem = `${disk.path} has no room for a new log beside the damaged one`
-      throw new TuttiError('ERR_TUTTI_LOG', `${problem}: enlarge the volume, and restart the member.`, { cause })
+      const problem = `${disk.path} has no room for a new log next to the damaged one`
+      throw new TuttiError('ERR_TUTTI_LOG', `${problem}. Enlarge the volume, and restart the member.`, { cause })
     }
   }
   let scan: LogScan

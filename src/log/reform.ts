@@ -44,7 +44,7 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
     const { index } = persisted.reformBase
     const self = persisted.owner
     if (last === undefined || self === undefined) {
-      throw optionError(`The member of the log in ${disk.path} has been in no view.`)
+      throw optionError(`The log in ${disk.path} cannot re-form a group, because its member has never been in a view.`)
     }
     const incarnation = randomId(random)
     const founder: Peer = {

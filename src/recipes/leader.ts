@@ -40,7 +40,9 @@ export async function leader(
   if (group === undefined) return
   warnOfBothSides(group, 'leader', primaryOnly)
   const subject = `the work of the leader ${String(name)}`
-  const remedy = `${subject} goes on although its signal has aborted, and \`leave\` waits for it: pass the signal to all that it awaits, and do not await \`leave\` in it`
+  const remedy =
+    `${subject} is still running although its signal has aborted, and \`leave\` waits for it. ` +
+    'Pass the signal to everything that the work awaits, and do not await `leave` inside the work'
   const delayLeaving = async (lease: Lease): Promise<void> => {
     const settled = deferred<void>()
     const forget = group.beforeLeaving(() => group.watchTask(settled.promise, remedy))

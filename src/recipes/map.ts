@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { type ChangeOptions, type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
 import { abortable, checkSignal, throwIfAborted } from '../base/async.js'
-import { hasCode, optionError } from '../base/errors.js'
+import { hasCode } from '../base/errors.js'
 import { INSPECT, type Inspect } from '../base/inspect.js'
 import { rejectUnknownOptions, warnOfUnknownOptions } from '../base/unknown-options.js'
 import {
@@ -37,7 +37,7 @@ import {
 } from './map/options.js'
 import { STRIDE } from './map/sliced-queue.js'
 import { UpdateTurns } from './map/update-turns.js'
-import { checkReturned, printEntries } from './map/values.js'
+import { checkReturned, notCountable, printEntries } from './map/values.js'
 import type { MapWatcher } from './map/watcher.js'
 import { MapWatchers } from './map/watchers.js'
 import { isConfirmed } from './shared-state.js'
@@ -275,8 +275,10 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     if (!Number.isFinite(by)) throw wrongOption('the amount of map.increment', 'a finite number', by)
     const lifetime = lifetimeOf(this.#group, options)
     const needs = lifetime === undefined ? INCREMENT : INCREMENT_WITH_LIFETIME
-    if (!this.#group.hasLocks)
-      return this.update(key, value => (sumOf(value, by) ?? notCountable(key, by)) as V, options) as Promise<number>
+    if (!this.#group.hasLocks) {
+      const add = (value: V | undefined) => (sumOf(value, by) ?? notCountable(key, value, by)) as V
+      return this.update(key, add, options) as Promise<number>
+    }
     for (;;) {
       // A view that removes the owner withdraws a conditional change, which would otherwise create the entry again.
       const { owner } = this.#replica.state.get(key) ?? this.#ephemerals.get(key) ?? {}
@@ -284,11 +286,12 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       this.#ephemerals.hasten(key)
       const change = { increment: key, by, id: this.#nextId(), ...lifetime }
       const outcome = await this.#decide(key, change, { signal, conditional, needs })
-      if (outcome !== 'unsent') return outcome === 'void' ? notCountable(key, by) : (outcome.entry!.value as number)
+      if (outcome === 'void') return notCountable(key, loadValue(this.#replica.state.get(key)?.value), by)
+      if (outcome !== 'unsent') return outcome.entry!.value as number
       if (lifetime !== undefined || !this.#hasGoneWith(owner!, key)) continue
       // An earlier call may be about to write the key.
       await this.sync({ signal })
-      if (this.#hasGoneWith(owner!, key)) return sumOf(0, by) ?? notCountable(key, by)
+      if (this.#hasGoneWith(owner!, key)) return sumOf(0, by) ?? notCountable(key, 0, by)
     }
   }
 
@@ -399,7 +402,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 
   #awaitCallback<T>(key: string, result: PromiseLike<T>, signal: AbortSignal | undefined): Promise<T> {
     const problem = `the callback that updates ${key} in the ${this.#replica.name} has not settled`
-    const remedy = `${problem}: check what it awaits, which must not be another update of that key`
+    const remedy = `${problem}. Check what the callback awaits. It must not await another update of the same key`
     return this.#group.watchTask(abortable(result, signal), remedy)
   }
 
@@ -495,7 +498,9 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
       this.#results.delete(id)
     }
     // This member was excluded, and has received entries that contain the change or the one that prevented it.
-    const why = `the group excluded this member while it wrote ${key}: read the entry before you write it again`
+    const why =
+      `the group excluded this member while it wrote ${key}, so the write may or may not have been applied. ` +
+      'Read the entry before you write it again'
     throw new TuttiError('ERR_TUTTI_FATE_UNKNOWN', why)
   }
 
@@ -574,11 +579,6 @@ const UPDATE_MANY = { feature: MACHINES, use: 'map.updateMany' }
 const INCREMENT_WITH_LIFETIME = { feature: MACHINES, use: 'map.increment with ttl or ephemeral' }
 
 const needOf = (lifetime: Lifetime | undefined): ChangeOptions['needs'] => lifetime && (lifetime.ttl ? TTL : EPHEMERAL)
-
-function notCountable(key: string, by: number): never {
-  const why = 'its value is not a number, or the sum would be out of range'
-  throw optionError(`cannot increment ${key} by ${by}: ${why}`)
-}
 
 function checkWrite(key: string, signal: AbortSignal | undefined): void {
   checkKey(key, 'the key of a map')

@@ -17,18 +17,19 @@ const WAITING = new WeakMap<Group, Set<() => void>>()
 /** Warns if the call can succeed on both sides of a partition, and its caller has not chosen that. */
 export function warnOfBothSides(group: Group, call: string, primaryOnly: boolean | undefined): void {
   if (primaryOnly !== undefined || !group.continuesApart) return
-  const remedy = 'pass primaryOnly: true to run only on the side with a quorum, or primaryOnly: false to accept this'
+  const remedy = 'Pass primaryOnly: true to run it only on the side with a quorum, or primaryOnly: false to accept this'
   warnOnce(
     group,
     'TUTTI_BOTH_SIDES',
-    `with partition: 'continue', ${call} succeeds on both sides of a partition; ${remedy}`,
+    `with partition: 'continue', ${call} succeeds on both sides of a partition. ${remedy}`,
   )
 }
 
 export function warnOfWait(group: Group): void {
-  const why = `this side (lineage ${group.view.lineage}) has continued without a quorum`
-  const remedy = 'if the primary side is gone for good, stop all members and start them again'
-  warnOnce(group, 'TUTTI_NOT_PRIMARY', `calls with primaryOnly are waiting, because ${why}; ${remedy}`)
+  const why = `this side of a partition (view.lineage ${group.view.lineage}) has continued without a quorum`
+  const remedy =
+    'They continue when the sides merge. If the primary side is gone for good, stop all members and start them again'
+  warnOnce(group, 'TUTTI_NOT_PRIMARY', `calls with primaryOnly are waiting, because ${why}. ${remedy}`)
 }
 
 /** Resolves when this member is on the primary side, has left, or the signal has aborted. */

@@ -226,12 +226,15 @@ export class Driver {
   /** @throws TuttiError if a quorum is alive, or this member never votes */
   reform(): void {
     if (this.#engine.self.role === 'non-voter') {
-      throw optionError('a member with voter: false cannot re-form the group: call reform() at a voter')
+      throw optionError('a client (voter: false) cannot re-form the group. Call reform() at a member that votes')
     }
     if (this.#sink.disk?.isDamaged)
-      throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', "this member's log is damaged: call reform() at another one")
+      throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', "this member's log is damaged. Call reform() at another member")
     if (!this.#engine.isStranded) {
-      throw new TuttiError('ERR_TUTTI_QUORUM', 'a quorum of the view is alive, so the group continues by itself')
+      throw new TuttiError(
+        'ERR_TUTTI_QUORUM',
+        'reform() is not needed. A quorum of the view is alive, so the group continues by itself',
+      )
     }
     this.#engine.reform?.(this.#ports.clock.now())
     this.wake()

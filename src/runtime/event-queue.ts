@@ -280,7 +280,8 @@ export class EventQueue {
   iterate(): AsyncIterableIterator<GroupEvent> {
     return iterate({
       open: () => {
-        if (this.#isIterated) throw optionError('the group has an iterator already')
+        if (this.#isIterated)
+          throw optionError('the group has an iterator already. Only one loop at a time can iterate over it')
         this.#isIterated = true
       },
       next: () => this.#next(),

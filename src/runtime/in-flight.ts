@@ -252,11 +252,13 @@ const notDelivered = () =>
 
 const unknown = (cause?: TuttiError) => {
   const why = cause === undefined ? 'this member or the receiver has left the group' : 'the send was given up'
-  return new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `${why}; whether the message was delivered is unknown`, { cause })
+  return new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `${why}, so the message may or may not have been delivered`, {
+    cause,
+  })
 }
 
 export const unconfirmed = (): TuttiError =>
   new TuttiError(
     'ERR_TUTTI_FATE_UNKNOWN',
-    'the group has lost its quorum of `servers` before the safe message was confirmed; whether it lasts is unknown',
+    'the group lost its quorum of `servers` before the safe message was committed, so it may or may not survive',
   )

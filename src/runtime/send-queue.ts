@@ -208,15 +208,15 @@ export class SendQueue {
 
 const ALL = (): boolean => true
 
-export const notMember = (): TuttiError => new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the member has left the group')
+export const notMember = (): TuttiError => new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the receiver has left the group')
 
 const inPart = (cause?: TuttiError) =>
-  new TuttiError('ERR_TUTTI_FATE_UNKNOWN', 'only a part of the message was sent; whether it was delivered is unknown', {
+  new TuttiError('ERR_TUTTI_FATE_UNKNOWN', 'only a part of the message was sent, so it may or may not be delivered', {
     cause,
   })
 
 const overflow = (max: number) =>
   new TuttiError(
     'ERR_TUTTI_OVERFLOW',
-    `${max} sends wait already (limits.waitingSendsMax): wait for \`send\`, or use \`offer\``,
+    `${max} sends are already waiting (limits.waitingSendsMax). Await \`send\` before you send more, or use \`offer\``,
   )

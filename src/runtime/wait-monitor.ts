@@ -19,7 +19,7 @@ export interface Waiting {
     | 'held'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]
-  /** A remedy, in one sentence. */
+  /** Why the call waits, and what to do. The text is for people, and may change. */
   readonly remedy: string
 }
 

@@ -1,6 +1,7 @@
 import { type Deferred, deferred } from '../base/async.js'
 import type { DeliveredEvent, Message, StateEvent } from '../base/delivery.js'
 import { TuttiError } from '../base/errors.js'
+import { listed } from '../base/prose.js'
 import type { Member, ViewEvent } from '../base/types.js'
 import { electorateOf } from '../protocol/membership/quorum/voters.js'
 import { type Electorate, electorateOfVoters } from '../protocol/paxos/quorum.js'
@@ -167,13 +168,15 @@ export class Durability implements Service {
     if (first === undefined || this.#view === null) return null
     const { acceptors } = this.#electorate
     const members = this.#voters.filter((_, i) => this.#stored[acceptors[i]] < first.index).map(({ name }) => name)
-    const remedy = `a durable message is not on disk at ${members.join(', ')}: check the disks there`
+    const remedy = `a durable message is not yet on disk at ${listed(members)}. Check the disks there`
     return { call: 'send', reason: 'sync', members, remedy, subject: first }
   }
 
   /** This member has left its view, so no answers will come. */
   abandon(): void {
-    const message = 'the message was delivered, but this member has left the group before enough others had it on disk'
+    const message =
+      'the message was delivered, but may not be durable. ' +
+      'This member left the group before enough other members had it on disk'
     for (const { reject } of this.#waiting.splice(0)) reject(new TuttiError('ERR_TUTTI_FATE_UNKNOWN', message))
   }
 

@@ -21,25 +21,25 @@ export const HEALING_WAIT_MS_MAX = 30_000
 export const isHealable = (log: LogPort, servers = 0): boolean => log.renew !== undefined && servers >= SERVERS_MIN
 
 export function warnOfReplacement(reporter: Reporter, aside: string): void {
-  const fate = `the damaged log is now in ${aside}, and this member receives that of the others`
-  reporter.warn('TUTTI_LOG_REPLACED', `${fate}: check the disk, and delete that folder once the member is back`)
+  const fate = `the damaged log is now in ${aside}, and this member is receiving a new log from the other members`
+  reporter.warn('TUTTI_LOG_REPLACED', `${fate}. Check the disk, and delete that folder once this member has rejoined`)
 }
 
 const REASONS_TO_KEEP: Readonly<Record<Exclude<DamagedLogFate, 'deleted'>, string>> = {
-  unreplaced: 'the new log does not fit beside it, and the damaged one stays until the new one is complete',
-  foreign: 'it is from another lineage than the current log, and may be the only copy of its messages',
-  undeletable: 'it could not be deleted',
+  unreplaced: 'The new log does not fit next to it, and the damaged log must stay until the new log is complete',
+  foreign: "Its history differs from the current log's, so it may be the only copy of its messages",
+  undeletable: 'It could not be deleted',
 }
 
 /** Says what has become of a damaged log whose room a write has needed. */
 export function warnOfDamagedLog(reporter: Pick<Reporter, 'warn'>, { path, fate, error }: DamagedLogOutcome): void {
   if (fate === 'deleted') {
     const act = `the disk was full, so this member has deleted the damaged log in ${path}`
-    return reporter.warn('TUTTI_DAMAGED_LOG_DELETED', `${act}: the others have supplied a complete one`)
+    return reporter.warn('TUTTI_DAMAGED_LOG_DELETED', `${act}. The other members have supplied a complete log`)
   }
   const reason = `${REASONS_TO_KEEP[fate]}${error === undefined ? '' : ` (${messageOf(error)})`}`
-  const remedy = 'Enlarge the volume, or move that folder to another one'
-  reporter.warn('TUTTI_DAMAGED_LOG_KEPT', `the disk is full, and has a damaged log in ${path}: ${reason}. ${remedy}`)
+  const remedy = 'Enlarge the volume, or move that folder to another volume'
+  reporter.warn('TUTTI_DAMAGED_LOG_KEPT', `the disk is full, and has a damaged log in ${path}. ${reason}. ${remedy}`)
 }
 
 type Phase =
@@ -113,7 +113,7 @@ export class LogHealer {
   }
 
   #begin(phase: Phase, { message }: TuttiError): void {
-    const plan = 'This member replaces its log as soon as a majority of the servers runs without it.'
+    const plan = 'This member replaces its log as soon as a majority of the servers is running without it.'
     this.#context.reporter.warn('TUTTI_LOG_DAMAGED', `${withoutRemedy(message)} ${plan}`)
     this.#enter(phase)
     this.#context.driver.schedule(0, this.#survey)

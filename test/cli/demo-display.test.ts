@@ -81,7 +81,7 @@ it('each view has its cause, from a member that was in the view before it', () =
   )
   const lines = shown(members, { views: new Map(), sequences: new Map(), sent: 0, lost: 0, faults: [] }, false)
   expect(lines.flatMap(line => /^ +because (.*)/.exec(line)?.[1] ?? [])).toEqual([
-    'violin founded the group',
+    'violin created the group',
     'viola and oboe joined',
     'viola and oboe became voters',
     'viola was excluded; oboe left gracefully',

@@ -47,7 +47,8 @@ test.each([
   const logger = pino({ level: 'warn' }, { write: line => lines.push(line) })
   const group = await join(name, { interface: '127.0.0.1', port: Number(port), logger, ...options })
   await group.leave()
-  expect(lines.filter(line => line.includes('TUTTI_SECRET_UNUSED'))).toHaveLength(count)
+  const warning = expect.stringContaining("`secret: process.env.TUTTI_SECRET ?? ''`")
+  expect(lines.filter(line => line.includes('TUTTI_SECRET_UNUSED'))).toEqual(Array(count).fill(warning))
 })
 
 test.each(['--secret', '--secret-fil'])('the value of the unknown option %s is not printed', async flag => {

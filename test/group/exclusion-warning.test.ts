@@ -2,6 +2,7 @@ import type { Group, JoinOptions } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Feed } from '../setup/traffic.js'
 import { warningsOf } from '../warnings/warnings.js'
 
 /** a and b with logs, and c with these options. `texts` has the messages that c receives. */
@@ -55,7 +56,10 @@ describe('a member with a log', () => {
     new TopicBus(c, 'quotes').subscribe('gold', () => {})
     await excludeC()
     expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([
-      expect.stringMatching(/It may have missed messages on channels, which no log replays \(news, quotes\): listen/),
+      expect.stringContaining(
+        "It catches up on the group's messages from the log. " +
+          'Channels and topics are not replayed, so it may have missed messages on news and quotes. Check',
+      ),
     ])
   })
 
@@ -68,7 +72,28 @@ describe('a member with a log', () => {
     sim.pause('c', 6_000)
     await sim.runUntil(() => c.stats().exclusions === 2)
     expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([
-      expect.stringContaining('and rejoins. Its own last messages may be lost: listen'),
+      expect.stringContaining('from the log. The last messages that it sent with `offer` or `tell` may be lost. Check'),
+    ])
+  })
+
+  test('tells its logger why it was excluded, and that it catches up', async () => {
+    const lines: unknown[] = []
+    const { excludeC } = await trio({ logger: { info() {}, warn: (_: unknown, text?: string) => lines.push(text) } })
+    await excludeC()
+    expect(lines).toContainEqual(
+      expect.stringMatching(/excluded \(silent\), because .* heard nothing .* It catches up/),
+    )
+  })
+
+  test('that reads too slowly is told that it catches up, not that it has missed messages', async () => {
+    const { sim, a, c } = await trio({ limits: { windowBytesMax: 65_536 } })
+    c.removeAllListeners('message')
+    void c[Symbol.asyncIterator]().next()
+    const feed = new Feed(a)
+    await sim.runUntil(() => c.stats().exclusions > 0, 20_000)
+    await sim.until(feed.stop())
+    expect(await warningsOf('TUTTI_SLOW_READER')).toEqual([
+      expect.stringMatching(/too slowly\. It rejoins by itself\. It catches up .* from the log\. Read faster/),
     ])
   })
 })

@@ -80,7 +80,12 @@ describe('a call that does not finish for two seconds', () => {
     joining.catch(() => {})
     await sim.run(5_000)
     expect(seen).toEqual([
-      { call: 'join', reason: 'no-quorum', members: ['a', 'b'], remedy: expect.stringMatching(/a, b.*reform\(\)/) },
+      {
+        call: 'join',
+        reason: 'no-quorum',
+        members: ['a', 'b'],
+        remedy: expect.stringMatching(/a and b are missing.*reform\(\)/),
+      },
     ])
   })
 
@@ -97,7 +102,8 @@ describe('a call that does not finish for two seconds', () => {
     for (const name of ['a', 'b']) sim.cut(name, 'c', { unicastOnly: true })
     const joining = sim.join('orders', { name: 'c', packetBytes: 512, waiting })
     await sim.run(5_000)
-    expect(seen).toMatchObject([{ call: 'join', reason: 'answers', remedy: expect.stringContaining('7475 to 7490') }])
+    const remedy = expect.stringMatching(/may be overloaded, or a firewall may drop the answers.* 7475 to 7490/)
+    expect(seen).toMatchObject([{ call: 'join', reason: 'answers', remedy }])
     sim.heal()
     await joining
   })

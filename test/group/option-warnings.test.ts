@@ -37,7 +37,9 @@ test('a joiner is told that a higher failureTimeoutMs applies, but not if that i
 }, async () => {
   allowWarnings('TUTTI_OPTION_IGNORED')
   expect(await warningsOfJoiner('shop', { failureTimeoutMs: 900 }, { failureTimeoutMs: 5_000 })).toEqual([
-    expect.stringMatching('^TUTTI_OPTION_IGNORED failureTimeoutMs: 900 .* 5000, until the members that state'),
+    expect.stringMatching(
+      '^TUTTI_OPTION_IGNORED failureTimeoutMs: 900 .* 5000. That higher value applies until the members',
+    ),
   ])
   expect(await warningsOfJoiner('shop', { failureTimeoutMs: 5_000 }, { failureTimeoutMs: 900 })).toEqual([])
 })

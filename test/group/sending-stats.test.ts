@@ -154,7 +154,8 @@ test.each([undefined, 'b'])(
     await sim.run(4_000)
     expect(waits).toMatchObject([{ call: 'send', reason: 'network', members: ['b'] }])
     expect(waits[0].remedy).toBe(
-      'packets reach b too slowly or not at all: check the network and the process there, and try `trains: false` if only large messages suffer',
+      'packets reach b too slowly or not at all. Check the network and the process there. ' +
+        'If only large messages are affected, try `trains: false`',
     )
     expect(a.survey().waiting).toEqual(to ? null : { reason: 'network', members: ['b'] })
   },

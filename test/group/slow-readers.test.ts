@@ -253,7 +253,8 @@ describe('an excluded reader', () => {
     new SlowReader(sim, groups[2], 50)
     new Feed(groups[0])
     await sim.runUntil(() => groups[2].stats().exclusions > 0, 1_000)
-    expect(await warningsOf('TUTTI_SLOW_READER')).toHaveLength(expected)
+    const warning = expect.stringMatching(/too slowly\. It rejoins by itself\. It may have missed messages/)
+    expect(await warningsOf('TUTTI_SLOW_READER')).toEqual(Array(expected).fill(warning))
   })
 
   test('that returns with its backlog is excluded again, and holds the others up less and less', async () => {

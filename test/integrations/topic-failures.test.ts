@@ -114,7 +114,7 @@ describe('a retained value of a member that was cut off', () => {
     await heal()
     for (const topic of contested) expect(await retained(topic), topic).toBe('new')
     expect(await retained('quiet')).toBe('old')
-    expect(warnings.filter(text => text.includes('has dropped its changes'))).toHaveLength(1)
+    expect(warnings.filter(text => text.includes('has dropped changes to retained values'))).toHaveLength(1)
   })
 
   test('yields to a value that the member still received before its exclusion', async () => {

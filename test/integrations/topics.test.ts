@@ -437,6 +437,8 @@ describe('mistakes', () => {
     for (const topic of ['q.*', 'q.>']) bus.subscribe(topic, data => log.push(data))
     await sim.until(Promise.all([bus.publish('q.a', 1), bus.publish('q.*', 2)]))
     expect(log).toEqual([2])
-    expect(await warningsOf('TUTTI_LITERAL_TOPIC')).toHaveLength(1)
+    expect(await warningsOf('TUTTI_LITERAL_TOPIC')).toEqual([
+      expect.stringContaining("for await (const { topic, data } of bus.subscribe('q.*'))"),
+    ])
   })
 })

@@ -82,7 +82,7 @@ test('a full disk recovers its reserve from a damaged log once that is replaced'
 test('the error says so if not even an empty log fits beside the damaged one', async () => {
   const { sim, disk, log } = await crowded()
   disk.bytesMax = 0
-  const message = expect.stringContaining('no room for a new log beside the damaged one')
+  const message = expect.stringContaining('no room for a new log next to the damaged one')
   await expect(sim.until(log.renew())).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG', message })
 })
 

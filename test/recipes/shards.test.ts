@@ -163,7 +163,9 @@ test('work that ignores its signal is reported, and delays leave by five seconds
   const startMs = sim.nowMs
   await sim.until(groups[0].leave())
   expect(Math.floor((sim.nowMs - startMs) / 1_000)).toBe(5)
-  expect(remedies).toEqual([expect.stringContaining('shard 0 of jobs goes on although its signal has aborted')])
+  expect(remedies).toEqual([
+    expect.stringContaining('shard 0 of jobs is still running although its signal has aborted'),
+  ])
 })
 
 test('another list is refused while a member works on the first one, but not after its crash', async () => {

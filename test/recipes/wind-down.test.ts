@@ -49,7 +49,9 @@ describe.each([
   test('is reported if it takes too long, and so is its failed write', async () => {
     const { position, reports } = await handOver(6_000)
     expect(position).toBeUndefined()
-    expect(reports).toMatch(/jobs goes on although.*jobs has failed after its lease ended: this member has left/)
+    expect(reports).toMatch(
+      /jobs is still running although.*jobs has failed after its lease ended: this member has left/,
+    )
   })
 })
 

@@ -523,7 +523,7 @@ describe('a newcomer that founds a group while the members with its history are 
     })
     joining.catch(() => {})
     await sim.runUntil(() => waiting.length > 0)
-    expect(waiting[0]).toMatch(/lost its quorum without a, b/)
+    expect(waiting[0]).toMatch(/lost its quorum, because a and b are missing/)
     await Promise.all([open('a'), open('b')])
     const group = await sim.until(joining)
     await sim.runUntil(() => group.view.members.length === 4)

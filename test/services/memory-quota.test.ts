@@ -48,7 +48,10 @@ test.each([{}, LOGGED])(
   async common => {
     const { sim, start, a, d, memory, reach, grow, warnings } = await quotaWorld({}, common)
     for (const share of [0.5, 0.61, 0.59, 0.74]) await reach(share)
-    expect([await grow(), warnings()]).toEqual(['done', [expect.stringMatching(/^d .* 61% .* from 75%/)]])
+    expect([await grow(), warnings()]).toEqual([
+      'done',
+      [expect.stringMatching(/^d .* 61% .* once the usage reaches 75%/)],
+    ])
     await reach(0.78)
     const client = await start('client', { voter: false, log: undefined })
     expect([await grow(a), await grow(d), await grow(client)]).toEqual([REFUSED, REFUSED, REFUSED])
@@ -142,7 +145,7 @@ test('a voter with only a custom state only warns', { tags: 'slow' }, async () =
   d.map.close()
   await sim.until(d.group.replicate('custom', { initial: () => 0, apply() {} }))
   await reach(0.8)
-  expect([await grow(), warnings()]).toEqual(['done', [expect.stringContaining('no quota protects it')]])
+  expect([await grow(), warnings()]).toEqual(['done', [expect.stringContaining('No quota protects it')]])
 })
 
 test.each([

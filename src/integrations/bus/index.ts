@@ -246,10 +246,9 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
   #warnOfWildcard(topic: string): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
-    const remedy = 'to match a pattern, iterate over bus.subscribe(pattern)'
-    process.emitWarning(`a callback receives only the literal topic ${inspect(topic)}: ${remedy}`, {
-      type: 'TuttiWarning',
-      code: 'TUTTI_LITERAL_TOPIC',
-    })
+    const text =
+      `a callback receives only the literal topic ${inspect(topic)}, because callbacks do not support wildcards. ` +
+      `To match the pattern, use a loop: for await (const { topic, data } of bus.subscribe(${inspect(topic)})) { ... }`
+    process.emitWarning(text, { type: 'TuttiWarning', code: 'TUTTI_LITERAL_TOPIC' })
   }
 }

@@ -77,7 +77,9 @@ export class LoopRequests {
     if (!isLikely && !(isPossible && stall.ms >= STUCK_MS)) return
     if (loop.readAhead(messaging.readAhead.bytesMax)) return
     stall.boundMs += POLL_MS
-    const problem = `the subscription to ${loop.pattern} is full, and holds up all messages of its bus: do not await a reply in its loop, or raise its highWaterMark`
+    const problem =
+      `the subscription to ${loop.pattern} is full, and blocks all messages of its bus, including the reply. ` +
+      'Do not await a reply in its loop, or raise its highWaterMark'
     if (stall.reported === undefined) {
       stall.reported = deferred()
       void group.watchTask(stall.reported.promise, problem)

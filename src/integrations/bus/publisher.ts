@@ -194,9 +194,12 @@ export class TopicPublisher {
     const { group, name } = this.#receiver!.channel
     if (lost !== undefined || this.#warnedIn === group.view) return lost?.()
     this.#warnedIn = group.view
-    const problem = `the bus ${name} has dropped its changes to topics that others retained while this member was cut off`
-    const example = `such as ${conflict!.topic} by ${conflict!.from.name}`
-    return group.warn('TUTTI_STATE_DISCARDED', `${problem}, ${example}: pass \`lost\` to decide yourself`)
+    const problem = `the bus ${name} has dropped changes to retained values that this member made while it was cut off`
+    const example = `Other members changed the same topics, such as ${conflict!.topic} by ${conflict!.from.name}`
+    return group.warn(
+      'TUTTI_STATE_DISCARDED',
+      `${problem}. ${example}. To handle such conflicts yourself, pass \`lost\` to \`publish\``,
+    )
   }
 
   #enqueue(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {

@@ -315,7 +315,8 @@ export class Receiver {
       discarded: () =>
         group.warn(
           'TUTTI_STATE_DISCARDED',
-          `the bus ${name} had retained values that the group lacks, and has the group's now: publish them again after 'missed'`,
+          `the bus ${name} had retained values that the group lacks. They were replaced with the group's values. ` +
+            "If you still need them, publish them again after 'missed'",
         ),
     }
   }

@@ -270,7 +270,7 @@ async function* exported(messages: AsyncIterable<ChannelMessage>): AsyncGenerato
 }
 
 const closed = (name: string) =>
-  new TuttiError('ERR_TUTTI_LEFT', `the export to ${name} has ended at this member before all messages were stored`)
+  new TuttiError('ERR_TUTTI_LEFT', `the export to ${name} has stopped at this member before all messages were stored`)
 
 const overflow = (name: string) =>
   new TuttiError(

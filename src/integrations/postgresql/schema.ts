@@ -38,7 +38,7 @@ export async function inspect(connections: Connections): Promise<Schema> {
   const committed = await tableOf(connections, 'tutti_committed', ['SELECT', 'INSERT', 'DELETE'])
   // An administrator who has prepared the database for 0.2 has created only the first table.
   if (committed === undefined)
-    process.emitWarning(`lost parts go unnoticed, because ${cannotCreate('tutti_committed')}`, {
+    process.emitWarning(`lost prepared parts cannot be detected, because ${cannotCreate('tutti_committed')}`, {
       code: 'TUTTI_NO_MARKERS',
     })
   // Some hosted servers deny this function. Databases with the same name on such servers then share a queue.
@@ -54,7 +54,8 @@ export async function inspect(connections: Connections): Promise<Schema> {
 }
 
 const cannotCreate = (table: string): string =>
-  `the PostgreSQL role may not create a table: as the owner, run CREATE TABLE ${table} ${COLUMNS}, and GRANT ALL on it`
+  'the PostgreSQL role may not create a table. ' +
+  `As the database's owner, run CREATE TABLE ${table} ${COLUMNS}, and GRANT ALL on it`
 
 /** Resolves with the qualified name, or with undefined if the table is missing and the role may not create it. */
 async function tableOf(connections: Connections, table: string, privileges: string[]): Promise<string | undefined> {

@@ -281,11 +281,12 @@ export class ServerCluster {
     this.#history?.keep(isMember, performance.now())
     this.#requests.keep(isMember)
     if (!isNewIncarnation || this.#replica === undefined) return
-    this.#requests.fail(new Error('the group has excluded this server: try again'))
+    this.#requests.fail(new Error('the group has excluded this Socket.IO server, which is rejoining. Try again'))
     this.#renew(this.#replica)
     if (this.#fifo === undefined) return
     const why =
-      "this Socket.IO server was separated from the others, and with order: 'fifo' their calls of that time are lost"
+      'this Socket.IO server was separated from the other Socket.IO servers. ' +
+      "With order: 'fifo', it has missed the broadcasts and other calls that they made meanwhile"
     this.report(new TuttiError('ERR_TUTTI_EXCLUDED', why))
     for (const namespace of this.#namespaces.values()) namespace.missed()
   }

@@ -57,7 +57,7 @@ export function createAdapter(group: Group | Promise<Group>, options: AdapterOpt
     if (recovery && order === 'fifo')
       throw new TuttiError(
         'ERR_TUTTI_OPTION',
-        "connectionStateRecovery needs one order of broadcasts: remove it, or order: 'fifo'",
+        "connectionStateRecovery needs all broadcasts in one order. Remove either that option or order: 'fifo'",
       )
     const keepMs = recovery ? recovery.maxDisconnectionDuration + UNNOTICED_MS : ABSENCE_MS
     if (cluster === undefined || server !== namespace.server) {

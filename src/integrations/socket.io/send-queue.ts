@@ -51,7 +51,9 @@ export class CommandQueue {
   /** @param done  called when the command has been delivered back, or never will be */
   add(bytes: Uint8Array, isKept: boolean, done?: () => void): void {
     if (this.#backlogBytes > BACKLOG_BYTES_MAX) {
-      const why = 'the Socket.IO adapter has a backlog of 256 MiB, so further calls do not reach the other servers'
+      const why =
+        'the Socket.IO adapter has a backlog of 256 MiB, so further calls do not reach the other Socket.IO servers. ' +
+        'Check whether the group is blocked, for example with `tutti top`'
       this.#report(new TuttiError('ERR_TUTTI_STATE', why))
       return done?.()
     }

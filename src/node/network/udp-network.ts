@@ -98,7 +98,7 @@ async function openInRange(
   // Peers would not find a member outside the range.
   if (peers)
     throw new TuttiError('ERR_TUTTI_ADDRESS_IN_USE', `${problem}: choose another \`port\`, and add it to \`peers\`.`)
-  warn?.(`${problem}, so this member takes another one: a firewall may block it.`)
+  warn?.(`${problem}, so this member takes a port outside that range. A firewall may block that port.`)
   return openSocket(plan)
 }
 
@@ -423,7 +423,8 @@ export class UdpNetwork implements NetworkPort {
 }
 
 const droppedTrains = ({ name }: InterfaceAddress): string =>
-  `Trains from ${name} keep getting lost, so this member sends single packets. If the link is sound, its driver drops them: set \`trains: false\`.`
+  `Batches of packets (trains) from ${name} keep getting lost, so this member now sends single packets. ` +
+  'If the link is otherwise sound, its driver drops the batches. In that case, set `trains: false`.'
 
 function smallBuffer(bytes: number): string {
   return (

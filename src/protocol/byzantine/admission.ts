@@ -2,6 +2,7 @@
 // because two of them would contradict each other. Then it stays silent until it cannot repeat a vote (B17).
 
 import { TuttiError } from '../../base/errors.js'
+import { listed } from '../../base/prose.js'
 import type { Endpoint } from '../../base/types.js'
 import { textOf } from '../../wire/endpoints.js'
 import type { Blocker } from '../engine/member-status.js'
@@ -148,18 +149,26 @@ export class VotingAdmission {
       const members = names.filter(
         each => each !== name && !reachable.some(peer => peer.name === each && peer.status!.isVoter),
       )
-      const remedy = `this member's log is damaged, and is replaced once ${quorum} others vote: start ${members.join(', ')}`
+      const remedy =
+        `this member's log is damaged. It will be replaced once ${quorum} other members are running and can vote. ` +
+        `Start ${listed(members)}`
       return { reason: 'log', members, remedy }
     }
     if (1 + reachable.length < quorum) return null
     if (this.isStandingBy) {
-      const remedy = `the others do not hear this process, or hear another one with the key of ${name}: check the network, and stop the other process`
+      const remedy =
+        `the other members do not hear this process, or they hear another process with the key of ${name}. ` +
+        'Check the network, and stop that other process if there is one'
       return { reason: 'name', members: [name], remedy }
     }
     if (!this.#lacksHistory(position, reachable)) return null
     const voters = reachable.filter(({ status }) => status!.isVoter).map(({ name }) => name)
     const holders = voters.join(', ') || (this.#historian ?? 'another member')
-    const remedy = `the log of ${holders} has the group's history, and too few other logs have it to continue: keep that log, and check that log.dir is the right directory at the others. If their logs are lost, stop all members, and start a new group from that log with \`tutti backup --log\` and \`tutti restore\`. To begin again instead, use a new group name`
+    const remedy =
+      `the log of ${holders} has the group's history, but too few other logs have it for the group to continue. ` +
+      'Keep that log, and check that log.dir is the right directory at the other members. ' +
+      'If their logs are lost, stop all members, and start a new group from that log with `tutti backup --log` and ' +
+      '`tutti restore`. To start with an empty state instead, use a new group name'
     return { reason: 'no-quorum', members: names.filter(each => !voters.includes(each)), remedy }
   }
 
@@ -198,6 +207,9 @@ export class VotingAdmission {
 
   #overlap(at: Endpoint): string {
     const name = this.#setup.roster.names[this.#self.rank]
-    return `the process at ${textOf(at)} runs with the key of ${name}, and two would contradict each other: stop the old process before you start the new one`
+    return (
+      `the process at ${textOf(at)} already runs with the key of ${name}. ` +
+      'Two processes with one key would contradict each other. Stop the old process before you start the new one'
+    )
   }
 }

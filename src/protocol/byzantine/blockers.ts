@@ -1,3 +1,4 @@
+import { listed } from '../../base/prose.js'
 import type { Blocker } from '../engine/member-status.js'
 import type { ByzantinePeer } from './peers.js'
 import type { Roster } from './roster.js'
@@ -19,20 +20,29 @@ export function blockerOf({ roster, reachable, self, expect, primary }: BlockerS
   const needed = Math.max(quorum, expect)
   if (present.length < needed) {
     const members = lacking(present)
-    const remedy = `${needed} of the ${size} members must be in reach: start ${members.join(', ')}, or check the keys and the network there`
+    const remedy =
+      `${needed} of the ${size} members must be reachable. ` +
+      `Start ${listed(members)}, or check the keys and the network there`
     return { reason: 'no-quorum', members, remedy }
   }
   const voters = present.filter(({ isVoter }) => isVoter)
   if (voters.length < quorum) {
     const members = lacking(voters)
-    const remedy = `${members.join(', ')} cannot vote, and a member that starts without its log needs ${quorum} voters to admit it: reconnect them. Pass byzantine.firstStart to a member that has never run. If more logs are lost than the group tolerates, keep the others, and start a group with a new name`
+    const remedy =
+      `${listed(members)} cannot vote. A member that starts without its log must first be admitted by ${quorum} ` +
+      'voters, so reconnect the voters. If a member has never run, pass byzantine.firstStart to it. If more logs are ' +
+      'lost than the group tolerates, keep the remaining logs, and start a group with a new name'
     return { reason: 'no-quorum', members, remedy }
   }
   if (self.isStalled || voters.filter(({ isStalled }) => !isStalled).length < quorum) {
     const members = present.filter(({ isStalled }) => isStalled).map(({ name }) => name)
-    const remedy = `the application or the disk of ${members.join(', ')} is behind: add a listener for messages there, join with receive: false, or free space`
+    const remedy =
+      `the application or the disk of ${listed(members)} is behind. ` +
+      'Add a listener for messages there, or join there with receive: false. If the disk is full, free space'
     return { reason: 'window', members, remedy }
   }
-  const remedy = `this member is catching up, or the primary ${names[primary]} is being replaced: if this lasts, check the network with \`tutti probe\``
+  const remedy =
+    `this member is catching up, or the primary ${names[primary]} is being replaced. ` +
+    'If this lasts, check the network with `tutti probe`'
   return { reason: 'view-change', members: [names[primary]], remedy }
 }

@@ -40,7 +40,8 @@ export function lineagesIn(remains: LogRemains): string[] {
 export const unhealed = ({ message, cause }: TuttiError, { quorum }: Roster): TuttiError =>
   new TuttiError(
     'ERR_TUTTI_LOG_CORRUPT',
-    `${withoutRemedy(message)} The member replaces this log by itself if it starts while ${quorum} others vote. If too few ` +
-      'logs are intact for that, start a new group from one of them with `tutti backup --log` and `tutti restore`.',
+    `${withoutRemedy(message)} The member replaces this log by itself if it starts while ${quorum} other members ` +
+      'are running and can vote. If too few logs are intact for that, start a new group from an intact log with ' +
+      '`tutti backup --log` and `tutti restore`.',
     { cause },
   )

@@ -1,5 +1,6 @@
 import type { Delivery } from '../../base/delivery.js'
 import { TuttiError } from '../../base/errors.js'
+import { clause } from '../../base/prose.js'
 import type { Endpoint, Health, Member, Sending, SendLimit } from '../../base/types.js'
 import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
 import { randomId } from '../../wire/bytes.js'
@@ -86,7 +87,8 @@ const BACKLOG_BYTES_MAX = 67_108_864
 /** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
 const SUCCESSION_MS = 1_500
 const FORKED =
-  'this member and others come from separate restores of one backup: choose one history, back it up, and restore that at all members'
+  'this member and others were restored separately from one backup, so their histories differ. ' +
+  'Choose one history, back it up, and restore that backup at all members'
 
 /** What depends on the list of members. Each epoch replaces it as a whole. */
 interface EpochState {
@@ -604,14 +606,22 @@ export class ByzantineEngine implements MemberEngine {
       this.#close(
         new TuttiError(
           'ERR_TUTTI_MEMBERS',
-          `${strangers.join(', ')} have other options: ${shared} must be equal. A new member that starts before reconfigure needs byzantine.firstStart`,
+          `${clause(strangers, 'has', 'have')} different options. These must be equal at all members: ${shared}. ` +
+            'A new member that starts before reconfigure is called needs byzantine.firstStart',
         ),
       )
     } else if (refounders !== undefined) {
       const remedy = this.isLogged
-        ? "keep this log, which may be the last copy of the old one. If they have started with the wrong directories, restart them with the right ones. To follow them instead, move this member's log aside"
-        : 'join again'
-      this.#close(new TuttiError('ERR_TUTTI_LINEAGE', `${refounders.join(', ')} have begun another history: ${remedy}`))
+        ? "Keep this member's log, which may be the last copy of the old history. " +
+          'If those members were started with the wrong directories, restart them with the right ones. ' +
+          "To follow their history instead, move this member's log aside"
+        : 'To follow their history, join again'
+      this.#close(
+        new TuttiError(
+          'ERR_TUTTI_LINEAGE',
+          `${clause(refounders, 'has', 'have')} begun another history of the group. ${remedy}`,
+        ),
+      )
     }
   }
 
@@ -929,7 +939,9 @@ export class ByzantineEngine implements MemberEngine {
     if (between !== null) return between
     const strangers = this.#strangers
     if (strangers !== undefined) {
-      const remedy = `${strangers.join(', ')} have other members or options: call reconfigure there to add this member, or compare byzantine.members`
+      const remedy =
+        `${clause(strangers, 'has', 'have')} another list of members, or other options. ` +
+        'To add this member, call reconfigure there. Otherwise, compare byzantine.members'
       return { reason: 'refused', members: strangers, remedy }
     }
     const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#epoch.transmitter.pushedAtMs)
@@ -956,7 +968,9 @@ export class ByzantineEngine implements MemberEngine {
     }
     if (departure === undefined) return
     if (this.#claimant.hasMessages || departure.doSendsWait()) {
-      const reason = `the group did not decide this member's last messages in ${LEAVE_MS_MAX} ms; it has left anyway`
+      const reason =
+        `this member has left, but the group did not commit its last messages within ${LEAVE_MS_MAX} ms. ` +
+        'They may be lost'
       if (waitedMs >= LEAVE_MS_MAX) this.#close(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
       return
     }

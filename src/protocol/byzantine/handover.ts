@@ -5,6 +5,7 @@
 //   a newcomer, or a member that has missed the batch ─▶ discovery ─▶ takes a checkpoint of the new members
 
 import { TuttiError } from '../../base/errors.js'
+import { listed } from '../../base/prose.js'
 import type { Endpoint } from '../../base/types.js'
 import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
 import { keyOf } from '../../wire/endpoints.js'
@@ -86,13 +87,17 @@ export class Handover {
   get blocker(): Blocker | null {
     const next = this.isRetired ? this.#ledger.roster : this.#missed
     if (this.isBetween || (next === undefined ? this.#ledger.lacksState : this.#staysIn(next))) {
-      const remedy = `this member waits for a checkpoint from ${(next ?? this.#roster).faultsMax + 1} of the group's current members: check that they run, and read their messages`
+      const remedy =
+        `this member needs a checkpoint from ${(next ?? this.#roster).faultsMax + 1} of the group's current members. ` +
+        'Check that they are running, and that their applications read their messages'
       return { reason: 'view-change', members: [], remedy }
     }
     if (next === undefined) return null
     const holders = this.discovery.holdersIn(next)
     const members = next.names.filter(name => !holders.includes(name))
-    const remedy = `this member has been removed, and stays until ${next.quorum} of the new members have the state: start ${members.join(', ')}`
+    const remedy =
+      `this member has been removed, but stays until ${next.quorum} of the new members have the state. ` +
+      `Start ${listed(members)}`
     return { reason: 'view-change', members, remedy }
   }
 

@@ -577,7 +577,9 @@ export class Engine {
     const step = this.#departure.due(membership.isLeaving, isGiving => this.#isHeld(isGiving), nowMs)
     if (step === 'leave') membership.leave(nowMs, this.#departure.ballotByMs)
     else if (step === 'give up') {
-      const reason = `the other members did not agree to a view without this one in ${LEAVE_MS_MAX} ms; it has left anyway`
+      const reason =
+        `this member has left, but the other members did not agree to a view without it within ${LEAVE_MS_MAX} ms. ` +
+        'Its last messages may be lost'
       this.#close('ERR_TUTTI_LEAVE_TIMEOUT', reason)
     }
   }

@@ -5,7 +5,9 @@ const DRAIN_MS_MAX = 2_500
 /** The part of LEAVE_MS_MAX that is reserved for the view change itself. */
 const BALLOT_MS = 1_500
 /** The message of the error that follows when that time is up. */
-export const UNSENT_ON_LEAVE = `left, but messages that waited for the closed window for ${DRAIN_MS_MAX} ms were not sent`
+export const UNSENT_ON_LEAVE =
+  'this member has left, but its last messages were not sent. ' +
+  `They had waited for ${DRAIN_MS_MAX} ms, because a receiver or the network was too slow`
 /** A timer that is this late shows that the process has paused. */
 const LEAVE_PAUSE_MS = 500
 

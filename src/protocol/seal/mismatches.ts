@@ -3,16 +3,23 @@ import type { Endpoint } from '../../base/types.js'
 import { textOf } from '../../wire/endpoints.js'
 
 const SECRET = {
-  missing: 'uses a secret, and this process has none: pass the option `secret`, or for a command --secret-file',
-  different: 'uses a different secret, so it is ignored: give all members the same one',
-  plain: 'sends without a secret: give it the secret, or pass `plaintext` here until all members have one',
-  refused: "refuses this process's packets: it has a different secret, or no longer accepts plaintext",
+  missing: 'uses a secret, and this process has none. Pass the option `secret`, or for a command --secret-file',
+  different: 'uses a different secret, so it is ignored. Give all members the same secret',
+  plain: 'sends without a secret. Give that process the secret, or pass `plaintext` here until all members have it',
+  refused:
+    "refuses this process's packets. It has a different secret, or no longer accepts plaintext. " +
+    'Give all members the same secret',
 }
 const BYZANTINE = {
-  byzantine: 'uses the Byzantine mode, and this process does not: pass `byzantine`, or --key and --members',
-  ordinary: 'does not use the Byzantine mode, so it is ignored: give it `byzantine`, or --key and --members',
-  key: 'signs with a key that byzantine.members does not list under its name, so it is ignored: compare the lists',
-  roster: 'has a different byzantine.members or other shared options, so it is ignored: use the same everywhere',
+  byzantine:
+    'uses the Byzantine mode, and this process does not. Pass `byzantine`, or for a command --key and --members',
+  ordinary:
+    'does not use the Byzantine mode, so it is ignored. Give it `byzantine`, or for a command --key and --members',
+  key:
+    'signs with a key that byzantine.members does not list under its name, so it is ignored. ' +
+    'Compare the lists of members',
+  roster:
+    'has a different byzantine.members or other shared options, so it is ignored. Use the same options at all members',
 }
 const TEXTS = { ...SECRET, ...BYZANTINE }
 const REPEAT_MS = 60_000

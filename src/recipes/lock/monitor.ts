@@ -85,9 +85,10 @@ export class LockMonitor {
     const member = this.#nameOf(holder)
     const advice =
       holder.by === this.#group.self.incarnation
-        ? 'check that its work does not await this call, because locks are not reentrant'
-        : 'check its work, or pass a signal to limit the wait'
-    const remedy = `${member ?? FORMER} holds the lock ${quoted(name)}: ${advice}`
+        ? 'That is this member, and locks are not reentrant. ' +
+          'Check that the work under the lock does not await this call'
+        : 'Check whether its work hangs, or pass a signal to limit the wait'
+    const remedy = `${member ?? FORMER} holds the lock ${quoted(name)}. ${advice}`
     this.#group.reporter.waiting({
       call: 'lock',
       reason: 'held',
@@ -107,8 +108,8 @@ export class LockMonitor {
       ({ name, claim }, i) =>
         `${this.#nameOf(claim) ?? FORMER} holds ${quoted(cycle.at(i - 1)!.name)} and waits for ${quoted(name)}`,
     )
-    const remedy = 'take nested locks in the same order everywhere, for example sorted by name'
-    this.#group.warn('TUTTI_LOCK_CYCLE', `possible deadlock: ${steps.join('; ')}: ${remedy}`)
+    const remedy = 'Take nested locks in the same order everywhere, for example sorted by name'
+    this.#group.warn('TUTTI_LOCK_CYCLE', `possible deadlock: ${steps.join('; ')}. ${remedy}`)
   }
 
   /** By incarnation. */

@@ -92,7 +92,7 @@ export class UpdateTurns {
     }
     if (await race()) return
     const problem = `an update of ${listOf(keys)} in the ${this.#state} has lost a race with another write, and has not finished since`
-    const remedy = `${problem}: check the network, or let fewer members write that key`
+    const remedy = `${problem}. Check the network, or let fewer members write that key`
     await this.#group.watchTask(this.#retry(keys, race, attempt, signal), remedy, 'conflict')
   }
 

@@ -1,13 +1,35 @@
 import { type InspectOptions, isDeepStrictEqual } from 'node:util'
 import { optionError } from '../../base/errors.js'
 import type { Inspect } from '../../base/inspect.js'
-import type { MapEntry } from '../../services/machines/map.js'
+import { type MapEntry, sumOf } from '../../services/machines/map.js'
 import { loadValue } from '../../services/machines/stored-value.js'
 
 /** A function of `update` that has changed its copy of the value, and forgotten to return it, would erase the value. */
 export function checkReturned(key: string, result: unknown, argument: unknown, entry: MapEntry | undefined): void {
   if (result !== undefined || isDeepStrictEqual(argument, loadValue(entry?.value))) return
   throw optionError(`the function of map.update has changed the value of ${key}, but returns nothing: return the value`)
+}
+
+/**
+ * Throws the error of an `increment` that had no effect.
+ * @param value  what the key has now
+ */
+export function notCountable(key: string, value: unknown, by: number): never {
+  throw optionError(`cannot increment ${key} by ${by}: ${whyNotCountable(value, by)}`)
+}
+
+function whyNotCountable(value: unknown, by: number): string {
+  if (sumOf(value, by) !== undefined)
+    return 'its value was not a number, or the sum was out of range. Another write has changed the entry since'
+  if (typeof value === 'number') return `its value is ${value}, so the sum would be out of range`
+  return `its value is ${kindOf(value)}, not a number. Use map.update to change other values`
+}
+
+/** Names only the type, because the value may be large or confidential. */
+function kindOf(value: unknown): string {
+  if (value === null) return 'null'
+  if (Array.isArray(value)) return 'an array'
+  return typeof value === 'object' ? 'an object' : `a ${typeof value}`
 }
 
 /** Prints a map as Node prints a `Map`, and reads only the entries that it shows. */

@@ -116,7 +116,9 @@ export class ShardWorker implements Worker {
   async #work(shard: number | string, subject: string, lease: Lease): Promise<void> {
     const settled = deferred<void>()
     const forget = onAbort(lease.signal, () => {
-      const remedy = `${subject} goes on although its signal has aborted, and the next owner waits for it: pass the signal to all that it awaits`
+      const remedy =
+        `${subject} is still running although its signal has aborted, and the next owner waits for it. ` +
+        'Pass the signal to everything that the work awaits'
       void this.#group.watchTask(settled.promise, remedy)
     })
     try {

@@ -264,13 +264,13 @@ const bytesOf = (deliveries: readonly Delivery[]): number =>
 const stuck = (bytes: number) =>
   new TuttiError(
     'ERR_TUTTI_UNREAD',
-    `this send waits for the window while ${bytes} bytes that came for this member are not read: read in one loop and ` +
-      'send in another, or do not await `send` in the loop that reads',
+    `this send cannot continue until this member reads its own incoming messages (${bytes} bytes are unread). ` +
+      'Read in one loop and send in another, or do not await `send` in the loop that reads',
   )
 
 const stuckCall = (bytes: number) =>
   new TuttiError(
     'ERR_TUTTI_UNREAD',
-    `the result of this call waits behind more than the ${bytes} bytes that came for this member and are not read: do not ` +
-      'await it in the loop that reads, or raise limits.windowBytesMax',
+    `the result of this call is queued behind more than ${bytes} bytes of messages that this member has not read. ` +
+      'Do not await the call in the loop that reads, or raise limits.windowBytesMax',
   )

@@ -207,8 +207,8 @@ export class CheckpointTransfer implements Transfer {
     const { lifecycle, reporter } = this.#context
     if (!lifecycle.hasJoined || ++this.#lostDrafts !== LOST_DRAFTS_MAX) return
     const problem = `${LOST_DRAFTS_MAX} checkpoints in a row were skipped, because the snapshot of a replicated state had not arrived`
-    const remedy = 'open the state at this member too, or give it a faster link'
-    reporter.warn('TUTTI_CHECKPOINT_SKIPPED', `${problem}, so the log and the memory grow: ${remedy}`)
+    const remedy = 'Open the state at this member too, or give this member a faster link'
+    reporter.warn('TUTTI_CHECKPOINT_SKIPPED', `${problem}. The log and the memory usage grow meanwhile. ${remedy}`)
   }
 
   #warnOfLoss(): void {
@@ -216,7 +216,7 @@ export class CheckpointTransfer implements Transfer {
     if (!engine.isLogged || !this.#hasMessages || this.#hasWarned) return
     this.#hasWarned = true
     const problem = 'a checkpoint replaces messages in the log, so a restart will not replay them'
-    reporter.warn('TUTTI_REPLAY_INCOMPLETE', `${problem}: pass the option \`state\` at all members`)
+    reporter.warn('TUTTI_REPLAY_INCOMPLETE', `${problem}. Pass the option \`state\` at all members`)
   }
 
   #restore(checkpoint: Uint8Array, epoch: EpochMembers, index: number): void {

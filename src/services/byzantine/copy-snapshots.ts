@@ -105,8 +105,8 @@ export class CopySnapshots {
     if (!(machine instanceof CustomMachine) || !machine.isPacked) return true
     const { loss } = attempt(() => atOnce(machine.pack(state, true))) ?? { loss: 'it is not plain data' }
     if (loss === undefined) return true
-    const problem = 'the members cannot agree on the initial state, so `initial` must always return the same'
-    machine.warnOnce('TUTTI_INITIAL_UNRECORDED', `${problem}: ${loss}`)
+    const remedy = 'Make sure that `initial` always returns the same state'
+    machine.warnOnce('TUTTI_INITIAL_UNRECORDED', `the members cannot agree on the initial state (${loss}). ${remedy}`)
     return false
   }
 

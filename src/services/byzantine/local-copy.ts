@@ -83,9 +83,9 @@ export class LocalCopy {
   dispute(version: number): void {
     if (version <= this.#disputedVersion) return
     this.#disputedVersion = version
-    const problem = `this member's snapshot of ${this.replica.name} differs from those of the others`
-    const remedy = '`initial`, `apply` and `snapshot` must be deterministic, and the same at all members'
-    this.#host.reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}: ${remedy}`))
+    const problem = `this member's snapshot of ${this.replica.name} differs from the snapshots of the other members`
+    const remedy = 'Make sure that `initial`, `apply` and `snapshot` are deterministic, and the same at all members'
+    this.#host.reporter.alert(new TuttiError('ERR_TUTTI_STATE', `${problem}. ${remedy}`))
   }
 
   /** Builds the copy from scratch. Rejects with a TuttiError if the application cannot restore it. */

@@ -35,7 +35,9 @@ export class Reconfigurer implements Service {
     const missing = this.#engine.missingApprovals(nowMs)
     if (missing === undefined) return null
     const { count, members } = missing
-    const remedy = `the new members need the approval of ${count} more of ${members.join(', ')}: call reconfigure there with the same list, or run \`tutti reconfigure\` with their keys`
+    const remedy =
+      `the new list of members needs the approval of ${count} more of ${members.join(', ')}. ` +
+      'Call reconfigure there with the same list, or run `tutti reconfigure` with their keys'
     return { call: 'reconfigure', reason: 'members', members, remedy }
   }
 

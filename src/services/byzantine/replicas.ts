@@ -121,7 +121,10 @@ export class ByzantineReplicas implements BudgetedStates {
     lifecycle.check(options.signal)
     if (traitsOf(name).isArbiter) throw untrusted('a lock, a leader or runOnce')
     if (this.inputs.drained !== undefined) await abortable(this.inputs.drained, options.signal)
-    if (this.#open.has(name)) throw optionError(`this member replicates ${name} already`)
+    if (this.#open.has(name))
+      throw optionError(
+        `this member has already opened the replicated state ${name}. Reuse that object, or close it first`,
+      )
     const copy: LocalCopy = new LocalCopy(name, machineOf(name, options as Machine, reporter), {
       resolve: change => this.#resolve(change),
       reporter,
@@ -365,7 +368,11 @@ export class ByzantineReplicas implements BudgetedStates {
 }
 
 const fellBehind = (name: string): TuttiError =>
-  new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `this member fell behind while it changed ${name}: read the state`)
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    `this member fell behind while it changed ${name}, so the change may or may not have been applied. ` +
+      'Read the state before you repeat the change',
+  )
 
 const idRefusal = (): TuttiError =>
   new TuttiError(

@@ -64,7 +64,7 @@ export class Caller {
     window.waiting.set(entry, request)
     this.#pump(window)
     if (window.waiting.size > this.#waitingMax) {
-      const problem = `${this.#waitingMax} calls wait already: await some of them, or raise limits.waitingSendsMax`
+      const problem = `${this.#waitingMax} calls are already waiting. Await some, or raise limits.waitingSendsMax`
       this.#fail(entry, new TuttiError('ERR_TUTTI_OVERFLOW', problem))
     }
     const { signal } = call.options

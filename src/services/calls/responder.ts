@@ -153,8 +153,8 @@ export class Responder {
     this.#host.respond(from, id, AnswerStatus.OVERLOADED)
     if (this.#hasWarned) return
     this.#hasWarned = true
-    const problem = `the handler for calls is ${this.#backlog} requests behind, so this member skips further ones`
-    this.#host.context.reporter.warn('TUTTI_CALLS_REFUSED', `${problem}: check whether it hangs`)
+    const problem = `the handler for calls is ${this.#backlog} requests behind, so this member skips further requests`
+    this.#host.context.reporter.warn('TUTTI_CALLS_REFUSED', `${problem}. Check whether the handler hangs`)
   }
 
   /** The next request waits for the state, or for the application's reader. */

@@ -2,6 +2,7 @@ import { inspect } from 'node:util'
 import { aborted, onAbort } from '../../base/async.js'
 import { type DeliveredEvent, Delivery, type Message, type StateEvent } from '../../base/delivery.js'
 import { isGone, optionError, TuttiError } from '../../base/errors.js'
+import { listed } from '../../base/prose.js'
 import type { Member, ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
@@ -85,7 +86,7 @@ export class Calls implements Service, ResponderHost {
     if (ancestors.includes(tag))
       throw new TuttiError(
         'ERR_TUTTI_NESTED',
-        'this call would wait for the handler that makes it: use another channel',
+        'this call would wait for the handler that makes it, and so never finish. Make the call on another channel',
       )
     const id = ++this.#lastId
     const request = encode({ request: { id, channel: tag, data: bytesOf(data, Infinity), ancestors } })
@@ -100,7 +101,7 @@ export class Calls implements Service, ResponderHost {
     this.context.lifecycle.check(signal)
     if (typeof handler !== 'function') throw optionError('the handler must be a function')
     if (this.#responders.has(tag))
-      throw optionError('there is a handler already: abort its signal, or use another channel')
+      throw optionError('there is a handler already. Abort its signal first, or use another channel')
     const responder = new Responder(handler, events, this)
     this.#responders.set(tag, { responder, detach: onAbort(signal, () => this.stopAnswering(tag, aborted(signal!))) })
     this.#enroll(this.#enrollment)
@@ -179,7 +180,7 @@ export class Calls implements Service, ResponderHost {
     // A member that does not acknowledge messages also holds up the census answers of all others.
     const members = call.vote === undefined && driver.unanswered.length > 0 ? driver.unanswered : awaited
     const suspect = call.vote === undefined ? 'the process and the network' : 'the handler'
-    const remedy = `no answer from ${members.join(', ')}: check ${suspect} there, or pass a \`signal\` to limit the wait`
+    const remedy = `no answer from ${listed(members)}. Check ${suspect} there, or pass a \`signal\` to limit the wait`
     return { call: 'call', reason: 'unanswered', members, remedy, subject: call }
   }
 
@@ -218,7 +219,9 @@ export class Calls implements Service, ResponderHost {
   }
 
   readerStuck(tag: number): void {
-    const problem = "this member's handler waits for the loop that reads its messages: do not await `call` in that loop"
+    const problem =
+      "the call cannot finish, because this member's handler waits for the loop that reads its messages. " +
+      'Do not await `call` in that loop'
     this.#caller.reject(new TuttiError('ERR_TUTTI_UNREAD', problem), tag)
   }
 

@@ -59,7 +59,7 @@ export class AnswerVote {
     const best = Math.max(thrown, ...this.#candidates.map(({ votes }) => votes))
     if (best + this.awaited.length >= needed) return undefined
     const absent = size - this.electorate.length
-    const shortfall = absent > 0 ? `; the electorate is ${absent} short of electorateMin` : ''
+    const shortfall = absent > 0 ? `. Too few members have a handler (${absent} short of electorateMin)` : ''
     const ballots = this.electorate.map(member => `${member.name} ${this.#describe(member)}`).join(', ')
     return new CallError(
       'ERR_TUTTI_NO_MAJORITY',

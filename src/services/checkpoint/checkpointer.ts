@@ -183,7 +183,8 @@ export class Checkpointer {
     data.catch(() => {})
     return this.inTurn(async () => {
       const draft = { index, data: await data, fromSnapshot: given === undefined }
-      if (persisted.last === undefined) throw new TuttiError('ERR_TUTTI_LOG', 'the log has no view yet')
+      if (persisted.last === undefined)
+        throw new TuttiError('ERR_TUTTI_LOG', 'a checkpoint cannot be written yet, because the log has no view')
       const before = await this.#last()
       // The new file would replace one that is being read.
       const isInUse = !this.#advances(index, before) && this.#journal.isCheckpointRetained
@@ -285,7 +286,7 @@ export class Checkpointer {
 
   async #snapshot(): Promise<Snapshot> {
     const data = await this.#options.state!.snapshot()
-    if (data == null) throw new TuttiError('ERR_TUTTI_STATE', `state.snapshot returned ${data}`)
+    if (data == null) throw new TuttiError('ERR_TUTTI_STATE', `state.snapshot returned ${data} instead of the state`)
     return data
   }
 
@@ -396,7 +397,7 @@ export class Checkpointer {
 
 function checkIndex(index: number, last: number): void {
   if (Number.isInteger(index) && index >= 0 && index <= last) return
-  const wanted = `that of a message that this member has received, from 0 to ${last}`
+  const wanted = `the index of a message that this member has received, from 0 to ${last}`
   throw optionError(`the index of a checkpoint must be ${wanted}, not ${index}`)
 }
 

@@ -32,7 +32,8 @@ export class MetaSupport {
     if (older === undefined) return
     this.#isReported = true
     const problem = `${older.name} runs tutti ${older.version}, which does not have the option \`meta\``
-    if (lifecycle.hasJoined) reporter.warn('TUTTI_OUTDATED', `${problem}, so no member has metadata: upgrade it`)
+    if (lifecycle.hasJoined)
+      reporter.warn('TUTTI_OUTDATED', `${problem}, so no member has metadata. Upgrade ${older.name}`)
     else this.#refuseJoin(new TuttiError('ERR_TUTTI_VERSION', `${problem}: upgrade it first`))
   }
 }

@@ -1,4 +1,5 @@
 import { isGone } from '../../base/errors.js'
+import { listed } from '../../base/prose.js'
 import type { Member } from '../../base/types.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { pack } from '../msgpack/index.js'
@@ -80,7 +81,7 @@ export class SearchLocator implements Locator {
     if (!members?.length) return undefined
     return {
       members,
-      remedy: `no answer about the replicated state ${name} has come from ${members.join(', ')}: check the network there`,
+      remedy: `no answer about the replicated state ${name} has come from ${listed(members)}. Check the network there`,
     }
   }
 

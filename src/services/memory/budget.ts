@@ -34,7 +34,7 @@ const UNCONFIRMED_MS = 5_000
 const limitOf = (reading: MemoryReading | undefined): number =>
   reading ? Math.min(reading.heapBytesMax, reading.hostBytesMax) : Number.POSITIVE_INFINITY
 
-const REMEDY = 'delete data, or provide more memory (--max-old-space-size)'
+const REMEDY = 'Delete data, or provide more memory (--max-old-space-size)'
 const percent = (share: number): string => `${Math.round(100 * share)}%`
 
 /** A member's replicated states, as its budget sees them. */
@@ -55,7 +55,7 @@ export interface BudgetedStates {
 
 export function refusal(state: string, members: readonly string[]): TuttiError {
   const problem = `the memory of ${members.join(', ')} is nearly full (limits.memoryShareMax)`
-  return new TuttiError('ERR_TUTTI_MEMORY', `the ${state} cannot grow, because ${problem}: ${REMEDY}`)
+  return new TuttiError('ERR_TUTTI_MEMORY', `the ${state} cannot grow, because ${problem}. ${REMEDY}`)
 }
 
 /** Judges whether a member's states fit into its memory, and gives the cache what is left. */
@@ -175,24 +175,30 @@ export class MemoryBudget {
     if (!isHeapExhausted && !isHostExhausted) return
     const measure = isHeapExhausted ? 'heapBytes' : 'bytes'
     const [[name]] = [...sizes].sort(([, a], [, b]) => b[measure] - a[measure])
-    const problem = `the ${name} does not fit into the memory of this member, which has given up its copy`
-    this.states.onExhausted?.(name, new TuttiError('ERR_TUTTI_MEMORY', `${problem}: ${REMEDY}`))
+    const problem = `the ${name} does not fit into the memory of this member, so this member has closed it`
+    this.states.onExhausted?.(name, new TuttiError('ERR_TUTTI_MEMORY', `${problem}. ${REMEDY}`))
   }
 
   #warnOfDecoding(bytes: number): void {
     const value = `a value of a map takes about ${Math.round(bytes / 2 ** 20)} MiB when decoded`
-    const remedy = 'split it into several entries, or provide more memory (--max-old-space-size)'
-    const problem = `${value}, and reads decode it again and again because the cache has no room`
-    this.#context.reporter.warn('TUTTI_NOT_CACHED', `${problem}: ${remedy}`)
+    const remedy = 'Split the value into several entries, or provide more memory (--max-old-space-size)'
+    const problem = `${value}. The cache has no room for it, so each read decodes it again`
+    this.#context.reporter.warn('TUTTI_NOT_CACHED', `${problem}. ${remedy}`)
   }
 
   #warn(share: number, mayRefuse: boolean): void {
-    const when = this.isFull ? 'now' : share < this.#quota ? `from ${percent(this.#quota)}` : 'much further'
-    const outlook = mayRefuse ? `maps and retained values cannot grow ${when}` : 'no quota protects it'
+    const when = this.isFull
+      ? 'now'
+      : share < this.#quota
+        ? `once the usage reaches ${percent(this.#quota)}`
+        : 'much further'
+    const outlook = mayRefuse
+      ? `Maps and retained values cannot grow ${when}`
+      : 'No quota protects it from running out of memory'
     this.#hasWarned = true
     this.#context.reporter.warn(
       'TUTTI_MEMORY',
-      `this member uses ${percent(share)} of its memory, and ${outlook}: ${REMEDY}`,
+      `this member uses ${percent(share)} of its memory. ${outlook}. ${REMEDY}`,
     )
   }
 }

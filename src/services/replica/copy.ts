@@ -402,7 +402,7 @@ export class Copy {
   /** The group continues with the content of this stale copy. */
   reportStale(): void {
     const problem = `the replicated state ${this.name} continues from a copy that may be stale`
-    this.#context.reporter.possibleLoss(`${problem}: changes that the group confirmed without this member are lost`)
+    this.#context.reporter.possibleLoss(`${problem}. Any changes that the group committed without this member are lost`)
   }
 
   /** Loads a state without a holder from this member's log. @param upTo  index at which the backlog begins */
@@ -428,7 +428,7 @@ export class Copy {
     const log = this.#log!
     const since = this.#resumableAt
     const failed = (error: unknown): void => {
-      const problem = `the replicated state ${this.name} cannot be read from the log, and is fetched instead`
+      const problem = `the replicated state ${this.name} cannot be read from the log, so another member supplies it`
       if (!(error instanceof NeedsHolder))
         this.#context.reporter.warn('ERR_TUTTI_STATE', `${problem}: ${messageOf(error)}`)
       this.#needsHolder = true

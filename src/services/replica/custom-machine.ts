@@ -100,9 +100,9 @@ export class CustomMachine implements Machine {
   /** The default snapshot. Warns of what it cannot keep. */
   *pack(state: unknown, isThorough = false): Slices<PackedGraph> {
     const packed = yield* packGraph(state, isThorough)
-    const remedy = 'use plain data, or pass `snapshot` and `restore`'
+    const remedy = 'Use plain data, or pass `snapshot` and `restore`'
     if (packed.loss !== undefined)
-      this.warnOnce('TUTTI_LOSSY_SNAPSHOT', `${packed.loss}, which a snapshot cannot keep: ${remedy}`)
+      this.warnOnce('TUTTI_LOSSY_SNAPSHOT', `${packed.loss}, which a snapshot cannot keep. ${remedy}`)
     return packed
   }
 
@@ -124,8 +124,8 @@ export class CustomMachine implements Machine {
     if (typeof next === 'object' && types.isPromise(next))
       throw new TypeError('it returned a promise, but must be synchronous')
     if ((typeof next !== 'boolean' && typeof next !== 'number') || typeof state !== 'object' || state === null) return
-    const remedy = 'return nothing to keep the state, and use `reply` to tell the caller a result'
-    this.warnOnce('TUTTI_STATE_REPLACED', `\`apply\` returned ${next}, which replaces the whole state: ${remedy}`)
+    const remedy = 'Return nothing to keep the state, and use `reply` to tell the caller a result'
+    this.warnOnce('TUTTI_STATE_REPLACED', `\`apply\` returned ${next}, which replaces the whole state. ${remedy}`)
   }
 }
 

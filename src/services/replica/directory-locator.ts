@@ -1,3 +1,4 @@
+import { listed } from '../../base/prose.js'
 import type { Member, View } from '../../base/types.js'
 import { CLIENTS, FEATURES, hasFeature, LARGE_STATES, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import { HANDOVER_MS } from '../../wire/timing.js'
@@ -260,12 +261,14 @@ export class DirectoryLocator implements Locator {
     }
     const members = directory.awaited(name).map(holder => holder.name)
     if (members.length === 0) return undefined
-    const where = `at ${members.join(', ')}, outside the group`
+    const where = `at ${listed(members)}, outside the group`
     const accept = 'with group.acceptLoss() or `tutti state --accept-loss`'
     const remedy =
       directory.outdated(name).length > 0
-        ? `the closed replicated state ${name} has an outdated copy ${where}: it begins afresh once that host has been away for ${ABSENCE_MS / 1_000} s, or at once ${accept}`
-        : `the latest changes of the replicated state ${name} are only ${where}: bring that host back, or give them up ${accept}`
+        ? `the closed replicated state ${name} has an outdated copy ${where}. The state starts afresh once that host ` +
+          `has been away for ${ABSENCE_MS / 1_000} s. To start afresh now, give up that copy ${accept}`
+        : `the latest changes of the replicated state ${name} are only ${where}. ` +
+          `Bring that host back, or give up those changes ${accept}`
     return { members, remedy }
   }
 
@@ -277,7 +280,9 @@ export class DirectoryLocator implements Locator {
       .map(({ name }) => name)
     return {
       members,
-      remedy: `the list of replicated states has not come from ${members.join(', ')}: check the process and the network there`,
+      remedy:
+        `the list of replicated states has not come from ${listed(members)}. ` +
+        'Check the process and the network there',
     }
   }
 
@@ -446,7 +451,12 @@ export class DirectoryLocator implements Locator {
     const entry = directory.entries.get(name)
     const loss = entry === undefined || copy.machine.expendable ? undefined : lossOf(entry)
     if (role === 'holding' && !position.view.logged) {
-      if (loss !== undefined) context.reporter.warn('TUTTI_STATE_LOST', `replicated state ${name} continues ${loss}`)
+      if (loss !== undefined)
+        context.reporter.warn(
+          'TUTTI_STATE_LOST',
+          `replicated state ${name} continues ${loss}. ` +
+            'To prevent that, open the state at more members, or use a witness or logs',
+        )
       // A lock ends when its member is excluded, so a stale table of locks loses nothing.
       const isStale = copy.isStale && !copy.machine.expendable && !copy.traits.isLeased
       if (isStale && loss === undefined) copy.reportStale()
@@ -521,8 +531,8 @@ function lossOf({ lostCount, isRevived }: DirectoryEntry): string | undefined {
 /** Nobody holds the state yet, but these members open it by themselves, as dedicated servers do with a map. */
 function awaitsKeepers(name: string, keepers: readonly Member[]): StateBlocker {
   const members = keepers.map(keeper => keeper.name)
-  const problem = `the replicated state ${name} has not been opened yet at ${members.join(', ')}`
-  return { members, remedy: `${problem}: if this lasts, check the load and the disks there` }
+  const problem = `the replicated state ${name} has not been opened yet at ${listed(members)}`
+  return { members, remedy: `${problem}. If this lasts, check the load and the disks there` }
 }
 
 /** Whether that member keeps the state even if its application does not open it. */

@@ -29,8 +29,11 @@ export async function recordInitialState(
   } catch (error) {
     // After an exclusion, the copy is loaded again.
     if (isGone(error)) return undefined
-    const problem = 'the log cannot record the initial state, so `initial` must always return the same'
-    machine.warnOnce('TUTTI_INITIAL_UNRECORDED', `${problem}: ${messageOf(error)}`)
+    const remedy = 'Each replay calls `initial` again, so make sure that it always returns the same state'
+    machine.warnOnce(
+      'TUTTI_INITIAL_UNRECORDED',
+      `the log cannot record the initial state (${messageOf(error)}). ${remedy}`,
+    )
     return undefined
   }
 }

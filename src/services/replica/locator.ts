@@ -54,5 +54,7 @@ export interface LocalStates extends CopySetting {
 
 export const needsLog = (name: string): StateBlocker => ({
   members: [],
-  remedy: `no member with a log has opened the replicated state ${name}: open it at one of them, or keep a log here; a witness opens any map`,
+  remedy:
+    `no member with a log has opened the replicated state ${name}. ` +
+    'Open it at a member with a log, or pass the option `log` here. A witness opens any map by itself',
 })

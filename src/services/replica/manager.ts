@@ -128,7 +128,9 @@ export class ReplicaManager implements Service, StateRegistry {
     if (refusal) throw refusal
     const kept = this.#open.get(name)
     if (kept !== undefined && (kept.isUsed || kept.copy.machine.apply !== options.apply))
-      throw optionError(`this member replicates ${name} already`)
+      throw optionError(
+        `this member has already opened the replicated state ${name}. Reuse that object, or close it first`,
+      )
     const opened = (kept ?? this.#add(name, machineOf(name, options as Machine, this.context.reporter))).use(
       options.signal,
     )
@@ -508,10 +510,10 @@ export class ReplicaManager implements Service, StateRegistry {
       const { provider, bytes } = incoming
       return {
         members: [provider.name],
-        remedy: `${provider.name} sends the replicated state ${name}, ${Math.round(bytes / 1e6)} MB so far`,
+        remedy: `${provider.name} is sending the replicated state ${name}, ${Math.round(bytes / 1e6)} MB so far`,
       }
     }
-    if (isLoading) return { members: [], remedy: `this member reads the replicated state ${name} from its log` }
+    if (isLoading) return { members: [], remedy: `this member is reading the replicated state ${name} from its log` }
     return (
       this.locator?.stateBlocker(name) ?? {
         members: [],

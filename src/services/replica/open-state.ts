@@ -161,10 +161,11 @@ export class OpenState implements CopyListener {
     if (traits.salvage) return this.#salvage(traits.salvage.what, traits.salvage.changes(state, this.copy.state))
     if (this.#handle?.replica.listenerCount('discarded')) return this.#emit(replica => replica.emit('discarded', state))
     if (this.copy.machine.expendable) return
-    const problem = `this member's copy of the replicated state ${name} had changes that the group lacks, and was replaced`
+    const problem = `this member's copy of the replicated state ${name} had changes that the group lacks`
     this.#registry.context.reporter.warn(
       'TUTTI_STATE_DISCARDED',
-      `${problem}: listen for 'discarded' to receive such a copy`,
+      `${problem}. The copy was replaced with the group's, so those changes are lost. ` +
+        "To receive such a copy, listen for 'discarded'",
     )
   }
 
@@ -200,7 +201,8 @@ export class OpenState implements CopyListener {
 
   onError(error: TuttiError): void {
     const { context } = this.#registry
-    if (!this.isUsed) context.reporter.warn(error.code, `${error.message}; this member does not keep it`)
+    if (!this.isUsed)
+      context.reporter.warn(error.code, `${error.message}. This member does not keep a copy of that state`)
     else if (!this.isOpening) context.reporter.listenerFailed(error)
     this.close(error, true)
   }

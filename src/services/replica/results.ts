@@ -55,6 +55,7 @@ export const failedResult = (cause: unknown): ChangeResult => ({
 export const forgottenResult = (): ChangeResult => ({
   error: new TuttiError(
     'ERR_TUTTI_FATE_UNKNOWN',
-    'this member was separated from the group, which may no longer have the result of the change: check the state before you repeat it',
+    'this member was separated from the group, and the group may no longer have the result of the change. ' +
+      'The change may or may not have been applied. Check the state before you repeat it',
   ),
 })

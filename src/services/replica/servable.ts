@@ -15,8 +15,9 @@ export function unservable(name: string, machine: Machine, view: AgreedView): Tu
   if (builtInMachine(name) || (APPROXIMATE in machine && adapterFactoryOf(name)) || !isServed(view)) return undefined
   const problem = `the replicated state ${JSON.stringify(name)} needs application code at a server, and \`tutti serve\` runs none`
   const remedy =
-    "use a map, or a second group in which the application votes, and whose `peers` are the application's hosts"
-  return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${problem}: ${remedy}`)
+    'Use a map instead. ' +
+    "Or create a second group in which the application's processes vote, with their hosts as `peers`"
+  return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${problem}. ${remedy}`)
 }
 
 /** The error for the state of an adapter, if dedicated servers lack its machine. Older clients do not matter. */

@@ -298,12 +298,14 @@ const outdated = (): TuttiError =>
 const missedResult = (): TuttiError =>
   new TuttiError(
     'ERR_TUTTI_FATE_UNKNOWN',
-    'the change was applied while this member was catching up, so its result is unknown: give such changes an id',
+    'the change was applied while this member was catching up, so its result is unknown. ' +
+      'To get the result in such a case, give the change an id',
   )
 
 const unknownFate = (cause?: unknown): TuttiError =>
   new TuttiError(
     'ERR_TUTTI_FATE_UNKNOWN',
-    'this member was separated from the group before the change was confirmed: check the state before you repeat it',
+    'this member was separated from the group before the change was committed. ' +
+      'The change may or may not have been applied. Check the state before you repeat it',
     cause === undefined ? undefined : { cause },
   )

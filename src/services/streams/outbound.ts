@@ -1,5 +1,6 @@
 import { aborted } from '../../base/async.js'
 import { TuttiError } from '../../base/errors.js'
+import { clause } from '../../base/prose.js'
 import type { Member, ViewEvent } from '../../base/types.js'
 import type { SendProgress } from '../../protocol/contract/events.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -101,7 +102,9 @@ export class OutboundStreams {
     for (const { stream, phase, waitsSince } of this.#open.values()) {
       if (phase === 'due' && this.#silent.length > 0) {
         const members = this.#silent
-        const remedy = `${NEED} at all members, and no answer of ${members.join(', ')} has arrived: check the release and the network there`
+        const remedy =
+          `${NEED} at all members, and ${clause(members, 'has', 'have')} not answered. ` +
+          'Check the release and the network there'
         return { call: 'send', reason: 'unanswered', members, remedy }
       }
       const members = stream.awaited.map(({ member }) => member.name)
@@ -111,8 +114,8 @@ export class OutboundStreams {
         this.#context.waits.begin()
         continue
       }
-      const problem = `${members.join(', ')} ${members.length === 1 ? 'has' : 'have'} not read a stream`
-      const remedy = `${problem}: read it there, or call destroy() on it`
+      const problem = `${clause(members, 'has', 'have')} not read a stream`
+      const remedy = `${problem}. Read the stream there, or call destroy() on it`
       return { call: 'send', reason: 'window', members, remedy, subject: waitsSince }
     }
     return null

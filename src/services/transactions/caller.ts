@@ -110,9 +110,10 @@ export class TransactionCaller {
 
   rejected(id: string, missing: readonly string[]): void {
     this.#undelivered.delete(id)
-    const remedy = 'a participant must be in the view and have opened these transactions; waitFor() waits for that'
+    const remedy =
+      'A participant must be in the view, and must have opened these transactions. Call waitFor() to wait for that'
     this.#take(id)?.reject(
-      new TuttiError('ERR_TUTTI_NOT_MEMBER', `no participant is named ${missing.join(', ')}: ${remedy}`),
+      new TuttiError('ERR_TUTTI_NOT_MEMBER', `no participant is named ${missing.join(', ')}. ${remedy}`),
     )
     this.resume()
   }
@@ -137,7 +138,9 @@ export class TransactionCaller {
   /** The session has ended. Rejects the calls that it had sent, and returns the ids that no call can use again. */
   abandon(): string[] {
     const sent = [...this.#calls].filter(([, { unsent }]) => unsent === undefined)
-    const problem = 'had no outcome when this member was separated from the group: call outcome(error.id)'
+    const problem =
+      'had no outcome when this member was separated from the group. ' +
+      'Call outcome(error.id) to find out whether it committed'
     for (const [id] of sent) this.fail(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem))
     const ids = new Set([...this.#undelivered, ...sent.flatMap(([id, { isChosen }]) => (isChosen ? [] : id))])
     this.#undelivered.clear()
@@ -156,7 +159,8 @@ export class TransactionCaller {
 
   /** Frees a loop that awaits this call, and keeps its votes from arriving. The transaction itself continues. */
   #giveUp(id: string, error: TuttiError): void {
-    const problem = 'waits behind messages that this member has not read: read on, and then call outcome(error.id)'
+    const problem =
+      'waits behind messages that this member has not read. Continue to read, and then call outcome(error.id)'
     if (this.#calls.get(id)?.unsent !== undefined) this.#take(id)!.reject(error)
     else this.fail(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem, undefined, error))
     this.resume()
@@ -175,7 +179,9 @@ export class TransactionCaller {
     this.#output.cancel(id)
     this.#host.context.driver.after(CANCEL_MS_MAX, () => {
       if (this.#calls.get(id) !== call) return
-      const problem = `had no outcome ${CANCEL_MS_MAX} ms after its AbortSignal: call outcome(error.id)`
+      const problem =
+        `had no outcome ${CANCEL_MS_MAX} ms after its AbortSignal. ` +
+        'Call outcome(error.id) to find out whether it committed'
       this.fail(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem, undefined, call.signal!.reason))
       this.resume()
     })

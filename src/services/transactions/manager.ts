@@ -155,7 +155,10 @@ export class TransactionManager implements SessionOwner {
     if (this.#refusal !== undefined) throw this.#refusal
     if (id !== undefined) this.#requireExtension('the option id')
     if (Math.max(this.caller.size, this.table.entries.size) >= PENDING_MAX)
-      throw new TuttiError('ERR_TUTTI_OVERFLOW', `${PENDING_MAX} transactions are unfinished: see pending()`)
+      throw new TuttiError(
+        'ERR_TUTTI_OVERFLOW',
+        `too many transactions are unfinished (${PENDING_MAX}). Call pending() to see what they wait for`,
+      )
     const bytes = packState(parts)
     let size = bytes.length + (id?.length ?? 0) + BEGIN_ENVELOPE_BYTES
     for (const name of participants) size += 3 * name.length + 3
@@ -183,7 +186,9 @@ export class TransactionManager implements SessionOwner {
     const heuristic = this.heuristics.errorOf(id)
     if (heuristic !== undefined) throw heuristic
     if (outcome !== null) return outcome
-    const problem = `is unknown: it never began, ${OUTCOMES_KEPT} others have finished since, or the table was lost`
+    const problem =
+      `is unknown. It never began, or ${OUTCOMES_KEPT} other transactions have finished since, or the group has lost ` +
+      'its record of outcomes'
     throw new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem)
   }
 
@@ -194,7 +199,7 @@ export class TransactionManager implements SessionOwner {
       () => missing().length === 0 || undefined,
       () => {
         const members = missing()
-        const remedy = `the transactions ${this.name} lack the participants ${members.join(', ')}: start them`
+        const remedy = `the transactions ${this.name} lack the participants ${members.join(', ')}. Start them`
         return members.length === 0 ? undefined : { members, remedy, isBlocked: false }
       },
     )
@@ -263,7 +268,8 @@ export class TransactionManager implements SessionOwner {
     const held = ids.filter(id => this.holds(id))
     this.#alert(
       held,
-      'the group has lost the outcomes of transactions that the resource holds; commit or abort them by hand',
+      "the group has lost the outcomes of transactions that this member's resource has prepared. " +
+        'Commit or abort them by hand',
     )
   }
 
@@ -294,7 +300,8 @@ export class TransactionManager implements SessionOwner {
       for (const [id, outcome] of outcomes) if (outcome !== undefined) this.resource!.finish(id, outcome)
       this.#alert(
         unknown,
-        'the resource holds transactions that the group has no record of; commit or abort them by hand',
+        "this member's resource has prepared transactions that the group has no record of. " +
+          'Commit or abort them by hand',
       )
       this.lost(held.filter(isUnknown))
       this.#reportLostElsewhere()
@@ -377,7 +384,8 @@ export class TransactionManager implements SessionOwner {
     const names = new Set(entries.flatMap(({ sites }) => namesOf(sites.filter(({ hasPart }) => hasPart))))
     this.#alert(
       entries.map(({ id }) => id),
-      `the group has lost the outcomes of transactions; commit or abort them by hand if ${[...names].join(' or ')} holds a part`,
+      'the group has lost the outcomes of transactions. ' +
+        `If ${[...names].join(' or ')} has a prepared part of them, commit or abort them by hand`,
     )
   }
 
@@ -396,7 +404,10 @@ export class TransactionManager implements SessionOwner {
     )
     for (const entry of former.unreported) table.unreported.push(entry)
     for (const id of conflicts) this.resource?.conflicts.add(id)
-    this.#alert(conflicts, 'two sides of a partition decided transactions differently; reconcile their resources')
+    this.#alert(
+      conflicts,
+      'two sides of a partition decided transactions differently. Reconcile the data in their resources by hand',
+    )
   }
 
   /** Resolves to the first answer that is not undefined, once the table that gave it is stable. */
@@ -426,9 +437,9 @@ export class TransactionManager implements SessionOwner {
     const isBlocked = decision === null && !isPreparing && asked.length === 0 && sites.every(({ isGone }) => isGone)
     const handler = decision === null || isPreparing ? 'prepare' : decision === 'committed' ? 'commit' : 'abort'
     const advice = isBlocked
-      ? 'start that member again, or give it up with forget() or `tutti state --forget`'
-      : `the \`${handler}\` handler has not finished`
-    const remedy = `transaction ${id} of ${this.name} waits for ${members.join(', ')}: ${advice}`
+      ? 'Start that member again, or give it up with forget() or `tutti state --forget`'
+      : `The \`${handler}\` handler has not finished there`
+    const remedy = `transaction ${id} of ${this.name} waits for ${members.join(', ')}. ${advice}`
     return { subject: entry, members, remedy, isBlocked }
   }
 

@@ -86,7 +86,7 @@ export class HeuristicError extends TuttiError {
 }
 
 export function heuristicOutcome(id: string, outcome: Outcome, by: string, detail: string): TransactionError {
-  const remedy = 'repair the data, then call dismiss() or run `tutti state --dismiss`'
-  const problem = `has a heuristic outcome: it ${outcome}, but not at ${by} (${detail}); ${remedy}`
+  const remedy = 'Repair the data, then call dismiss() or run `tutti state --dismiss`'
+  const problem = `has a heuristic outcome: it ${outcome}, but not at ${by} (${detail}). ${remedy}`
   return new TransactionError('ERR_TUTTI_HEURISTIC', id, problem, { by })
 }

@@ -7,7 +7,8 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
 
 const CAUSE =
-  'A crash of all members can leave such messages, which were never confirmed. But if the others were started from old copies or re-formed, confirmed writes may be among them'
+  'A crash of all members can leave such messages, which were never committed. But if the other members were started ' +
+  'from old copies of their logs, or were re-formed, committed writes may be among them'
 
 /**
  * Saves and reports the messages above index `after`, which this member is about to remove because the group lacks
@@ -25,11 +26,13 @@ export async function keepRemoved(
   }
   try {
     const { file, beginsAfter = 0 } = await checkpoints.alone(stateBytes => save(context, stateBytes, after))
-    const which = beginsAfter > after ? `Those from ${beginsAfter + 1} on` : 'They'
-    report(`${which} are kept in ${file}: see \`tutti log ${context.options.log?.dir ?? 'DIR'} --removed\``)
+    const which = beginsAfter > after ? `The messages from ${beginsAfter + 1} on` : 'The messages'
+    report(
+      `${which} are kept in ${file}. To print them, run \`tutti log ${context.options.log?.dir ?? 'DIR'} --removed\``,
+    )
     return { first: after + 1, last: index, file }
   } catch (error) {
-    report(`They could not be kept: ${messageOf(error)}`)
+    report(`The messages could not be kept: ${messageOf(error)}`)
     return { first: after + 1, last: index, file: null }
   }
 }

@@ -243,8 +243,8 @@ export class Replay {
     this.#position = 0
     if (this.#listener.onReset()) return
     const problem = `the application has received up to ${orphans} messages that the group has lost`
-    const remedy = "start the process again, or add a listener for 'reset' that empties its state"
-    const error = new TuttiError('ERR_TUTTI_STATE', `${problem}: ${remedy}`)
+    const remedy = "Start the process again, or add a listener for 'reset' that empties the application's state"
+    const error = new TuttiError('ERR_TUTTI_STATE', `${problem}. ${remedy}`)
     // Checkpoints would pass a wrong state on to other members.
     if (this.#state !== undefined) throw error
     this.#context.reporter.alert(error)

@@ -68,7 +68,7 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
       `${hostile} was excluded`,
       `${hostile} joined`,
       'bruno joined',
-      'anna founded the group',
+      'anna created the group',
     ])
     expect(await page.locator('#past .excluded b').allTextContents()).toEqual(['view 4'])
   })

@@ -43,7 +43,7 @@ test('one survey tells why and when each of the last views began', { tags: 'slow
   await sim.run(5_000)
   await survey(b)
   expect(texts()).toEqual([
-    '1 (1): a founded the group',
+    '1 (1): a created the group',
     '2 (2): b joined',
     '3 (3): c joined',
     '4 (4): d joined',
@@ -59,7 +59,7 @@ test('a joiner does not report that the others have joined', async () => {
   await survey(a)
   expect(texts()).toEqual(['2 (2): cause not reported'])
   await survey(b)
-  expect(texts()).toEqual(['1 (1): a founded the group', '2 (2): b joined'])
+  expect(texts()).toEqual(['1 (1): a created the group', '2 (2): b joined'])
 })
 
 test('a member with a log joins, and then becomes a voter', { tags: 'slow' }, async () => {
@@ -81,7 +81,7 @@ test('a re-formed group continues the history in a new lineage', { tags: 'slow' 
   history.add(a.survey(), sim.nowMs)
   const [latest, ...older] = history.views
   expect(latest).toMatchObject({ lineage: a.view.lineage, size: 1 })
-  expect(latest.text).toBe('b and c are gone; the group continues in a new lineage')
+  expect(latest.text).toBe('b and c are gone; the remaining members continue the group')
   expect(older).toEqual(before)
 })
 

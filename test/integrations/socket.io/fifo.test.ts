@@ -111,5 +111,7 @@ test('an unknown order, and recovery without the total order, are refused', () =
   const group = new Promise<never>(() => {})
   expect(() => createAdapter(group, { order: 'causal' as never })).toThrow("order is 'total' or 'fifo', not causal")
   const adapter = createAdapter(group, { order: 'fifo' })
-  expect(() => new Server({ adapter, connectionStateRecovery: {} })).toThrow('connectionStateRecovery needs one order')
+  expect(() => new Server({ adapter, connectionStateRecovery: {} })).toThrow(
+    'connectionStateRecovery needs all broadcasts in one order',
+  )
 })

@@ -38,7 +38,7 @@ describe('B18: a second process with a key', () => {
     const [a] = await world.startAll()
     await expect(world.startAll('a', { a: { host: 'next' } })).rejects.toMatchObject({
       code: 'ERR_TUTTI_NAME',
-      message: expect.stringContaining('stop the old process'),
+      message: expect.stringContaining('Stop the old process'),
     })
     await world.until(a.group.send('undisturbed'), 20)
   })

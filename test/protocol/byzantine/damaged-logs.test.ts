@@ -63,7 +63,7 @@ test('B51: the log stays while fewer than 2k + 1 others vote, and the error name
   const errors = await world.until(Promise.all([...'cd'].map(name => world.spawn(name).catch(error => error))), 40_000)
   expect(errors[1]).toMatchObject({ code: 'ERR_TUTTI_LOG_CORRUPT', message: expect.stringContaining('tutti restore') })
   expect(errors[1].message).not.toContain('--reform')
-  expect(world.reports.map(({ remedy }) => remedy)).toContainEqual(expect.stringMatching(/log is damaged.*start c$/))
+  expect(world.reports.map(({ remedy }) => remedy)).toContainEqual(expect.stringMatching(/log is damaged.*Start c$/))
   expect(filesOf(world, 'd', /^\d/)).toEqual(before)
 })
 

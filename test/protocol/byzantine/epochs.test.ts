@@ -224,7 +224,9 @@ describe('a restart with logs', { tags: 'slow' }, () => {
     const world = new ByzantineWorld(LOGGED)
     await world.startAll()
     world.crash('d')
-    await expect(world.startAll('d', { d: { members: NEW_D } })).rejects.toThrow('with an empty log.dir')
+    await expect(world.startAll('d', { d: { members: NEW_D } })).rejects.toThrow(
+      'with the new key and an empty log.dir',
+    )
   })
 })
 

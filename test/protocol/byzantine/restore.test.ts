@@ -232,7 +232,7 @@ describe('a restored group', { tags: 'slow' }, () => {
     site.stop('abcd')
     await site.restore(archive, 'abc', members, { dir: 'again' })
     await site.expectHistory(await site.restart('abc', members, 'again'), old[3].texts)
-    await expect(site.restart('d', members)).rejects.toThrow('separate restores')
+    await expect(site.restart('d', members)).rejects.toThrow('restored separately from one backup')
   })
 })
 

@@ -47,7 +47,7 @@ describe('checkpoints', () => {
     await world.run(600)
     expect([d.texts, copy.get('k'), events.sort()]).toEqual([b.texts, 1, ['rejoining: slow', 'replaced', 'slow']])
     if (lies.length > 0) expect(d.group.stats().dropped.digest).toBeGreaterThan(0)
-    else expect(a.errors[0].message).toContain('differs from those of')
+    else expect(a.errors[0].message).toContain('differs from the checkpoints of')
     expect(b.errors).toEqual([])
   })
 

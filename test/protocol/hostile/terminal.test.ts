@@ -20,5 +20,5 @@ test('the warning about a call that waits has no control characters of a name', 
   await membersOf(sim, [TITLE, 'b'])
   sim.crash(TITLE, { isSilent: true })
   await sim.run(6_000)
-  expect((await warningsOf('TUTTI_WAITING'))[0]).toContain('without ]0;title,')
+  expect((await warningsOf('TUTTI_WAITING'))[0]).toContain('because ]0;title is missing')
 })

@@ -82,7 +82,7 @@ test.runIf(hasRelease(V0_3))(
     await world.confirm(a, 'x')
     await world.run(2_000)
     expect(a.group.view.confirm).toBeUndefined()
-    expect(world.warnings).toContainEqual(expect.stringMatching(/^a TUTTI_CONFIRM: .*upgrade old \(0\.3/))
+    expect(world.warnings).toContainEqual(expect.stringMatching(/^a TUTTI_CONFIRM: .*Upgrade old \(0\.3/))
     await world.until(old.leave())
     await world.runUntil(() => a.group.view.confirm === 'majority', 2_000)
     await world.run(5_000)

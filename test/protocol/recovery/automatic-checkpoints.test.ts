@@ -103,7 +103,7 @@ test('a program that has passed its own state is not asked for a snapshot, also 
   await world.until(a.group.leave())
   await world.fill(await world.spawn('a', { state }))
   expect(state.snapshot).not.toHaveBeenCalled()
-  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*more often/)])
+  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.* by [1-9]\d*\.\d kB .*more often/)])
 })
 
 test.each([

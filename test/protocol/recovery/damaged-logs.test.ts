@@ -145,7 +145,7 @@ describe('at the start', () => {
       message: /lacks the messages/,
     })
     expect(Math.floor(world.nowMs / 1_000)).toBe(30)
-    expect(world.waits.c).toMatchObject({ reason: 'log', remedy: expect.stringContaining('start the others') })
+    expect(world.waits.c).toMatchObject({ reason: 'log', remedy: expect.stringContaining('Start the other servers') })
     expect([[...filesOf(world, 'c').keys()], await isIntact(world, 'c')]).toEqual([before, false])
   })
 

@@ -17,6 +17,20 @@ describe('the first founding', () => {
     expect(votersIn(a)).toEqual(['a', 'b', 'c'])
   })
 
+  test('names the servers that are still receiving the log', async () => {
+    const joins = [world.spawn('a')]
+    await world.run(500)
+    for (const name of 'bc') {
+      joins.push(world.spawn(name))
+      await world.run(1)
+      world.disk(name, 'log').delayMs = 1_000
+    }
+    await world.runUntil(() => world.waits.a?.reason === 'view-change', 10_000)
+    expect(world.waits.a.remedy).toContain('waiting for b and c to receive the log')
+    for (const name of 'bc') world.disk(name, 'log').delayMs = 0
+    await Promise.all(joins)
+  })
+
   test('is not repeated by a lost disk and a new server (S6)', { tags: 'slow' }, async () => {
     const [a] = await world.found()
     await world.write(a, 'one')

@@ -204,7 +204,7 @@ test('a client of embedded servers says why it waits for a map that none of them
   const [a] = await Promise.all([...'abc'].map(name => world.spawn(name, SERVER)))
   const opening = ReplicatedMap.open((await world.client('x')).group, 'stock')
   await world.run(5_000)
-  expect(world.waits.x.remedy).toContain('open it at one of them')
+  expect(world.waits.x.remedy).toContain('Open it at a member with a log')
   await world.openMap(a)
   expect((await world.until(opening)).size).toBe(0)
 })

@@ -146,7 +146,7 @@ describe.each(Object.keys(FORMS))('%s', form => {
     const starting = servers.start('c')
     await servers.world.runUntil(() => servers.warnings.includes('TUTTI_DAMAGED_LOG_KEPT'), 10_000)
     expect(servers.textOf('TUTTI_DAMAGED_LOG_KEPT')).toMatch(
-      /damaged-\w+: the new log does not fit beside it.*Enlarge the volume/,
+      /damaged-\w+\. The new log does not fit next to it.*Enlarge the volume/,
     )
     await servers.world.run(8_000)
     servers.disk.bytesMax = Infinity

@@ -53,7 +53,7 @@ describe('a minority of the servers', () => {
       const sending = Promise.all([c.send('safe', SAFE), c.send('behind', { order: 'total' })])
       for (const name of 'ab'.slice(0, names.length >> 1)) {
         expect([await world.outcome(sending), world.logs.c]).toEqual(['waits', ['c: plain']])
-        expect(world.waits.c).toMatchObject({ reason: 'voters', remedy: expect.stringContaining('safe messages') })
+        expect(world.waits.c).toMatchObject({ reason: 'voters', remedy: expect.stringContaining('Safe messages') })
         await world.add(name)
       }
       expect([await world.outcome(sending), world.logs.c]).toEqual(['confirmed', ['c: plain', 'c: safe', 'c: behind']])

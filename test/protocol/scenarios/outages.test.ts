@@ -209,7 +209,7 @@ describe('if the dead voters may have gone on', () => {
       await shop.open(returning.slice(1))
       await shop.run(3_000)
       expect(shop.waits.a).toMatchObject({ reason: 'no-quorum', members: [...'bcde'] })
-      expect(shop.waits.a.remedy).toContain(`continues once ${needed} members are running`)
+      expect(shop.waits.a.remedy).toContain(`Once ${needed} members are running, the group continues`)
       expect(shop.waits.b.remedy).toBe(shop.waits.a.remedy)
       await shop.open(returning[0])
       await shop.untilStocked(`${returning}bcde`)
@@ -222,7 +222,7 @@ describe('if the dead voters may have gone on', () => {
     await shop.powerOff('bc')
     await shop.open('bd')
     await shop.run(5_000)
-    for (const name of 'abd') expect(shop.waits[name].remedy).toContain('and c may still be running')
+    for (const name of 'abd') expect(shop.waits[name].remedy).toContain('cannot tell whether c is still running')
     expect(shop.reportedLosses).toEqual([])
   })
 
@@ -434,7 +434,7 @@ describe('a provisional lineage', () => {
       await shop.run(2_000)
       expect(shop.waits.t).toMatchObject({
         reason: 'members',
-        remedy: expect.stringContaining('start the other servers'),
+        remedy: expect.stringContaining('Start the other servers'),
       })
       connect()
       await shop.untilStocked('ct')

@@ -16,7 +16,7 @@ describe('a witness', () => {
   test.each([1, 2, 3, 4])('that starts first waits, says why, and lets a server found the group (%i)', async seed => {
     const world = await started('w', {}, seed)
     expect(world.groups).toEqual({})
-    expect(world.waits.w.remedy).toContain('a witness does not found')
+    expect(world.waits.w.remedy).toContain('a witness does not create a group')
     await world.add('a')
     await world.untilOne('a', 'w')
   })

@@ -293,7 +293,7 @@ test('a server that is cut off while it receives the log returns, and is not tol
   await world.run(500)
   world.partition(['c'])
   await world.run(10_000)
-  expect(remedies.join()).toContain('before it had the whole log')
+  expect(remedies.join()).toContain('before it had received the whole log')
   expect(remedies.join()).not.toContain('reform')
   world.heal()
   expect((await world.until(ReplicatedMap.open(joining, 'photos'))).size).toBe(30)

@@ -158,7 +158,7 @@ test('a member that skips a step of a rotation is told to compare the secrets, n
   await world.run(8_000)
   const waits = world.logLines.filter(line => line.includes(' waits: '))
   expect(waits).not.toEqual([])
-  expect(waits.filter(line => !line.includes('compare the secrets first'))).toEqual([])
+  expect(waits.filter(line => !line.includes('Compare the secrets first'))).toEqual([])
   for (const group of others) group.rekey([OLD, NEW])
   await world.runUntil(() => [hasty, ...others].every(({ view }) => view.members.length === 3 && view.id > 2))
 })

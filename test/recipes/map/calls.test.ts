@@ -12,14 +12,31 @@ describe('increment', { tags: 'slow' }, () => {
 
   test('leaves other values alone, and refuses wrong arguments', async () => {
     const { sim, a } = await mapWorld()
-    const values = { text: '1', nil: null, large: Number.MAX_SAFE_INTEGER }
+    const values = { text: '1', nil: null, list: [1], poll: { votes: 1 }, large: Number.MAX_SAFE_INTEGER }
+    const found: Record<string, string> = {
+      text: 'a string, not a number',
+      nil: 'null, not a number',
+      list: 'an array, not a number',
+      poll: 'an object, not a number',
+      large: '9007199254740991, so the sum would be out of range',
+    }
     for (const [key, value] of Object.entries(values)) {
       await sim.until(a.map.set(key, value))
-      await expect(sim.until(a.map.increment(key))).rejects.toThrow(`cannot increment ${key} by 1`)
+      await expect(sim.until(a.map.increment(key))).rejects.toThrow(
+        `cannot increment ${key} by 1: its value is ${found[key]}`,
+      )
     }
     for (const rest of [['1'], [Number.NaN], [{ ttl: 5 }], [1, { tll: 5 }], [1, { ttl: 0 }], [1, 5]] as never[][])
       await expect(a.map.increment('k', ...(rest as []))).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
     expect(Object.fromEntries(a.map)).toEqual(values)
+  })
+
+  test('does not blame a value that was written after it had failed', async () => {
+    const { sim, a } = await mapWorld()
+    await sim.until(a.map.set('k', 'text'))
+    const refusal = a.map.increment('k').catch(({ message }) => message)
+    await sim.until(a.map.set('k', 1))
+    expect(await refusal).toContain('Another write has changed the entry since')
   })
 })
 

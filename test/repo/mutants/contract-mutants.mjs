@@ -164,8 +164,8 @@ export const contractMutants = [
   {
     name: 'contract: a log is taken to replay channels',
     file: 'src/group/exclusion-warning.ts',
-    find: 'if (channels.length === 0) return',
-    replace: 'if (channels.length >= 0) return',
+    find: 'unreplayed?.channels.length === 0 &&',
+    replace: 'unreplayed !== undefined &&',
     tests: ['test/group/exclusion-warning.test.ts'],
   },
 ]

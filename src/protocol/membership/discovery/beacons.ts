@@ -241,5 +241,6 @@ const leasedEra = ({ view, leadership }: ViewChangeCoordinator, nowMs: number): 
   view.seats !== undefined && hasFeature(view, STORAGE) && leadership.leaseEndMs(nowMs) > nowMs ? view.era : undefined
 
 export const rivalry = (at: Endpoint, stopping: 'this' | 'that'): string =>
-  `the group also runs at ${textOf(at)}, because two servers have copies of one log directory. ` +
-  `Both sides may have granted locks and confirmed writes, and ${stopping} side stops: empty the directory of the copy, and restart the stopped members`
+  `split brain: the group also runs at ${textOf(at)}, because two servers have copies of one log directory. ` +
+  `Both sides may have granted locks and committed writes, and ${stopping} side stops now. ` +
+  'Empty the copied directory, and restart the stopped members'

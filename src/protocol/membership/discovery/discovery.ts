@@ -38,9 +38,11 @@ const LINEAGE_BYTES = 8
 /** What an endpoint adds to a frame besides the text of its address: two tags, a length and the port. */
 const ENDPOINT_FIELDS_BYTES = 6
 const UNDER_WAY =
-  'enough logs are there, and the group is restarting from them: if this lasts, check whether their disks are slow, and whether each member receives the others'
+  'enough logs are there, and the group is restarting from them. ' +
+  'If this lasts, check whether the disks are slow, and whether each member receives the packets of the others'
 const PLEDGED =
-  'the group restarts once the locks of its absent servers have ended, within `failureTimeoutMs`: wait, or start those servers'
+  'the group restarts once any locks of its absent servers have expired, which takes at most `failureTimeoutMs`. ' +
+  'Wait, or start those servers'
 
 /**
  * Looks for a group, or founds one. It repeats its request to join, with randomized exponential back-off, until a view
@@ -253,8 +255,9 @@ export class Discovery {
   onOtherVersion(version: number, from: Endpoint): void {
     // Any process can send such a packet, so it ends only a `join`.
     if (this.#lineage !== null) return
-    const advice = 'run the same release of tutti at all members, or join a group of another name'
-    this.conflict = `${textOf(from)} uses version ${version} of the protocol, this release ${VERSION}; ${advice}`
+    const advice = 'Run the same release of tutti at all members, or join a group with another name'
+    const problem = `${textOf(from)} uses version ${version} of the protocol, but this release uses version ${VERSION}`
+    this.conflict = `${problem}. ${advice}`
   }
 
   /** Another process requests to join. */

@@ -1,3 +1,4 @@
+import { listed } from '../../../base/prose.js'
 import { outageRemedy } from '../quorum/quorum-loss.js'
 import type { Sightings } from '../sightings.js'
 
@@ -44,10 +45,12 @@ export const INVITED = 'invited'
 export const REACHED = 'reached'
 export const UNREACHED = 'unreached'
 const PROVISIONAL =
-  'the group still waits for its servers (`servers`, `expect` or `quorumMin`), and admits members without a vote afterwards: start the other servers'
+  'the group is still waiting for its servers (`servers`, `expect` or `quorumMin`). ' +
+  'It admits clients only after that. Start the other servers'
 
 const brokenLink = (members: readonly string[]): string =>
-  `the link between this member and ${members.join(', ')} is broken, and would stall the group: check the routes and firewalls of both hosts`
+  `the link between this member and ${listed(members)} is broken. The group does not admit this member, because the ` +
+  'broken link would stall it. Check the routes and firewalls of both hosts'
 
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
 export function joinBlockerOf(seen: Sightings, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {

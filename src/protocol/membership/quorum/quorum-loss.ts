@@ -1,3 +1,4 @@
+import { clause } from '../../../base/prose.js'
 import type { Endpoint } from '../../../base/types.js'
 import { toHex } from '../../../wire/bytes.js'
 import type { tutti } from '../../../wire/generated/control.js'
@@ -253,10 +254,16 @@ export interface Outage {
 
 /** @param missing  names of all missing voters */
 export function outageRemedy(missing: readonly string[], { silent, needed }: Outage): string {
-  const problem = `the group has lost its quorum without ${missing.join(', ') || 'the missing members'}`
+  const problem = `the group has lost its quorum, because ${clause(missing, 'is', 'are')} missing`
   const reform = 'call reform() at a member that is still running'
   if (silent.length === 0)
-    return `${problem}, whose processes have ended: start them again, since the newest survivor continues once ${needed} members are running, or ${reform}`
+    return (
+      `${problem}. The missing processes have exited, so start them again. Once ${needed} members are running, the ` +
+      `group continues with the data of the most up-to-date survivor. To continue without them, ${reform}`
+    )
   const hosts = silent.length === 1 ? 'that host' : 'those hosts'
-  return `${problem}, and ${silent.join(', ')} may still be running behind a partition: reconnect or restart ${hosts}, or, if that is impossible, ${reform}`
+  return (
+    `${problem}. The group cannot tell whether ${clause(silent, 'is', 'are')} still running behind a partition. ` +
+    `Reconnect or restart ${hosts}. If that is impossible, ${reform}`
+  )
 }
