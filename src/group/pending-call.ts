@@ -272,7 +272,7 @@ function remedyFor(
       )
     case 'refused':
       return (
-        'the group refuses this member. If another process has the same `name`, stop that process. ' +
+        'the group refuses this member. If another process has the same `name`, stop it. ' +
         'Otherwise, use the option `log` in the same way as the other members'
       )
     case 'answers':
