@@ -13,7 +13,7 @@ const group = await join('ledger', {
     members: Object.fromEntries(BANKS.map(bank => [bank, readFileSync(`keys/${bank}.pub`)])),
   },
   log: { dir: `data/${name}` },
-  receive: false, // This program reads no plain messages.
+  receive: false, // This program reads no ordinary messages.
 })
 const fail = () => setImmediate(process.exit, 1)
 group.on('left', fail) // exit if a fatal error removes this member from the group
