@@ -2,7 +2,17 @@
 import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
 
 const BASICS = ['recent', 'types', 'health', 'errors', 'inspect', 'slab', 'delivery', 'wire']
-const BELOW_RUNTIME = [...BASICS, 'async', 'async-scope', 'unknown-options', 'ports', 'log', 'contract', 'view']
+const BELOW_RUNTIME = [
+  ...BASICS,
+  'async',
+  'async-scope',
+  'input',
+  'unknown-options',
+  'ports',
+  'log',
+  'contract',
+  'view',
+]
 
 /**
  * A layer is a folder of src/ or src/protocol/, a file of src/base/, or an entry point. Besides its own files it may
@@ -23,7 +33,8 @@ const LAYERS = {
   copies: { node: true },
   async: { layers: ['errors'], node: true },
   'async-scope': { node: true },
-  'unknown-options': { layers: ['errors'], node: true },
+  input: { layers: ['errors', 'types'], node: true },
+  'unknown-options': { layers: ['errors', 'input'], node: true },
   slab: { layers: ['errors'] },
   members: {},
   'agreed-view': { layers: ['members'] },
@@ -43,7 +54,7 @@ const LAYERS = {
   paxos: { layers: ['errors'] },
   commit: { layers: ['errors', 'recent'] },
   seal: {
-    layers: ['types', 'errors', 'slab', 'ports', 'network-decorator', 'wire'],
+    layers: ['types', 'errors', 'input/text', 'slab', 'ports', 'network-decorator', 'wire'],
     node: ['crypto'],
     packages: ['lru-cache'],
   },
@@ -99,6 +110,7 @@ const LAYERS = {
       'types',
       'errors',
       'async',
+      'input',
       'unknown-options',
       'slab',
       'ports',
@@ -137,6 +149,7 @@ const LAYERS = {
   'log-directory': {
     layers: [
       'errors',
+      'input',
       'unknown-options',
       'ports',
       'log',
@@ -150,6 +163,7 @@ const LAYERS = {
     layers: [
       'errors',
       'async',
+      'input',
       'unknown-options',
       'async-scope',
       'inspect',
@@ -171,6 +185,7 @@ const LAYERS = {
       'view-cause',
       'async',
       'async-scope',
+      'input',
       'unknown-options',
       'runtime/fifo',
       'runtime/turn-budget',
@@ -195,6 +210,8 @@ const LAYERS = {
       'columns',
       'version',
       'async',
+      'input',
+      'unknown-options',
       'health',
       'reports',
       'view-cause',

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { readPath } from './base/input/paths.js'
 import type { NetworkPort } from './base/ports.js'
 import { warnOfUnknownOptions } from './base/unknown-options.js'
 import { waitingToJoin } from './group/diagnostics.js'
@@ -32,6 +33,7 @@ import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runt
 export async function join(group: string, options: JoinOptions = {}): Promise<Group> {
   const checked = checkOptions(group, options, defaultName(), defaultAddress)
   if (process.env.TUTTI_SECRET && !('secret' in options)) warnOfUnusedSecret(checked)
+  warnOfEmptyPeers(checked)
   const clock = new NodeClock()
   const random = new NodeRandom()
   const signals = checkSignals(options.leaveOn)
@@ -41,7 +43,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const opening =
     checked.log &&
     openFileLog({
-      dir: checked.log.dir,
+      dir: readPath('log.dir', checked.log.dir),
       sync: checked.log.sync,
       group,
       isByzantine: signatures !== undefined,
@@ -72,6 +74,7 @@ const OBSERVER_OPTIONS = new Set(['interface', 'address', 'port', 'ttl', 'peers'
 export async function openObserver(group: string, options: ObserverOptions = {}): Promise<Observer> {
   const checked = checkOptions(group, options, 'observer', defaultAddress)
   warnOfUnknownOptions('openObserver', options, OBSERVER_OPTIONS)
+  warnOfEmptyPeers(checked)
   const cipher = checked.keyring && (await loadCipher())
   const port = checked.peers ? 0 : checked.port
   const network = await openMovingNetwork({
@@ -93,8 +96,16 @@ export async function openObserver(group: string, options: ObserverOptions = {})
 
 /** Whoever has set the variable believes that the group is encrypted. */
 function warnOfUnusedSecret(options: CheckedOptions): void {
-  const remedy = 'pass `secret: process.env.TUTTI_SECRET`, or `secret: undefined` to keep it open'
-  warn(options, 'TUTTI_SECRET_UNUSED', `the group is open, because only commands read TUTTI_SECRET: ${remedy}`)
+  const problem = 'the group is not encrypted, because join does not read TUTTI_SECRET by itself'
+  const remedy = "pass `secret: process.env.TUTTI_SECRET ?? ''`, or `secret: undefined` if it should stay open"
+  warn(options, 'TUTTI_SECRET_UNUSED', `${problem}: ${remedy}`)
+}
+
+/** `process.env.PEERS?.split(',') ?? []` turns multicast off if the variable is not set. */
+function warnOfEmptyPeers(options: CheckedOptions): void {
+  if (!Array.isArray(options.peers) || options.peers.length > 0) return
+  const problem = 'the option peers is an empty list, so this process contacts nobody and does not use multicast'
+  warn(options, 'TUTTI_PEERS', `${problem}: list the hosts of the members, or omit peers to use multicast`)
 }
 
 /** Containers share host names and process ids, and worker threads the process id. */

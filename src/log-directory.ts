@@ -4,6 +4,7 @@
  */
 
 import { optionError } from './base/errors.js'
+import { readPath } from './base/input/paths.js'
 import { type BackupSummary, isByzantineBackup, openWholeBackup, verifyBackup } from './log/backup/reader.js'
 import { restore } from './log/backup/restore.js'
 import { copyStoppedLog } from './log/backup/stopped.js'
@@ -46,6 +47,7 @@ export async function* readRemoved(dir: string): AsyncGenerator<RemovedMessage> 
  * absent.
  */
 export async function salvageLog(dir: string, out: string): Promise<Salvaged> {
+  out = readPath('out', out)
   return withDisk(await openExisting(dir), async from =>
     withDisk(await naming({ path: out }, '', () => openDirectory(out)), to => salvage(from, to, timer)),
   )
@@ -80,6 +82,7 @@ export async function setLogAside(dir: string): Promise<string> {
  *   altered
  */
 export async function backupLog(dir: string, file: string, byzantine?: ByzantineBackupOptions): Promise<BackupSummary> {
+  file = readPath('file', file)
   // No member can use a log on a read-only mount, such as a snapshot of a volume.
   const disk = await lockExisting(dir).catch(error =>
     error.code === 'EROFS' ? openExisting(dir) : Promise.reject(error),
@@ -97,6 +100,7 @@ export async function backupLog(dir: string, file: string, byzantine?: Byzantine
  * @throws TuttiError  ERR_TUTTI_LOG_CORRUPT if it is damaged or incomplete, or was altered
  */
 export async function inspectBackup(file: string, byzantine?: ByzantineInspectOptions): Promise<BackupSummary> {
+  file = readPath('file', file)
   if (await isByzantine(file, byzantine)) return inspectByzantineBackup(file, byzantine)
   return verifyBackup(readBackupFile(file), file)
 }
@@ -116,6 +120,8 @@ export interface Restored extends BackupSummary {
  * @throws TuttiError  ERR_TUTTI_LOG_CORRUPT if the backup is damaged or incomplete, ERR_TUTTI_OPTION if `dir` has a log
  */
 export async function restoreLog(file: string, dir: string, options: RestoreOptions = {}): Promise<Restored> {
+  file = readPath('file', file)
+  dir = readPath('dir', dir)
   if (await isByzantine(file, options?.byzantine)) return restoreByzantineLog(file, dir, options)
   const bytes = readBackupFile(file)
   try {
@@ -148,11 +154,13 @@ function founding(): ReformOptions {
 
 /** Opens the directory of a log that no member uses. */
 async function lockExisting(dir: string): Promise<Disk> {
+  dir = readPath('dir', dir)
   await (await openExisting(dir)).release()
   return openDirectory(dir)
 }
 
 async function openExisting(dir: string): Promise<Disk> {
+  dir = readPath('dir', dir)
   const disk = await readDirectory(dir).catch(() => undefined)
   const names = (await disk?.list())?.map(({ name }) => name) ?? []
   if (disk !== undefined && names.some(isLogFile)) return disk

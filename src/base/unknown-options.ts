@@ -1,12 +1,10 @@
 // Handles options that a call does not know. New calls reject them. Calls that ignored them in a release must keep
 // working, so they warn instead. Neither check allocates anything if the options are right.
 import { optionError } from './errors.js'
+import { emitWarning, isFirst } from './input/warnings.js'
 
-/** A program that passes its data in place of the options has any number of keys. */
-const WARNINGS_PER_CALL_MAX = 16
-
-/** For each call, the mistakes that this process has been told about. */
-const warned = new Map<string, Set<string>>()
+/** What a message calls an unknown name. */
+type NameKind = 'option' | 'field' | 'command' | 'fault'
 
 /**
  * Emits TUTTI_UNKNOWN_OPTION once for each call and option, and once if `options` is not an object of options.
@@ -14,17 +12,22 @@ const warned = new Map<string, Set<string>>()
  * @param call  as the user writes it, such as `map.set`
  * @param known  empty for a call that takes no options
  */
-export function warnOfUnknownOptions(call: string, options: unknown, known: ReadonlySet<string>): void {
+export function warnOfUnknownOptions(
+  call: string,
+  options: unknown,
+  known: ReadonlySet<string>,
+  kind: NameKind = 'option',
+): void {
   if (options === undefined || options === null) return
   if (!isOptions(options)) {
-    const advice = options instanceof AbortSignal && known.has('signal') ? 'pass { signal }' : listOf(known)
+    const advice = options instanceof AbortSignal && known.has('signal') ? 'pass { signal }' : listOf(kind, known)
     if (isFirst(call, '')) warn(`${call} ignores ${kindOf(options)} in place of its options; ${advice}`)
     return
   }
   for (const key in options) {
     // An instance of a class has fields of its own besides the options that it implements.
     if (known.has(key) || Reflect.get(options, key) === undefined || !isPlain(options)) continue
-    if (isFirst(call, `.${key}`)) warn(`${call} ignores the ${unknownOption(key, known)}`)
+    if (isFirst(call, `.${key}`)) warn(`${call} ignores the ${unknownName(kind, key, known)}`)
   }
 }
 
@@ -53,24 +56,24 @@ export function rejectUnknownOptions(call: string, options: unknown, known: Read
 }
 
 /** Names the option, the known one that it resembles, and all known ones. @param prefix  of a nested option: `log.` */
-export function unknownOption(key: string, known: ReadonlySet<string>, prefix = ''): string {
+export const unknownOption = (key: string, known: ReadonlySet<string>, prefix = ''): string =>
+  unknownName('option', key, known, prefix)
+
+/** The same for any kind of name. */
+export const unknownName = (kind: NameKind, key: string, known: ReadonlySet<string>, prefix = ''): string =>
+  `unknown ${kind} ${prefix}${key}${hintFor(key, known, prefix)}; ${listOf(kind, known)}`
+
+function hintFor(key: string, known: ReadonlySet<string>, prefix: string): string {
   const similar = mostSimilar(key, known)
-  const guess = similar === undefined ? '' : ` (did you mean ${prefix}${similar}?)`
-  return `unknown option ${prefix}${key}${guess}; ${listOf(known)}`
+  if (similar !== undefined) return ` (did you mean ${prefix}${similar}?)`
+  const wantsTimeLimit = /^(timeout|deadline)/i.test(key) && known.has('signal')
+  return wantsTimeLimit ? ' (for a time limit, pass signal: AbortSignal.timeout(ms))' : ''
 }
 
-function isFirst(call: string, mistake: string): boolean {
-  const mistakes = warned.get(call) ?? new Set()
-  if (mistakes.has(mistake) || mistakes.size >= WARNINGS_PER_CALL_MAX) return false
-  warned.set(call, mistakes.add(mistake))
-  return true
-}
+const warn = (text: string): void => emitWarning('TUTTI_UNKNOWN_OPTION', text)
 
-const warn = (text: string): void =>
-  process.emitWarning(text.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code: 'TUTTI_UNKNOWN_OPTION' })
-
-const listOf = (known: ReadonlySet<string>): string =>
-  known.size === 0 ? 'it has no options' : `known are ${[...known].join(', ')}`
+const listOf = (kind: NameKind, known: ReadonlySet<string>): string =>
+  known.size === 0 ? `it has no ${kind}s` : `the known ${kind}s are ${[...known].join(', ')}`
 
 const isOptions = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof AbortSignal)

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
+import { asMs } from '../base/input/quantities.js'
 import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
 import {
@@ -60,7 +61,7 @@ export class TuttiStore {
   /** Called by `express-rate-limit`. */
   init({ windowMs }: { readonly windowMs: number }): void {
     // The value may be a string from an environment variable.
-    const ms = Number(windowMs)
+    const ms = Number(asMs(windowMs))
     if (!(ms >= 1) || Number.isNaN(new Date(Date.now() + ms).getTime()))
       throw new TuttiError(
         'ERR_TUTTI_OPTION',

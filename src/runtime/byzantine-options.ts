@@ -36,7 +36,7 @@ export type CheckedByzantineOptions = {
 
 const BY_STATE = 'decide that in a state machine, with `replicate`'
 const BY_SEND = '`send` the data to all members'
-const BY_ORDER = 'omit it, since total order includes it'
+const BY_ORDER = 'omit it, because every message is already in total order'
 const BY_HOLDERS = 'open each state by its name, and read or clear it there'
 
 /** What a Byzantine group refuses because it would trust a single member, and what to do instead. */

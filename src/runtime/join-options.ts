@@ -29,7 +29,7 @@ export interface Limits {
 
 /** Where and how a member keeps its message log. */
 export interface LogOptions {
-  /** A directory on a local disk, which is created if necessary. */
+  /** A directory on a local disk, which is created if necessary. A leading `~/` stands for the home directory. */
   dir: string
   /**
    * The log is always synced when other members rely on it. This option says when else: after each write ('always'),
@@ -45,8 +45,11 @@ export interface LogOptions {
   timeoutMs?: number | undefined
 }
 
-/** Hosts as 'host', 'host:port' or '[address]:port', in an array or separated by commas. */
-export type PeerList = string | readonly (string | Endpoint)[]
+/**
+ * Hosts as 'host', 'host:port' or '[address]:port': an array, a text, or the bytes of a text file. A text is a JSON
+ * array, or separates the hosts by commas or white space. In a text, `#` begins a comment.
+ */
+export type PeerList = string | Uint8Array | readonly (string | Endpoint)[]
 
 /** Returns the members' current hosts. `signal` aborts if the call takes 30 s, or the member leaves meanwhile. */
 export type PeersFunction = (call: { readonly signal: AbortSignal }) => PeerList | PromiseLike<PeerList>
@@ -200,7 +203,7 @@ export interface JoinOptions {
    * it too. Not in a worker thread. Default: none.
    */
   leaveOn?: readonly ('SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGBREAK' | 'SIGUSR2' | 'SIGQUIT')[] | undefined
-  /** `console`, a pino logger, or another object with the methods `info` and `warn`. By default, nothing is logged. */
+  /** `console`, a pino or winston logger, or another object with the methods `info` and `warn`. Default: no logs. */
   logger?: Logger | undefined
   /** Cancels `join`. */
   signal?: AbortSignal | undefined

@@ -1,6 +1,9 @@
-import { isIPv6 } from 'node:net'
 import { AsyncScope, bound } from '../base/async-scope.js'
 import { optionError, TuttiError } from '../base/errors.js'
+import { readAddress } from '../base/input/addresses.js'
+import { isPeerList, namesHosts, readPeers } from '../base/input/peers.js'
+import { asBytes, asMs, asNumber, asRate, asShare, rateAdvice } from '../base/input/quantities.js'
+import { show } from '../base/input/text.js'
 import type { Ports } from '../base/ports.js'
 import type { Endpoint, GroupState, MemberMeta, Order } from '../base/types.js'
 import { unknownOption, warnOfMisspeltOptions, warnOfUnknownOptions } from '../base/unknown-options.js'
@@ -27,7 +30,7 @@ import { SEAL_BYTES } from '../wire/sealed.js'
 import type { GroupRules } from '../wire/view-codec.js'
 import { type CheckedByzantineOptions, untrusted } from './byzantine-options.js'
 import type { JoinOptions, LogOptions, PeersFunction } from './join-options.js'
-import { type Logger, withoutControls } from './logger.js'
+import { adaptLogger, type Logger } from './logger.js'
 import { checkMeta } from './meta-option.js'
 import type { Waiting } from './wait-monitor.js'
 
@@ -139,14 +142,20 @@ export function checkOptions(
   checkName('name', name)
   checkKeys('limits', limits, KNOWN_LIMITS)
   if (partition !== 'majority' && partition !== 'continue')
-    throw optionError(`partition is 'majority' or 'continue', not ${show(partition)}`)
+    throw optionError(`partition must be 'majority' or 'continue', not ${show(partition)}`)
   const port = whole('port', options.port ?? DEFAULT_PORT, 1, 65_535)
+  const failureTimeoutMs = duration(
+    'failureTimeoutMs',
+    options.failureTimeoutMs ?? FAILURE_TIMEOUT_MS,
+    FAILURE_TIMEOUT_MS_MIN,
+    FAILURE_TIMEOUT_MS_MAX,
+  )
   return {
     group,
     name,
     meta: checkMeta(options.meta),
-    interface: text('interface', options.interface),
-    address: text('address', options.address) ?? defaultAddress(group),
+    interface: address('interface', options.interface),
+    address: address('address', options.address) ?? defaultAddress(group),
     port,
     ttl: whole('ttl', options.ttl ?? 1, 0, 255),
     peers: peersOf(options.peers, port),
@@ -155,32 +164,30 @@ export function checkOptions(
     ...votingOf(options),
     receive: checkFlag('receive', options.receive ?? true),
     rules: {
-      failureTimeoutMs: whole(
-        'failureTimeoutMs',
-        options.failureTimeoutMs ?? FAILURE_TIMEOUT_MS,
-        FAILURE_TIMEOUT_MS_MIN,
-        FAILURE_TIMEOUT_MS_MAX,
-      ),
+      failureTimeoutMs,
       slowMs: slowMsOf(options.slowMember ?? 'wait'),
       continues: partition === 'continue',
       logged: false,
     },
     explicit: explicitOf(options),
-    packetBytes: whole('packetBytes', options.packetBytes ?? 1_400, PACKET_BYTES_MIN, TRAIN_BYTES_MAX),
+    packetBytes: size('packetBytes', options.packetBytes ?? 1_400, PACKET_BYTES_MIN, TRAIN_BYTES_MAX),
     bytesPerSecondMax: capOf(options.bytesPerSecondMax),
     // The port injects corruption after the system has checked UDP's checksum, so only the packet's own one can detect
     // it.
-    payloadChecksum: checkFlag('payloadChecksum', options.payloadChecksum ?? /\bcorrupt=/.test(options.faults ?? '')),
+    payloadChecksum: checkFlag(
+      'payloadChecksum',
+      options.payloadChecksum ?? /\bcorrupt\s*=/.test(options.faults ?? ''),
+    ),
     trains: checkFlag('trains', options.trains ?? true),
     faults: text('faults', options.faults),
     seed: options.seed === undefined ? undefined : whole('seed', options.seed, 0, 0xffffffff),
-    messageBytesMax: whole('limits.messageBytesMax', limits.messageBytesMax ?? 16 * MIB, 1, 1_024 * MIB),
-    windowBytesMax: whole('limits.windowBytesMax', limits.windowBytesMax ?? 4 * MIB, 16_384, 256 * MIB),
+    messageBytesMax: size('limits.messageBytesMax', limits.messageBytesMax ?? 16 * MIB, 1, 1_024 * MIB),
+    windowBytesMax: size('limits.windowBytesMax', limits.windowBytesMax ?? 4 * MIB, 16_384, 256 * MIB),
     waitingSendsMax: whole('limits.waitingSendsMax', limits.waitingSendsMax ?? 10_000, 1, 10_000_000),
-    heldBytesMax: whole('limits.heldBytesMax', limits.heldBytesMax ?? 64 * MIB, 0, 1_048_576 * MIB),
+    heldBytesMax: size('limits.heldBytesMax', limits.heldBytesMax ?? 64 * MIB, 0, 1_048_576 * MIB),
     memoryShareMax: share('limits.memoryShareMax', limits.memoryShareMax ?? 0.75),
     state: stateOf(options),
-    log: logOf(options),
+    log: logOf(options, failureTimeoutMs),
     byzantine: byzantineOf(options),
     confirm: confirmOf(options),
     keyring: secret === undefined && plaintext === undefined ? undefined : checkKeyring(group, secret, plaintext),
@@ -190,9 +197,10 @@ export function checkOptions(
   }
 }
 
-function share(name: string, value: unknown): number {
+function share(name: string, given: unknown): number {
+  const value = asShare(given)
   if (typeof value === 'number' && value > 0 && value <= 1) return value
-  throw optionError(`${name} is a number above 0 and at most 1, not ${show(value)}`)
+  throw optionError(`${name} must be a number above 0 and at most 1, not ${show(given)}`)
 }
 
 /** @throws TuttiError if the overhead of encryption would leave less than the smallest packet */
@@ -264,34 +272,45 @@ export function checkSendOptions(options: { readonly signal?: unknown }, isTell 
 /** @throws TuttiError if `value` is not an order */
 export function checkOrder(what: string, value: unknown): Order {
   if (ORDERS.includes(value as Order)) return value as Order
-  throw optionError(`${what} is 'fifo', 'causal' or 'total', not ${show(value)}`)
+  throw optionError(`${what} must be 'fifo', 'causal' or 'total', not ${show(value)}`)
 }
 
 type Voting = Pick<CheckedOptions, 'servers' | 'expect' | 'quorumMin' | 'votersMax' | 'witness' | 'voter'>
 
 function votingOf(options: JoinOptions): Voting {
-  const { servers, votersMax, witness = false, voter = true, log } = options
+  const { witness = false, voter = true, log } = options
   checkFlag('witness', witness)
   checkFlag('voter', voter)
-  const majority = servers === undefined ? undefined : (whole('servers', servers, 1, SERVERS_MAX) >> 1) + 1
+  const servers = serversOf(options.servers)
+  const majority = servers === undefined ? undefined : (servers >> 1) + 1
   const expect = whole('expect', options.expect ?? majority ?? 1, 1, MEMBERS_MAX)
   const quorumMin = options.quorumMin === undefined ? majority : whole('quorumMin', options.quorumMin, 1, MEMBERS_MAX)
-  if (votersMax !== undefined) whole('votersMax', votersMax, VOTERS_MAX_MIN, MEMBERS_MAX)
+  const votersMax =
+    options.votersMax === undefined ? undefined : whole('votersMax', options.votersMax, VOTERS_MAX_MIN, MEMBERS_MAX)
   if (servers !== undefined && (quorumMin! < majority! || quorumMin! > servers))
-    throw optionError(`servers: ${servers} implies quorumMin: ${majority}, so it cannot be ${quorumMin}: omit it`)
+    throw optionError(
+      `servers: ${servers} implies quorumMin: ${majority}, so quorumMin cannot be ${quorumMin}: omit quorumMin`,
+    )
   for (const [option, voters] of Object.entries({ servers, quorumMin }))
     if ((voters ?? 0) > (votersMax ?? MEMBERS_MAX))
-      throw optionError(`${option} counts voters, so it cannot be ${voters} with votersMax: ${votersMax}`)
-  if (!voter && witness) throw optionError('a witness votes, so voter: false is not possible')
+      throw optionError(`${option} is a number of voters, so it cannot be ${voters} with votersMax: ${votersMax}`)
+  if (!voter && witness)
+    throw optionError('a witness always votes, so witness: true cannot be combined with voter: false')
   if (!voter && log !== undefined) throw optionError('a member with voter: false cannot keep a log')
   // A non-voter may share its options with the servers, but has no say in the rules of the group.
   if (!voter) return { servers: undefined, expect, quorumMin: undefined, votersMax: undefined, witness, voter }
   return { servers, expect, quorumMin, votersMax, witness, voter }
 }
 
+function serversOf(servers: unknown): number | undefined {
+  if (namesHosts(servers))
+    throw optionError('servers must be the number of servers, such as 3: pass their hosts in the option peers')
+  return servers === undefined ? undefined : whole('servers', servers, 1, SERVERS_MAX)
+}
+
 function confirmOf({ confirm = 'all', voter, log, servers }: JoinOptions): 'majority' | undefined {
   if (confirm !== 'all' && confirm !== 'majority')
-    throw optionError(`confirm is 'all' or 'majority', not ${show(confirm)}`)
+    throw optionError(`confirm must be 'all' or 'majority', not ${show(confirm)}`)
   if (confirm === 'all' || voter === false) return undefined
   const missing = Object.entries({ log, servers }).flatMap(([option, value]) => (value === undefined ? option : []))
   if (missing.length === 0) return confirm
@@ -309,11 +328,13 @@ function roleOf({ witness, voter }: CheckedOptions): Role | undefined {
   return voter ? undefined : 'non-voter'
 }
 
-function capOf(rate: unknown): number | undefined {
+function capOf(given: unknown): number | undefined {
+  const rate = asRate(given)
   if (rate === undefined || rate === Number.POSITIVE_INFINITY) return undefined
   if (typeof rate === 'number' && rate >= BYTES_PER_SECOND_MIN) return rate
+  if (typeof rate === 'string') throw optionError(`bytesPerSecondMax cannot be ${show(rate)}. ${rateAdvice(rate)}`)
   throw optionError(
-    `bytesPerSecondMax must be a number of at least ${BYTES_PER_SECOND_MIN}, or Infinity for no cap, not ${show(rate)}`,
+    `bytesPerSecondMax must be a number of at least ${BYTES_PER_SECOND_MIN}, or Infinity for no cap, not ${show(given)}`,
   )
 }
 
@@ -321,9 +342,9 @@ function slowMsOf(slowMember: unknown): number {
   if (slowMember === 'wait') return 0
   const { afterMs, then } = (slowMember ?? {}) as { afterMs?: unknown; then?: unknown }
   if (then !== 'exclude')
-    throw optionError(`slowMember is 'wait' or { afterMs, then: 'exclude' }, not ${show(slowMember)}`)
+    throw optionError(`slowMember must be 'wait' or { afterMs, then: 'exclude' }, not ${show(slowMember)}`)
   warnOfUnknownOptions('slowMember', slowMember, new Set(['afterMs', 'then']))
-  return whole('slowMember.afterMs', afterMs, 100, 3_600_000)
+  return duration('slowMember.afterMs', afterMs, 100, 3_600_000)
 }
 
 /** An address in the organization-local scope (RFC 2365). Groups with different names rarely have the same one. */
@@ -353,7 +374,9 @@ function checkPlaces(options: JoinOptions): void {
   for (const [parent, known] of Object.entries({ limits: KNOWN_LIMITS, log: KNOWN_OF_LOG }))
     for (const key in options)
       if (known.has(key))
-        throw optionError(`unknown option ${key} (did you mean ${parent}.${key}?); known are ${[...KNOWN].join(', ')}`)
+        throw optionError(
+          `unknown option ${key} (did you mean ${parent}.${key}?); the known options are ${[...KNOWN].join(', ')}`,
+        )
 }
 
 export function checkName(what: string, name: unknown): void {
@@ -367,11 +390,14 @@ export function checkName(what: string, name: unknown): void {
 function peersOf(peers: unknown, defaultPort: number): CheckedOptions['peers'] {
   if (peers === undefined) return undefined
   if (typeof peers === 'function') return bound(signal => callPeers(peers as PeersFunction, signal, defaultPort))
-  const list = typeof peers === 'string' ? [peers] : peers
-  if (!Array.isArray(list)) throw optionError(`peers must be a string, an array or a function, not ${show(peers)}`)
-  const endpoints = endpointsOf(list, defaultPort)
-  // An unset environment variable must not leave each member in a group of its own.
-  if (endpoints.length === 0 && list.length > 0) throw optionError('peers names no host; omit it to use multicast')
+  if (!isPeerList(peers))
+    throw optionError(`peers must be a string, a Buffer, an array or a function, not ${show(peers)}`)
+  const endpoints = readPeers(peers, defaultPort)
+  // An unset environment variable must not leave each member in a group of its own. An empty array only causes a
+  // warning in `join`, because the first member of a group may wait for the others to call it.
+  const isEmptyArray = Array.isArray(peers) && peers.length === 0
+  if (endpoints.length === 0 && !isEmptyArray)
+    throw optionError('peers names no host: list the hosts of the members, or omit peers to use multicast')
   return endpoints
 }
 
@@ -384,62 +410,31 @@ async function callPeers(peers: PeersFunction, signal: AbortSignal, defaultPort:
     const why = cause instanceof Error ? cause.message : show(cause)
     throw new TuttiError('ERR_TUTTI_NETWORK', `The function \`peers\` has failed: ${why}`, { cause })
   }
-  const list = typeof result === 'string' ? [result] : result
-  if (!Array.isArray(list))
-    throw optionError(`the function peers must return a string or an array, not ${show(result)}`)
-  return endpointsOf(list, defaultPort)
+  if (isPeerList(result)) return readPeers(result, defaultPort)
+  throw optionError(`the function peers must return a string, a Buffer or an array, not ${show(result)}`)
 }
-
-function endpointsOf(list: readonly unknown[], defaultPort: number): Endpoint[] {
-  const entries = list.flatMap(peer => (typeof peer === 'string' ? (peer.match(/[^\s,;"']+/g) ?? []) : [peer]))
-  return entries.map(peer => endpointOf(peer, defaultPort))
-}
-
-function endpointOf(peer: unknown, defaultPort: number): Endpoint {
-  if (typeof peer === 'object' && peer !== null) {
-    const { address, port } = peer as Partial<Endpoint>
-    if (typeof address !== 'string' || !isHost(address.trim()))
-      throw optionError(`peers[].address must be a host name or an IP address, not ${show(address)}`)
-    return { address: address.trim(), port: whole('peers[].port', port, 1, 65_535) }
-  }
-  const entry = typeof peer === 'string' ? peer : ''
-  if (isIPv6(entry)) {
-    // '::1:7475' is a valid address too.
-    if (!/[^:]:\d{4}$/.test(entry) || !entry.includes('::')) return { address: entry, port: defaultPort }
-    throw optionError(`${show(entry)} in peers may or may not end with a port: write '[address]' or '[address]:port'`)
-  }
-  const [, bracketed, address = bracketed, port = defaultPort] =
-    /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(entry) ?? []
-  if (address === undefined || !isHost(address))
-    throw optionError(`peers are 'host', 'host:port' or '[address]:port', not ${show(peer)}`)
-  return { address, port: whole('a port in peers', Number(port), 1, 65_535) }
-}
-
-/** A number alone is a stray port, which the resolver would read as an IPv4 address. */
-const isHost = (text: string): boolean => isIPv6(text) || /^(?!\d+$)[\p{L}\p{M}\p{N}_.-]+$/u.test(text)
 
 const SYNC_LEVELS = ['always', 'interval', 'never'] as const
 
-function logOf({
-  log,
-  receive,
-  partition,
-  byzantine,
-  failureTimeoutMs = 0,
-}: JoinOptions): CheckedLogOptions | undefined {
+function logOf(
+  { log, receive, partition, byzantine }: JoinOptions,
+  failureTimeoutMs: number,
+): CheckedLogOptions | undefined {
   if (log === undefined) return undefined
   checkKeys('log', log, KNOWN_OF_LOG)
-  const { dir, sync = 'interval', checkpointBytes, timeoutMs = Math.max(LOG_TIMEOUT_MS, failureTimeoutMs) } = log
+  const { dir, sync = 'interval' } = log
+  const checkpointBytes = asBytes(log.checkpointBytes)
+  const timeoutMs = log.timeoutMs === undefined ? Math.max(LOG_TIMEOUT_MS, failureTimeoutMs) : asMs(log.timeoutMs)
   if (typeof dir !== 'string' || dir === '')
     throw optionError(`log.dir must be the path of a directory, not ${show(dir)}`)
-  if (!SYNC_LEVELS.includes(sync)) throw optionError(`log.sync is 'always', 'interval' or 'never', not ${show(sync)}`)
+  if (!SYNC_LEVELS.includes(sync))
+    throw optionError(`log.sync must be 'always', 'interval' or 'never', not ${show(sync)}`)
   if (receive === false && byzantine === undefined) throw optionError('a member with receive: false cannot keep a log')
   if (partition === 'continue')
-    throw optionError("a group with logs has one history, so partition: 'continue' is not possible")
+    throw optionError("a group with logs has only one history, so log cannot be combined with partition: 'continue'")
   if (checkpointBytes !== undefined && checkpointBytes !== Number.POSITIVE_INFINITY)
-    whole('log.checkpointBytes', checkpointBytes, 1, Number.MAX_SAFE_INTEGER)
-  if (log.timeoutMs !== undefined && timeoutMs !== Number.POSITIVE_INFINITY)
-    whole('log.timeoutMs', timeoutMs, 1_000, 3_600_000)
+    size('log.checkpointBytes', checkpointBytes, 1, Number.MAX_SAFE_INTEGER)
+  if (timeoutMs !== Number.POSITIVE_INFINITY) duration('log.timeoutMs', timeoutMs, 1_000, 3_600_000)
   return { dir, sync, checkpointBytes, timeoutMs }
 }
 
@@ -472,13 +467,13 @@ function byzantineOf(options: JoinOptions): CheckedByzantineOptions | undefined 
   if (!names.includes(name!))
     throw optionError(`name must be one of byzantine.members (${names.join(', ')}), not ${show(name)}`)
   whole('expect', expect, 1, names.length)
-  whole('limits.messageBytesMax', limits?.messageBytesMax ?? MIB, BYZANTINE_MESSAGE_BYTES_MIN, 1_024 * MIB)
+  size('limits.messageBytesMax', limits?.messageBytesMax ?? MIB, BYZANTINE_MESSAGE_BYTES_MIN, 1_024 * MIB)
   refuseInByzantineGroup(options)
   return {
     key,
     members,
-    roundTimeoutMs: whole('byzantine.roundTimeoutMs', roundTimeoutMs, 50, 60_000),
-    checkpointBytes: whole('byzantine.checkpointBytes', checkpointBytes, 65_536, 4_096 * MIB),
+    roundTimeoutMs: duration('byzantine.roundTimeoutMs', roundTimeoutMs, 50, 60_000),
+    checkpointBytes: size('byzantine.checkpointBytes', checkpointBytes, 65_536, 4_096 * MIB),
     firstStart: checkFlag('byzantine.firstStart', byzantine.firstStart ?? false),
     twin: checkFlag('byzantine.twin', byzantine.twin ?? false),
   }
@@ -511,7 +506,10 @@ function stateOf({ state, receive }: JoinOptions): GroupState | undefined {
   if (state === undefined) return undefined
   if (typeof state?.snapshot !== 'function' || typeof state.restore !== 'function')
     throw optionError(`state must be an object with the functions snapshot and restore, not ${show(state)}`)
-  if (receive === false) throw optionError('a member with receive: false cannot have the state of the group')
+  if (receive === false)
+    throw optionError(
+      'a member with receive: false cannot have the option state, because it would miss the messages that change it',
+    )
   warnOfMisspeltOptions('state', state, ['manualCheckpoints'])
   const scope = new AsyncScope()
   const { snapshot, restore } = scope.methodsOf(state, 'snapshot', 'restore')
@@ -520,8 +518,10 @@ function stateOf({ state, receive }: JoinOptions): GroupState | undefined {
 
 function logger(value: Logger | undefined): Logger | undefined {
   if (value === undefined) return undefined
-  if (typeof value?.info === 'function' && typeof value.warn === 'function') return withoutControls(value)
-  throw optionError(`logger must have the methods info and warn, like console or a pino logger, not ${show(value)}`)
+  if (typeof value?.info === 'function' && typeof value.warn === 'function') return adaptLogger(value)
+  throw optionError(
+    `logger must have the methods info and warn, like console or a pino or winston logger, not ${show(value)}`,
+  )
 }
 
 function listener<T>(what: string, value: ((event: T) => void) | undefined): typeof value {
@@ -534,10 +534,18 @@ function signal(value: unknown): AbortSignal | undefined {
   throw optionError(`signal must be an AbortSignal, not ${show(value)}`)
 }
 
-function whole(what: string, value: unknown, min: number, max: number): number {
-  if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return value as number
-  throw optionError(`${what} must be a whole number from ${min} to ${max}, not ${show(value)}`)
+/** @param unit  follows the range in the message */
+function whole(what: string, given: unknown, min: number, max: number, unit = ''): number {
+  const value = asNumber(given)
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value
+  throw optionError(`${what} must be a whole number from ${min} to ${max}${unit}, not ${show(given)}`)
 }
+
+const duration = (what: string, given: unknown, min: number, max: number): number =>
+  whole(what, asMs(given), min, max, ' (milliseconds)')
+
+const size = (what: string, given: unknown, min: number, max: number): number =>
+  whole(what, asBytes(given), min, max, ' (bytes)')
 
 export function checkFlag(what: string, value: unknown): boolean {
   if (typeof value === 'boolean') return value
@@ -549,15 +557,5 @@ function text(what: string, value: unknown): string | undefined {
   throw optionError(`${what} must be a string that is not empty, not ${show(value)}`)
 }
 
-function show(value: unknown): string {
-  const isObject = typeof value === 'object' && value !== null
-  const shown =
-    typeof value === 'string'
-      ? `'${value}'`
-      : isObject
-        ? Array.isArray(value)
-          ? 'an array'
-          : 'an object'
-        : String(value)
-  return shown.length > 60 ? `${shown.slice(0, 57)}...` : shown
-}
+const address = (what: string, value: unknown): string | undefined =>
+  text(what, typeof value === 'string' ? readAddress(what, value) : value)

@@ -51,7 +51,7 @@ export function checkRestoreOptions(
   return {
     group: checked.group,
     terms: {
-      servers,
+      servers: checked.servers,
       quorumMin: checked.quorumMin ?? 1,
       votersMax: checked.votersMax,
       failureTimeoutMs: checked.rules.failureTimeoutMs,

@@ -60,14 +60,14 @@ const encoder = new TextEncoder()
 export function bytesOf(data: Uint8Array | string, bytesMax: number): Uint8Array {
   const bytes = typeof data === 'string' ? encoder.encode(data) : data
   if (!(bytes instanceof Uint8Array)) {
-    throw optionError('a message must be a string or a Uint8Array')
+    throw optionError('a message must be a string or a Uint8Array: encode other values with pack or JSON.stringify')
   }
   if (bytes.length <= bytesMax) return bytes
   throw tooLarge(bytes.length, bytesMax)
 }
 
 export function tooLarge(bytes: number, bytesMax: number): TuttiError {
-  const advice = 'send it in parts, or found the group with a larger limits.messageBytesMax'
+  const advice = 'send it in parts, or create the group with a larger limits.messageBytesMax'
   return new TuttiError(
     'ERR_TUTTI_MESSAGE_SIZE',
     `a message of ${bytes} bytes is over the maximum of ${bytesMax}; ${advice}`,

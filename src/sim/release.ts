@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { readPath } from '../base/input/paths.js'
 import type { Ports } from '../base/ports.js'
 import { openByzantineMode } from '../group/byzantine.js'
 import { Group } from '../group/group.js'
@@ -71,7 +72,7 @@ const LATER_MODULES = ['recipes/transactions', 'recipes/bus', 'integrations/bus/
  */
 export async function loadRelease(dir: string): Promise<Release> {
   try {
-    const build = await importBuild(dir)
+    const build = await importBuild(readPath('the directory of a release', dir))
     const [theirs, ours] = await Promise.all([build, exportBuild()].map(abilitiesOf))
     return { ...build, lacks: new Set(ours.filter(name => !theirs.includes(name))) }
   } catch (cause) {
@@ -98,7 +99,7 @@ async function abilitiesOf(build: Build): Promise<string[]> {
   const known = (options: object): Promise<string[]> =>
     build.openGroup('probe', options as JoinOptions, { network: { close() {} } } as Ports).then(
       () => [],
-      ({ message }: Error) => /known are (.*)/.exec(message)?.[1].split(', ') ?? [],
+      ({ message }: Error) => /known (?:options )?are (.*)/.exec(message)?.[1].split(', ') ?? [],
     )
   return [
     ...(await known({ unknown: true })),

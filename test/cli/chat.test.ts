@@ -38,10 +38,10 @@ test('chat obeys commands, and sends the other lines in the chosen order', async
 })
 
 test.each([
-  ['chat', '--order', 'random', "order is 'fifo', 'causal' or 'total'"],
-  ['chat', '--partition', 'both', "partition is 'majority' or 'continue'"],
-  ['chat', '--faults', 'loss=2', 'loss is a chance from 0 to 1'],
-  ['draw', '--faults', 'los=0.1', "there is no fault 'los'"],
+  ['chat', '--order', 'random', "order must be 'fifo', 'causal' or 'total'"],
+  ['chat', '--partition', 'both', "partition must be 'majority' or 'continue'"],
+  ['chat', '--faults', 'loss=2', 'loss must be a probability from 0 to 1'],
+  ['draw', '--faults', 'los=0.1', 'unknown fault los (did you mean loss?)'],
 ])('%s refuses %s %s', async (command, flag, value, problem) => {
   expect(await runTutti([command, ...ownGroup(), flag, value])).toMatchObject({
     code: 2,

@@ -53,7 +53,7 @@ test('a pipe writes and watches a map, and tutti state shows the lifetimes', asy
   expect(await call({ op: 'sync' })).toEqual({})
   expect(await call({ op: 'get', key: 'n' })).toEqual({ found: false })
   expect((await call({ op: 'set', key: 'k' })).code).toBe('ERR_TUTTI_COMMAND')
-  expect((await call({ op: 'set', key: 'k', value: 1, ttl: '5s' })).code).toBe('ERR_TUTTI_OPTION')
+  expect((await call({ op: 'set', key: 'k', value: 1, ttl: 'soon' })).code).toBe('ERR_TUTTI_OPTION')
   await call({ op: 'set', key: 'api/short', value: null, ttl: 1 })
   await pipe.until(() => pipe.of('entry').length === 4)
   expect(pipe.of('entry').map(({ type, key, value, cause }) => [type, key, value, cause])).toEqual([

@@ -1,6 +1,7 @@
 import { type Endpoint, type JoinOptions, openGroup, type Ports, TuttiError } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { checkOptions } from '../../src/runtime/options.js'
+import { warningsOf } from '../warnings/warnings.js'
 
 /** Opens a group with ports that it can only close, because a wrong option is found before the ports are used. */
 async function refusal(group: unknown, options: unknown): Promise<TuttiError> {
@@ -24,7 +25,8 @@ describe('a wrong option is refused with a message that names it', () => {
     ['address', { address: 239 }],
     ['port', { port: 0 }],
     ['port', { port: 65_536 }],
-    ['port', { port: '7475' }],
+    ['port', { port: '7475x' }],
+    ['port', { port: '' }],
     ['port', { port: 74.75 }],
     ['ttl', { ttl: -1 }],
     ['ttl', { ttl: 256 }],
@@ -35,6 +37,11 @@ describe('a wrong option is refused with a message that names it', () => {
     ['peers', { peers: [{ address: 'a' }] }],
     ['peers', { peers: [{ port: 7 }] }],
     ['peers', { peers: [null] }],
+    ['peers', { servers: ['10.0.0.1:4222', '10.0.0.2'] }],
+    ['peers', { servers: 'nats://a:4222' }],
+    ['peers', { servers: '10.0.0.1' }],
+    ['failureTimeoutMs', { failureTimeoutMs: '3MiB' }],
+    ['5Mbit for bits', { bytesPerSecondMax: '5M' }],
     ['order', { order: 'fast' }],
     ['expect', { expect: 0 }],
     ['expect', { expect: 4_097 }],
@@ -110,11 +117,67 @@ test.each<[JoinOptions['peers'], string]>([
   ['\ufeffa\r\nb;\u00a010.0.0.1,\n', 'a 9000, b 9000, 10.0.0.1 9000'],
   ['[fd00::1]:1 [fd00::2] fe80::3%eth0', 'fd00::1 1, fd00::2 9000, fe80::3%eth0 9000'],
   [[{ address: ' a', port: 1 }], 'a 1'],
+  [Buffer.from('a:1\r\nb\r\n'), 'a 1, b 9000'],
+  [Buffer.from('\ufeffa:1\r\n', 'utf16le'), 'a 1'],
+  ['# the servers, by rack\na # rack 1\n#b\nc:2#spare', 'a 9000, c 2'],
+  ['["a", "[fd00::1]:1", {"address": "b", "port": "2"}]', 'a 9000, fd00::1 1, b 2'],
+  [Buffer.from('\ufeff[\n  "a" # rack 1\n]\n'), 'a 9000'],
+  ['192.168.001.007:1 10.0.0.099', '192.168.1.7 1, 10.0.0.99 9000'],
 ])('peers may be written as %j', (given, expected) => {
   const { peers } = checkOptions('shop', { peers: given, port: 9000 })
   expect((peers as Endpoint[]).map(({ address, port }) => `${address} ${port}`).join(', ')).toBe(expected)
 })
 
-test.each(['', 'a 7475', 'a: 7475', '""', 'a\u200b', '::1:7475'])('the peers %j are refused', peers => {
-  expect(() => checkOptions('shop', { peers })).toThrow(/peers/)
+test('a function may return the bytes of a file of peers', async () => {
+  const { peers } = checkOptions('shop', { peers: () => Buffer.from('a:1 # rack 1') })
+  expect(await (peers as (signal: AbortSignal) => unknown)(new AbortController().signal)).toEqual([
+    { address: 'a', port: 1 },
+  ])
 })
+
+test.each([
+  ['192.168.001.010', '192.168.1.10', 'is read as 192.168.1.10, but other programs read it as octal, 192.168.1.8'],
+  ['0177.0.0.1', '0177.0.0.1', 'octal or hexadecimal form of 127.0.0.1'],
+  ['10.1.7', '10.1.7', 'form of 10.1.0.7'],
+])('the address %s is read as %s, with one warning', async (given, address, warning) => {
+  const checked = checkOptions('shop', { peers: [given, { address: given, port: 1 }], interface: given })
+  expect(checked).toMatchObject({ peers: [{ address }, { address }], interface: address })
+  expect(await warningsOf('TUTTI_AMBIGUOUS_INPUT')).toEqual([expect.stringContaining(warning)])
+})
+
+test.each<[given: object, clean: JoinOptions]>([
+  [
+    { port: '7475\r', servers: '3', votersMax: '5', quorumMin: '2' },
+    { port: 7475, servers: 3, votersMax: 5, quorumMin: 2 },
+  ],
+  [
+    { address: '239.001.002.003', ttl: '2' },
+    { address: '239.1.2.3', ttl: 2 },
+  ],
+  [
+    { failureTimeoutMs: '8s', log: { dir: 'a' } },
+    { failureTimeoutMs: 8_000, log: { dir: 'a' } },
+  ],
+  [{ slowMember: { afterMs: '1.1s', then: 'exclude' } }, { slowMember: { afterMs: 1_100, then: 'exclude' } }],
+  [
+    { log: { dir: 'a', checkpointBytes: '1 MiB', timeoutMs: 'Infinity' } },
+    { log: { dir: 'a', checkpointBytes: 1_048_576, timeoutMs: Number.POSITIVE_INFINITY } },
+  ],
+  [
+    { bytesPerSecondMax: '40Mbit', packetBytes: '9kB' },
+    { bytesPerSecondMax: 5_000_000, packetBytes: 9_000 },
+  ],
+  [
+    { limits: { messageBytesMax: '1kiB', memoryShareMax: '60%' } },
+    { limits: { messageBytesMax: 1_024, memoryShareMax: 0.6 } },
+  ],
+])('options may be text, as from the environment: %j', (given, clean) => {
+  expect(checkOptions('shop', given)).toEqual(checkOptions('shop', clean))
+})
+
+test.each(['', '# none', '[]', '[7475]', '["a",]', 'a 7475', 'a: 7475', '""', 'a\u200b', '::1:7475'])(
+  'the peers %j are refused',
+  peers => {
+    expect(() => checkOptions('shop', { peers })).toThrow(/peers/)
+  },
+)

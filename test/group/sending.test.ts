@@ -309,7 +309,7 @@ describe('a message with wrong data or options', () => {
   })
 
   test.each([
-    [{ order: 'random' }, /order is 'fifo', 'causal' or 'total', not 'random'/],
+    [{ order: 'random' }, /order must be 'fifo', 'causal' or 'total', not 'random'/],
     [{ safe: 1 }, /safe must be true or false, not 1/],
   ])('%j is refused', async (how, why) => {
     const [a] = await membersOf(sim, ['a'])

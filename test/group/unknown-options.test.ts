@@ -4,7 +4,7 @@ import { rejectUnknownOptions, unknownOption, warnOfUnknownOptions } from '../..
 import { optionWarningsOf } from './option-warnings-of.js'
 
 const KNOWN = new Set(['signal', 'primaryOnly', 'ttl', 'timeoutMs'])
-const LIST = 'known are signal, primaryOnly, ttl, timeoutMs'
+const LIST = 'the known options are signal, primaryOnly, ttl, timeoutMs'
 
 test.each([
   ['singal', 'signal'],
@@ -16,6 +16,11 @@ test.each([
   ['t', undefined],
 ])('the guess for %s is %s', (key, guess) => {
   expect(/did you mean (\w+)\?/.exec(unknownOption(key, KNOWN))?.[1]).toBe(guess)
+})
+
+test('an option for a time limit leads to AbortSignal.timeout, if the call takes a signal', () => {
+  expect(unknownOption('timeout', new Set(['signal']))).toContain('AbortSignal.timeout(ms)')
+  expect(unknownOption('timeout', new Set(['prefix']))).not.toContain('AbortSignal')
 })
 
 describe('a released call', () => {

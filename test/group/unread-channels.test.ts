@@ -161,7 +161,7 @@ test('the options of a channel are checked, and cannot change while it is open',
   const refusal = (text: string) =>
     expect.objectContaining({ code: 'ERR_TUTTI_OPTION', message: expect.stringContaining(text) })
   expect(() => a.channel('feed', { recieve: false } as never)).toThrow(
-    refusal('unknown option recieve (did you mean receive?); known are'),
+    refusal('unknown option recieve (did you mean receive?); the known options are'),
   )
   expect(() => a.channel('feed', { receive: 'no' } as never)).toThrow(refusal('receive'))
   for (const options of [null, false]) expect(() => a.channel('feed', options as never)).toThrow(refusal('an object'))

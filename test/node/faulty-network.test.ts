@@ -33,12 +33,32 @@ describe('a specification of faults', () => {
     })
   })
 
-  it.each(['loss=2', 'loss', 'lost=0.1', 'delay=5', 'delay=9..3ms', 'delay=60001ms', 'loss=-1', ''])(
-    'is refused if it is "%s"',
-    spec => {
-      expect(() => parseFaults(spec)).toThrow(expect.objectContaining({ code: 'ERR_TUTTI_OPTION' }))
-    },
-  )
+  it.each([
+    ['delay=1s', 'delay=1000ms'],
+    ['delay=1..2s', 'delay=1000..2000ms'],
+    ['delay=500ms..1.1 s', 'delay=500..1100ms'],
+    ['loss=10%', 'loss=0.1'],
+    ['loss = 0.7 %, corrupt=.5', 'loss=0.007,corrupt=0.5'],
+  ])('may be written as "%s"', (spec, clean) => {
+    expect(parseFaults(spec)).toEqual(parseFaults(clean))
+  })
+
+  it.each([
+    'loss=101%',
+    'delay=2min',
+    'delay=1s..5',
+    'delay=5kB',
+    'loss=2',
+    'loss',
+    'lost=0.1',
+    'delay=5',
+    'delay=9..3ms',
+    'delay=60001ms',
+    'loss=-1',
+    '',
+  ])('is refused if it is "%s"', spec => {
+    expect(() => parseFaults(spec)).toThrow(expect.objectContaining({ code: 'ERR_TUTTI_OPTION' }))
+  })
 })
 
 const GROUP_TAG = 7

@@ -217,7 +217,7 @@ describe('a function', () => {
 
   test.each<[string, PeersFunction, string, string]>([
     ['throws', down, '10.0.0.2', 'the API is down'],
-    ['returns nonsense', () => null as never, '10.0.0.2', 'must return a string or an array, not null'],
+    ['returns nonsense', () => null as never, '10.0.0.2', 'must return a string, a Buffer or an array, not null'],
     ['hangs', () => new Promise(() => {}), '10.0.0.2', 'has not returned within 30 s'],
     ['returns no host', () => [], '', 'has returned no host'],
   ])('that later %s is reported once', async (_, later, peers, warning) => {

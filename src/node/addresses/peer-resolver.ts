@@ -40,7 +40,7 @@ interface Follower {
   setPeers(peers: readonly Endpoint[]): void
 }
 
-/** Turns the option `peers` into endpoints, and keeps them current: docs/internals/network.md, "Resolving peers". */
+/** Turns the option `peers` into endpoints, and keeps them current: docs/internals/network.md, "Peers". */
 export class PeerResolver {
   /** The endpoints that the last look-ups have found, by address. They omit a name of this host's loopback. */
   endpoints: readonly Endpoint[] = []
@@ -204,7 +204,7 @@ export class PeerResolver {
       // Like a name without addresses: the registry may not have the first host yet.
       throw new NoEntry(
         'ERR_TUTTI_NETWORK',
-        "The function `peers` has returned no host: let it list this member's too.",
+        'The function `peers` has returned no host: make it return at least the host of this member.',
       )
     } catch (error) {
       if (!call.signal.aborted) throw error

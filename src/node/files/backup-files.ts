@@ -51,7 +51,7 @@ export async function writeBackupFile(
 
 async function refuseExisting(path: string): Promise<void> {
   if (await lstat(path).catch(() => undefined))
-    throw optionError(`${path} exists already, and a backup overwrites nothing.`)
+    throw optionError(`${path} exists already, and a backup never overwrites a file: choose another name.`)
 }
 
 const unwritable = (path: string, cause: unknown): TuttiError =>

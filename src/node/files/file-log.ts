@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto'
+import { readPath } from '../../base/input/paths.js'
+import { asBytes } from '../../base/input/quantities.js'
 import type { LogPort } from '../../base/ports.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { naming } from '../../log/disk.js'
@@ -28,10 +30,12 @@ export interface FileLogOptions extends Pick<LogSettings, 'segmentBytes' | 'visi
  */
 export async function openFileLog(options: FileLogOptions): Promise<LogPort> {
   warnOfUnknownOptions('openFileLog', options, OPTIONS)
-  const { dir, sync = 'interval', ...settings } = options
+  const { dir: given, sync = 'interval', ...settings } = options
+  const dir = readPath('dir', given)
+  const segmentBytes = asBytes(settings.segmentBytes)
   const disk = await naming({ path: dir }, '', () => openDirectory(dir, true))
   try {
-    return await openLog(disk, timer, { ...settings, sync, salt: randomBytes(4).readUInt32BE() })
+    return await openLog(disk, timer, { ...settings, segmentBytes, sync, salt: randomBytes(4).readUInt32BE() })
   } catch (error) {
     await disk.release()
     throw error

@@ -1,6 +1,8 @@
 import { optionError, type TuttiError } from '../../base/errors.js'
+import { asMs, asNumber, asShare } from '../../base/input/quantities.js'
 import { forwardingTo, NetworkDecorator } from '../../base/network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
+import { unknownName } from '../../base/unknown-options.js'
 import { HEADER_BYTES, lengthOf } from '../../wire/header.js'
 
 /**
@@ -26,23 +28,34 @@ const REORDER_MS = 2
 export function parseFaults(spec: string): PacketFaults {
   const faults = { loss: 0, duplicate: 0, reorder: 0, corrupt: 0, delayMsMin: 0, delayMsMax: 0 }
   for (const part of spec.split(',')) {
-    const [name, value = ''] = part.trim().split(/=(.*)/)
-    if (name === 'delay') {
-      const match = /^(\d+(?:\.\d+)?)(?:\.\.(\d+(?:\.\d+)?))?ms$/.exec(value)
-      if (match === null) throw wrong(`write a delay as 5ms or 5..20ms, not '${value}'`)
-      faults.delayMsMin = Number(match[1])
-      faults.delayMsMax = Number(match[2] ?? match[1])
-      if (faults.delayMsMax < faults.delayMsMin) throw wrong(`the delay '${value}' ends before it begins`)
-      if (faults.delayMsMax > DELAY_MS_MAX) throw wrong(`a delay is at most ${DELAY_MS_MAX}ms, not '${value}'`)
-      continue
+    const [name, value = ''] = part.split(/=(.*)/).map(each => each.trim())
+    if (name === 'delay') [faults.delayMsMin, faults.delayMsMax] = delaysOf(value)
+    else {
+      const fault = CHANCES.find(known => known === name)
+      if (fault === undefined) throw wrong(unknownName('fault', name, new Set([...CHANCES, 'delay'])))
+      faults[fault] = chanceOf(fault, value)
     }
-    const chance = CHANCES.find(known => known === name)
-    if (chance === undefined) throw wrong(`there is no fault '${name}'; choose from ${CHANCES.join(', ')} and delay`)
-    const number = /^[\d.]+$/.test(value) ? Number(value) : Number.NaN
-    if (!(number >= 0 && number <= 1)) throw wrong(`${name} is a chance from 0 to 1, not '${value}'`)
-    faults[chance] = number
   }
   return faults
+}
+
+function chanceOf(fault: string, text: string): number {
+  const chance = asShare(text)
+  if (typeof chance === 'number' && chance >= 0 && chance <= 1) return chance
+  throw wrong(`${fault} must be a probability from 0 to 1, or from 0% to 100%, not '${text}'`)
+}
+
+/** Reads `5ms`, `5..20ms` or `500ms..1s`. */
+function delaysOf(text: string): [minMs: number, maxMs: number] {
+  const [first, last = first] = text.split(/\.\.(.*)/)
+  const [unit] = /[a-z]+$/i.exec(last) ?? []
+  const minMs = asMs(typeof asNumber(first) === 'number' ? first.trim() + unit : first)
+  const maxMs = asMs(last)
+  if (unit === undefined || typeof minMs !== 'number' || typeof maxMs !== 'number')
+    throw wrong(`a delay must be a time or a range with a unit, such as 5ms, 1s or 5..20ms, not '${text}'`)
+  if (maxMs < minMs) throw wrong(`the delay '${text}' must have its shorter time first`)
+  if (maxMs > DELAY_MS_MAX) throw wrong(`a delay must be at most ${DELAY_MS_MAX}ms, not '${text}'`)
+  return [minMs, maxMs]
 }
 
 function wrong(message: string): TuttiError {

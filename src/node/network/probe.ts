@@ -4,6 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { isMainThread } from 'node:worker_threads'
 import { optionError, TuttiError } from '../../base/errors.js'
+import { readAddress } from '../../base/input/addresses.js'
+import { asMs, asNumber } from '../../base/input/quantities.js'
 import type { Endpoint } from '../../base/types.js'
 import { unknownOption } from '../../base/unknown-options.js'
 import {
@@ -91,8 +93,8 @@ const BUFFER_BYTES_LOW = 1 << 20
  * Tests multicast on each interface and reports the remedy for each problem.
  * @throws TuttiError if an option is wrong
  */
-export async function probe(options: ProbeOptions = {}): Promise<ProbeReport> {
-  checkProbeOptions(options)
+export async function probe(given: ProbeOptions = {}): Promise<ProbeReport> {
+  const options = checkProbeOptions(given)
   const native = (await loadNative()) !== undefined
   const all = addressesOf(options)
   const outward = all.filter(({ loopback }) => !loopback)
@@ -109,15 +111,20 @@ export async function probe(options: ProbeOptions = {}): Promise<ProbeReport> {
 
 const KNOWN = new Set(['interfaces', 'address', 'port', 'listenMs'])
 
-function checkProbeOptions(options: ProbeOptions): void {
-  const { interfaces = [], address = GROUP, port = PORT, listenMs = LISTEN_MS } = options
+function checkProbeOptions(options: ProbeOptions): ProbeOptions {
+  const { interfaces = [], progress } = options
+  const address = typeof options.address === 'string' ? readAddress('address', options.address) : options.address
+  const port = asNumber(options.port)
+  const listenMs = asMs(options.listenMs)
   const unknown = Object.keys(options).find(key => !KNOWN.has(key) && key !== 'progress')
   if (unknown !== undefined) throw optionError(`${unknownOption(unknown, KNOWN)}.`)
   if (!Array.isArray(interfaces) || interfaces.some(each => typeof each !== 'string'))
     throw optionError('`interfaces` must be an array of names or addresses.')
-  if (!(listenMs >= 0 && listenMs < 2 ** 31))
+  if (listenMs !== undefined && !(listenMs >= 0 && listenMs < 2 ** 31))
     throw optionError(`\`listenMs\` must be a number from 0 to 2^31, not ${listenMs}.`)
-  checkUdpOptions({ address, port })
+  checkUdpOptions({ address: address ?? GROUP, port: port ?? PORT })
+  const named = options.interfaces?.map(each => readAddress('interfaces', each))
+  return { interfaces: named, address, port, listenMs, progress }
 }
 
 function addressesOf({ interfaces, address }: ProbeOptions): InterfaceAddress[] {

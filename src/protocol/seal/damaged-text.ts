@@ -1,5 +1,6 @@
 // Tells a text file with stray bytes from random bytes. Read as a binary secret, such a file would yield a different
 // key than its author intended.
+import { decoded } from '../../base/input/text.js'
 
 /** Letters, digits and the other characters that make up most of a secret's file. */
 const USUAL = /[\w+/=# \r\n-]/
@@ -34,10 +35,6 @@ export function damageOf(bytes: Uint8Array): string | undefined {
 
 /** Control characters, and what a decoder puts in the place of invalid bytes. */
 export const STRAY = /(?![\t\r\n])[\p{Cc}\p{Cs}\ufffd]/u
-
-/** Windows PowerShell redirects output as UTF-16. */
-export const decoded = (bytes: Uint8Array): string =>
-  new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes)
 
 export const linesOf = (text: string): string[] => text.split(/\r\n|\r|\n/)
 

@@ -1,7 +1,9 @@
 // Reads secrets as people keep them in files and variables. Any line that is taken for a secret admits whoever can
 // guess it, so a line that may be something else is refused.
+
 import { optionError, type TuttiError } from '../../base/errors.js'
-import { damageOf, decoded, linesOf, STRAY } from './damaged-text.js'
+import { decoded } from '../../base/input/text.js'
+import { damageOf, linesOf, STRAY } from './damaged-text.js'
 import { ENCODED, mistakeIn } from './mistakes.js'
 
 /**

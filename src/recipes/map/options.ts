@@ -1,4 +1,5 @@
 import { type Group, TuttiError } from 'tutti'
+import { asMs } from '../../base/input/quantities.js'
 import type { Lifetime } from '../../services/machines/map.js'
 import { checkFlag, wrongOption } from '../arguments.js'
 
@@ -40,7 +41,9 @@ export const WATCH_OPTIONS = new Set(['prefix', 'initial', 'signal'])
  * The fields that these options add to a write, or undefined if they add none.
  * @param isUpdate  the write keeps what the options do not replace
  */
-export function lifetimeOf(group: Group, { ttl, ephemeral }: WriteOptions, isUpdate = false): Lifetime | undefined {
+export function lifetimeOf(group: Group, options: WriteOptions, isUpdate = false): Lifetime | undefined {
+  const { ephemeral } = options
+  const ttl = asMs(options.ttl)
   if (ttl !== undefined && !(typeof ttl === 'number' && ttl > 0 && ttl <= Number.MAX_SAFE_INTEGER))
     throw wrongOption('ttl', 'a number of milliseconds above 0', ttl)
   checkFlag('ephemeral', ephemeral)

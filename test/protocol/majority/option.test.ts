@@ -11,7 +11,7 @@ beforeEach(() => {
 })
 
 test.each([
-  [{ confirm: 'most' }, "confirm is 'all' or 'majority', not 'most'"],
+  [{ confirm: 'most' }, "confirm must be 'all' or 'majority', not 'most'"],
   [{ log: undefined }, 'pass log, or voter: false'],
   [{ servers: undefined }, 'pass servers, or'],
   [{ log: undefined, servers: undefined, state: undefined, witness: true }, 'pass log and servers'],

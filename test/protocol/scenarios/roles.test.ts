@@ -117,7 +117,7 @@ describe('a member with voter: false', () => {
 test.each<[object, string]>([
   [{ quorumMin: 0 }, 'quorumMin must be a whole number'],
   [{ witness: 'yes' }, 'witness must be true or false'],
-  [{ witness: true, voter: false }, 'a witness votes'],
+  [{ witness: true, voter: false }, 'a witness always votes'],
   [{ voter: false, log: { dir: 'log' } }, 'cannot keep a log'],
   [{ log: { dir: 'log', checkpointBytes: -1 } }, 'log.checkpointBytes must be'],
 ])('the options %j are rejected', async (options, message) => {
