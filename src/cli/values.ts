@@ -1,4 +1,5 @@
 import { inspect, types } from 'node:util'
+import { parseJson, stringifyJson } from './json.js'
 import { printable } from './terminal.js'
 
 const WHOLE = {
@@ -14,17 +15,13 @@ export const valueText = (value: unknown): string => printable(inspect(value, WH
 
 /** Bigints become strings; maps, sets and binary data become arrays. Characters that control a terminal are escaped. */
 export function toJson(value: unknown): string {
-  const json = JSON.stringify(
-    value,
-    function (this: Record<string, unknown>, key: string, converted: unknown): unknown {
-      // For a Buffer, `converted` is the result of its `toJSON`.
-      const part = this[key]
-      if (typeof part === 'bigint') return String(part)
-      if (part instanceof ArrayBuffer) return [...new Uint8Array(part)]
-      if (part instanceof DataView) return [...new Uint8Array(part.buffer, part.byteOffset, part.byteLength)]
-      return part instanceof Map || part instanceof Set || types.isTypedArray(part) ? [...part] : converted
-    },
-  )
+  // For a Buffer, `converted` is the result of its `toJSON`.
+  const json = stringifyJson(value, (part, converted) => {
+    if (typeof part === 'bigint') return String(part)
+    if (part instanceof ArrayBuffer) return [...new Uint8Array(part)]
+    if (part instanceof DataView) return [...new Uint8Array(part.buffer, part.byteOffset, part.byteLength)]
+    return part instanceof Map || part instanceof Set || types.isTypedArray(part) ? [...part] : converted
+  })
   return json.replace(
     /[\p{Cc}\p{Bidi_Control}]/gu,
     character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
@@ -32,4 +29,4 @@ export function toJson(value: unknown): string {
 }
 
 /** Reduces a value to JSON, because other members may have sent types that JSON lacks. */
-export const plain = (value: unknown): unknown => (value === undefined ? undefined : JSON.parse(toJson(value)))
+export const plain = (value: unknown): unknown => (value === undefined ? undefined : parseJson(toJson(value)))

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { eventLine, messageLine, parseCommand, senderFields, viewFields } from '../../src/cli/pipe/codec.js'
 import { dataJson } from '../../src/cli/pipe/fields.js'
+import { warningsOf } from '../warnings/warnings.js'
 
 const bytes = (...values: number[]) => new Uint8Array(values)
 const member = (name: string, incarnation = '00000000000000aa') => ({
@@ -23,7 +24,18 @@ describe('a command of tutti pipe', () => {
     ['{"op":"send","data":""}', { op: 'send', data: '' }],
     ['{"op":"send","data":"text","id":"1","order":"total","safe":true}', { id: '1', order: 'total', safe: true }],
     ['{"op":"send","data":"text","durable":false}', { op: 'send', data: 'text' }],
-    ['{"op":"send","data":"text","colour":"red"}', { op: 'send', data: 'text' }],
+    [
+      '{"op":"send","data":"text","id":null,"order":null,"safe":null}',
+      { op: 'send', id: undefined, order: undefined, safe: undefined },
+    ],
+    ['{"op":"checkpoint","data":"state","after":null}', { op: 'checkpoint', after: undefined }],
+    ['{"op":"reply","request":1,"data":"yes","error":null}', { fields: { error: undefined } }],
+    ['{"op":"get","key":"k","value":null,"colour":null}', { name: 'get' }],
+    ['{"op":"set","key":"k","value":null,"ttl":null}', { fields: { value: null, ttl: undefined } }],
+    ['{"op":"delete","key":"k","if":null}', { fields: { if: null } }],
+    ['{"op":"updateMany","entries":[{"key":"k","previous":null}]}', { fields: { entries: [{ previous: null }] } }],
+    ['{"op":"publish","topic":"t","data":null}', { fields: { data: null } }],
+    ['{"op":"transaction","parts":{"a":null},"tx":null}', { fields: { parts: { a: null }, tx: undefined } }],
     ['{"op":"send","data":"\\ud83c\\udfbb and \\u0000"}', { data: '🎻 and \0' }],
     ['{"op":"send","data":{"base64":"/wA="}}', { data: Buffer.from([255, 0]) }],
     ['{"op":"send","data":{"base64":"/wA"}}', { data: Buffer.from([255, 0]) }],
@@ -34,6 +46,26 @@ describe('a command of tutti pipe', () => {
   ]
   it.each(good)('%s is parsed', (line, command) => {
     expect(parseCommand(line)).toMatchObject(command)
+  })
+
+  it.each([
+    ['{"op":"send","data":"text","colour":"red"}', 'send', 'the command send ignores the unknown field colour; '],
+    ['{"op":"add","key":"k","value":1,"ttlMs":5}', 'extension', 'unknown field ttlMs (did you mean ttl?)'],
+    ['{"op":"tell","to":"b","data":{"base64":"","type":"png"}}', 'tell', '`data` ignores the unknown field type'],
+  ])('%s runs, with one warning', async (line, op, warning) => {
+    expect([parseCommand(line).op, parseCommand(line).op]).toEqual([op, op])
+    expect(await warningsOf('TUTTI_UNKNOWN_OPTION')).toEqual([expect.stringContaining(warning)])
+  })
+
+  it.each([
+    ['publsh', 'unknown command publsh (did you mean publish?)'],
+    ['update_many', 'did you mean updateMany?'],
+    ['shout', 'the known commands are send, tell'],
+  ])('with the op %s is refused with a hint', (op, hint) => {
+    expect(parseCommand(JSON.stringify({ op }))).toMatchObject({
+      op: 'refused',
+      message: expect.stringContaining(hint),
+    })
   })
 
   const bad: [line: string, code: string, id?: string][] = [

@@ -1,4 +1,5 @@
 import { TuttiError } from 'tutti'
+import { readPath } from '../../base/input/paths.js'
 import { readBytes, readPublicKeys } from '../key-files.js'
 import { wholeNumber } from '../member-options.js'
 import type { Fields, PipeExtension } from './extension.js'
@@ -15,7 +16,7 @@ interface ByzantineFlags {
 }
 
 export const BYZANTINE: PipeExtension<ByzantineFlags> = {
-  ops: ['reconfigure'],
+  ops: { reconfigure: ['members', 'timeoutMs'] },
 
   addOptions(command) {
     command
@@ -54,7 +55,7 @@ export const BYZANTINE: PipeExtension<ByzantineFlags> = {
 }
 
 function listOf({ members }: Fields): Record<string, string | Buffer> {
-  if (typeof members === 'string') return readPublicKeys('members', members)
+  if (typeof members === 'string') return readPublicKeys('members', readPath('members', members))
   // The API checks the keys.
   if (typeof members === 'object' && members !== null) return members as Record<string, string>
   throw badCommand('`members` must be a directory with NAME.pub for each member, or an object with their PEM keys')

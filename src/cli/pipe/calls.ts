@@ -13,7 +13,12 @@ const OPEN_MAX = 65_536
 
 /** The commands `ask` and `call`. With `--reply` and `--answer`, the program also serves them. */
 export const callsExtension: PipeExtension<CallFlags> = {
-  ops: ['ask', 'reply', 'call', 'answer'],
+  ops: {
+    ask: ['to', 'data', 'timeoutMs'],
+    reply: ['request', 'data', 'error'],
+    call: ['data', 'answer', 'electorateMin', 'safe', 'timeoutMs'],
+    answer: ['request', 'data', 'error'],
+  },
 
   addOptions(command) {
     command

@@ -1,6 +1,7 @@
 import type { Departure, ErrorCode, Member, Message, Order, View } from 'tutti'
+import { stringifyJson } from '../json.js'
+import { checkOp, fieldsOf, withExactIntegers } from './command-fields.js'
 import type { Fields } from './extension.js'
-import { EXTENSIONS } from './extensions.js'
 import { badCommand, commandError, dataJson, dataOf, stringOf } from './fields.js'
 
 /**
@@ -72,7 +73,6 @@ export function sizeOf(command: Queued): number {
 }
 
 const ORDERS = ['fifo', 'causal', 'total']
-const OP_HINT = 'use "send", "tell", "stats", "reform" or "leave"'
 
 /** Never throws: an invalid line becomes a refusal, with the id of the line if it has one. */
 export function parseCommand(line: string): MessageCommand {
@@ -80,36 +80,22 @@ export function parseCommand(line: string): MessageCommand {
   try {
     const fields = fieldsOf(line)
     if (typeof fields.id === 'string' && fields.op !== 'snapshot') id = fields.id
-    return commandOf(fields, id, line.length)
+    return commandOf(fields, id, line)
   } catch (error) {
     const { code, message } = commandError(error)
     return { op: 'refused', code, message, id }
   }
 }
 
-function fieldsOf(line: string): Fields {
-  let value: unknown
-  try {
-    value = JSON.parse(line)
-  } catch {
-    throw badCommand('the line is not valid JSON')
-  }
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields
-  throw badCommand('a command is a JSON object, such as {"op":"send","data":"hello"}')
-}
-
-function commandOf(fields: Fields, id: string | undefined, bytes: number): MessageCommand {
-  const { op } = fields
+function commandOf(fields: Fields, id: string | undefined, line: string): MessageCommand {
+  const op = checkOp(fields)
   if (op === 'stats' || op === 'leave' || op === 'reform') return { op }
   if (op === 'snapshot') return { op, data: dataOf(fields), request: requestOf(fields), after: afterOf(fields) }
   if (op === 'checkpoint') return { op, id, data: dataOf(fields), after: afterOf(fields) }
-  if (typeof op !== 'string') throw badCommand(`\`op\` is missing: ${OP_HINT}`)
-  if (op !== 'send' && op !== 'tell' && !EXTENSIONS.some(({ ops }) => ops.includes(op)))
-    throw badCommand(`there is no command ${JSON.stringify(op.slice(0, 40))}: ${OP_HINT}`)
   if (fields.id !== id) throw badCommand('`id` must be a string')
   if (op === 'send') return parseSend(fields, id)
   if (op === 'tell') return { op, id, data: dataOf(fields), to: stringOf(fields, 'to', 'the name of a member') }
-  return { op: 'extension', name: op, fields, bytes, id }
+  return { op: 'extension', name: op, fields: withExactIntegers(fields, line), bytes: line.length, id }
 }
 
 function requestOf({ request }: Fields): number {
@@ -133,7 +119,13 @@ function parseSend(fields: Fields, id: string | undefined): SendCommand {
 }
 
 export function eventLine(event: string, n: number, t: number, fields: object): string {
-  return `${JSON.stringify({ event, n, t, ...fields })}\n`
+  const line = { event, n, t, ...fields }
+  try {
+    return `${JSON.stringify(line)}\n`
+  } catch {
+    // The fast way fails on the bigint of an exact integer, which few events have.
+    return `${stringifyJson(line)}\n`
+  }
 }
 
 /** The JSON fields that all messages of one sender in one view have in common. */

@@ -1,9 +1,13 @@
+import { isDeepStrictEqual } from 'node:util'
 import { Command, InvalidArgumentError } from 'commander'
 import pino from 'pino'
 import { type JoinOptions, type LogOptions, type Order, TuttiError, type Waiting } from 'tutti'
+import { warnOfAmbiguity } from '../../base/input/warnings.js'
 import { wrapped } from '../columns.js'
 import { report } from '../exit.js'
+import { parseJson } from '../json.js'
 import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { OPS } from './command-fields.js'
 import { EventOutput } from './event-output.js'
 import { EXTENSIONS } from './extensions.js'
 import { PipeMember } from './member.js'
@@ -36,15 +40,14 @@ export function pipeCommand(): Command {
 Example:
   echo '{"op":"send","data":"hello","id":"1"}' | tutti pipe orders --name alice
 
-Commands: send, tell, snapshot, checkpoint, stats, reform, leave,
-${wrapped(`${EXTENSIONS.flatMap(({ ops }) => ops).join(', ')}.`).join('\n')}
+${wrapped(`Commands: ${[...OPS].join(', ')}.`).join('\n')}
 The member also leaves at the end of its standard input, unless --stay is given.
 docs/reference/pipe.md describes every field.`,
     )
   addMemberOptions(command)
     .option('--meta <json>', 'metadata that all members see in their views, such as {"port":3000}', json)
     .option('--order <order>', 'default order of messages: fifo (the default), causal or total')
-    .option('--expect <n>', 'hold back the first view until the group has n members', wholeNumber)
+    .option('--expect <n>', 'delay the first view until the group has n members', wholeNumber)
     .option('--partition <choice>', 'which sides of a partition continue: majority or continue')
     .option('--log <dir>', 'keep all messages in this directory, and read them after a restart')
     .option('--sync <when>', 'with --log: always, interval (the default) or never')
@@ -85,11 +88,16 @@ async function runPipe(group: string, flags: PipeFlags): Promise<never> {
 
 /** `join` checks the value. */
 function json(text: string): unknown {
+  let meta: unknown
   try {
-    return JSON.parse(text)
+    meta = JSON.parse(text)
   } catch {
     throw new InvalidArgumentError('It must be a JSON object, such as {"port":3000}.')
   }
+  // Members exchange their metadata as JSON, and each of them reads it with `JSON.parse`.
+  if (!isDeepStrictEqual(meta, parseJson(text)))
+    warnOfAmbiguity('number', text, '--meta has an integer beyond 2^53, which is rounded: write it as a string')
+  return meta
 }
 
 function unwritten(error: NodeJS.ErrnoException): TuttiError {

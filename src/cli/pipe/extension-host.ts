@@ -49,7 +49,10 @@ export class ExtensionHost {
     this.#runningBytes += bytes
     try {
       const operation = this.#commands.find(({ operations }) => operations?.[name])?.operations?.[name]
-      if (operation === undefined) throw new Error(`"${name}" needs an option: see \`tutti pipe --help\``)
+      if (operation === undefined)
+        throw new Error(
+          `"${name}" needs an option on the command line, such as --map or --transactions: see \`tutti pipe --help\``,
+        )
       const { event, ...result } = await operation(fields, signal)
       if (this.#running.has(command)) this.#pipe.event(event, { id, ...result })
     } catch (error) {

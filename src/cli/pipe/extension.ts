@@ -4,6 +4,9 @@ import type { Group, JoinOptions } from 'tutti'
 /** The fields of a command line, not checked yet. */
 export type Fields = Readonly<Record<string, unknown>>
 
+/** For each `op`, the names of its fields besides `op` and `id`. */
+export type OpFields = Readonly<Record<string, readonly string[]>>
+
 /** What an extension can do with its pipe. */
 export interface Pipe {
   readonly group: Group
@@ -34,8 +37,8 @@ export interface PipeCommands {
 
 /** A feature of `tutti pipe` with options, commands and events of its own. `extensions.ts` lists them. */
 export interface PipeExtension<Flags = object> {
-  /** The `op` of each of its commands. */
-  readonly ops: readonly string[]
+  /** Its commands. The pipe warns of any field that is not listed here. */
+  readonly ops: OpFields
   addOptions?(command: Command): void
   /** Further options for `join`. Throws ERR_TUTTI_OPTION for wrong usage. */
   joinOptions?(flags: Flags): JoinOptions

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { TuttiError } from 'tutti'
+import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { Fields } from './extension.js'
 
 export const badCommand = (message: string): TuttiError => new TuttiError('ERR_TUTTI_COMMAND', message)
@@ -25,11 +26,14 @@ export function stringOf(fields: Fields, name: string, expected = 'a string'): s
   return value
 }
 
+const BINARY_FIELDS: ReadonlySet<string> = new Set(['base64'])
+
 function parseData(data: unknown): Uint8Array | string | undefined {
   // Half a surrogate pair has no UTF-8 form, so encoding it would silently change the message.
   if (typeof data === 'string') return /\p{Surrogate}/u.test(data) ? undefined : data
   const base64 = typeof data === 'object' && data !== null && (data as Fields).base64
   if (typeof base64 !== 'string') return undefined
+  warnOfUnknownOptions('`data`', data, BINARY_FIELDS, 'field')
   const bytes = Buffer.from(base64, 'base64')
   // Buffer ignores characters that are not base64, so the result is too short if there are any.
   const digits = base64.replace(/={1,2}$/, '').length

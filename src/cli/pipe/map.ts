@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { TuttiError } from 'tutti'
 import { ReplicatedMap, type WriteOptions } from 'tutti/map'
 import { abortable } from '../../base/async.js'
+import { unknownName } from '../../base/unknown-options.js'
 import { plain } from '../values.js'
 import type { Fields, Pipe, PipeExtension } from './extension.js'
 import { badCommand, stringOf } from './fields.js'
@@ -14,7 +15,8 @@ interface MapFlags {
 
 type Operation = (map: ReplicatedMap<unknown>, fields: Fields, signal: AbortSignal) => Promise<object>
 
-const UPDATE_FIELDS = ['key', 'previous', 'value']
+const WRITE_FIELDS: readonly string[] = ['ttl', 'ephemeral', 'timeoutMs']
+const UPDATE_FIELDS: ReadonlySet<string> = new Set(['key', 'previous', 'value'])
 
 /** The commands, by `op`. The API checks their values, and each one ends with a `result` event. */
 const OPERATIONS: Readonly<Record<string, Operation>> = {
@@ -36,7 +38,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   delete: async (map, fields, signal) => {
     if (!('if' in fields)) return map.delete(keyOf(fields), { signal }).then(() => ({}))
     return {
-      deleted: await map.delete(keyOf(fields), { if: value => isDeepStrictEqual(plain(value), fields.if), signal }),
+      deleted: await map.delete(keyOf(fields), { if: value => printsAs(value, fields.if), signal }),
     }
   },
   sync: (map, _, signal) => map.sync({ signal }).then(() => ({})),
@@ -44,7 +46,15 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
 
 /** One shared map, with JSON values. */
 export const mapExtension: PipeExtension<MapFlags> = {
-  ops: Object.keys(OPERATIONS),
+  ops: {
+    get: ['key', 'timeoutMs'],
+    set: ['key', 'value', ...WRITE_FIELDS],
+    add: ['key', 'value', ...WRITE_FIELDS],
+    increment: ['key', 'by', ...WRITE_FIELDS],
+    updateMany: ['entries', ...WRITE_FIELDS],
+    delete: ['key', 'if', 'timeoutMs'],
+    sync: ['timeoutMs'],
+  },
 
   addOptions(command) {
     command
@@ -83,8 +93,7 @@ async function updateMany(map: ReplicatedMap<unknown>, fields: Fields, signal: A
   let found: object[] | undefined
   const conflict = new Error('an entry has another value')
   const change = (values: unknown[]): unknown[] => {
-    if (updates.every(({ previous }, i) => isDeepStrictEqual(plain(values[i]), previous)))
-      return updates.map(({ value }) => value)
+    if (updates.every(({ previous }, i) => printsAs(values[i], previous))) return updates.map(({ value }) => value)
     found = keys.map((key, i) => ({ key, value: plain(values[i]) }))
     throw conflict
   }
@@ -97,12 +106,17 @@ async function updateMany(map: ReplicatedMap<unknown>, fields: Fields, signal: A
   }
 }
 
+/** A program knows a value only as `get` prints it, and a number in JavaScript may print like an exact integer. */
+const printsAs = (value: unknown, given: unknown): boolean => isDeepStrictEqual(plain(value), plain(given))
+
 /** A misspelt `value` would delete the entry, so other fields are refused. */
 function updatesIn({ entries }: Fields): Fields[] {
-  const isUpdate = (each: unknown): boolean =>
-    typeof each === 'object' && each !== null && Object.keys(each).every(field => UPDATE_FIELDS.includes(field))
-  if (Array.isArray(entries) && entries.every(isUpdate)) return entries
-  throw badCommand('`entries` must be an array of objects with `key`, and optionally `previous` and `value`')
+  if (!Array.isArray(entries) || !entries.every(each => typeof each === 'object' && each !== null))
+    throw badCommand('`entries` must be an array of objects with `key`, and optionally `previous` and `value`')
+  const unknown = entries.flatMap(Object.keys).find(field => !UPDATE_FIELDS.has(field))
+  if (unknown !== undefined)
+    throw badCommand(`\`entries\` has the ${unknownName('field', unknown.slice(0, 40), UPDATE_FIELDS)}`)
+  return entries
 }
 
 async function follow(map: ReplicatedMap<unknown>, prefix: string, pipe: Pipe): Promise<void> {

@@ -183,7 +183,7 @@ export class PipeMember {
   }
 
   #giveUp(): void {
-    const cause = this.#session?.hasBegun ? 'flow control held the message back' : 'this member had no view yet'
+    const cause = this.#session?.hasBegun ? 'flow control delayed the message' : 'this member had no view yet'
     const message = `not sent before this member left: ${cause} for ${SEND_MS_MAX / 1000} s`
     this.#session?.giveUp(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message))
   }

@@ -202,7 +202,7 @@ export class PipeSession {
 
   /** Writes an error for each message whose result is still open, because this process ends before it is known. */
   abandon(): void {
-    const message = 'this member ended before the result was known; the message may have been delivered'
+    const message = 'this process exited before the result was known; the message may have been delivered'
     const error = new TuttiError('ERR_TUTTI_FATE_UNKNOWN', message)
     this.#extensions?.abandon()
     this.#asides.writeAll()

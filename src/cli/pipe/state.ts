@@ -58,7 +58,7 @@ export class PipeState implements GroupState {
     if (at < 0) return badCommand(`there is no open request ${request} for a snapshot`)
     const { messageN, resolve } = this.#requests[at]
     if (after !== undefined && after < messageN)
-      return badCommand(`the snapshot ${request} must contain event ${messageN}, and is that after event ${after}`)
+      return badCommand(`snapshot ${request} must include event ${messageN}, but \`after\` is only ${after}`)
     this.#requests.splice(at, 1)
     resolve(data)
     this.#onAnswer()

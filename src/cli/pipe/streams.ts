@@ -12,7 +12,13 @@ const WRITERS_MAX = 1_024
 
 /** Writes streams, and with `--streams` reads them. */
 export const streamsExtension: PipeExtension<StreamFlags> = {
-  ops: ['stream', 'write', 'end', 'destroy', 'discard'],
+  ops: {
+    stream: ['stream', 'meta'],
+    write: ['stream', 'data'],
+    end: ['stream', 'length'],
+    destroy: ['stream', 'error'],
+    discard: ['stream', 'error'],
+  },
 
   addOptions(command) {
     command.option('--streams', 'the program reads streams: events stream, chunk and ended')
@@ -54,7 +60,7 @@ class Writers {
 
   open({ stream: name, meta }: Fields, signal: AbortSignal): CommandOutcome {
     if (typeof name !== 'string' || this.#open.has(name))
-      throw badCommand('`stream` must be a string that names no open stream')
+      throw badCommand('`stream` must be a string, and not the name of a stream that is still open')
     if (this.#open.size >= WRITERS_MAX)
       throw new TuttiError('ERR_TUTTI_OVERFLOW', `${WRITERS_MAX} streams are open: end or destroy some of them`)
     const stream = this.#pipe.group.createWriteStream(meta as StreamMeta | undefined, { signal })
@@ -65,7 +71,7 @@ class Writers {
   async write(fields: Fields): Promise<CommandOutcome> {
     const writer = this.#writerOf(fields)
     const { stream } = writer
-    if (stream.writableEnded) throw badCommand('the stream has had its `end`')
+    if (stream.writableEnded) throw badCommand('the stream has already been closed with `end`')
     const data = dataOf(fields)
     writer.bytes += Buffer.byteLength(data)
     const error = await new Promise(resolve => stream.write(data, resolve))
@@ -76,11 +82,14 @@ class Writers {
   async end(fields: Fields): Promise<CommandOutcome> {
     const writer = this.#writerOf(fields)
     const { stream, bytes } = writer
-    if (stream.writableEnded) throw badCommand('the stream has had its `end`')
+    if (stream.writableEnded) throw badCommand('the stream has already been closed with `end`')
     // Check the length, because a program that does not wait for its answers would not notice in time that a `write`
     // was refused.
     if (fields.length === bytes) stream.end()
-    else stream.destroy(badCommand(`\`length\` must be the number of bytes written, of which ${bytes} were accepted`))
+    else
+      stream.destroy(
+        badCommand(`\`length\` must be the number of bytes written, but the pipe has accepted ${bytes} bytes`),
+      )
     const error = await writer.outcome
     if (this.#open.get(fields.stream) === writer) this.#open.delete(fields.stream)
     if (error !== undefined) throw error
@@ -97,7 +106,7 @@ class Writers {
 
   #writerOf({ stream }: Fields): Writer {
     const writer = this.#open.get(stream)
-    if (writer === undefined) throw badCommand('`stream` must name an open stream of the command `stream`')
+    if (writer === undefined) throw badCommand('`stream` must name a stream that the command `stream` has opened')
     return writer
   }
 }

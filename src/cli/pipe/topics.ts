@@ -11,7 +11,12 @@ interface TopicFlags {
 
 /** `publish` and `subscribe`, with the members that use `tutti/bus`. */
 export const topicsExtension: PipeExtension<TopicFlags> = {
-  ops: ['publish', 'clear', 'subscribe', 'unsubscribe'],
+  ops: {
+    publish: ['topic', 'data', 'retain', 'order', 'safe', 'timeoutMs'],
+    clear: ['topic', 'timeoutMs'],
+    subscribe: ['pattern', 'overflow', 'highWaterMark'],
+    unsubscribe: ['pattern'],
+  },
 
   addOptions(command) {
     command.option('--bus <name>', 'name of the bus for publish and subscribe (default: bus)')
@@ -53,7 +58,8 @@ export const topicsExtension: PipeExtension<TopicFlags> = {
         },
         async unsubscribe({ pattern }) {
           const subscription = subscriptions.get(pattern)
-          if (subscription === undefined) throw badCommand('`pattern` must be that of a subscription')
+          if (subscription === undefined)
+            throw badCommand('`pattern` must be a pattern that this program has subscribed to')
           subscriptions.delete(pattern)
           subscription.close()
           return { event: 'unsubscribed', pattern }

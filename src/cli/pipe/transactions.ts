@@ -10,6 +10,7 @@ import {
   transactions,
 } from 'tutti/transactions'
 import { PROTOCOLS } from '../../protocol/commit/decision.js'
+import { stringifyJson } from '../json.js'
 import { positiveNumber } from '../member-options.js'
 import type { CommandOutcome, Fields, Pipe, PipeExtension } from './extension.js'
 import { badCommand } from './fields.js'
@@ -24,7 +25,13 @@ interface TransactionFlags {
 
 /** `transaction` and `outcome`, and with `--participant` the handlers. */
 export const transactionsExtension: PipeExtension<TransactionFlags> = {
-  ops: ['transaction', 'outcome', 'participants', 'vote', 'done'],
+  ops: {
+    transaction: ['parts', 'tx', 'timeoutMs'],
+    outcome: ['tx', 'timeoutMs'],
+    participants: ['waitFor', 'timeoutMs'],
+    vote: ['tx', 'yes', 'reason'],
+    done: ['tx', 'error', 'heuristic'],
+  },
 
   addOptions(command) {
     command
@@ -103,7 +110,7 @@ class ProgramParticipant implements Participant {
   prepare(part: unknown, { id }: Transaction): Promise<void> {
     if (this.#pipe.leaving.aborted) throw new Error('the program is leaving')
     // A caller in Node.js can send types that JSON lacks, and a part must not change on its way.
-    JSON.stringify(part, (_key, value) => {
+    stringifyJson(part, (_original, value) => {
       const isLossy =
         value instanceof Map || value instanceof Set || (typeof value === 'number' && !Number.isFinite(value))
       if (isLossy) throw new Error('the part has a value that JSON cannot represent')
@@ -126,16 +133,17 @@ class ProgramParticipant implements Participant {
     if (typeof yes !== 'boolean') throw badCommand('`yes` must be true or false')
     if (typeof reason !== 'string') throw badCommand('`reason` must be a string')
     const settle = this.#votes.get(tx)
-    if (settle === undefined) throw badCommand('`tx` must be that of a `prepare` event that still awaits its vote')
+    if (settle === undefined) throw badCommand('`tx` must be the id in a `prepare` event that has no vote yet')
     settle(yes ? undefined : new Error(reason))
   }
 
   done({ tx, error, heuristic }: Fields): void {
     if (heuristic !== undefined && (typeof heuristic !== 'string' || error !== undefined))
-      throw badCommand('`heuristic` must be a string, and excludes `error`')
+      throw badCommand('`heuristic` must be a string, and cannot be combined with `error`')
     if (error !== undefined && typeof error !== 'string') throw badCommand('`error` must be a string')
     const settle = this.#outcomes.get(tx)
-    if (settle === undefined) throw badCommand('`tx` must be that of an open `commit` or `abort` event')
+    if (settle === undefined)
+      throw badCommand('`tx` must be the id in a `commit` or `abort` event that has no `done` yet')
     if (heuristic !== undefined) settle(new HeuristicError(heuristic))
     else settle(error === undefined ? undefined : new Error(error))
   }
