@@ -30,14 +30,14 @@ export function backupCommand(): Command {
     .option('--log <dir>', 'copy the log of a stopped member instead')
     .addOption(new Option('--from <member>', 'the member that sends its log (default: any)').conflicts('log'))
     .option('--members <dir>', 'Byzantine mode: a directory with NAME.pub for each member')
-    .option('--checkpoint-bytes <n>', 'with --members: the same as in the group (default: 32 MiB)', wholeNumber)
-    .option('--message-bytes-max <bytes>', 'with --members: the same as in the group', wholeNumber)
+    .option('--checkpoint-bytes <n>', 'with --members: the value that the group uses (default: 32 MiB)', wholeNumber)
+    .option('--message-bytes-max <bytes>', 'with --members: the value that the group uses', wholeNumber)
     .option('--timeout <seconds>', 'give up after this time without progress', positiveNumber, 30)
     .option('--json', 'print one JSON object')
     .addHelpText(
       'after',
       `
-The backup of a running group has every write that was confirmed before the
+The backup of a running group has every write that was committed before the
 command began. The command joins the group while it runs, without a vote.
 
 Examples:

@@ -177,7 +177,7 @@ class Chat {
     this.#lines.once('close', () => {
       this.#isClosed = true
       // Lines that were already entered are still sent. The timer restarts for each of them.
-      const reason = `flow control held a line back for ${SEND_MS_MAX / 1000} s`
+      const reason = `flow control delayed a line for ${SEND_MS_MAX / 1000} s`
       const giveUp = () => this.#stop.abort(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
       this.#sendTimer = setTimeout(giveUp, SEND_MS_MAX).unref()
     })

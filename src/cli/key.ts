@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { Command, Option } from 'commander'
 import { type FaultProof, TuttiError, verifyProof } from 'tutti'
+import { decoded } from '../base/input/text.js'
 import { endWithReader, FAILED } from './exit.js'
 import { readBytes, readPublicKeys, writeKeyPairs } from './key-files.js'
 import { printable } from './terminal.js'
@@ -42,9 +43,7 @@ Every member needs all .pub files. A .key file stays on its member's host.`,
 
 /** The file holds a proof, or the whole event. */
 function readProof(file: string): FaultProof {
-  const bytes = readBytes('--verify', file)
-  // Windows PowerShell redirects output as UTF-16.
-  const text = new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes)
+  const text = decoded(readBytes('--verify', file))
   try {
     const json = JSON.parse(text)
     const proof = json.proof ?? json

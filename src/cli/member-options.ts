@@ -1,5 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { JoinOptions, ObserverOptions, Plaintext } from 'tutti'
+import { namesHosts } from '../base/input/peers.js'
+import { asNumber } from '../base/input/quantities.js'
+import { entriesIn } from '../base/input/text.js'
 import { bytesPerSecond } from './rates.js'
 import { readSecrets } from './secrets.js'
 
@@ -8,7 +11,7 @@ export interface NetworkFlags {
   readonly interface?: string
   readonly address?: string
   readonly port?: number
-  readonly peers?: string
+  readonly peers?: readonly string[]
   readonly secretFile?: readonly string[]
   readonly plaintext?: Plaintext
 }
@@ -26,14 +29,14 @@ export interface MemberFlags extends NetworkFlags {
 export function addMemberOptions(command: Command): Command {
   const name = "this member's name, unique in the group (default: host name and a random number)"
   const servers = "number of voters in the deployment, including witnesses (default: the group's value)"
-  const confirm = 'with logs and --servers: whom a write waits for (default: all)'
-  const quorumMin = "minimum number of voters for a leader, locks and confirmed writes (default: the group's value)"
+  const confirm = 'with logs and --servers: which members a write waits for (default: all)'
+  const quorumMin = "minimum number of voters for a leader, locks and committed writes (default: the group's value)"
   const votersMax = "for large groups: maximum number of voters (default: the group's value)"
   const rate = 'maximum send rate of this member per second, such as 5MB or 40Mbit (default: no cap)'
   return addNetworkOptions(
     command
       .option('--name <name>', name)
-      .option('--servers <voters>', servers, wholeNumber)
+      .option('--servers <voters>', servers, serverCount)
       .addOption(new Option('--confirm <members>', confirm).choices(['all', 'majority']))
       .option('--quorum-min <voters>', quorumMin, wholeNumber)
       .option('--voters-max <voters>', votersMax, wholeNumber)
@@ -42,18 +45,21 @@ export function addMemberOptions(command: Command): Command {
 }
 
 export const faultsOption = (): Option =>
-  new Option('--faults <spec>', 'faults to inject into received packets, such as loss=0.1,duplicate=0.01,delay=5..20ms')
+  new Option(
+    '--faults <spec>',
+    'faults to inject into received packets, such as loss=0.1,duplicate=0.01,delay=5..20ms',
+  ).argParser((spec, earlier?: string) => (earlier === undefined ? spec : `${earlier},${spec}`))
 
 export function addNetworkOptions(command: Command): Command {
   return command
     .option('--interface <interface>', 'address or name of a network interface (default: that of the default route)')
     .option('--address <address>', "multicast address (default: derived from the group's name)")
     .option('--port <port>', 'UDP port (default: 7475)', wholeNumber)
-    .option('--peers <peers>', 'HOST[:PORT],... of the members, for networks without multicast')
+    .option('--peers <peers>', 'HOST[:PORT],... of the members, for networks without multicast; repeatable', collect)
     .option(
       '--secret-file <file>',
       'secrets of an encrypted group, one per line (default: those in $TUTTI_SECRET)',
-      (file: string, earlier: string[] = []) => [...earlier, file],
+      collect,
     )
     .option('--plaintext <step>', 'send, then accept: the steps that turn on encryption in a running group')
 }
@@ -70,9 +76,34 @@ export function networkOptionsOf(flags: NetworkFlags): ObserverOptions {
   return { interface: flags.interface, address, port, peers, secret: readSecrets(flags.secretFile), plaintext }
 }
 
+/** The parser of a flag that may be given several times, each time with one value. */
+export const collect = (text: string, earlier: readonly string[] = []): string[] => [...earlier, text]
+
+/**
+ * Makes the parser of one flag that takes a list. If the flag is given several times, `parse` gets all their entries.
+ * The parser keeps the entries itself, because commander would pass the default as the earlier value.
+ */
+export function listOf<T>(parse: (entries: readonly string[]) => T): (text: string) => T {
+  const entries: string[] = []
+  return text => {
+    const added = entriesIn(text)
+    if (added.length === 0) throw new InvalidArgumentError('The list is empty.')
+    entries.push(...added)
+    return parse(entries)
+  }
+}
+
 export function wholeNumber(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('It must be a whole number.')
-  return Number(text)
+  const value = asNumber(text)
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value
+  throw new InvalidArgumentError('It must be a whole number.')
+}
+
+export function serverCount(text: string): number {
+  if (!namesHosts(text)) return wholeNumber(text)
+  throw new InvalidArgumentError(
+    'It must be a whole number: how many servers there are. Pass their hosts with --peers.',
+  )
 }
 
 export const slowMemberPolicy = (text: string): JoinOptions['slowMember'] =>

@@ -22,7 +22,7 @@ const SETTLE_MS = 500
 export function probeCommand(): Command {
   return new Command('probe')
     .description('check whether multicast works on this machine and to other hosts, and how to fix it')
-    .option('--interface <interface...>', 'network interfaces, by address or name (default: all)')
+    .option('--interface <interface...>', 'network interfaces, by address or name (default: all)', addInterfaces)
     .option('--address <address>', 'multicast address to test, IPv4 or IPv6')
     .option('--port <port>', 'UDP port to test', wholeNumber)
     .option('--seconds <s>', 'how long to listen on each interface', positiveNumber)
@@ -48,6 +48,9 @@ Example:
       else if (isLive) await keepListening(report, flags)
     })
 }
+
+/** Only commas separate the names, because those of Windows contain spaces. */
+const addInterfaces = (text: string, earlier: readonly string[] = []): string[] => [...earlier, ...text.split(',')]
 
 /** Listens on the interface that leads to other hosts, and prints its report again whenever the verdict changes. */
 async function keepListening({ interfaces }: ProbeReport, { address, port }: ProbeFlags): Promise<void> {

@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { openApprover } from '../node/crypto/approver.js'
 import { wrapped } from './columns.js'
 import { readBytes, readPublicKeys } from './key-files.js'
-import { addNetworkOptions, type NetworkFlags, positiveNumber } from './member-options.js'
+import { addNetworkOptions, collect, type NetworkFlags, positiveNumber } from './member-options.js'
 import { withOperator } from './operator/open.js'
 import { reconfigure } from './operator/reconfiguration.js'
 import { print, printable } from './terminal.js'
@@ -19,11 +19,7 @@ export function reconfigureCommand(): Command {
     .description('change the members or keys of a running Byzantine group')
     .argument('<group>', 'name of the group')
     .requiredOption('--members <dir>', 'a directory with NAME.pub for each member after the change')
-    .requiredOption(
-      '--key <file>',
-      'the private key of a current member; repeatable',
-      (file: string, files: readonly string[] = []) => [...files, file],
-    )
+    .requiredOption('--key <file>', 'the private key of a current member; repeatable', collect)
     .option('--timeout <seconds>', 'give up after this time', positiveNumber, 600)
     .option('--json', 'print one JSON object')
     .addHelpText(

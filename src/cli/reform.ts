@@ -25,8 +25,9 @@ export function reformCommand(): Command {
     .addHelpText(
       'after',
       `
-It says what may be lost, and asks before it acts. It refuses while the group
-has a quorum, and does not join it. If no member runs, use tutti log --reform.
+The command says what may be lost, and asks before it acts. It does not join the
+group, and refuses while the group has a quorum. If no member is running, use
+tutti log --reform.
 
 Example:
   tutti reform orders`,
@@ -52,7 +53,7 @@ function planText({ founder, missing, ahead }: ReformPlan, group: string): strin
   const absent = missing.length > 0 ? missing.join(', ') : 'the missing members'
   const paragraphs = [
     `${group} has no quorum. It would continue from ${founder.name}, which has ${historyText(founder)}.`,
-    `Whatever only ${absent} received is lost, even confirmed writes. If they are still running behind a partition, there will be two groups, and two holders of a lock.`,
+    `Whatever only ${absent} received is lost, even committed writes. If they are still running behind a partition, there will be two groups, and two holders of a lock.`,
     ...(ahead.length > 0 ? [`${ahead.join(', ')} may have more than ${founder.name}, and would lose that.`] : []),
   ]
   return paragraphs.flatMap(text => [...wrapped(printable(text)), ''])
@@ -72,6 +73,6 @@ async function confirm(group: string): Promise<void> {
 
 function reformedText({ members, outside }: ReformedGroup, group: string): string {
   const late = outside.length > 0 ? ` Not in it yet: ${outside.join(', ')}.` : ''
-  const more = 'If it has `servers` or `quorumMin`, it writes again once that quorum of servers runs.'
+  const more = 'If the group has `servers` or `quorumMin`, it accepts writes again once a quorum of servers is running.'
   return `${group} continues with ${members.join(', ')}.${late} ${more}`
 }

@@ -23,8 +23,8 @@ export function removeCommand(): Command {
     .addHelpText(
       'after',
       `
-A member that answers leaves, and its program gets ERR_TUTTI_REMOVED. A silent
-one is excluded at once. The command does not join the group.
+A member that answers leaves, and its program gets ERR_TUTTI_REMOVED. A member
+that does not answer is excluded at once. The command does not join the group.
 
 Examples:
   tutti remove orders server-3
@@ -39,11 +39,11 @@ Examples:
 
 async function runRemoveSeat(group: string, member: string, flags: RemoveFlags): Promise<void> {
   const { id, name } = await withOperator(group, flags, operator => removeSeat(operator, member, flags.timeout * 1_000))
-  const text = `${name} has no seat in ${group} any more. The next server that joins takes a free one.`
+  const text = `${name} has no seat in ${group} any more. The next server that joins takes a free seat.`
   print(flags.json ? [JSON.stringify({ removed: name, seat: id })] : wrapped(printable(text)))
 }
 
 const removedText = ({ removed, how }: Removed, group: string): string =>
   how === 'left'
-    ? `${removed} has left ${group}. It joins again only if its program does, or is started again.`
+    ? `${removed} has left ${group}. It returns only if its program calls join again, or is restarted.`
     : `${removed} did not answer, and ${group} has excluded it. It rejoins if its process is still alive.`

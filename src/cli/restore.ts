@@ -23,7 +23,7 @@ export function restoreCommand(): Command {
     .argument('[dir]', 'the directory of the new log')
     .option('--group <name>', 'name of the new group')
     .option('--servers <voters>', 'number of voters in the deployment', wholeNumber)
-    .option('--quorum-min <voters>', 'minimum number of voters for confirmed writes', wholeNumber)
+    .option('--quorum-min <voters>', 'minimum number of voters for committed writes', wholeNumber)
     .option('--voters-max <voters>', 'maximum number of voters', wholeNumber)
     .option('--failure-timeout-ms <ms>', 'silence after which a member is suspected', wholeNumber)
     .option('--slow-member <ms>', 'exclude a slow reader after this time, or `wait`', slowMemberPolicy)
@@ -39,7 +39,7 @@ export function restoreCommand(): Command {
       'after',
       `
 Options that are left out keep the values of the old group. Restore to one
-server, and start the others with empty directories. It never overwrites a log.
+server, and start the others with empty directories. No log is overwritten.
 Restore a Byzantine group at each member, with the same options except --name.
 
 Examples:
@@ -76,6 +76,6 @@ function restoredText(restored: Restored, dir: string): string {
   const { group, quorumMin, lineage } = restored
   if (lineage !== undefined)
     return `Restored ${group} ${extentOf(restored)}. Restore it at the other members too: each must report the lineage ${lineage}. The group begins once ${quorumMin} of them run.`
-  const needs = quorumMin > 1 ? ` It confirms writes once ${quorumMin} servers run.` : ''
+  const needs = quorumMin > 1 ? ` It commits writes once ${quorumMin} servers run.` : ''
   return `Restored ${group} ${extentOf(restored)}. Start one member with ${dir}, and then the others with empty directories.${needs}`
 }

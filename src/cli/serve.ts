@@ -1,8 +1,16 @@
 import { hostname } from 'node:os'
 import { Command, Option } from 'commander'
 import { type JoinOptions, TuttiError } from 'tutti'
+import { asShare } from '../base/input/quantities.js'
 import { defaultLogDir, hasLogFiles, serversWithLogs } from './log-dirs.js'
-import { addNetworkOptions, atLeast, positiveNumber, slowMemberPolicy, wholeNumber } from './member-options.js'
+import {
+  addNetworkOptions,
+  atLeast,
+  positiveNumber,
+  serverCount,
+  slowMemberPolicy,
+  wholeNumber,
+} from './member-options.js'
 import { type HttpAddress, httpAddress, StatusServer } from './status-server.js'
 import { runWitness, type WitnessFlags } from './witness.js'
 
@@ -21,13 +29,13 @@ const NO_SECRET = 'tutti: without --secret-file or $TUTTI_SECRET, anyone on the 
 
 export function serveCommand(): Command {
   const name = new Option('--name <name>', "this server's name, unique in the group")
-  const confirm = new Option('--confirm <members>', 'whom a write waits for').choices(['all', 'majority'])
+  const confirm = new Option('--confirm <members>', 'which members a write waits for').choices(['all', 'majority'])
   const command = new Command('serve')
     .description('run a server for applications that join with voter: false')
     .argument('<group>', 'name of the group')
     .addOption(name.default(hostname(), 'the host name'))
     .option('--log <dir>', 'directory of the message log (default: data/NAME)')
-    .option('--servers <voters>', 'number of servers in the deployment', wholeNumber, 3)
+    .option('--servers <voters>', 'number of servers in the deployment', serverCount, 3)
     .addOption(confirm.default('majority'))
     .option('--failure-timeout-ms <ms>', 'how long a server or client may be silent', wholeNumber, 3_000)
     .option('--slow-member <ms>', 'at the first start: exclude a slow reader after this time', slowMemberPolicy)
@@ -38,7 +46,7 @@ export function serveCommand(): Command {
     )
     .option('--memory-share-max <share>', 'maps stop growing at this share of the memory (default: 0.75)', shareOf)
     .option('--packet-bytes <bytes>', "size of the largest packet (default: from the interface's MTU)", wholeNumber)
-    .option('--voters-max <voters>', 'for more than 30 members: the number of servers', wholeNumber)
+    .option('--voters-max <voters>', 'for more than 30 members: set it to the number of servers', wholeNumber)
     .option(
       '--http <[host:]port>',
       'serve /healthz, /livez, /metrics and a status page (default host: 127.0.0.1)',
@@ -48,8 +56,8 @@ export function serveCommand(): Command {
       'after',
       `
 The servers keep maps, locks, shards, run-once keys, retained values and the
-states of the adapters on disk. The first start waits for all of them. Each
-runs until Ctrl-C or SIGTERM.
+states of the adapters on disk. At the first start, the group waits for all
+servers. Each server runs until Ctrl-C or SIGTERM.
 
 Example:
   tutti serve orders --name a --peers 10.0.0.1,10.0.0.2,10.0.0.3 \\
@@ -85,4 +93,4 @@ function checkHostName(group: string, name: string): void {
   )
 }
 
-const shareOf = (text: string): number => positiveNumber(text.replace(/%$/, '')) / (text.endsWith('%') ? 100 : 1)
+const shareOf = (text: string): number => positiveNumber(String(asShare(text)))

@@ -36,7 +36,7 @@ import {
 } from 'tutti/sim'
 import { columns } from '../base/columns.js'
 import { endWithReader, FAILED } from './exit.js'
-import { atLeast, positiveNumber, wholeNumber } from './member-options.js'
+import { atLeast, listOf, positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, print, styler } from './terminal.js'
 
 const WORKLOAD_OF = {
@@ -92,12 +92,12 @@ export function simCommand(): Command {
     .option(
       '--faults <faults>',
       `number of faults, or kinds of ${KINDS.join(', ')} (default: 3 to 6 faults, drawn from the seed)`,
-      faultsOf,
+      listOf(faultsOf),
     )
     .option(
       '--orders <orders>',
       `orders of the messages, from ${ORDERS.join(', ')}; some messages are also safe`,
-      ordersOf,
+      listOf(ordersOf),
     )
     .option('--congested', 'slow links, small queues and TCP flows in every seed (default: in a third of them)')
     .option('--no-congested', 'no congestion in any seed')
@@ -272,15 +272,15 @@ function verdict(guarantees: readonly string[], violations: readonly Violation[]
   })
 }
 
-function faultsOf(text: string): number | FaultKind[] {
-  if (/^\d+$/.test(text)) return Number(text)
-  return someOf(KINDS, text)
+function faultsOf(words: readonly string[]): number | FaultKind[] {
+  // A number is not a list, so a later one replaces an earlier one.
+  if (words.every(word => /^\d+$/.test(word))) return Number(words.at(-1))
+  return someOf(KINDS, words)
 }
 
-const ordersOf = (text: string): Order[] => someOf(ORDERS, text)
+const ordersOf = (words: readonly string[]): Order[] => someOf(ORDERS, words)
 
-function someOf<T extends string>(known: readonly T[], text: string): T[] {
-  const words = text.split(',')
+function someOf<T extends string>(known: readonly T[], words: readonly string[]): T[] {
   const unknown = words.find(word => !(known as readonly string[]).includes(word))
   if (unknown !== undefined) throw new InvalidArgumentError(`${unknown} is none of ${known.join(', ')}.`)
   return words as T[]

@@ -56,7 +56,7 @@ export function stateCommand(): Command {
     '--dismiss <transaction>': 'finish a transaction with a heuristic outcome',
     '--seats': 'list only the seats, without joining',
     '--topics [pattern]': 'print the retained values of all topics, or of those that match',
-    '--verify': 'compare the copies of all maps and custom states; exit with 1 if they differ',
+    '--verify': 'compare the copies of all maps and state machines; exit with 1 if they differ',
   })
     .option('--bus <name>', 'with --topics: name of the bus (default: bus)')
     .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
@@ -64,7 +64,7 @@ export function stateCommand(): Command {
       'after',
       `
 The command joins the group for a moment, without a vote. If the group has no
-quorum, it lists the members and what each has instead, and exits with 1.
+quorum, the command lists the members and their histories, and exits with 1.
 For a Byzantine group, it lists only the members and their condition.
 
 Examples:

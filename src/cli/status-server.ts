@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { InvalidArgumentError } from 'commander'
 import type { Group } from 'tutti'
 import { observe } from 'tutti/observe'
+import { readAddress } from '../base/input/addresses.js'
 import { isAddress } from './host-header.js'
 import { reply } from './page-server.js'
 
@@ -13,9 +14,10 @@ export interface HttpAddress {
 }
 
 export function httpAddress(text: string): HttpAddress {
-  const [, ipv6, host = ipv6 ?? '127.0.0.1', port] = /^(?:\[(.+)\]:|([^:]+)?:)?(\d+)$/.exec(text) ?? []
-  if (!(Number(port) <= 0xffff)) throw new InvalidArgumentError('It must be such as 7476, 0.0.0.0:7476 or [::]:7476.')
-  return { host, port: Number(port) }
+  const [, ipv6, host = ipv6 ?? '127.0.0.1', port] = /^(?:\[(.+)\]:|([^:]+)?:)?(\d+)$/.exec(text.trim()) ?? []
+  if (!(Number(port) <= 0xffff))
+    throw new InvalidArgumentError('It must be a port, or a host and a port, such as 7476, 0.0.0.0:7476 or [::]:7476.')
+  return { host: readAddress('--http', host), port: Number(port) }
 }
 
 /** Serves the routes of `observe`, and `/livez`, which answers whenever the process runs. */
@@ -41,7 +43,7 @@ export class StatusServer {
     const isLoopback = /^(127\.|::1$)/.test((this.#server.address() as AddressInfo).address)
     this.#server.on('request', (request, response) => {
       if (isLoopback && !isAddress(request.headers.host)) reply(response, 403, 'Open this page by its IP address.\n')
-      else if (request.url === '/livez') reply(response, 200, 'ok\n')
+      else if (request.url?.split('?', 1)[0] === '/livez') reply(response, 200, 'ok\n')
       else status(request, response)
     })
   }

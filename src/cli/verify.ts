@@ -27,7 +27,7 @@ export function verificationReport(
   const states = statesIn(digests)
   const isEqual = states.every(state => state.isEqual)
   if (isJson) return { isEqual, lines: [toJson({ index, isEqual, states })] }
-  if (states.length === 0) return { isEqual, lines: ['no member has a map or a custom state open'] }
+  if (states.length === 0) return { isEqual, lines: ['no member has a map or a state machine open'] }
   const rows = states.flatMap(({ name, copies }) =>
     copies.map(({ member, digest, problem }) => [name, member, digest ?? `none: ${problem}`]),
   )

@@ -3,9 +3,9 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { reportPicture, SCALE_SIZES } from 'tutti/bench'
 import { version } from '../../base/version.js'
 import { endWithReader } from '../exit.js'
-import { atLeast, positiveNumber, wholeNumber } from '../member-options.js'
+import { atLeast, listOf, positiveNumber, wholeNumber } from '../member-options.js'
 import { feedCommand } from './feed.js'
-import { listWithin, membersOf, SIZE_MAX, takeFlagsOfParent, within } from './flags.js'
+import { allWithin, membersOf, SIZE_MAX, takeFlagsOfParent, within } from './flags.js'
 import { lanCommand } from './lan.js'
 import { linksCommand } from './links.js'
 import { machine } from './output.js'
@@ -21,11 +21,16 @@ export function benchCommand(): Command {
     .option(
       '--sizes <bytes>',
       'message sizes, comma-separated (default: 100,1000,8000; api: 100,1000; logs, encryption: 1000)',
-      sizesOf,
+      listOf(sizesOf),
     )
-    .option('--loss <percents>', 'percentages of lost packets for loss, comma-separated', lossesOf, [0, 1, 5, 10])
+    .option(
+      '--loss <percents>',
+      'percentages of lost packets for loss, comma-separated',
+      listOf(lossesOf),
+      [0, 1, 5, 10],
+    )
     .option('--members <n>', 'number of member processes', membersOf, 4)
-    .option('--groups <sizes>', 'group sizes for scale, comma-separated', groupsOf, [...SCALE_SIZES])
+    .option('--groups <sizes>', 'group sizes for scale, comma-separated', listOf(groupsOf), [...SCALE_SIZES])
     .option('--voters-max <n>', 'the votersMax option for scale', text => within(text, 3, GROUP_MAX), 7)
     .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
     .option('--samples <n>', 'number of latencies to measure at each load', atLeast(1), 5000)
@@ -52,15 +57,15 @@ export function benchCommand(): Command {
       `
 Workloads, with their aliases. All members run on this machine:
   api           w0  listeners, 'for await' and awaited sends
-  throughput    w1  FIFO order, beside UDP without a protocol
-  order         w2  causal, total and safe total order, beside FIFO order
+  throughput    w1  FIFO order, compared with UDP without a protocol
+  order         w2  causal, total and safe total order, compared with FIFO
   latency       w3  total order at 0, 10, 50 and 80 % of the highest rate
   failover      w4  view changes after kills, stops and joins
   loss          w5  goodput under packet loss; needs root, ip, nft and ethtool
   logs          w6  each level of sync, with logs in TMPDIR
-  transactions  w7  each commit protocol, beside map.set
+  transactions  w7  each commit protocol, compared with map.set
   byzantine     w8  with and without a faulty member
-  encryption    w9  beside a plain group, with and without koffi
+  encryption    w9  compared with a plain group, with and without koffi
   all               all of the above, in about 20 minutes
   scale             simulated groups; 1,000 members take minutes and 3 GB
 
@@ -101,16 +106,16 @@ function addWorkload(text: string, earlier: readonly WorkloadName[] = []): Workl
   return [...earlier, name]
 }
 
-function sizesOf(text: string): number[] {
-  return text.split(',').map(size => {
+function sizesOf(sizes: readonly string[]): number[] {
+  return sizes.map(size => {
     const bytes = wholeNumber(size)
     if (bytes < 1 || bytes > SIZE_MAX) throw new InvalidArgumentError(`A size is from 1 to ${SIZE_MAX} bytes.`)
     return bytes
   })
 }
 
-function lossesOf(text: string): number[] {
-  const percents = text.split(',').map(wholeNumber)
+function lossesOf(losses: readonly string[]): number[] {
+  const percents = losses.map(loss => wholeNumber(loss.replace(/%$/, '')))
   if (percents.some(percent => percent > 50)) throw new InvalidArgumentError('Losses are whole numbers from 0 to 50.')
   // Sort in ascending order, because each result is compared with that of the lowest loss.
   return percents.sort((a, b) => a - b)
@@ -119,4 +124,4 @@ function lossesOf(text: string): number[] {
 /** The largest group that fits into the memory of the simulation. */
 const GROUP_MAX = 1_500
 
-const groupsOf = (text: string): number[] => listWithin(text, 3, GROUP_MAX).sort((a, b) => a - b)
+const groupsOf = (sizes: readonly string[]): number[] => allWithin(sizes, 3, GROUP_MAX).sort((a, b) => a - b)

@@ -12,7 +12,8 @@ import {
 } from 'tutti/bench'
 import { version } from '../../base/version.js'
 import { thousands } from '../columns.js'
-import { addComparisonOptions, type ComparisonFlags, listWithin, releaseIn, within } from './flags.js'
+import { listOf } from '../member-options.js'
+import { addComparisonOptions, allWithin, type ComparisonFlags, releaseIn, within } from './flags.js'
 import { fixed, machine, tableText, warnIfBusy, withProgress } from './output.js'
 
 interface FeedFlags extends ComparisonFlags {
@@ -27,8 +28,13 @@ const MESSAGES_MIN = 10
 
 export function feedCommand(): Command {
   const command = new Command('feed')
-    .description('measure the CPU cost and latency of a modest feed, beside bare UDP, NATS and Redis')
-    .option('--rates <n>', 'messages per second, comma-separated', text => listWithin(text, 1, 10_000), [1_000, 100])
+    .description('measure the CPU cost and latency of a modest feed, next to bare UDP, NATS and Redis')
+    .option(
+      '--rates <n>',
+      'messages per second, comma-separated',
+      listOf(rates => allWithin(rates, 1, 10_000)),
+      [1_000, 100],
+    )
     .option('--bytes <n>', 'size of a message', text => within(text, 8, 8_192), 100)
     .addHelpText(
       'after',

@@ -15,9 +15,9 @@ export const SIZE_MAX = 16_777_216
 
 export const membersOf = (text: string): number => within(text, 2, 32)
 
-/** Parses a comma-separated list, and drops repetitions. */
-export function listWithin(text: string, min: number, max: number): number[] {
-  return [...new Set(text.split(',').map(each => within(each.trim(), min, max)))]
+/** Parses the entries of a list, and drops repetitions. */
+export function allWithin(entries: readonly string[], min: number, max: number): number[] {
+  return [...new Set(entries.map(each => within(each, min, max)))]
 }
 
 export const releaseIn = (dir: string): Promise<Release> =>

@@ -3,7 +3,8 @@ import { TuttiError } from 'tutti'
 import { runWire, type WireCase, type WireResult, whyNoWire } from 'tutti/bench'
 import { version } from '../../base/version.js'
 import { thousands } from '../columns.js'
-import { addComparisonOptions, type ComparisonFlags, listWithin, releaseIn, within } from './flags.js'
+import { listOf } from '../member-options.js'
+import { addComparisonOptions, allWithin, type ComparisonFlags, releaseIn, within } from './flags.js'
 import { fixed, machine, percent, tableText, warnIfBusy, withProgress } from './output.js'
 
 interface WireFlags extends ComparisonFlags {
@@ -19,8 +20,13 @@ const SET_UP_SECONDS = 1
 
 export function wireCommand(): Command {
   const command = new Command('wire')
-    .description('measure the CPU cost of packets that arrive one by one, beside TCP; needs Linux and root')
-    .option('--mbit <rates>', 'rates of the link, comma-separated', text => listWithin(text, 1, 10_000), [100, 1_000])
+    .description('measure the CPU cost of packets that arrive one by one, next to TCP; needs Linux and root')
+    .option(
+      '--mbit <rates>',
+      'rates of the link, comma-separated',
+      listOf(rates => allWithin(rates, 1, 10_000)),
+      [100, 1_000],
+    )
     .option('--receivers <n>', 'number of receivers', text => within(text, 1, 31), 1)
     .option('--bytes <n>', 'size of a message', text => within(text, 1, 65_536), 1_000)
     .option('--peers', 'the group uses peers instead of multicast')

@@ -129,7 +129,7 @@ export class FileSender {
     } catch (error) {
       this.#progress.result(`${name}: stopped after ${rateText(stream.bytesWritten)} of ${rateText(size)}`)
       if ((error as TuttiError).code !== 'ERR_TUTTI_STREAM') throw error
-      this.#progress.notice('all receivers have ended, or this member has lost contact with them')
+      this.#progress.notice('all receivers have exited, or this member has lost contact with them')
     } finally {
       detach()
       const answers = stream.receivers.filter(({ member }) => !isSender(member) && !skip.includes(member.incarnation))

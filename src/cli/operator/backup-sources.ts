@@ -38,7 +38,7 @@ export async function backupSources(operator: Operator, from?: string): Promise<
       `${older.name} runs tutti ${older.version}, which sends no backups: ${stopped}`,
     )
   if (sources.length === 0)
-    throw new TuttiError('ERR_TUTTI_OPTION', `${from ?? group} keeps no log, and a backup is a copy of one`)
+    throw new TuttiError('ERR_TUTTI_OPTION', `${from ?? group} keeps no log, and a backup is a copy of a log`)
   // A member without a vote may still be receiving the log.
   const merit = ({ voter, standing }: MemberReport) => 2 * Number(voter) + Number(!standing?.isWitness)
   return sources.sort((a, b) => merit(b) - merit(a) || b.place!.rank - a.place!.rank).map(({ name }) => name)

@@ -60,7 +60,7 @@ export class Operator {
     if (all.length > 0)
       throw new TuttiError(
         'ERR_TUTTI_UNSUPPORTED',
-        `${this.group} is a Byzantine group, which takes no orders from outside: \`tutti reconfigure\` changes its members`,
+        `${this.group} is a Byzantine group, which accepts no instructions from outside: \`tutti reconfigure\` changes its members`,
       )
     throw this.#silence()
   }

@@ -121,10 +121,13 @@ function noFounder(group: string, reports: readonly MemberReport[], from: string
   const older = considered.find(({ standing }) => standing === null)
   if (older !== undefined) {
     const remedy = 'call `group.reform()` there, or stop it and run `tutti log DIR --reform`'
-    const problem = `${older.name} runs tutti ${older.version}, which takes no instructions`
+    const problem = `${older.name} runs tutti ${older.version}, which accepts no instructions`
     return new TuttiError('ERR_TUTTI_VERSION', `${problem}: ${remedy}`)
   }
   const names = considered.map(({ name }) => name).join(', ')
   const remedy = 'start a member that has been a voter, or restore a backup'
-  return new TuttiError('ERR_TUTTI_STATE', `${group} cannot continue from ${names}, with no state of it: ${remedy}`)
+  return new TuttiError(
+    'ERR_TUTTI_STATE',
+    `${group} cannot continue from ${names}, with none of the group's state: ${remedy}`,
+  )
 }

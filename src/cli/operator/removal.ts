@@ -69,7 +69,7 @@ function targetIn(reports: readonly MemberReport[], name: string, group: string)
     throw new TuttiError('ERR_TUTTI_NOT_MEMBER', `${group} has no member '${name}': ${known}`)
   }
   if (excluderIn(reports, name) !== undefined) return undefined
-  const problem = `${name} does not answer, and no voter runs a release that takes instructions`
+  const problem = `${name} does not answer, and no voter runs a release that accepts instructions`
   throw new TuttiError('ERR_TUTTI_VERSION', `${problem}: the group excludes it after its failure timeout`)
 }
 

@@ -40,7 +40,7 @@ export async function removeSeat(operator: Operator, which: string, timeoutMs: n
       const remedy = 'start another server, which takes the seat, or lower `servers`'
       throw new TuttiError(
         'ERR_TUTTI_QUORUM',
-        `${group} would have too few seats without that of ${seat.name}: ${remedy}`,
+        `${group} would have too few seats without the seat of ${seat.name}: ${remedy}`,
       )
     }
     reports = await operator.survey(isDone)

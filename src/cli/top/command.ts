@@ -21,7 +21,7 @@ const SURVEYS_MAX = 4
 
 export function topCommand(): Command {
   const command = new Command('top')
-    .description('show the members of a group, their rates, and who is holding it up')
+    .description('show the members of a group, their rates, and which of them slow it down')
     .argument('<group>', 'name of the group')
     .option(
       '--web [port]',
@@ -32,8 +32,8 @@ export function topCommand(): Command {
     .addHelpText(
       'after',
       `
-It does not join the group. On a terminal it runs until Ctrl-C; otherwise it
-prints the state once. The exit code is 1 if no member answers.
+The command does not join the group. On a terminal it runs until Ctrl-C;
+otherwise it prints the state once. The exit code is 1 if no member answers.
 
 Example:
   tutti top orders`,
