@@ -35,7 +35,7 @@ function expectAtCap(rates: readonly number[], cap = CAP, shareMin = 0.97): void
   expect(mean(rates)).toBeGreaterThanOrEqual(shareMin * cap)
 }
 
-test.each([Number.NaN, 0, -1, 9_999, Number.NEGATIVE_INFINITY, '5000000', '5MB', null, 5_000_000n])(
+test.each([Number.NaN, 0, -1, 9_999, Number.NEGATIVE_INFINITY, '9999', '9kB', null, 5_000_000n])(
   '%s is no cap',
   value => {
     expect(() => checkOptions('orders', { bytesPerSecondMax: value as number })).toThrow(

@@ -126,9 +126,11 @@ describe('the store', () => {
   test('takes a window as text, and refuses one that is no duration', async () => {
     vi.useFakeTimers({ toFake: ['Date'], now: 1_000 })
     const store = new TuttiStore((await membersOf(sim, ['a']))[0])
-    store.init({ windowMs: '500' as never })
-    expect(store.increment('ann').resetTime).toEqual(new Date(1_500))
-    for (const windowMs of ['1m', 0, -1, Infinity, undefined])
+    for (const windowMs of ['500', '0.5s']) {
+      store.init({ windowMs } as never)
+      expect(store.increment(windowMs).resetTime).toEqual(new Date(1_500))
+    }
+    for (const windowMs of ['1MB', 0, -1, Infinity, undefined])
       expect(() => store.init({ windowMs } as never)).toThrow('windowMs')
   })
 

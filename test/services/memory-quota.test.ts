@@ -169,7 +169,7 @@ test.each([
   expect(text).toMatch(new RegExp(`^  d .* ${percent}%$`, 'm'))
 })
 
-test.each([0, 75, Number.NaN, '0.5', false])('memoryShareMax cannot be %j', value => {
+test.each([0, 75, Number.NaN, 'half', false])('memoryShareMax cannot be %j', value => {
   expect(() => checkOptions('orders', { limits: { memoryShareMax: value as number } })).toThrow('above 0 and at most 1')
 })
 

@@ -287,7 +287,7 @@ test('with `log.timeoutMs: Infinity` the member stays', { tags: 'slow' }, async 
   expect(world.members('a')).toBe('abc')
 })
 
-test.each([0, 999, 1.5, '5000'])('`log.timeoutMs: %j` is refused', async timeoutMs => {
+test.each([0, 999, 1.5, '5kB'])('`log.timeoutMs: %j` is refused', async timeoutMs => {
   const joining = new LoggedWorld().spawn('a', { log: { dir: 'log', timeoutMs: timeoutMs as number } })
   await expect(joining).rejects.toThrow('log.timeoutMs must be a whole number from 1000 to 3600000')
 })

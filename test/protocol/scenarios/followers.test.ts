@@ -95,7 +95,7 @@ describe('votes', () => {
 
   test.each([
     [{ votersMax: 2 }, /votersMax must be a whole number from 3 to 4096, not 2/],
-    [{ votersMax: '7' }, /not '7'/],
+    [{ votersMax: 'seven' }, /not 'seven'/],
     [{ votersMax: 3, quorumMin: 4 }, /quorumMin is a number of voters/],
   ])('%j is refused', async (options, message) => {
     await expect(new World().spawn('a', options as JoinOptions)).rejects.toThrow(message)

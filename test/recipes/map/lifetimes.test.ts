@@ -262,7 +262,7 @@ test('a replay of the log removes ephemeral entries at the same places', async (
 
 test('wrong lifetimes are refused', { tags: 'slow' }, async () => {
   const { a } = await mapWorld()
-  const wrong = [0, -1, Number.NaN, Number.POSITIVE_INFINITY, '5s', null].map(ttl => ({ ttl }))
+  const wrong = [0, -1, Number.NaN, Number.POSITIVE_INFINITY, 'soon', null].map(ttl => ({ ttl }))
   for (const options of [...wrong, { ephemeral: 1 }] as never[])
     for (const call of [
       () => a.map.set('k', 1, options),
