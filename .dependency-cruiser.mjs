@@ -2,7 +2,17 @@
 import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
 
 const BASICS = ['recent', 'types', 'health', 'errors', 'prose', 'inspect', 'slab', 'delivery', 'wire']
-const BELOW_RUNTIME = [...BASICS, 'async', 'async-scope', 'unknown-options', 'ports', 'log', 'contract', 'view']
+const BELOW_RUNTIME = [
+  ...BASICS,
+  'async',
+  'async-scope',
+  'input',
+  'unknown-options',
+  'ports',
+  'log',
+  'contract',
+  'view',
+]
 
 /**
  * A layer is a folder of src/ or src/protocol/, a file of src/base/, or an entry point. Besides its own files it may
@@ -24,7 +34,8 @@ const LAYERS = {
   copies: { node: true },
   async: { layers: ['errors'], node: true },
   'async-scope': { node: true },
-  'unknown-options': { layers: ['errors'], node: true },
+  input: { layers: ['errors', 'types'], node: true },
+  'unknown-options': { layers: ['errors', 'input'], node: true },
   slab: { layers: ['errors'] },
   members: {},
   'agreed-view': { layers: ['members'] },
@@ -44,7 +55,7 @@ const LAYERS = {
   paxos: { layers: ['errors'] },
   commit: { layers: ['errors', 'recent'] },
   seal: {
-    layers: ['types', 'errors', 'slab', 'ports', 'network-decorator', 'wire'],
+    layers: ['types', 'errors', 'input/text', 'slab', 'ports', 'network-decorator', 'wire'],
     node: ['crypto'],
     packages: ['lru-cache'],
   },
@@ -100,6 +111,7 @@ const LAYERS = {
       'types',
       'errors',
       'async',
+      'input',
       'unknown-options',
       'slab',
       'ports',
@@ -138,6 +150,7 @@ const LAYERS = {
   'log-directory': {
     layers: [
       'errors',
+      'input',
       'unknown-options',
       'ports',
       'log',
@@ -151,6 +164,7 @@ const LAYERS = {
     layers: [
       'errors',
       'async',
+      'input',
       'unknown-options',
       'async-scope',
       'inspect',
@@ -172,6 +186,7 @@ const LAYERS = {
       'view-cause',
       'async',
       'async-scope',
+      'input',
       'unknown-options',
       'runtime/fifo',
       'runtime/turn-budget',
@@ -196,6 +211,8 @@ const LAYERS = {
       'columns',
       'version',
       'async',
+      'input',
+      'unknown-options',
       'health',
       'reports',
       'view-cause',
