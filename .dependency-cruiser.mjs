@@ -209,6 +209,7 @@ const LAYERS = {
       'recent',
       'package-files',
       'columns',
+      'prose',
       'version',
       'async',
       'input',

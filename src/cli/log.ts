@@ -12,6 +12,7 @@ import {
   type ViewSummary,
 } from 'tutti/log'
 import { columns } from '../base/columns.js'
+import { sizeText } from '../base/prose.js'
 import { shortened, thousands, wrapped } from './columns.js'
 import { endWithReader, FAILED } from './exit.js'
 import { addExclusiveOptions } from './member-options.js'
@@ -157,11 +158,3 @@ function reformText({ group, name, index, without, isSalvaged }: Reformed): stri
 }
 
 const counted = (count: number, noun: string): string => `${thousands(count)} ${noun}${count === 1 ? '' : 's'}`
-
-function sizeText(bytes: number): string {
-  if (bytes < 1_000) return `${bytes} B`
-  const units = ['kB', 'MB', 'GB', 'TB']
-  let size = bytes / 1_000
-  for (; size >= 999.95 && units.length > 1; units.shift()) size /= 1_000
-  return `${size.toFixed(1)} ${units[0]}`
-}

@@ -35,7 +35,7 @@ test.runIf(isPossible)('the servers of the benchmark outlast a reboot of the swi
   expect(await run('switch', '--only', 'tutti')).toMatch(/, 0 of \d+ confirmed writes lost, no operator\n$/)
 })
 
-test("the benchmark of outages joins with the options of the production example", () => {
+test('the benchmark of outages joins with the options of the production example', () => {
   const optionsIn = (file: string) =>
     /await join\(.*?^\}\)/ms.exec(readFileSync(file, 'utf8'))![0].replace(/ \/\/.*/g, '')
   expect(optionsIn('bench/outages/server.mjs')).toBe(optionsIn('examples/production/server.mjs'))
