@@ -304,7 +304,10 @@ describe('the size of a message', () => {
 describe('a message with wrong data or options', () => {
   test.each([[undefined], [null], [7], [{}], [[1, 2]]])('%j is refused', async data => {
     const [a] = await membersOf(sim, ['a'])
-    await expect(a.send(data as never)).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
+    await expect(a.send(data as never)).rejects.toMatchObject({
+      code: 'ERR_TUTTI_OPTION',
+      message: expect.stringContaining('pack or JSON.stringify'),
+    })
     expect(() => a.offer(data as never)).toThrow(TuttiError)
   })
 
