@@ -22,7 +22,7 @@ function emptyPath(): string {
 describe('tutti bench feed', () => {
   it.each([
     ['--rates 0', 'from 1 to 10000'],
-    ['--rates 100,', 'whole number'],
+    ['--rates 100,x', 'whole number'],
     ['--bytes 7', 'from 8 to 8192'],
     ['--rates 1000,5 --seconds 1', 'needs 10 messages'],
     ['--sizes 100', '--sizes is not an option of `tutti bench feed`'],

@@ -21,8 +21,10 @@ const SLABS_MAX = 64
 type Deliver = (bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLast: boolean) => void
 
 /**
- * V8 compiles slower code for functions that see both Uint8Array and Buffer. Deno reads each datagram into 64 KiB of its
- * own, so a datagram that does not fill its memory is copied. Otherwise a short message would keep all of that alive.
+ * V8 compiles slower code for functions that see both Uint8Array and Buffer.
+ *
+ * Deno reads each datagram into 64 KiB of new memory, all of which a short message would keep alive. So a datagram
+ * that does not fill its memory is copied.
  */
 const plain = (bytes: Buffer): Uint8Array =>
   bytes.buffer.byteLength === bytes.length ? new Uint8Array(bytes.buffer) : new Uint8Array(bytes)

@@ -6,7 +6,7 @@ export const HEAP_BYTES = 4 << 20
 const CHECKPOINT_BYTES = 512 << 10
 
 export const NAMES = ['a', 'b', 'c']
-/** The options of the production example. */
+/** The README's options for production. */
 export const LOGGED: JoinOptions = {
   servers: 3,
   confirm: 'majority',
