@@ -18,7 +18,7 @@ class Members {
   #sent = 0
   #dir = mkdtempSync(`${tmpdir()}/compare-`)
 
-  /** @param isProduction  use the options that the README recommends for production, in place of plain FIFO order */
+  /** @param isProduction  use the options of examples/production/server.mjs, in place of plain FIFO order */
   constructor(build, { reader, members, isProduction }) {
     const network = { port: randomInt(20_000, 32_000), interface: HOST }
     const options = { build, reader, ...network, expect: members, failureTimeoutMs: FAILURE_TIMEOUT_MS }

@@ -8,7 +8,7 @@ const HOST = '127.0.0.1'
 const SERVERS = ['a', 'b', 'c']
 const SECRET = 'a secret for this measurement'
 
-/** Those of the README. With `peers`, each member on a host takes one of 16 ports. */
+/** The options of examples/production/server.mjs. With `peers`, each member on a host takes one of 16 ports. */
 const productionOptions = () => ({
   ...freeGroup(16),
   interface: HOST,

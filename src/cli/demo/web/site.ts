@@ -31,7 +31,7 @@ export class DemoSite extends PageServer {
 
   /** Starts to compute the chapter that a visitor sees first. */
   prepare(seed: number): void {
-    // The thread has reported a failure, and the first visitor's request will try again.
+    // Nobody awaits this result. If the run fails, the thread calls `failed`, and the first visitor causes a new run.
     this.#chapters.get({ name: CHAPTERS[0].name, seed }).catch(() => {})
   }
 
