@@ -114,6 +114,11 @@ export class Fragments {
     this.#sink = sink
   }
 
+  /** How much of the unfinished message has arrived. */
+  get partialBytes(): number {
+    return this.isPartial ? this.#filled : 0
+  }
+
   /**
    * Reads the next packet of the stream, which is at `at` in `slab` and whose messages begin at `body`. Returns false
    * if its body is malformed; the rest of the body is then dropped.

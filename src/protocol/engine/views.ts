@@ -86,6 +86,7 @@ export class Views {
     environment.parked.install(view)
     const streams = new ViewStreams(view, this.#incarnation, index ?? before!.index, environment, nowMs)
     if (last !== null) streams.inheritRoundTrips(last)
+    if (before !== null) streams.restarted.inherit(before.restarted, nowMs)
     this.current = streams
     this.isLogged = view.logged
     counters.views++

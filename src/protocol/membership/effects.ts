@@ -28,6 +28,8 @@ export interface ClosableStreams {
   readonly isBroken: boolean
   /** Ranks of the members that keep this one's window closed for longer than the group allows. */
   readonly tooSlow: readonly number[]
+  /** Names the members that are resending a slow message, which a view change would interrupt once more. */
+  readonly restarted: { senders(nowMs: number): readonly string[] }
   /** Ranks of the members that block this member's stream and answer none of its requests. */
   unreachable(nowMs: number, timeouts: FailureTimeouts): readonly number[]
   /** Member `rank` has another endpoint for the rest of the view. */

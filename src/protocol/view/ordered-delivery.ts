@@ -146,6 +146,11 @@ export class OrderedDelivery implements DeliverySink {
     return this.#readers.some((reader, rank) => reader !== undefined && distance(reader.upTo, cut[rank]) > 0)
   }
 
+  /** Ranks of the members of whose last message only a part has arrived. */
+  get ranksWithinMessage(): number[] {
+    return this.#readers.flatMap((reader, rank) => (reader !== undefined && reader.partialBytes > 0 ? rank : []))
+  }
+
   /** The application has not read all messages. */
   get hasUnread(): boolean {
     return this.#readers.some(reader => reader !== undefined && distance(reader.upTo, reader.consumed) > 0)

@@ -28,6 +28,8 @@ export class StreamReader implements SwitchSink {
   channel = 0
   /** These messages follow a switch in their packet. */
   hasSwitched = false
+  /** A message of this stream has been delivered. */
+  hasDelivered = false
   readonly #options: ReaderOptions
   readonly #sink: DeliverySink
   /** By the code of the order. */
@@ -82,6 +84,11 @@ export class StreamReader implements SwitchSink {
     return this.#fragments[FIFO]?.isPartial === true
   }
 
+  /** How much has arrived of the messages that are unfinished, in any order. */
+  get partialBytes(): number {
+    return this.#fragments.reduce((sum, fragments) => sum + (fragments?.partialBytes ?? 0), 0)
+  }
+
   switched(tag: number): void {
     this.channel = tag
     this.hasSwitched = true
@@ -89,6 +96,7 @@ export class StreamReader implements SwitchSink {
 
   /** Messages that end in packet `seq` go to the application. */
   onDelivered(seq: number): void {
+    this.hasDelivered = true
     this.#mark(seq, 1)
   }
 

@@ -36,6 +36,7 @@ import { OrderedDelivery } from './ordered-delivery.js'
 import { publish } from './published.js'
 import { ReceiveStream, ReceiveStreams } from './receive-stream.js'
 import { hasFewReports, hearsAll, Reports } from './reports.js'
+import { RestartedMessages } from './restarted-messages.js'
 import { RunSpacing } from './run-spacing.js'
 import { SectionReports } from './sections/section-reports.js'
 import { SharedWindow } from './sections/shared-window.js'
@@ -98,6 +99,7 @@ export class ViewStreams {
   /** Ranks of the members whose packets have requested a report on their arrival. */
   readonly #requesting: number[] = []
   readonly recovery: LossRecovery
+  readonly restarted: RestartedMessages
   readonly slow: SlowReaderDetector
   readonly #environment: ViewEnvironment
 
@@ -142,6 +144,7 @@ export class ViewStreams {
       assembled: rank => this.incoming.of(rank)?.onAssembled(),
       requested: (rank, seq) => this.#feedback.reportWhenConsumed(rank, seq),
     })
+    this.restarted = new RestartedMessages(view, this.delivery)
     const reader = this.delivery.reader(this.rank)
     const flags = checkBodies ? BODY_CHECKED : 0
     const frame = { kind: DATA, groupTag, tag, rank: this.rank, packetBytes, flags }

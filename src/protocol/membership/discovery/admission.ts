@@ -10,8 +10,9 @@ import { HEADER_BYTES } from '../../../wire/header.js'
 import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../../wire/limits.js'
 import { metaBytes, totalMetaBytes } from '../../../wire/meta.js'
 import { decodeProfile, encodeProfile, type Profile } from '../../../wire/profile.js'
+import { absentSeats } from '../../../wire/seats.js'
 import { Shares } from '../../../wire/shares.js'
-import { type AgreedView, identityOf, lacksVoters, type Peer, peerOf } from '../../../wire/view-codec.js'
+import { type AgreedView, headcount, identityOf, lacksVoters, type Peer, peerOf } from '../../../wire/view-codec.js'
 import { decideFrame, REPEAT_MS } from '../agreement/decision-log.js'
 import { missingFeature } from '../agreement/negotiation.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
@@ -21,7 +22,7 @@ import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
 import { isProvisional } from './beacons.js'
 import { UNREACHED_MAX } from './exclusions.js'
 import { Invitations } from './invitations.js'
-import { INVITED, REACHED, UNREACHED } from './join-blockers.js'
+import { INVITED, LARGE_MESSAGE, REACHED, UNREACHED } from './join-blockers.js'
 
 /** How long after an invitation a member of another lineage may end that lineage for this one. */
 const INVITED_LINEAGE_MS = 1_500
@@ -164,6 +165,11 @@ export class Admission {
       this.#sendWait(incarnation, from, 'name', [view.members[namesake].name])
       return watch.probe(namesake, this.#namesakes.probe(namesake, name, incarnation, from))
     }
+    // Only joins wait for a large message. Each member can leave only once, so the view then comes to rest.
+    const senders = watch.streams.restarted.senders(nowMs)
+    const isReturning = lineage !== null || namesake >= 0 || join.origin?.length === 8
+    if (senders.length > 0 && !isReturning && !isMissingServer(claimed, profile, view))
+      return this.#sendWait(incarnation, from, LARGE_MESSAGE, senders)
     if (lineage !== null && lineage !== view.lineage) {
       // The other lineage would end for good. It must not end for this one if this one may be dead itself, or is about
       // to end too (C7).
@@ -266,6 +272,13 @@ function fitting(names: readonly string[]): string[] {
  */
 const isClient = ({ hasLog }: Peer, { role }: Profile, view: AgreedView): boolean =>
   role === 'non-voter' || (view.logged && !hasLog && (lacksVoters(view) || view.servers !== undefined))
+
+/** Whether the group has fewer servers than it is configured for, and the joiner could be one of them. */
+function isMissingServer({ hasLog }: Peer, { role }: Profile, view: AgreedView): boolean {
+  if (role === 'non-voter' || (view.logged && !hasLog)) return false
+  if (absentSeats(view.seats ?? [], view.members).length > 0) return true
+  return lacksVoters(view) || headcount(view) < Math.max(view.expect, view.servers ?? 0)
+}
 
 /** Why the options of a joiner do not fit a group with or without logs, or null. */
 function mismatchOf({ hasLog, state, role }: Peer, { logged }: AgreedView): string | null {
