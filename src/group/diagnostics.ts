@@ -262,6 +262,15 @@ export class Diagnostics implements Reporter {
     this.possibleLoss(`${problem}. To prevent that, ${remedy}. To handle it yourself, listen for 'merged'`)
   }
 
+  /** This member has sent to a group of its own, although the group was running at that endpoint. */
+  overlooked(at: Endpoint): void {
+    if (this.#hasReportedLoss) return
+    const problem =
+      `this member created a group of its own, because the member at ${textOf(at)} answered too late. ` +
+      'What this member sent while it was alone has reached no other member'
+    this.warn('TUTTI_POSSIBLE_LOSS', `${problem}. To wait for the group, join with \`voter: false\` or \`expect: 2\``)
+  }
+
   /** This member is back in a group that it had taken for dead. */
   returned(): void {
     if (this.#group.listenerCount('merged') > 0) return

@@ -4,7 +4,7 @@ import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
 import { optionError, TuttiError } from '../base/errors.js'
 import { INSPECT, type Inspect, print } from '../base/inspect.js'
 import type { ClockPort, Ports } from '../base/ports.js'
-import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../base/types.js'
+import type { Endpoint, ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../base/types.js'
 import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import type { EngineConfig } from '../protocol/contract/config.js'
 import type { EngineEvent } from '../protocol/contract/events.js'
@@ -482,6 +482,7 @@ export class Group extends Messenger<GroupEvents> {
   /**
    * Leaves the group: accepted messages are sent, the other members agree on a view without this one, and the sockets
    * close. If that takes more than 5 s, the member closes anyway, and the promise rejects with ERR_TUTTI_LEAVE_TIMEOUT.
+   * A member that has just created its group waits briefly for an overlooked group to answer, and warns if one does.
    */
   leave(): Promise<void> {
     this.scope.run(() => {
@@ -684,11 +685,21 @@ export class Group extends Messenger<GroupEvents> {
       this.#messaging.releases.onReport(event.report)
       this.#services.trusting?.healer?.onReport(event.report)
     } else if (event.type === 'lease-expired') this.#onLeaseExpired()
+    else if (event.type === 'overlooked') this.#onOverlooked(event.at, event.outcome)
     else if (event.type === 'abandoned') this.#endStint(event.lineage, event.isStale)
     else if (event.type === 'excluded') this.#rejoin(event.lineage, event.isStale, event.reason)
     else if (event.type === 'closed') this.#close(event.error)
     else if (event.type === 'removed' && !this.#lifecycle.isLeaving)
       this.#leaveBecause(new TuttiError('ERR_TUTTI_REMOVED', `an operator has removed this member from ${this.name}`))
+  }
+
+  /** A leaver's writes are lost with it. In a merge only messages count, because states report their own losses. */
+  #onOverlooked(at: Endpoint, outcome: 'left' | 'merged'): void {
+    const isSilentLoss =
+      outcome === 'left'
+        ? this.#context.engine.counters.messagesOut > 0
+        : this.#mergeLosses.hasSentAlone && this.listenerCount('merged') === 0
+    if (isSilentLoss) this.#diagnostics.overlooked(at)
   }
 
   #endStint(lineage: string, isStale: boolean, exclusion?: ExclusionReason): void {

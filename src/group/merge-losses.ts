@@ -1,4 +1,4 @@
-import type { DeliveredEvent, StateEvent } from '../base/delivery.js'
+import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
 import type { ViewEvent } from '../base/types.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
@@ -18,6 +18,8 @@ export interface MergeHost {
  * their own losses when they are replaced.
  */
 export class MergeLosses {
+  /** The application has sent a message that only this member has received, and that no log will pass on. */
+  hasSentAlone = false
   readonly #host: MergeHost
   /**
    * - `joined`: this member has joined or founded its lineage.
@@ -35,8 +37,7 @@ export class MergeLosses {
 
   onBatch(batch: readonly (DeliveredEvent | StateEvent)[]): void {
     for (const event of batch) {
-      if (event.type === 'messages')
-        this.#isAtStake ||= (event.safe !== false || this.#phase === 'split') && !this.#host.isReserved(event.channel)
+      if (event.type === 'messages') this.#onMessages(event)
       else if (event.type === 'view') this.#onView(event)
       else if (event.type === 'excluded') this.#end('joined')
       else if (event.type === 'merged' && !event.won) this.#onGivenWay()
@@ -46,6 +47,12 @@ export class MergeLosses {
   /** Sends that have resolved are lost with the view. */
   onLost(): void {
     this.#isAtStake = true
+  }
+
+  #onMessages(event: Delivery): void {
+    this.#isAtStake ||= (event.safe !== false || this.#phase === 'split') && !this.#host.isReserved(event.channel)
+    if (this.#view?.members.length === 1 && !this.#view.logged)
+      this.hasSentAlone ||= !this.#host.isReserved(event.channel)
   }
 
   #onView({ agreed, hasUnstableTail }: ViewEvent): void {

@@ -138,6 +138,9 @@ export const CLIENTS = 1 << 11
  */
 export const ANCESTRY = 2 ** 32
 
+/** A joiner understands that it waits for a large message (view/restarted-messages.ts). */
+export const MESSAGE_WAITS = 2 ** 34
+
 /** The fields in which profiles and views carry a set of features. */
 interface FeatureWords {
   readonly features?: number | null | undefined
@@ -198,4 +201,5 @@ export const FEATURES = unionOf(
   CLIENTS,
   MAP_ENTRIES,
   ANCESTRY,
+  MESSAGE_WAITS,
 )

@@ -220,6 +220,7 @@ export class Engine {
 
   get deadlineMs(): number {
     if (this.#isClosed) return Number.POSITIVE_INFINITY
+    if (this.#membership.isListening) return this.#membership.deadlineMs
     return Math.min(
       this.#membership.deadlineMs,
       this.#current?.deadlineMs ?? Number.POSITIVE_INFINITY,
@@ -422,7 +423,7 @@ export class Engine {
     this.#eventLoop.beginTurn(nowMs)
     this.#tryLeave(nowMs)
     if (!this.#isClosed) this.#membership.due(nowMs)
-    if (this.#isClosed) return
+    if (this.#isClosed || this.#membership.isListening) return
     this.#bulkStreams.endTurn()
     const current = this.#current
     current?.onMembership(this.#membership.hasQuorum, this.#membership.watch?.isWaking ?? false)

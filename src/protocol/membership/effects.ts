@@ -62,6 +62,8 @@ export type LineageWarning =
   | { readonly type: 'rival'; readonly problem: string }
   /** A group of the same name cannot merge with this one, because it has members of an older release. */
   | { readonly type: 'outdated'; readonly at: Endpoint }
+  /** This member was alone although the group ran at `at` (discovery/lone-founder.ts). It has now left or merged. */
+  | { readonly type: 'overlooked'; readonly at: Endpoint; readonly outcome: 'left' | 'merged' }
   /** This member continues the group, which may have gone on without it. `missing` names the voters that it lacks. */
   | { readonly type: 'stale'; readonly as: 'survivor' | 'heir' | 're-former'; readonly missing: readonly string[] }
 

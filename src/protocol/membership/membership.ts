@@ -29,7 +29,8 @@ import { Beacons, rivalry } from './discovery/beacons.js'
 import { Discovery } from './discovery/discovery.js'
 import { heirView } from './discovery/heir.js'
 import type { JoinBlocker } from './discovery/join-blockers.js'
-import type { MembershipEffects, MembershipOptions } from './effects.js'
+import { LoneFounder } from './discovery/lone-founder.js'
+import type { ClosableStreams, MembershipEffects, MembershipOptions } from './effects.js'
 import { NEVER } from './failure/failure-detector.js'
 import { Pauses } from './failure/pauses.js'
 import { unknownLeases } from './leases/leadership.js'
@@ -66,6 +67,8 @@ export class Membership {
   #hasLateJoiners = false
   /** The last lineage that this member was in, or null. */
   #lineage: string | null
+  /** Exists from the founding of a group by a new process until its first view with another member. */
+  #loneFounder: LoneFounder | undefined
 
   constructor(options: MembershipOptions, effects: MembershipEffects, nowMs: number) {
     this.#options = options
@@ -83,7 +86,12 @@ export class Membership {
   /** The watch of the current view, or null without a view. */
   get watch(): ViewChangeCoordinator | null {
     const phase = this.#phase
-    return phase.is === 'discovering' || phase.is === 'lingering' ? null : phase.watch
+    return phase.is === 'discovering' || phase.is === 'lingering' || phase.is === 'listening' ? null : phase.watch
+  }
+
+  /** Whether this member has ended its group, and only waits for late answers. */
+  get isListening(): boolean {
+    return this.#phase.is === 'listening'
   }
 
   get #discovery(): Discovery | null {
@@ -130,6 +138,8 @@ export class Membership {
         return Math.min(phase.closing.untilMs, this.#moves.deadlineMs, this.#beacons.deadlineMs, relayAtMs)
       case 'lingering':
         return relayAtMs
+      case 'listening':
+        return phase.founder.answerByMs
       default:
         return Number.POSITIVE_INFINITY
     }
@@ -153,6 +163,7 @@ export class Membership {
    * lost for good.
    */
   reform(nowMs: number): void {
+    if (this.isListening) return
     const { persisted, self, decisions, hasChanges, writeIndex } = this.#options
     const delivered = self.state === 'held' ? this.watch?.streams.index : undefined
     const hasMessages = this.watch?.streams.hasMessages || undefined
@@ -232,6 +243,7 @@ export class Membership {
 
   due(nowMs: number): void {
     if (this.#phase.is === 'gone') return
+    if (this.#phase.is === 'listening') return this.#listen(this.#phase.founder, nowMs)
     this.#notePause(nowMs)
     // Only a new incarnation can continue.
     if (this.watch?.streams.isBroken) return this.#onExcluded(null, null, nowMs)
@@ -245,11 +257,27 @@ export class Membership {
     if (mayGo || (this.#phase.is === 'discovering' && nowMs >= this.#phase.giveUpAtMs)) this.#close()
     // The last member needs no decision to leave.
     if (!this.isLeaving || watch === null || this.#relay.isResending) return
-    if (watch.view.members.length === 1) {
-      watch.streams.close(watch.streams.wedge())
-      this.#close()
-      // A view without a majority of the seats can never reach a decision.
-    } else if (lacksSeats(watch.view)) this.#close()
+    if (watch.view.members.length === 1) this.#endGroup(watch.streams, nowMs)
+    // A view without a majority of the seats can never reach a decision.
+    else if (lacksSeats(watch.view)) this.#close()
+  }
+
+  #endGroup(streams: ClosableStreams, nowMs: number): void {
+    streams.close(streams.wedge())
+    const founder = this.#loneFounder
+    if (founder === undefined || this.#phase.is !== 'in view' || !streams.hasMessages) return this.#close()
+    this.#enter({ is: 'listening', founder })
+    this.#listen(founder, nowMs)
+  }
+
+  #listen({ overlooked, answerByMs }: LoneFounder, nowMs: number): void {
+    if (overlooked !== undefined || nowMs >= answerByMs) this.#close()
+  }
+
+  #endLoneFounding(outcome: 'left' | 'merged'): void {
+    const at = this.#loneFounder?.overlooked
+    this.#loneFounder = undefined
+    if (at !== undefined) this.#effects.warn({ type: 'overlooked', at, outcome })
   }
 
   /** Like `probe`, but also returns false if a beacon could be sent in this turn. */
@@ -307,11 +335,14 @@ export class Membership {
   onOtherFrame(viewTag: number, rank: number, body: tutti.Control, from: Endpoint, nowMs: number): boolean {
     this.#notePause(nowMs)
     if (body.join) this.#onJoin(body.join, from, nowMs)
-    else if (body.wait) this.#discovery?.onWait(body.wait, from, nowMs)
-    else if (body.revive) {
+    else if (body.wait) {
+      this.#discovery?.onWait(body.wait, from, nowMs)
+      this.#loneFounder?.onAnswer(body.wait, from, nowMs)
+    } else if (body.revive) {
       this.#discovery?.onRevive(body.revive, from, nowMs)
       this.watch?.quorumLoss.onRevive(body.revive, nowMs)
     } else if (body.refuse) {
+      this.#loneFounder?.onAnswer(body.refuse, from, nowMs)
       if (this.#discovery?.onRefuse(body.refuse, from, nowMs))
         this.#close(body.refuse.code ?? '', body.refuse.reason ?? '')
     } else if (body.invite) this.#onInvite(body.invite, from, nowMs)
@@ -346,6 +377,8 @@ export class Membership {
     this.formerMembers = discovery.formerMembers(nowMs)
     const { heirOf } = discovery
     const view = heirOf === undefined ? firstView(this.#options) : heirView(heirOf, this.#options)
+    if (this.#lineage === null)
+      this.#loneFounder = new LoneFounder(this.#options.self.incarnation, discovery.fromMs, view.failureTimeoutMs)
     // The others may have established the blank log's lineage without this member. If the new lineage had the same
     // origin, they would join it after a crash, and discard their messages.
     this.#install(discovery.hasBlankLog ? { ...view, origin: view.lineage } : view, 0, nowMs)
@@ -412,6 +445,7 @@ export class Membership {
       nowMs,
     )
     this.#enter({ is: 'in view', watch })
+    if (view.members.length > 1) this.#endLoneFounding('merged')
     this.#beacons.onInstalled(nowMs)
     this.#moves.onInstalled(watch, nowMs)
     if (this.isLeaving) this.#requestToLeave(isSoleProvider(view, rank), nowMs)
@@ -530,6 +564,7 @@ export class Membership {
     if ((reason === 'conflict' || reason === 'outdated') && this.#beacons.mayReport(nowMs))
       this.#effects.warn({ type: reason, at: from })
     if (act !== 'join') return this.#beacons.onIgnored(from, watch, nowMs)
+    this.#loneFounder?.onMergeRequested()
     sightings.note('winner', nowMs, { lineage, beacon })
     this.#effects.send(from, 0, 0, joinRequest(this.#options, this.#lineage))
   }
@@ -550,6 +585,7 @@ export class Membership {
   #close(code?: string, reason?: string): void {
     if (this.#phase.is === 'gone') return
     this.#enter({ is: 'gone', watch: this.watch })
+    this.#endLoneFounding('left')
     this.#effects.closed(code, reason)
   }
 }

@@ -1,6 +1,7 @@
 import { invariant } from '../../base/errors.js'
 import type { Closing } from './agreement/closing.js'
 import type { Discovery } from './discovery/discovery.js'
+import type { LoneFounder } from './discovery/lone-founder.js'
 import type { ViewChangeCoordinator } from './view-change-coordinator.js'
 
 /** The state of one incarnation. docs/internals/membership.md has the diagram. */
@@ -12,16 +13,19 @@ export type Phase =
   | { readonly is: 'closing'; readonly watch: ViewChangeCoordinator; readonly closing: Closing }
   /** Has left its view, but stays until the others have learnt the decision. */
   | { readonly is: 'lingering' }
+  /** Has ended a group in which it was always alone, but waits for a late answer from another group. */
+  | { readonly is: 'listening'; readonly founder: LoneFounder }
   /** Has left, or was excluded from the view of `watch`. */
   | { readonly is: 'gone'; readonly watch: ViewChangeCoordinator | null }
 
 const SUCCESSORS: Record<Phase['is'], readonly Phase['is'][]> = {
   discovering: ['in view', 'lingering', 'gone'],
   // The next view follows without a decision if the member re-forms the group.
-  'in view': ['in view', 'closing', 'discovering', 'lingering', 'gone'],
+  'in view': ['in view', 'closing', 'discovering', 'lingering', 'listening', 'gone'],
   // A proposer can learn the decision from another member first, and then from its own ballot.
   closing: ['closing', 'in view', 'discovering', 'lingering', 'gone'],
   lingering: ['in view', 'gone'],
+  listening: ['gone'],
   gone: [],
 }
 

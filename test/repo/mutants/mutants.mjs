@@ -5,6 +5,7 @@ import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { congestionMutants } from './congestion-mutants.mjs'
 import { contractMutants } from './contract-mutants.mjs'
+import { deliveryMutants } from './delivery-mutants.mjs'
 import { diagramMutants } from './diagram-mutants.mjs'
 import { epochMutants } from './epoch-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
@@ -59,6 +60,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...staleMutants,
+  ...deliveryMutants,
   ...stateMutants,
   ...sizeMutants,
   ...machineMutants,

@@ -216,8 +216,8 @@ export const orderMutants = [
   {
     name: 'orders: leaves as the last member before it has delivered its last messages',
     file: 'src/protocol/membership/membership.ts',
-    find: 'watch.streams.close(watch.streams.wedge())',
-    replace: 'watch.streams.wedge()',
+    find: 'streams.close(streams.wedge())',
+    replace: 'streams.wedge()',
     tests: ['test/group/safe-sends.test.ts'],
   },
   {

@@ -4,7 +4,7 @@ import type { Endpoint } from '../../../base/types.js'
 import { fromHex, toHex } from '../../../wire/bytes.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
 import { isSame } from '../../../wire/endpoints.js'
-import { LARGE_STATES, MACHINES, MAP_ENTRIES } from '../../../wire/features.js'
+import { hasFeature, LARGE_STATES, MACHINES, MAP_ENTRIES, MESSAGE_WAITS } from '../../../wire/features.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { HEADER_BYTES } from '../../../wire/header.js'
 import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../../wire/limits.js'
@@ -168,8 +168,10 @@ export class Admission {
     // Only joins wait for a large message. Each member can leave only once, so the view then comes to rest.
     const senders = watch.streams.restarted.senders(nowMs)
     const isReturning = lineage !== null || namesake >= 0 || join.origin?.length === 8
-    if (senders.length > 0 && !isReturning && !isMissingServer(claimed, profile, view))
-      return this.#sendWait(incarnation, from, LARGE_MESSAGE, senders)
+    if (senders.length > 0 && !isReturning && !isMissingServer(claimed, profile, view)) {
+      const reason = hasFeature(profile, MESSAGE_WAITS) ? LARGE_MESSAGE : 'view-change'
+      return this.#sendWait(incarnation, from, reason, senders)
+    }
     if (lineage !== null && lineage !== view.lineage) {
       // The other lineage would end for good. It must not end for this one if this one may be dead itself, or is about
       // to end too (C7).

@@ -118,6 +118,11 @@ export class Discovery {
     if (past === 'given up' || (wasExcluded && this.hasBlankLog)) this.#seen.note('quorum', nowMs)
   }
 
+  /** When the search began. */
+  get fromMs(): number {
+    return this.#searcher.fromMs
+  }
+
   get invitation(): Sighting | undefined {
     return this.#seen.last('accepted invitation')
   }

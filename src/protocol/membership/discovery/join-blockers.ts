@@ -44,7 +44,7 @@ export const INVITED = 'invited'
 /** Reasons in a Wait. REACHED confirms a formerly broken link; UNREACHED says that such confirmations are missing. */
 export const REACHED = 'reached'
 export const UNREACHED = 'unreached'
-/** The reason in a Wait whose members are resending a large message. Releases before 0.7 wait too, with 'search'. */
+/** The reason in a Wait whose members are resending a large message. */
 export const LARGE_MESSAGE = 'large-message'
 const PROVISIONAL =
   'the group is still waiting for its servers (`servers`, `expect` or `quorumMin`). ' +
