@@ -18,7 +18,7 @@ export interface MergeHost {
  * their own losses when they are replaced.
  */
 export class MergeLosses {
-  /** The application has sent a message that only this member has received, and that no log will pass on. */
+  /** Only this member has received a message of the application. Logs and `partition: 'continue'` are exempt. */
   hasSentAlone = false
   readonly #host: MergeHost
   /**
@@ -51,7 +51,8 @@ export class MergeLosses {
 
   #onMessages(event: Delivery): void {
     this.#isAtStake ||= (event.safe !== false || this.#phase === 'split') && !this.#host.isReserved(event.channel)
-    if (this.#view?.members.length === 1 && !this.#view.logged)
+    const view = this.#view
+    if (view?.members.length === 1 && !view.logged && !view.continues)
       this.hasSentAlone ||= !this.#host.isReserved(event.channel)
   }
 

@@ -119,6 +119,8 @@ test.each([
   site.partition(['c'])
   await site.until(site.boot('c'))
   await site.until(site.groups.c.on(event, () => {}).send('hello', how))
+  // An answer within the failure timeout has a warning of its own: see test/group/overlooked-group.test.ts.
+  await site.run(300)
   site.heal()
   await site.runUntil(() => site.groups.c.view.members.length === 3)
   await site.run(100)
