@@ -319,7 +319,7 @@ export class Engine {
 
   /** The host of a member reports that no process listens at `endpoint`. */
   refused(endpoint: Endpoint, nowMs: number): void {
-    if (!this.#isClosed) this.#membership.watch?.onPortClosed(endpoint, nowMs)
+    if (!this.#isClosed) this.#membership.installed?.onPortClosed(endpoint, nowMs)
   }
 
   /** Others reach this member at `endpoint` from now on. */
@@ -337,12 +337,12 @@ export class Engine {
     this.#packetBytesMax = Math.max(this.#packetBytesMax, packetBytes)
     this.#isResized = true
     this.#sender.resize(packetBytes)
-    this.#membership.watch?.onResized(nowMs)
+    this.#membership.installed?.onResized(nowMs)
   }
 
   /** The host was suspended, and the clock stood still meanwhile. */
   resumed(nowMs: number): void {
-    this.#membership.watch?.onResumed(nowMs)
+    this.#membership.installed?.onResumed(nowMs)
   }
 
   /** Founds a new lineage with this member alone, unless the group has excluded it in this turn. */
@@ -425,7 +425,7 @@ export class Engine {
     if (this.#isClosed) return
     this.#bulkStreams.endTurn()
     const current = this.#current
-    current?.onMembership(this.#membership.hasQuorum, this.#membership.watch?.isWaking ?? false)
+    current?.onMembership(this.#membership.hasQuorum, this.#membership.installed?.isWaking ?? false)
     current?.endTurn(nowMs)
     for (const stream of this.#direct.all) {
       stream.endTurn(nowMs, this.#departure.hasBegun)
@@ -441,7 +441,7 @@ export class Engine {
   }
 
   get #isSettled(): boolean {
-    return !this.#departure.hasBegun && this.status.isSettled && this.#membership.watch?.isSteady === true
+    return !this.#departure.hasBegun && this.status.isSettled && this.#membership.installed?.isSteady === true
   }
 
   /**
@@ -516,12 +516,12 @@ export class Engine {
   /** The application has received the group's state, so this member may vote. */
   stateReceived(nowMs: number): void {
     this.self.state = 'held'
-    this.#membership.watch?.onStateReceived(nowMs)
+    this.#membership.installed?.onStateReceived(nowMs)
   }
 
   /** The answers of `mayVote` may have changed. */
   reviewVotes(nowMs: number): void {
-    this.#membership.watch?.reviewVotes(nowMs)
+    this.#membership.installed?.reviewVotes(nowMs)
   }
 
   /** Tells all members that this one has the current view on disk, and the messages up to `index`. */
@@ -529,9 +529,9 @@ export class Engine {
     this.#current!.announceStored(index)
   }
 
-  /** See `ViewChangeCoordinator`. */
+  /** See `InstalledView`. */
   handOverJoiners(nowMs: number): void {
-    this.#membership.watch?.handOverJoiners(nowMs)
+    this.#membership.installed?.handOverJoiners(nowMs)
   }
 
   /** Probes an endpoint outside the view. If its port is closed, the network reports that. */
@@ -564,7 +564,7 @@ export class Engine {
     const isLagging =
       !this.#parked.isEmpty || this.#eventLoop.isBlocked || this.#nowMs < this.#unparkedAtMs + CAUGHT_UP_MS
     const reason = reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs)
-    this.#views.exclude(cut, this.#membership.watch?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason, isStale)
+    this.#views.exclude(cut, this.#membership.installed?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason, isStale)
   }
 
   /** The state for the next incarnation, after the group has excluded this one. */

@@ -15,8 +15,8 @@ import { isServed } from '../../wire/served.js'
 import { isEnrolled } from '../../wire/topology.js'
 import type { Peer } from '../../wire/view-codec.js'
 import type { Outbox } from '../contract/outbox.js'
+import type { InstalledView } from '../membership/installed-view.js'
 import type { Membership } from '../membership/membership.js'
-import type { ViewChangeCoordinator } from '../membership/view-change-coordinator.js'
 import type { ControlSender } from './control-sender.js'
 
 /** The parts of the engine that instructions use. */
@@ -80,7 +80,7 @@ export class Instructions {
   /** Whether this member is still where the operator has seen it. */
   #isCurrent(request: tutti.Instruct.$Properties): boolean {
     const { incarnation, place } = addresseeOf(request)
-    const view = this.#membership.watch?.view
+    const view = this.#membership.installed?.view
     return incarnation === this.#engine.self.incarnation && place?.lineage === view?.lineage && place?.view === view?.id
   }
 
@@ -100,27 +100,27 @@ export class Instructions {
   }
 
   #leave(): InstructionOutcome {
-    const { watch } = this.#membership
-    if (watch?.hasQuorum === false) return 'no quorum'
-    if (watch !== null && isNeeded(watch)) return 'needed'
+    const { installed } = this.#membership
+    if (installed?.hasQuorum === false) return 'no quorum'
+    if (installed !== null && isNeeded(installed)) return 'needed'
     this.#engine.outbox.events.push({ type: 'removed' })
     return 'done'
   }
 
   #exclude(name: string): InstructionOutcome {
-    const { watch } = this.#membership
-    const rank = watch?.view.members.findIndex(member => member.name === name) ?? -1
-    if (watch === null || rank < 0 || rank === watch.rank) return 'outdated'
-    return watch.exclude(rank) ? 'done' : 'no quorum'
+    const { installed } = this.#membership
+    const rank = installed?.view.members.findIndex(member => member.name === name) ?? -1
+    if (installed === null || rank < 0 || rank === installed.rank) return 'outdated'
+    return installed.exclude(rank) ? 'done' : 'no quorum'
   }
 
   #unseat(id: string, nowMs: number): InstructionOutcome {
-    const { watch } = this.#membership
-    if (!watch?.hasQuorum) return 'no quorum'
-    const { seats = [], members, quorumMin } = watch.view
-    if (!watch.isCoordinator(nowMs) || !absentSeats(seats, members).some(seat => seat.id === id)) return 'outdated'
+    const { installed } = this.#membership
+    if (!installed?.hasQuorum) return 'no quorum'
+    const { seats = [], members, quorumMin } = installed.view
+    if (!installed.isCoordinator(nowMs) || !absentSeats(seats, members).some(seat => seat.id === id)) return 'outdated'
     if (seats.length <= quorumMin) return 'needed'
-    watch.giveUpSeat(id, nowMs)
+    installed.giveUpSeat(id, nowMs)
     return 'done'
   }
 
@@ -134,7 +134,7 @@ export class Instructions {
 }
 
 /** Whether the group could not write without this member: too few voters would be left, or it is the last to lead. */
-function isNeeded({ view, rank: self, detector }: ViewChangeCoordinator): boolean {
+function isNeeded({ view, rank: self, detector }: InstalledView): boolean {
   const others = view.members.filter(
     (_, rank) => rank !== self && isEnrolled(view, rank) && !detector.suspects.has(rank),
   )

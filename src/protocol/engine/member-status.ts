@@ -59,7 +59,7 @@ export class MemberStatus {
 
   /** Names of the members that stay although their disks have failed, because no quorum would remain. */
   awaitedDisks(nowMs: number): string[] {
-    return this.#membership.watch?.awaitedDisks(nowMs) ?? []
+    return this.#membership.installed?.awaitedDisks(nowMs) ?? []
   }
 
   /** Distinguishes a window that slow readers keep closed from one that the network keeps closed. */
@@ -67,7 +67,7 @@ export class MemberStatus {
     const { current } = this.#views
     const mayBeNetwork = reason === 'window' && current !== null && current.slow.names.length === 0
     const members = this.waitingFor(reason, nowMs)
-    const outage = reason === 'no-quorum' && this.#membership.watch?.quorumLoss.outage(nowMs)
+    const outage = reason === 'no-quorum' && this.#membership.installed?.quorumLoss.outage(nowMs)
     if (outage) return { reason, members, remedy: outageRemedy(members, outage) }
     return { reason: mayBeNetwork ? waitReasonOf(current.out) : reason, members }
   }
@@ -75,7 +75,7 @@ export class MemberStatus {
   /** Names of the members for which this one waits. */
   waitingFor(reason: SendBlockReason, nowMs: number): readonly string[] {
     const { current } = this.#views
-    if (reason !== 'window' || current === null) return this.#membership.watch?.waiting(nowMs) ?? []
+    if (reason !== 'window' || current === null) return this.#membership.installed?.waiting(nowMs) ?? []
     const { slow, out, view } = current
     if (slow.names.length > 0) return slow.names
     const slowReaders = slowReadersOf(out)
@@ -97,28 +97,28 @@ export class MemberStatus {
 
   /** Whether this member and a quorum of its view can reach each other. */
   hasQuorum(nowMs: number): boolean {
-    return this.#receivesQuorum(nowMs) && nowMs < this.#membership.watch!.leadership.leaseEndMs(nowMs)
+    return this.#receivesQuorum(nowMs) && nowMs < this.#membership.installed!.leases.leadership.leaseEndMs(nowMs)
   }
 
   /** Whether this member hears from a quorum of its view. A process that has just stalled cannot know that. */
   #receivesQuorum(nowMs: number): boolean {
     const { current } = this.#views
     if (current === null || nowMs - this.#nowMs >= current.view.failureTimeoutMs) return false
-    const { watch } = this.#membership
-    return watch?.hasQuorum === true && !watch.isWaking
+    const { installed } = this.#membership
+    return installed?.hasQuorum === true && !installed.isWaking
   }
 
   /** The leader of the group, as far as this member knows. */
   leader(nowMs: number): Member | undefined {
     if (!this.#receivesQuorum(nowMs)) return undefined
-    const { leadership, hasQuorum } = this.#membership.watch!
-    const rank = leadership.at(nowMs, hasQuorum)
+    const { leases, hasQuorum } = this.#membership.installed!
+    const rank = leases.leadership.at(nowMs, hasQuorum)
     return rank === undefined ? undefined : this.#views.current?.published.members[rank]
   }
 
   /** When the leases of all former members have ended. Infinite while this member has no view. */
   get formerLeasesEndMs(): number {
-    return this.#membership.watch?.leadership.former.allMs ?? Number.POSITIVE_INFINITY
+    return this.#membership.installed?.leases.leadership.former.allMs ?? Number.POSITIVE_INFINITY
   }
 
   /** Whether the last evaluation found a quorum in the current view, and a leader if there can be one. */
@@ -139,13 +139,14 @@ export class MemberStatus {
     this.#view = view
     const leader = this.leader(nowMs)
     const hasQuorum = this.hasQuorum(nowMs)
-    const { watch } = this.#membership
-    if (watch !== null) this.#pledgedUntilMs = Math.max(this.#pledgedUntilMs, watch.pledgedUntilMs(nowMs))
-    const untilMs = hasQuorum ? watch!.leadership.leaseEndMs(nowMs) : this.#locksEndMs(nowMs)
+    const { installed } = this.#membership
+    if (installed !== null)
+      this.#pledgedUntilMs = Math.max(this.#pledgedUntilMs, installed.leases.pledgedUntilMs(nowMs))
+    const untilMs = hasQuorum ? installed!.leases.leadership.leaseEndMs(nowMs) : this.#locksEndMs(nowMs)
     const hasLocks = nowMs < untilMs
     this.deadlineMs = hasLocks ? untilMs : Number.POSITIVE_INFINITY
     this.#updateAtMs = Math.min(nowMs + UPDATE_MS, this.deadlineMs)
-    this.#isComplete = hasQuorum && (leader !== undefined || !watch!.leadership.hasCandidate)
+    this.#isComplete = hasQuorum && (leader !== undefined || !installed!.leases.leadership.hasCandidate)
     // Time alone can bring a leader or a lease, and the turns of an idle member are too far apart to notice that.
     const isAwaiting = !this.#isComplete && this.#receivesQuorum(nowMs) && view!.members.length > 1
     if (isAwaiting) this.deadlineMs = this.#updateAtMs
@@ -162,8 +163,8 @@ export class MemberStatus {
   /** Until when this member keeps its locks without a lease. */
   #locksEndMs(nowMs: number): number {
     if (!this.#hadLocks || !this.#receivesQuorum(nowMs)) return Number.NEGATIVE_INFINITY
-    const { leadership, failureTimeoutMsMin } = this.#membership.watch!
-    const leaseEndMs = leadership.echoedEndMs(nowMs)
+    const { leases, failureTimeoutMsMin } = this.#membership.installed!
+    const leaseEndMs = leases.leadership.echoedEndMs(nowMs)
     const creditMs = stallCreditMs(leaseEndMs, this.#membership.pauses, failureTimeoutMsMin)
     return Math.max(leaseEndMs + creditMs, this.#pledgedUntilMs)
   }

@@ -152,13 +152,13 @@ export class Router {
       const { contacts } = current
       // A probe's nonce is usually the rank, which saves the search.
       const isMember = contacts.isFrom(body.alive?.nonce ?? rank, from) || (body.alive && contacts.isMember(from))
-      if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return countDrop(counters, 'source')
+      if (!isMember && !membership.installed?.acceptsFromOutsider(body.decide)) return countDrop(counters, 'source')
     }
     if (isOurs && current.onControl(rank, body, nowMs)) return
     // A member that has left a view keeps its packets for a while, but takes no part in the decision about the next
     // one.
     const isValid =
-      isOurs && membership.watch !== null
+      isOurs && membership.installed !== null
         ? membership.onViewFrame(rank, body, nowMs)
         : this.#onOtherFrame(tag, rank, body, lengthOf(bytes, at), from)
     if (!isValid) countDrop(counters, 'malformed')

@@ -32,13 +32,13 @@ import type { JoinBlocker } from './discovery/join-blockers.js'
 import type { MembershipEffects, MembershipOptions } from './effects.js'
 import { NEVER } from './failure/failure-detector.js'
 import { Pauses } from './failure/pauses.js'
+import { InstalledView } from './installed-view.js'
 import { unknownLeases } from './leases/leadership.js'
 import { MoveAnnouncer } from './move-announcer.js'
 import { checkTransition, type Phase } from './phase.js'
 import { weightOf } from './quorum/precedence.js'
 import { mayBeStale } from './staleness.js'
 import { reportedSeats, standingOf } from './standing.js'
-import { ViewChangeCoordinator } from './view-change-coordinator.js'
 
 const ANSWERING_FOLLOWERS = 8
 /** How long a leaving member stays for joiners that can get the state from nobody else. */
@@ -80,10 +80,10 @@ export class Membership {
     this.#phase = this.#discovering(options.lineage === null ? 'new' : 'excluded', nowMs)
   }
 
-  /** The watch of the current view, or null without a view. */
-  get watch(): ViewChangeCoordinator | null {
+  /** This member's part in its current view, or null without a view. */
+  get installed(): InstalledView | null {
     const phase = this.#phase
-    return phase.is === 'discovering' || phase.is === 'lingering' ? null : phase.watch
+    return phase.is === 'discovering' || phase.is === 'lingering' ? null : phase.installed
   }
 
   get #discovery(): Discovery | null {
@@ -97,15 +97,15 @@ export class Membership {
 
   /** Whether the unsuspected members are a quorum. False for a member that has lost its view. */
   get hasQuorum(): boolean {
-    return this.watch?.hasQuorum ?? (this.#lineage === null || this.#relay.isLingering)
+    return this.installed?.hasQuorum ?? (this.#lineage === null || this.#relay.isLingering)
   }
 
   get seats(): Pick<MemberReport, 'seat' | 'seats'> {
-    return reportedSeats(this.#options, this.watch)
+    return reportedSeats(this.#options, this.installed)
   }
 
   get standing(): Standing {
-    return standingOf(this.#options, this.watch, this.#lineage)
+    return standingOf(this.#options, this.installed, this.#lineage)
   }
 
   /** Why this member's join has not completed, or null if it is not joining. */
@@ -125,7 +125,7 @@ export class Membership {
       case 'discovering':
         return Math.min(phase.discovery.deadlineMs, phase.giveUpAtMs, relayAtMs)
       case 'in view':
-        return Math.min(phase.watch.deadlineMs, this.#moves.deadlineMs, this.#beacons.deadlineMs, relayAtMs)
+        return Math.min(phase.installed.deadlineMs, this.#moves.deadlineMs, this.#beacons.deadlineMs, relayAtMs)
       case 'closing':
         return Math.min(phase.closing.untilMs, this.#moves.deadlineMs, this.#beacons.deadlineMs, relayAtMs)
       case 'lingering':
@@ -154,19 +154,21 @@ export class Membership {
    */
   reform(nowMs: number): void {
     const { persisted, self, decisions, hasChanges, writeIndex } = this.#options
-    const delivered = self.state === 'held' ? this.watch?.streams.index : undefined
-    const hasMessages = this.watch?.streams.hasMessages || undefined
+    const delivered = self.state === 'held' ? this.installed?.streams.index : undefined
+    const hasMessages = this.installed?.streams.hasMessages || undefined
     // The new lineage inherits the weight, because the other survivors would not join a lighter one.
     const weight = (decisions.lastView && weightOf(decisions.lastView, hasChanges())) || undefined
     const index = persisted ? (delivered ?? persisted.reformBase.index) : 0
     const reforms = persisted && reformedAfter(persisted.reformBase.view, index, writeIndex())
     const lineage = decisions.lastView && lineageAfter(decisions.lastView.lineage, this.#options.random)
-    const { watch } = this
+    const { installed } = this
     // With a quorum, the lineage is provisional, and has confirmed nothing.
-    const isStale = watch ? !watch.hasQuorum && mayBeStale(watch, null, nowMs) : this.standing.history !== null
-    const ancestors = watch && self.state !== 'awaited' ? ancestorsFrom(watch.view) : undefined
+    const isStale = installed
+      ? !installed.hasQuorum && mayBeStale(installed, null, nowMs)
+      : this.standing.history !== null
+    const ancestors = installed && self.state !== 'awaited' ? ancestorsFrom(installed.view) : undefined
     const past = { hasMessages, weight, ...reforms, ancestors }
-    const missing = watch?.waiting(nowMs) ?? []
+    const missing = installed?.waiting(nowMs) ?? []
     this.#refound({ ...firstView(this.#options, lineage), expect: 0, ...past }, index, isStale, nowMs)
     if (isStale) this.#effects.warn({ type: 'stale', as: 're-former', missing })
   }
@@ -177,7 +179,7 @@ export class Membership {
    */
   #refound(next: AgreedView, index: number, isStale: boolean, nowMs: number): void {
     this.#relay.stopResending()
-    if (this.watch !== null) this.#effects.abandon(isStale)
+    if (this.installed !== null) this.#effects.abandon(isStale)
     // Joiners that were invited to the old lineage do not know this one.
     this.#admission.invitations.take(nowMs)
     this.#install(next, index, nowMs)
@@ -187,10 +189,10 @@ export class Membership {
   onOtherView(viewTag: number, rank: number, nowMs: number): void {
     if (!this.#options.decisions.knows(viewTag)) {
       this.#discovery?.onGroupFrame(nowMs)
-      this.watch?.onLaterView(nowMs)
+      this.installed?.onLaterView(nowMs)
     }
     // Members that the decision excludes may be the only ones that know it (C4).
-    else if (this.#answersLateMembers(nowMs)) this.#relay.answer(viewTag, rank, this.watch, nowMs)
+    else if (this.#answersLateMembers(nowMs)) this.#relay.answer(viewTag, rank, this.installed, nowMs)
   }
 
   /**
@@ -198,10 +200,10 @@ export class Membership {
    * voters have missed a decision, only followers know it, and a random few of them answer each frame.
    */
   #answersLateMembers(nowMs: number): boolean {
-    const { watch } = this
-    if (watch === null || watch.isCoordinator(nowMs)) return true
-    if (!watch.isFollower || watch.hasQuorum) return false
-    return this.#options.random() % watch.view.members.length < ANSWERING_FOLLOWERS
+    const { installed } = this
+    if (installed === null || installed.isCoordinator(nowMs)) return true
+    if (!installed.isFollower || installed.hasQuorum) return false
+    return this.#options.random() % installed.view.members.length < ANSWERING_FOLLOWERS
   }
 
   /** A process of this group's name sent a packet of another protocol version. */
@@ -214,19 +216,19 @@ export class Membership {
   onMoved(nowMs: number): void {
     const phase = this.#phase
     if (phase.is !== 'in view' && phase.is !== 'closing') return this.#moves.onMoved(null, nowMs)
-    const { view } = phase.watch
+    const { view } = phase.installed
     if (lacksSeats(view) || (view.members.length > 1 && !hasFeature(view, MOVES))) this.#onExcluded(null, null, nowMs)
-    else this.#moves.onMoved(phase.watch, nowMs)
+    else this.#moves.onMoved(phase.installed, nowMs)
   }
 
   /** Member `rank` of the view with that tag says that it is at `from` now. Returns false if it is unknown. */
   onPeerMoved(viewTag: number, rank: number, incarnation: string, from: Endpoint, nowMs: number): boolean {
     this.#notePause(nowMs)
-    const isMember = this.watch?.onPeerMoved(incarnation, from, nowMs) ?? false
+    const isMember = this.installed?.onPeerMoved(incarnation, from, nowMs) ?? false
     if (!this.#options.decisions.had(viewTag, rank, incarnation)) return isMember
     // With peers, it does not reach a coordinator that has moved too.
-    const mayBeOnlyOne = this.#options.hasPeers && this.watch?.view.members[this.watch.rank].voter === true
-    if (mayBeOnlyOne || this.#answersLateMembers(nowMs)) this.#relay.forward(viewTag, from, this.watch)
+    const mayBeOnlyOne = this.#options.hasPeers && this.installed?.view.members[this.installed.rank].voter === true
+    if (mayBeOnlyOne || this.#answersLateMembers(nowMs)) this.#relay.forward(viewTag, from, this.installed)
     return true
   }
 
@@ -234,22 +236,22 @@ export class Membership {
     if (this.#phase.is === 'gone') return
     this.#notePause(nowMs)
     // Only a new incarnation can continue.
-    if (this.watch?.streams.isBroken) return this.#onExcluded(null, null, nowMs)
+    if (this.installed?.streams.isBroken) return this.#onExcluded(null, null, nowMs)
     if (this.#discovery?.due(nowMs)) this.#foundOrClose(this.#discovery, nowMs)
     if (this.#phase.is === 'closing') this.#finish(this.#phase, nowMs)
-    else if (this.#phase.is === 'in view') this.#watchDue(this.#phase.watch, nowMs)
-    const { watch } = this
-    if (watch !== null) this.#moves.due(watch, nowMs)
-    const mayGo = this.#relay.due(watch, nowMs)
-    if (watch !== null && this.#beacons.isDue(nowMs)) this.#beacons.send(watch, nowMs)
+    else if (this.#phase.is === 'in view') this.#dueInView(this.#phase.installed, nowMs)
+    const { installed } = this
+    if (installed !== null) this.#moves.due(installed, nowMs)
+    const mayGo = this.#relay.due(installed, nowMs)
+    if (installed !== null && this.#beacons.isDue(nowMs)) this.#beacons.send(installed, nowMs)
     if (mayGo || (this.#phase.is === 'discovering' && nowMs >= this.#phase.giveUpAtMs)) this.#close()
     // The last member needs no decision to leave.
-    if (!this.isLeaving || watch === null || this.#relay.isResending) return
-    if (watch.view.members.length === 1) {
-      watch.streams.close(watch.streams.wedge())
+    if (!this.isLeaving || installed === null || this.#relay.isResending) return
+    if (installed.view.members.length === 1) {
+      installed.streams.close(installed.streams.wedge())
       this.#close()
       // A view without a majority of the seats can never reach a decision.
-    } else if (lacksSeats(watch.view)) this.#close()
+    } else if (lacksSeats(installed.view)) this.#close()
   }
 
   /** Like `probe`, but also returns false if a beacon could be sent in this turn. */
@@ -260,46 +262,51 @@ export class Membership {
   /** Runs only the failure detector. Returns false if the caller must also call `due`. */
   probe(nowMs: number): boolean {
     this.#notePause(nowMs)
-    return this.#phase.is === 'in view' && this.#phase.watch.probeSilent(nowMs)
+    return this.#phase.is === 'in view' && this.#phase.installed.probeSilent(nowMs)
   }
 
-  #watchDue(watch: ViewChangeCoordinator, nowMs: number): void {
-    watch.due(nowMs)
-    if (this.#phase.is !== 'in view' || this.#phase.watch !== watch) return
-    if (watch.mustDropOut(nowMs)) return this.#onExcluded(null, null, nowMs)
-    if (watch.hasQuorum) return
-    const { act, reason } = choose(STRANDED, watch.quorumLoss.situation(nowMs), this.#options.sightings, nowMs)
+  #dueInView(installed: InstalledView, nowMs: number): void {
+    installed.due(nowMs)
+    if (this.#phase.is !== 'in view' || this.#phase.installed !== installed) return
+    if (installed.mustDropOut(nowMs)) return this.#onExcluded(null, null, nowMs)
+    if (installed.hasQuorum) return
+    const { act, reason } = choose(STRANDED, installed.quorumLoss.situation(nowMs), this.#options.sightings, nowMs)
     const isPresumed = reason === 'presumed'
     // The others may have decided on another next view, so this one is not a decision.
     if (act === 'found') {
-      const next = aloneAfter(watch, isPresumed ? 0 : 1, this.#options)
+      const next = aloneAfter(installed, isPresumed ? 0 : 1, this.#options)
       // A fork does not count as stale, because `partition: 'continue'` asks each side to decide for itself.
-      const [isStale, missing] = [isPresumed && mayBeStale(watch, null, nowMs), watch.waiting(nowMs)]
-      this.#refound(withMinority(watch.view, next, watch.quorumLoss.mayBeMisled), watch.streams.index, isStale, nowMs)
+      const [isStale, missing] = [isPresumed && mayBeStale(installed, null, nowMs), installed.waiting(nowMs)]
+      this.#refound(
+        withMinority(installed.view, next, installed.quorumLoss.mayBeMisled),
+        installed.streams.index,
+        isStale,
+        nowMs,
+      )
       if (isStale) this.#effects.warn({ type: 'stale', as: 'survivor', missing })
       this.#beacons.sendSoon(nowMs)
-    } else if (act === 'start over') this.#startOver(watch, nowMs)
+    } else if (act === 'start over') this.#startOver(installed, nowMs)
   }
 
   /** Detects a pause of this process. It runs before any packet is evaluated, because packets are stale after one. */
   #notePause(nowMs: number): void {
     const pauseMs = this.pauses.beginTurn(nowMs)
-    if (pauseMs > 0) this.watch?.onPause(nowMs, pauseMs)
+    if (pauseMs > 0) this.installed?.onPause(nowMs, pauseMs)
   }
 
   /** Handles a control frame of the current view. Returns false if it is malformed. */
   onViewFrame(rank: number, body: tutti.Control, nowMs: number): boolean {
     this.#notePause(nowMs)
-    const { watch } = this
-    invariant(watch !== null, 'only a member with a view gets frames of it')
+    const { installed } = this
+    invariant(installed !== null, 'only a member with a view gets frames of it')
     if (body.decide) {
-      const decision = decodeDecisionOn(watch.view, body.decide.value)
-      if (decision !== undefined && this.#phase.is === 'in view') this.#carryOut(watch, decision, nowMs)
+      const decision = decodeDecisionOn(installed.view, body.decide.value)
+      if (decision !== undefined && this.#phase.is === 'in view') this.#carryOut(installed, decision, nowMs)
       return decision !== undefined
     }
-    if (body.refer) return this.#beacons.onRefer(body.refer, watch, nowMs)
-    if (!body.alive) return watch.onControl(rank, body, nowMs)
-    this.#admission.onAlive(body.alive, watch, nowMs)
+    if (body.refer) return this.#beacons.onRefer(body.refer, installed, nowMs)
+    if (!body.alive) return installed.onControl(rank, body, nowMs)
+    this.#admission.onAlive(body.alive, installed, nowMs)
     return true
   }
 
@@ -310,19 +317,19 @@ export class Membership {
     else if (body.wait) this.#discovery?.onWait(body.wait, from, nowMs)
     else if (body.revive) {
       this.#discovery?.onRevive(body.revive, from, nowMs)
-      this.watch?.quorumLoss.onRevive(body.revive, nowMs)
+      this.installed?.quorumLoss.onRevive(body.revive, nowMs)
     } else if (body.refuse) {
       if (this.#discovery?.onRefuse(body.refuse, from, nowMs))
         this.#close(body.refuse.code ?? '', body.refuse.reason ?? '')
     } else if (body.invite) this.#onInvite(body.invite, from, nowMs)
     else if (body.willing) {
-      if (this.watch !== null) this.#admission.onWilling(body.willing, this.watch, nowMs)
+      if (this.installed !== null) this.#admission.onWilling(body.willing, this.installed, nowMs)
     } else if (body.hail) this.#onBeacon(body.hail, from, nowMs)
     else if (isStatus(body)) (this.#discovery ?? this.#beacons).onStatus(from, nowMs)
     else if (body.decide) return this.#onOtherDecision(body.decide, viewTag, rank, nowMs)
     // A proposer must learn an existing decision from every member that knows it (C4). A follower addresses one member
     // at a time.
-    else if (body.prepare || body.accept || body.renew) this.#relay.answer(viewTag, rank, this.watch, nowMs)
+    else if (body.prepare || body.accept || body.renew) this.#relay.answer(viewTag, rank, this.installed, nowMs)
     if (viewTag !== 0) this.onOtherView(viewTag, rank, nowMs)
     return true
   }
@@ -368,14 +375,14 @@ export class Membership {
   }
 
   /** Searches for a group again: as a new incarnation if the application or the log may have seen this view. */
-  #startOver(watch: ViewChangeCoordinator, nowMs: number): void {
-    if (watch.view.logged || this.#options.decisions.wasEnrolled || this.#options.profile.role === 'non-voter') {
-      this.#enter({ is: 'gone', watch })
-      this.#options.exclusions.holdsState = watch.holdsState
-      return this.#effects.excluded(null, mayBeStale(watch, null, nowMs))
+  #startOver(installed: InstalledView, nowMs: number): void {
+    if (installed.view.logged || this.#options.decisions.wasEnrolled || this.#options.profile.role === 'non-voter') {
+      this.#enter({ is: 'gone', installed })
+      this.#options.exclusions.holdsState = installed.holdsState
+      return this.#effects.excluded(null, mayBeStale(installed, null, nowMs))
     }
     this.#lineage = null
-    this.#effects.abandon(mayBeStale(watch, null, nowMs))
+    this.#effects.abandon(mayBeStale(installed, null, nowMs))
     this.#enter(this.#discovering('new', nowMs))
   }
 
@@ -389,7 +396,7 @@ export class Membership {
   ): void {
     const { self, decisions } = this.#options
     const rank = view.members.findIndex(({ incarnation }) => incarnation === self.incarnation)
-    const agreedAtMs = this.watch?.closingFromMs ?? this.#discovery?.invitation?.sinceMs ?? NEVER
+    const agreedAtMs = this.installed?.closingFromMs ?? this.#discovery?.invitation?.sinceMs ?? NEVER
     invariant(rank >= 0, 'a member installs only views that have it')
     this.#lineage = view.lineage
     this.#options.sightings.reset()
@@ -397,7 +404,7 @@ export class Membership {
     const streams = this.#effects.install(view, index, departures)
     this.#options.restartDelay.onInstalled(view, streams.contacts.receivedAtMs, nowMs)
     const endpointOf = (rank: number) => streams.contacts.endpoints[rank]
-    const watch: ViewChangeCoordinator = new ViewChangeCoordinator(
+    const installed: InstalledView = new InstalledView(
       { view, rank, streams, joiners: this.#admission.invitations, agreedAtMs, formerLeases, ...this.#options },
       {
         send: (to, body) => this.#effects.send(to === null ? null : endpointOf(to), view.tag, rank, body),
@@ -406,14 +413,14 @@ export class Membership {
         decided: (decision, nowMs) => {
           this.#relay.resend({ tag: view.tag, rank }, decision, nowMs)
           // The last vote may have been this member's own, which has waited for the disk.
-          if (this.#phase.is !== 'gone' && this.watch === watch) this.#carryOut(watch, decision, nowMs)
+          if (this.#phase.is !== 'gone' && this.installed === installed) this.#carryOut(installed, decision, nowMs)
         },
       },
       nowMs,
     )
-    this.#enter({ is: 'in view', watch })
+    this.#enter({ is: 'in view', installed })
     this.#beacons.onInstalled(nowMs)
-    this.#moves.onInstalled(watch, nowMs)
+    this.#moves.onInstalled(installed, nowMs)
     if (this.isLeaving) this.#requestToLeave(isSoleProvider(view, rank), nowMs)
   }
 
@@ -422,22 +429,25 @@ export class Membership {
    * @param isProviding  a joiner is waiting for this member's snapshot
    */
   #requestToLeave(isProviding: boolean, nowMs: number): void {
-    const { watch } = this
-    if (watch === null) return
-    this.#hasLateJoiners ||= isSoleKeeper(watch.view, watch.rank) && this.#options.hasChanges()
-    watch.leave(this.#hasLateJoiners || isProviding ? this.#leavingFromMs + LATE_JOINERS_MS : nowMs, this.#leaveByMs)
+    const { installed } = this
+    if (installed === null) return
+    this.#hasLateJoiners ||= isSoleKeeper(installed.view, installed.rank) && this.#options.hasChanges()
+    installed.leave(
+      this.#hasLateJoiners || isProviding ? this.#leavingFromMs + LATE_JOINERS_MS : nowMs,
+      this.#leaveByMs,
+    )
   }
 
-  #carryOut(watch: ViewChangeCoordinator, decision: ViewDecision, nowMs: number): void {
-    this.#relay.onClosed(watch, nowMs)
-    if (!isConfirming(watch.view, decision)) this.#effects.unconfirmed()
-    const closing = new Closing(watch, decision, this.#options.self.incarnation, this.#options.decisions, nowMs)
-    const phase = { is: 'closing', watch, closing } as const
+  #carryOut(installed: InstalledView, decision: ViewDecision, nowMs: number): void {
+    this.#relay.onClosed(installed, nowMs)
+    if (!isConfirming(installed.view, decision)) this.#effects.unconfirmed()
+    const closing = new Closing(installed, decision, this.#options.self.incarnation, this.#options.decisions, nowMs)
+    const phase = { is: 'closing', installed, closing } as const
     this.#enter(phase)
     this.#finish(phase, nowMs)
   }
 
-  #finish({ watch, closing }: Extract<Phase, { is: 'closing' }>, nowMs: number): void {
+  #finish({ installed, closing }: Extract<Phase, { is: 'closing' }>, nowMs: number): void {
     const result = closing.finish(this.isLeaving, nowMs)
     if (result === 'open') return
     const { closed, decision } = closing
@@ -447,14 +457,20 @@ export class Membership {
       // A member that remains alone may leave next, so it must let the others leave first, even if another member
       // proposed the decision (C4).
       if (next!.members.length === 1 && !this.#relay.isResending) this.#relay.resend(closed, decision, nowMs)
-      this.#install(next!, null, nowMs, watch.leasesAfter(decision, nowMs), departuresFrom(watch.view, next!, decision))
-    } else if (result === 'ended') this.#giveWay(watch, into!, closing, nowMs)
+      this.#install(
+        next!,
+        null,
+        nowMs,
+        installed.leases.after(decision, nowMs),
+        departuresFrom(installed.view, next!, decision),
+      )
+    } else if (result === 'ended') this.#giveWay(installed, into!, closing, nowMs)
     else if (result === 'left') {
       // A follower has cast no vote, so the others can reach the decision without it.
-      this.#depart(watch.isFollower ? null : closed, nowMs)
+      this.#depart(installed.isFollower ? null : closed, nowMs)
     } else {
       // Survivors begin a new lineage. If a firewall has misled them, the quorum is alive and delivers past their cut.
-      this.#onExcluded(next!.lineage === watch.view.lineage ? cut : null, closing, nowMs)
+      this.#onExcluded(next!.lineage === installed.view.lineage ? cut : null, closing, nowMs)
     }
   }
 
@@ -469,8 +485,8 @@ export class Membership {
    * Leaves a lineage that has ended or cannot continue, in order to join the lineage `into`.
    * @param closing  null if this member leaves without a decision
    */
-  #giveWay(watch: ViewChangeCoordinator, into: string, closing: Closing | null, nowMs: number): void {
-    this.#effects.abandon(mayBeStale(watch, closing?.decision ?? null, nowMs))
+  #giveWay(installed: InstalledView, into: string, closing: Closing | null, nowMs: number): void {
+    this.#effects.abandon(mayBeStale(installed, closing?.decision ?? null, nowMs))
     this.#effects.merged(into, false)
     if (this.isLeaving) this.#depart(closing?.closed ?? null, nowMs)
     else this.#enter(this.#discovering('given up', nowMs))
@@ -478,7 +494,7 @@ export class Membership {
 
   /** A decision about another view arrived, which may admit this member. */
   #onOtherDecision(decide: tutti.Decide.$Properties, viewTag: number, rank: number, nowMs: number): boolean {
-    if (this.watch !== null) return true
+    if (this.installed !== null) return true
     const decision = decodeDecision(decide.value, undefined)
     if (decision === undefined) return false
     if (this.#relay.lingersFor(viewTag) && decide.settled) this.#close()
@@ -496,40 +512,40 @@ export class Membership {
   #onJoin(join: tutti.Join.$Properties, from: Endpoint, nowMs: number): void {
     const claimed = peerOf(join.member)
     if (claimed) this.#discovery?.onJoin(claimed.incarnation, join, nowMs)
-    if (claimed) this.watch?.quorumLoss.onJoin(claimed, join, from, nowMs)
-    if (this.watch !== null) this.#admission.onJoin(join, from, this.watch, nowMs)
-    if (this.watch?.isCoordinator(nowMs) === false) this.#beacons.onJoin(from, nowMs)
+    if (claimed) this.installed?.quorumLoss.onJoin(claimed, join, from, nowMs)
+    if (this.installed !== null) this.#admission.onJoin(join, from, this.installed, nowMs)
+    if (this.installed?.isCoordinator(nowMs) === false) this.#beacons.onJoin(from, nowMs)
   }
 
   #onInvite(invite: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
-    if (this.watch !== null) {
+    if (this.installed !== null) {
       const into = toHex(invite.lineage ?? new Uint8Array())
-      const step = this.#beacons.onInvite(into, this.watch, nowMs)
-      if (typeof step === 'object' && !this.#admission.hasInvited(into, nowMs)) this.watch.giveWay(step, nowMs)
+      const step = this.#beacons.onInvite(into, this.installed, nowMs)
+      if (typeof step === 'object' && !this.#admission.hasInvited(into, nowMs)) this.installed.giveWay(step, nowMs)
       if (step !== 'go') return
-      this.#giveWay(this.watch, into, null, nowMs)
+      this.#giveWay(this.installed, into, null, nowMs)
     }
     if (!this.isLeaving) this.#discovery?.onInvite(invite, from, nowMs)
   }
 
   #onBeacon(beacon: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
-    const { watch } = this
-    if (watch === null) return this.#discovery?.onBeacon(beacon, from, nowMs)
-    if (beacon.lineage?.length !== 8) return this.#beacons.onIgnored(from, watch, nowMs)
+    const { installed } = this
+    if (installed === null) return this.#discovery?.onBeacon(beacon, from, nowMs)
+    if (beacon.lineage?.length !== 8) return this.#beacons.onIgnored(from, installed, nowMs)
     const { sightings } = this.#options
-    const meeting = this.#beacons.meeting(beacon, watch, nowMs)
+    const meeting = this.#beacons.meeting(beacon, installed, nowMs)
     const { lineage } = meeting.theirs
-    if (!watch.hasQuorum) watch.quorumLoss.onBeacon(beacon, leadIn(meeting), from, nowMs)
+    if (!installed.hasQuorum) installed.quorumLoss.onBeacon(beacon, leadIn(meeting), from, nowMs)
     noteMeeting(meeting, sightings, nowMs)
     const { act, reason } = choose(MEETING, meeting, sightings, nowMs)
     if (act === 'start over') return this.#onExcluded(null, null, nowMs)
-    if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(watch, lineage, null, nowMs)
+    if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(installed, lineage, null, nowMs)
     if (act === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
     if (reason === 'rival' && this.#beacons.mayReport(nowMs))
       this.#effects.warn({ type: reason, problem: rivalry(from, 'that') })
     if ((reason === 'conflict' || reason === 'outdated') && this.#beacons.mayReport(nowMs))
       this.#effects.warn({ type: reason, at: from })
-    if (act !== 'join') return this.#beacons.onIgnored(from, watch, nowMs)
+    if (act !== 'join') return this.#beacons.onIgnored(from, installed, nowMs)
     sightings.note('winner', nowMs, { lineage, beacon })
     this.#effects.send(from, 0, 0, joinRequest(this.#options, this.#lineage))
   }
@@ -539,17 +555,22 @@ export class Membership {
    * @param cut  null if this member cannot tell which of its packets the others deliver
    */
   #onExcluded(cut: readonly number[] | null, closing: Closing | null, nowMs: number): void {
-    this.#enter({ is: 'gone', watch: this.watch })
-    const { watch } = this
+    this.#enter({ is: 'gone', installed: this.installed })
+    const { installed } = this
     const closed = closing?.closed ?? null
-    this.#options.exclusions.add(watch?.detector.isDeaf(nowMs) ?? false, watch?.unreached(nowMs) ?? [], closed, nowMs)
-    this.#options.exclusions.holdsState = watch?.holdsState ?? false
-    this.#effects.excluded(cut, watch === null || mayBeStale(watch, closing?.decision ?? null, nowMs))
+    this.#options.exclusions.add(
+      installed?.detector.isDeaf(nowMs) ?? false,
+      installed?.unreached(nowMs) ?? [],
+      closed,
+      nowMs,
+    )
+    this.#options.exclusions.holdsState = installed?.holdsState ?? false
+    this.#effects.excluded(cut, installed === null || mayBeStale(installed, closing?.decision ?? null, nowMs))
   }
 
   #close(code?: string, reason?: string): void {
     if (this.#phase.is === 'gone') return
-    this.#enter({ is: 'gone', watch: this.watch })
+    this.#enter({ is: 'gone', installed: this.installed })
     this.#effects.closed(code, reason)
   }
 }

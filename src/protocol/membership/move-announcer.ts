@@ -3,8 +3,8 @@ import { isSame } from '../../wire/endpoints.js'
 import { hasFeature, MOVES } from '../../wire/features.js'
 import type { Peer } from '../../wire/view-codec.js'
 import type { MembershipEffects } from './effects.js'
+import type { InstalledView } from './installed-view.js'
 import { ResendTimer } from './resend-timer.js'
-import type { ViewChangeCoordinator } from './view-change-coordinator.js'
 
 const ANNOUNCE_MS_MIN = 25
 const ANNOUNCE_MS_MAX = 200
@@ -26,20 +26,20 @@ export class MoveAnnouncer {
     return this.#timer.atMs
   }
 
-  onMoved(watch: ViewChangeCoordinator | null, nowMs: number): void {
+  onMoved(installed: InstalledView | null, nowMs: number): void {
     this.#hasMoved = true
-    watch?.relocate(watch.rank, this.#self.endpoint, nowMs)
+    installed?.relocate(installed.rank, this.#self.endpoint, nowMs)
     this.#timer.restart(nowMs)
   }
 
-  onInstalled(watch: ViewChangeCoordinator, nowMs: number): void {
-    const { view, rank } = watch
+  onInstalled(installed: InstalledView, nowMs: number): void {
+    const { view, rank } = installed
     const isStale = this.#hasMoved && !isSame(view.members[rank].endpoint, this.#self.endpoint)
-    if (isStale && hasFeature(view, MOVES)) this.onMoved(watch, nowMs)
+    if (isStale && hasFeature(view, MOVES)) this.onMoved(installed, nowMs)
     else this.#timer.stop()
   }
 
-  due({ view, rank, streams }: ViewChangeCoordinator, nowMs: number): void {
+  due({ view, rank, streams }: InstalledView, nowMs: number): void {
     if (!this.#timer.due(nowMs, streams.roundTrip.typicalMs)) return
     // Members of this host that have yet to move get no multicast from the new interface, and find the old port closed.
     const { address } = view.members[rank].endpoint

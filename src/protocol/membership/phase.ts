@@ -1,19 +1,19 @@
 import { invariant } from '../../base/errors.js'
 import type { Closing } from './agreement/closing.js'
 import type { Discovery } from './discovery/discovery.js'
-import type { ViewChangeCoordinator } from './view-change-coordinator.js'
+import type { InstalledView } from './installed-view.js'
 
 /** The state of one incarnation. docs/internals/membership.md has the diagram. */
 export type Phase =
   /** Looks for a group. An invited joiner that wants to leave waits until `giveUpAtMs` to be admitted first. */
   | { readonly is: 'discovering'; readonly discovery: Discovery; giveUpAtMs: number }
-  | { readonly is: 'in view'; readonly watch: ViewChangeCoordinator }
+  | { readonly is: 'in view'; readonly installed: InstalledView }
   /** Knows the decision about its view, and fetches the packets up to the cut. */
-  | { readonly is: 'closing'; readonly watch: ViewChangeCoordinator; readonly closing: Closing }
+  | { readonly is: 'closing'; readonly installed: InstalledView; readonly closing: Closing }
   /** Has left its view, but stays until the others have learnt the decision. */
   | { readonly is: 'lingering' }
-  /** Has left, or was excluded from the view of `watch`. */
-  | { readonly is: 'gone'; readonly watch: ViewChangeCoordinator | null }
+  /** Has left, or was excluded. `installed` is the view that it had then. */
+  | { readonly is: 'gone'; readonly installed: InstalledView | null }
 
 const SUCCESSORS: Record<Phase['is'], readonly Phase['is'][]> = {
   discovering: ['in view', 'lingering', 'gone'],

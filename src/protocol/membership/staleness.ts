@@ -1,5 +1,5 @@
 import type { ViewDecision } from '../../wire/view-codec.js'
-import type { ViewChangeCoordinator } from './view-change-coordinator.js'
+import type { InstalledView } from './installed-view.js'
 
 /**
  * A member that loses its view keeps its copies of the group's state. They are *stale* if the group may have confirmed
@@ -17,11 +17,11 @@ import type { ViewChangeCoordinator } from './view-change-coordinator.js'
 
 /**
  * Whether the group may have confirmed something that this member has not delivered.
- * @param watch  of the view that this member loses
+ * @param installed  the view that this member loses
  * @param decision  the decision that ends the view, if this member knows it
  */
-export function mayBeStale(watch: ViewChangeCoordinator, decision: ViewDecision | null, nowMs: number): boolean {
-  const { view, streams, quorumLoss } = watch
+export function mayBeStale(installed: InstalledView, decision: ViewDecision | null, nowMs: number): boolean {
+  const { view, streams, quorumLoss } = installed
   // The quorum was killed. It has confirmed only messages that this member holds.
   if (decision === null) return !(quorumLoss.isLastView(nowMs) && streams.hasDelivered())
   // The lineage ends in a merge, or only members stay that are about to leave.

@@ -2,7 +2,7 @@ import type { MemberReport, ReportedSeat, Standing } from '../../base/types.js'
 import { allSeats } from '../../wire/seats.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { MembershipOptions } from './effects.js'
-import type { ViewChangeCoordinator } from './view-change-coordinator.js'
+import type { InstalledView } from './installed-view.js'
 
 /**
  * What an operator must know of a member to choose the one that re-forms the group.
@@ -10,22 +10,22 @@ import type { ViewChangeCoordinator } from './view-change-coordinator.js'
  */
 export function standingOf(
   options: MembershipOptions,
-  watch: ViewChangeCoordinator | null,
+  installed: InstalledView | null,
   lineage: string | null,
 ): Standing {
-  const isProvisional = watch !== null && isUnused(watch.view, watch.streams.index)
+  const isProvisional = installed !== null && isUnused(installed.view, installed.streams.index)
   // A provisional lineage can still have state, which an excluded member has brought along.
   const isBlank = isProvisional && !options.hasChanges()
   return {
-    hasQuorum: watch?.hasQuorum === true && !isProvisional,
+    hasQuorum: installed?.hasQuorum === true && !isProvisional,
     isWitness: options.profile.role === 'witness',
-    history: isBlank || options.profile.role === 'non-voter' ? null : historyOf(options, watch, lineage),
+    history: isBlank || options.profile.role === 'non-voter' ? null : historyOf(options, installed, lineage),
   }
 }
 
 function historyOf(
   { self, persisted, decisions }: MembershipOptions,
-  watch: ViewChangeCoordinator | null,
+  installed: InstalledView | null,
   lineage: string | null,
 ): Standing['history'] {
   if (persisted !== undefined) {
@@ -35,8 +35,8 @@ function historyOf(
   }
   if (lineage === null || !decisions.wasEnrolled) return null
   // The state of a member that rejoins is older than that of any view.
-  const isCurrent = watch?.view.expect === 0 && self.state !== 'awaited'
-  const [view, index] = isCurrent ? [watch.view.id, watch.streams.index] : [0, 0]
+  const isCurrent = installed?.view.expect === 0 && self.state !== 'awaited'
+  const [view, index] = isCurrent ? [installed.view.id, installed.streams.index] : [0, 0]
   return { lineage, era: 0, view, index, isLogged: false }
 }
 
@@ -46,12 +46,14 @@ const isUnused = ({ expect, logged }: AgreedView, index: number): boolean => exp
 /** The seats of this member's view, or of the last view in its log. */
 export function reportedSeats(
   { persisted, profile }: MembershipOptions,
-  watch: ViewChangeCoordinator | null,
+  installed: InstalledView | null,
 ): Pick<MemberReport, 'seat' | 'seats'> {
-  const view = watch?.view ?? persisted?.last?.view
+  const view = installed?.view ?? persisted?.last?.view
   if (view?.seats === undefined) return {}
   const seats = allSeats(view).map(({ id, name }): ReportedSeat => {
-    const holder = watch?.view.members.find(({ seat }, rank) => seat === id && !watch.detector.suspects.has(rank))
+    const holder = installed?.view.members.find(
+      ({ seat }, rank) => seat === id && !installed.detector.suspects.has(rank),
+    )
     const member = holder === undefined ? 'absent' : holder.voter ? 'voting' : 'receiving'
     return { id, name, member, isFormer: !view.seats!.some(seat => seat.id === id) }
   })

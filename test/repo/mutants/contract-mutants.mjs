@@ -17,7 +17,7 @@ export const contractMutants = [
   {
     name: 'contract: a minority confirms what was in flight',
     file: 'src/protocol/membership/membership.ts',
-    find: '!isConfirming(watch.view, decision)',
+    find: '!isConfirming(installed.view, decision)',
     replace: 'false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },
@@ -44,7 +44,7 @@ export const contractMutants = [
   },
   {
     name: 'contract: survivors believe another host',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
+    file: 'src/protocol/membership/installed-view.ts',
     find: 'areSurvivors && this.quorumLoss.mayBeMisled',
     replace: 'false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
@@ -52,7 +52,7 @@ export const contractMutants = [
   {
     name: 'contract: a presumption believes another host',
     file: 'src/protocol/membership/membership.ts',
-    find: 'watch.quorumLoss.mayBeMisled',
+    find: 'installed.quorumLoss.mayBeMisled',
     replace: 'false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },

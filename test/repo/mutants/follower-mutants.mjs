@@ -21,8 +21,8 @@ export const followerMutants = [
   },
   {
     name: 'followers: lends a lease after it has promised a ballot',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
-    find: 'this.#agreement.isClosing ? 0 : lendableMs',
+    file: 'src/protocol/membership/leases/leases.ts',
+    find: 'ballot.isClosing ? 0 : lendableMs',
     replace: 'lendableMs',
     tests,
   },

@@ -3,7 +3,7 @@ export const groupMutants = [
   {
     name: 'accepts a control packet of its view from any endpoint',
     file: 'src/protocol/engine/router.ts',
-    find: 'if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return',
+    find: 'if (!isMember && !membership.installed?.acceptsFromOutsider(body.decide)) return',
     replace: 'if (!isMember && rank < 0) return',
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
@@ -24,7 +24,7 @@ export const groupMutants = [
   {
     name: 'accepts no decision from a joiner',
     file: 'src/protocol/engine/router.ts',
-    find: 'if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return',
+    find: 'if (!isMember && !membership.installed?.acceptsFromOutsider(body.decide)) return',
     replace: 'if (!isMember) return',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
@@ -38,8 +38,8 @@ export const groupMutants = [
   {
     name: 'waits forever for packets that no member can resend',
     file: 'src/protocol/membership/membership.ts',
-    find: 'if (this.watch?.streams.isBroken) return',
-    replace: 'if (this.watch?.streams.isBroken && nowMs < 0) return',
+    find: 'if (this.installed?.streams.isBroken) return',
+    replace: 'if (this.installed?.streams.isBroken && nowMs < 0) return',
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
   {
@@ -87,7 +87,7 @@ export const groupMutants = [
   {
     name: 'delivers total order at once after a pause',
     file: 'src/protocol/engine/engine.ts',
-    find: 'this.#membership.watch?.isWaking ?? false',
+    find: 'this.#membership.installed?.isWaking ?? false',
     replace: 'false',
     tests: ['test/protocol/membership/leader.test.ts'],
   },

@@ -186,7 +186,7 @@ export const logMutants = [
   mutant(
     'ends a lineage with messages for one of another history',
     'protocol/membership/discovery/beacons.ts',
-    'hasHistory: hasLoggedMessages(watch),',
+    'hasHistory: hasLoggedMessages(installed),',
     'hasHistory: false,',
     'services/log',
   ),

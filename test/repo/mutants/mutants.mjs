@@ -333,7 +333,7 @@ export const mutants = [
   },
   {
     name: 'excludes members that return just after the quorum',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
+    file: 'src/protocol/membership/installed-view.ts',
     find: 'this.#graceUntilMs = nowMs + GRACE_MS',
     replace: 'this.#graceUntilMs = nowMs',
     tests: ['test/protocol/scenarios/decision.test.ts'],

@@ -216,8 +216,8 @@ export const orderMutants = [
   {
     name: 'orders: leaves as the last member before it has delivered its last messages',
     file: 'src/protocol/membership/membership.ts',
-    find: 'watch.streams.close(watch.streams.wedge())',
-    replace: 'watch.streams.wedge()',
+    find: 'installed.streams.close(installed.streams.wedge())',
+    replace: 'installed.streams.wedge()',
     tests: ['test/group/safe-sends.test.ts'],
   },
   {

@@ -10,15 +10,15 @@ const mutant = (name, file, find, replace) => ({ name: `outages: ${name}`, file,
 export const outageMutants = [
   mutant(
     'survivors keep their lineage',
-    'src/protocol/membership/view-change-coordinator.ts',
+    'src/protocol/membership/installed-view.ts',
     'areSurvivors && next !== null',
     'false',
   ),
   mutant(
     'an excluded member trusts the cut of survivors',
     'src/protocol/membership/membership.ts',
-    'watch.view.lineage ? cut : null',
-    'watch.view.lineage ? cut : cut',
+    'installed.view.lineage ? cut : null',
+    'installed.view.lineage ? cut : cut',
   ),
   mutant(
     'survivors forget the tags of their tells',
@@ -64,7 +64,7 @@ export const outageMutants = [
     '',
   ),
   mutant('confirms writes in a provisional lineage', 'src/services/replica/manager.ts', ' && agreed.expect === 0', ''),
-  mutant('admits a client to a provisional lineage', ADMISSION, 'if (isProvisional(watch) &&', 'if (false &&'),
+  mutant('admits a client to a provisional lineage', ADMISSION, 'if (isProvisional(installed) &&', 'if (false &&'),
   mutant('forgets its expect after an exclusion', ADMISSION, '      expect,\n', 'expect: lineage ? 0 : expect,\n'),
   mutant('moves to a lighter lineage', CHOICE, 's => leadIn(s) > 0', '() => false'),
   mutant('waits for a voter that has lost a merge', CHOICE, "seen.has('voter elsewhere', nowMs)", 'false'),

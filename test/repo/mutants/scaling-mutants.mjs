@@ -28,15 +28,15 @@ export const scalingMutants = [
   ),
   mutant(
     'a server pledges before the view is on disk',
-    'protocol/membership/view-change-coordinator',
+    'protocol/membership/installed-view',
     'act => effects.persistVote(0, null, act)',
     'act => act()',
     PLEDGES,
   ),
   mutant(
     'a holder relies on pledges after its vote',
-    'protocol/membership/view-change-coordinator',
-    ' || this.#agreement.vote !== undefined',
+    'protocol/membership/leases/leases',
+    ' || this.#context.ballot.vote !== undefined',
     '',
     PLEDGES,
   ),
@@ -77,7 +77,7 @@ export const scalingMutants = [
   ),
   mutant(
     'a stalled holder relies on a timeout that the next view may lower',
-    'protocol/membership/view-change-coordinator',
+    'protocol/membership/installed-view',
     'if (!this.#agreement.isClosing) return failureTimeoutMs',
     'if (true) return failureTimeoutMs',
     MOVES,

@@ -229,8 +229,8 @@ export const viewMutants = [
   {
     name: 'suspects others for the time of its own pause',
     file: 'src/protocol/membership/membership.ts',
-    find: 'if (pauseMs > 0) this.watch?.onPause',
-    replace: 'if (pauseMs < 0) this.watch?.slept',
+    find: 'if (pauseMs > 0) this.installed?.onPause',
+    replace: 'if (pauseMs < 0) this.installed?.onPause',
     tests: ['test/group/lineages.test.ts'],
   },
   {
@@ -243,7 +243,7 @@ export const viewMutants = [
   {
     name: 'gives up its lineage alone though a quorum could decide that',
     file: 'src/protocol/membership/discovery/beacons.ts',
-    find: 'return watch.hasQuorum ? { into',
+    find: 'return installed.hasQuorum ? { into',
     replace: 'return false ? { into',
     tests: ['test/group/membership.test.ts'],
   },
@@ -291,7 +291,7 @@ export const viewMutants = [
   },
   {
     name: 'sets its timer for a change that another member must begin',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
+    file: 'src/protocol/membership/installed-view.ts',
     find: 'if (!isCoordinator) return Number.POSITIVE_INFINITY',
     replace: 'if (!isCoordinator) return this.#changes.dueAtMs(nowMs)',
     tests: [
@@ -319,7 +319,7 @@ export const viewMutants = [
   },
   {
     name: 'claims a quorum though it has received nothing since its pause',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
+    file: 'src/protocol/membership/installed-view.ts',
     find: ' && this.detector.isHeardSincePause(rank))',
     replace: ')',
     tests: ['test/group/membership.test.ts'],
@@ -396,7 +396,7 @@ export const viewMutants = [
   },
   {
     name: 'never announces its features',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
+    file: 'src/protocol/membership/installed-view.ts',
     find: 'if (this.#announcements.due(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)',
     replace: 'this.#announcements.due(nowMs)',
     tests: ['test/protocol/scenarios/features.test.ts'],
@@ -411,7 +411,7 @@ export const viewMutants = [
   {
     name: 'treats a provisional lineage as established',
     file: 'src/protocol/membership/discovery/beacons.ts',
-    find: 'watch.view.expect > 0 &&',
+    find: 'installed.view.expect > 0 &&',
     replace: 'false &&',
     tests: ['test/protocol/membership/precedence.test.ts'],
   },

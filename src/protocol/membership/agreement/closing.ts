@@ -1,6 +1,6 @@
 import type { ViewDecision } from '../../../wire/view-codec.js'
 import type { ClosableStreams } from '../effects.js'
-import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
+import type { InstalledView } from '../installed-view.js'
 import type { DecisionLog, PastRank } from './decision-log.js'
 
 /** How long a member fetches the packets up to the cut before it gives up its place in the next view. */
@@ -23,13 +23,13 @@ export class Closing {
 
   /** @param incarnation  this member's */
   constructor(
-    watch: ViewChangeCoordinator,
+    installed: InstalledView,
     decision: ViewDecision,
     incarnation: string,
     decisions: DecisionLog,
     nowMs: number,
   ) {
-    const { view, rank, streams } = watch
+    const { view, rank, streams } = installed
     this.decision = decision
     this.closed = { tag: view.tag, rank }
     this.untilMs = nowMs + FILL_MS_MAX

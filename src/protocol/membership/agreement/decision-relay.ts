@@ -2,8 +2,8 @@ import type { Endpoint } from '../../../base/types.js'
 import type { Topology } from '../../../wire/topology.js'
 import type { ViewDecision } from '../../../wire/view-codec.js'
 import type { MembershipEffects } from '../effects.js'
+import type { InstalledView } from '../installed-view.js'
 import { ResendTimer } from '../resend-timer.js'
-import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
 import { type DecisionLog, decideFrame, type PastRank, REPEAT_MS } from './decision-log.js'
 
 const DECISION_MS_MIN = 15
@@ -64,8 +64,8 @@ export class DecisionRelay {
     this.#lingering = { tag, rank, requestAtMs: nowMs, untilMs: nowMs + LINGER_MS }
   }
 
-  /** This member has learnt the decision about the view of `watch`. */
-  onClosed({ view, streams }: ViewChangeCoordinator, nowMs: number): void {
+  /** This member has learnt the decision about that view. */
+  onClosed({ view, streams }: InstalledView, nowMs: number): void {
     this.#closed = { tag: view.tag, topology: streams.topology, atMs: nowMs }
   }
 
@@ -79,9 +79,10 @@ export class DecisionRelay {
     this.#resend = null
   }
 
-  /** Returns whether a lingering member may now exit. @param watch  of the current view, or null */
-  due(watch: ViewChangeCoordinator | null, nowMs: number): boolean {
-    if (this.#resend?.timer.due(nowMs, watch?.streams.roundTrip.typicalMs)) this.#resendDue(this.#resend, watch, nowMs)
+  /** Returns whether a lingering member may now exit. @param installed  the current view, or null */
+  due(installed: InstalledView | null, nowMs: number): boolean {
+    if (this.#resend?.timer.due(nowMs, installed?.streams.roundTrip.typicalMs))
+      this.#resendDue(this.#resend, installed, nowMs)
     const lingering = this.#lingering
     if (lingering === null) return false
     if (nowMs >= lingering.untilMs) return true
@@ -96,7 +97,7 @@ export class DecisionRelay {
    * Sends the decision about the view with that tag to its member `rank`, unless it is unknown or was sent there just
    * before.
    */
-  answer(viewTag: number, rank: number, watch: ViewChangeCoordinator | null, nowMs: number): void {
+  answer(viewTag: number, rank: number, installed: InstalledView | null, nowMs: number): void {
     const closed = this.#closed
     if (closed?.tag === viewTag && closed.topology.isFollower(rank) && nowMs < closed.atMs + MULTICAST_ONLY_MS) {
       if (rank < closed.topology.size && nowMs >= closed.atMs + IN_FLIGHT_MS) this.#onMissed(nowMs)
@@ -104,13 +105,13 @@ export class DecisionRelay {
     }
     const answer = this.#decisions.answer(viewTag, rank, nowMs)
     if (answer === undefined) return
-    this.#send(answer.to, viewTag, answer.rank, decideFrame(answer, isSettled(answer.decision, watch)))
+    this.#send(answer.to, viewTag, answer.rank, decideFrame(answer, isSettled(answer.decision, installed)))
   }
 
   /** Sends the decision about the view with that tag to a member that has moved since. */
-  forward(viewTag: number, to: Endpoint, watch: ViewChangeCoordinator | null): void {
+  forward(viewTag: number, to: Endpoint, installed: InstalledView | null): void {
     const known = this.#decisions.about(viewTag)
-    this.#send(to, viewTag, known.rank, decideFrame(known, isSettled(known.decision, watch)))
+    this.#send(to, viewTag, known.rank, decideFrame(known, isSettled(known.decision, installed)))
   }
 
   #onMissed(nowMs: number): void {
@@ -120,17 +121,17 @@ export class DecisionRelay {
     resend.timer.atMs = Math.min(resend.timer.atMs, nowMs + REPEAT_MS)
   }
 
-  #resendDue(resend: DecisionResend, watch: ViewChangeCoordinator | null, nowMs: number): void {
+  #resendDue(resend: DecisionResend, installed: InstalledView | null, nowMs: number): void {
     const { tag, rank, decision } = resend
     resend.times++
-    const isInstalled = watch !== null && watch.view.tag === decision.next?.tag && watch.isInstalledByCore
-    const isAlone = watch?.view.members.length === 1
+    const isInstalled = installed !== null && installed.view.tag === decision.next?.tag && installed.isInstalledByCore
+    const isAlone = installed?.view.members.length === 1
     const hadFollowers = this.#closed?.topology.hasFollowers === true
     if (nowMs >= resend.untilMs || (isAlone ? resend.times >= FINAL_RESENDS : isInstalled && !hadFollowers))
       this.#resend = null
     else if (isAlone || !isInstalled || resend.isMissed) {
       resend.isMissed = false
-      const frame = decideFrame({ decision, index: this.#decisions.indexOf(tag) }, isSettled(decision, watch))
+      const frame = decideFrame({ decision, index: this.#decisions.indexOf(tag) }, isSettled(decision, installed))
       this.#send(null, tag, rank, frame)
     }
   }
@@ -153,6 +154,6 @@ interface Lingering extends PastRank {
 }
 
 /** Whether the next view is established, so that departed members need no longer relay the decision. */
-function isSettled({ next }: ViewDecision, watch: ViewChangeCoordinator | null): boolean {
-  return watch !== null && (next?.tag !== watch.view.tag || watch.isSettled)
+function isSettled({ next }: ViewDecision, installed: InstalledView | null): boolean {
+  return installed !== null && (next?.tag !== installed.view.tag || installed.isSettled)
 }

@@ -15,9 +15,9 @@ import { type AgreedView, identityOf, lacksVoters, type Peer, peerOf } from '../
 import { decideFrame, REPEAT_MS } from '../agreement/decision-log.js'
 import { missingFeature } from '../agreement/negotiation.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
+import type { InstalledView } from '../installed-view.js'
 import type { Outage } from '../quorum/quorum-loss.js'
 import { originIn } from '../restart/restart-rules.js'
-import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
 import { isProvisional } from './beacons.js'
 import { UNREACHED_MAX } from './exclusions.js'
 import { Invitations } from './invitations.js'
@@ -105,19 +105,19 @@ export class Admission {
     this.#namesakes = new Namesakes(options.random)
   }
 
-  onJoin(join: tutti.Join.$Properties, from: Endpoint, watch: ViewChangeCoordinator, nowMs: number): void {
-    const unreached = unreachedIn(join, watch.view)
-    const isAsked = unreached.includes(watch.view.members[watch.rank])
+  onJoin(join: tutti.Join.$Properties, from: Endpoint, installed: InstalledView, nowMs: number): void {
+    const unreached = unreachedIn(join, installed.view)
+    const isAsked = unreached.includes(installed.view.members[installed.rank])
     // Unless the joiner is testing its link to it, a follower answers only to prevent a second group.
-    const isSilent = watch.isFollower && watch.hasQuorum
+    const isSilent = installed.isFollower && installed.hasQuorum
     if (isSilent && !isAsked) return
     const claimed = peerOf(join.member)
     if (claimed === undefined || claimed.meta !== undefined) return
     const { name, incarnation } = claimed
     if (isAsked) this.#sendWait(incarnation, from, REACHED, [this.#options.self.name])
     if (isSilent || isAsked) return
-    const { view } = watch
-    const isCoordinator = watch.isCoordinator(nowMs)
+    const { view } = installed
+    const isCoordinator = installed.isCoordinator(nowMs)
     const member = view.members.find(member => member.incarnation === incarnation)
     if (member !== undefined) {
       if (isCoordinator && isSame(member.endpoint, from)) this.#resendDecision(member, view, nowMs)
@@ -130,7 +130,7 @@ export class Admission {
     )
     // The process of that member may have restarted. All members probe it, so that enough of them can confirm that it
     // is gone.
-    if (namesake >= 0) watch.detector.verify(namesake, nowMs)
+    if (namesake >= 0) installed.detector.verify(namesake, nowMs)
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
     // The coordinator may run a release that does not search its log, so any member that finds such changes refuses.
@@ -138,8 +138,14 @@ export class Admission {
     const wouldSkip = claimed.hasLog && lacked !== 0 && this.#options.logNeedsAny(lacked)
     if (wouldSkip) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
     // A member without a quorum invites nobody, so that the joiner stays free for a group that has one.
-    if (!watch.hasQuorum)
-      return this.#sendWait(incarnation, from, 'no-quorum', watch.waiting(nowMs), watch.quorumLoss.outage(nowMs))
+    if (!installed.hasQuorum)
+      return this.#sendWait(
+        incarnation,
+        from,
+        'no-quorum',
+        installed.waiting(nowMs),
+        installed.quorumLoss.outage(nowMs),
+      )
     if (!isCoordinator) return
     // The joiner would give up its messages for a group that does not have them.
     if (join.origin?.length === 8 && (!view.logged || toHex(join.origin) !== view.origin)) return
@@ -157,17 +163,17 @@ export class Admission {
         UNREACHED,
         unreached.map(({ name }) => name),
       )
-    if (isProvisional(watch) && isClient(claimed, profile, view))
+    if (isProvisional(installed) && isClient(claimed, profile, view))
       return this.#sendWait(incarnation, from, 'members', [])
-    if (namesake === watch.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
-    if (namesake >= 0 && !watch.detector.suspects.has(namesake)) {
+    if (namesake === installed.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
+    if (namesake >= 0 && !installed.detector.suspects.has(namesake)) {
       this.#sendWait(incarnation, from, 'name', [view.members[namesake].name])
-      return watch.probe(namesake, this.#namesakes.probe(namesake, name, incarnation, from))
+      return installed.probe(namesake, this.#namesakes.probe(namesake, name, incarnation, from))
     }
     if (lineage !== null && lineage !== view.lineage) {
       // The other lineage would end for good. It must not end for this one if this one may be dead itself, or is about
       // to end too (C7).
-      if (!watch.hasFreshQuorum || watch.isGivingWay(nowMs)) return
+      if (!installed.hasFreshQuorum || installed.isGivingWay(nowMs)) return
       this.#invitedAtMs.set(lineage, nowMs)
     }
     // Behind an address translator the joiner does not know its own address. It can be reached where its request came
@@ -183,7 +189,7 @@ export class Admission {
     // A path may lose full-size packets and pass smaller ones.
     const padding = new Uint8Array(packetBytes - INVITE_BYTES)
     this.#send(from, 0, 0, { invite: { nonce, lineage: fromHex(view.lineage), padding } })
-    const awaited = watch.waiting(nowMs)
+    const awaited = installed.waiting(nowMs)
     this.#sendWait(incarnation, from, awaited.length > 0 ? 'view-change' : INVITED, awaited)
   }
 
@@ -200,21 +206,22 @@ export class Admission {
   }
 
   /** A joiner answered an invitation. */
-  onWilling({ nonce, address, port }: tutti.Willing.$Properties, watch: ViewChangeCoordinator, nowMs: number): void {
+  onWilling({ nonce, address, port }: tutti.Willing.$Properties, installed: InstalledView, nowMs: number): void {
     const invitedFrom = this.#options.hasPeers && address && port && port <= 0xffff ? { address, port } : undefined
-    if (this.invitations.accept(nonce ?? 0, watch.view.members, nowMs, invitedFrom)) watch.onJoinerReady(nowMs)
+    if (this.invitations.accept(nonce ?? 0, installed.view.members, nowMs, invitedFrom)) installed.onJoinerReady(nowMs)
   }
 
   /** A process answered a probe of a member's endpoint. */
-  onAlive({ nonce, incarnation, view }: tutti.Alive.$Properties, watch: ViewChangeCoordinator, nowMs: number): void {
+  onAlive({ nonce, incarnation, view }: tutti.Alive.$Properties, installed: InstalledView, nowMs: number): void {
     const namesake = this.#namesakes.take(nonce ?? 0)
     const rank = namesake?.rank ?? nonce ?? 0
-    const member = watch.view.members[rank]
+    const member = installed.view.members[rank]
     if (member === undefined) return
     // Another process uses the member's endpoint, so the member is gone.
-    if (toHex(incarnation ?? new Uint8Array()) !== member.incarnation) return watch.detector.onPortClosed(rank, nowMs)
+    if (toHex(incarnation ?? new Uint8Array()) !== member.incarnation)
+      return installed.detector.onPortClosed(rank, nowMs)
     // A member in another view has not installed this one yet, or has left it.
-    if (view === watch.view.tag) watch.detector.onProbeAnswered(rank, nowMs)
+    if (view === installed.view.tag) installed.detector.onProbeAnswered(rank, nowMs)
     else if (view && member.voter && !this.#options.decisions.knows(view))
       this.#options.sightings.note('voter elsewhere', nowMs)
     if (namesake !== undefined) this.#refuseName(namesake.name, member, namesake.incarnation, namesake.from)

@@ -15,8 +15,8 @@ import type { Merge } from '../agreement/requested-changes.js'
 import type { Meeting } from '../choice.js'
 import { choose, MEETING } from '../choice.js'
 import type { MembershipEffects, MembershipOptions } from '../effects.js'
+import type { InstalledView } from '../installed-view.js'
 import { type LineageClaim, PROVISIONAL_FORKS, weightOf } from '../quorum/precedence.js'
-import type { ViewChangeCoordinator } from '../view-change-coordinator.js'
 
 /** Interval of the reports about a group with another history. */
 const CONFLICT_MS = 10_000
@@ -61,26 +61,26 @@ export class Beacons {
   }
 
   /** Sends the beacon or the referrals. */
-  send(watch: ViewChangeCoordinator, nowMs: number): void {
-    const newer = watch.quorumLoss.newerSurvivor(nowMs)?.from
+  send(installed: InstalledView, nowMs: number): void {
+    const newer = installed.quorumLoss.newerSurvivor(nowMs)?.from
     this.#lastMs = nowMs
     this.earliestMs = nowMs + BEACON_MS_MIN
     this.deadlineMs = nowMs + this.#intervalMs
-    const { contacts } = watch.streams
+    const { contacts } = installed.streams
     const unknownPeers = [...this.#unknownPeers.values()].filter(from => !contacts.isMember(from))
     this.#unknownPeers.clear()
-    const coordinator = watch.coordinator(nowMs)
-    const isSurvivor = watch.quorumLoss.survivor !== undefined
-    if (coordinator === watch.rank || (isSurvivor && newer === undefined)) {
-      const beacon = this.#beaconOf(watch, nowMs)
+    const coordinator = installed.coordinator(nowMs)
+    const isSurvivor = installed.quorumLoss.survivor !== undefined
+    if (coordinator === installed.rank || (isSurvivor && newer === undefined)) {
+      const beacon = this.#beaconOf(installed, nowMs)
       for (const to of [null, ...unknownPeers]) this.#send(to, 0, 0, beacon)
       return
     }
     // Followers are many, so only the newest survivor multicasts.
-    if (isSurvivor) this.#send(newer!, 0, 0, this.#beaconOf(watch, nowMs))
+    if (isSurvivor) this.#send(newer!, 0, 0, this.#beaconOf(installed, nowMs))
     if (coordinator !== undefined) {
       for (const refer of unknownPeers)
-        this.#send(contacts.endpoints[coordinator], watch.view.tag, watch.rank, { refer })
+        this.#send(contacts.endpoints[coordinator], installed.view.tag, installed.rank, { refer })
     }
   }
 
@@ -90,8 +90,8 @@ export class Beacons {
   }
 
   /** Called for a beacon whose lineage this member does not ask to join. */
-  onIgnored(from: Endpoint, watch: ViewChangeCoordinator, nowMs: number): void {
-    if (this.#options.hasPeers || (watch.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX))
+  onIgnored(from: Endpoint, installed: InstalledView, nowMs: number): void {
+    if (this.#options.hasPeers || (installed.isCoordinator(nowMs) && ++this.#ignored > IGNORED_MAX))
       this.#addUnknownPeer(from)
   }
 
@@ -103,10 +103,10 @@ export class Beacons {
   }
 
   /** Another member refers an outsider to this one. Returns false if the frame is malformed. */
-  onRefer({ address, port }: tutti.Refer.$Properties, watch: ViewChangeCoordinator, nowMs: number): boolean {
+  onRefer({ address, port }: tutti.Refer.$Properties, installed: InstalledView, nowMs: number): boolean {
     if (!address || !port || port > 0xffff) return false
     // Two members that disagree about the coordinator must not pass a referral back and forth.
-    if (watch.isCoordinator(nowMs)) this.onJoin({ address, port }, nowMs)
+    if (installed.isCoordinator(nowMs)) this.onJoin({ address, port }, nowMs)
     return true
   }
 
@@ -115,19 +115,19 @@ export class Beacons {
     this.deadlineMs = Math.min(this.deadlineMs, Math.max(nowMs, this.#lastMs + HASTENED_BEACON_MS))
   }
 
-  meeting(beacon: tutti.Hail.$Properties, watch: ViewChangeCoordinator, nowMs: number): Meeting {
+  meeting(beacon: tutti.Hail.$Properties, installed: InstalledView, nowMs: number): Meeting {
     return {
       beacon,
       theirs: claimIn(beacon),
-      view: watch.view,
-      era: leasedEra(watch, nowMs),
-      isProvisional: isProvisional(watch),
-      hasHistory: hasLoggedMessages(watch),
-      hasQuorum: watch.hasQuorum,
-      areMissingDead: watch.quorumLoss.areMissingDead,
-      isCoordinator: () => watch.isCoordinator(nowMs),
-      holdsState: () => watch.holdsState,
-      ours: () => this.#claimOf(watch),
+      view: installed.view,
+      era: leasedEra(installed, nowMs),
+      isProvisional: isProvisional(installed),
+      hasHistory: hasLoggedMessages(installed),
+      hasQuorum: installed.hasQuorum,
+      areMissingDead: installed.quorumLoss.areMissingDead,
+      isCoordinator: () => installed.isCoordinator(nowMs),
+      holdsState: () => installed.holdsState,
+      ours: () => this.#claimOf(installed),
     }
   }
 
@@ -139,16 +139,16 @@ export class Beacons {
    * decides for both: a lineage does not end for one that it has invited, and invites nobody once it is about to end
    * (admission.ts).
    */
-  onInvite(into: string, watch: ViewChangeCoordinator, nowMs: number): Merge | 'stay' | 'go' {
+  onInvite(into: string, installed: InstalledView, nowMs: number): Merge | 'stay' | 'go' {
     const { sightings } = this.#options
     const winner = sightings.last('winner')
     if (winner?.lineage !== into || !sightings.has('winner', nowMs)) return 'stay'
     const joins = (facts?: Partial<Meeting>): boolean => {
-      const meeting = { ...this.meeting(winner.beacon!, watch, nowMs), isCoordinator: () => true, ...facts }
+      const meeting = { ...this.meeting(winner.beacon!, installed, nowMs), isCoordinator: () => true, ...facts }
       return choose(MEETING, meeting, sightings, nowMs).act === 'join'
     }
     if (!joins()) return 'stay'
-    return watch.hasQuorum ? { into, isDue: isEmpty => joins({ hasQuorum: true, hasHistory: !isEmpty }) } : 'go'
+    return installed.hasQuorum ? { into, isDue: isEmpty => joins({ hasQuorum: true, hasHistory: !isEmpty }) } : 'go'
   }
 
   #addUnknownPeer({ address, port }: Endpoint): void {
@@ -163,9 +163,9 @@ export class Beacons {
     return true
   }
 
-  #claimOf(watch: ViewChangeCoordinator): LineageClaim {
-    const { view } = watch
-    const forks = isProvisional(watch) ? PROVISIONAL_FORKS : view.forks
+  #claimOf(installed: InstalledView): LineageClaim {
+    const { view } = installed
+    const forks = isProvisional(installed) ? PROVISIONAL_FORKS : view.forks
     const voters = view.members.filter((_, rank) => isEnrolled(view, rank)).length
     const hasChanges = this.#options.hasChanges()
     const weighed = hasFeature(view, WEIGHT) &&
@@ -178,23 +178,23 @@ export class Beacons {
       }
     const isCounted = hasFeature(view, REFORMS) && view.logged
     const reforms = isCounted ? (reformsOf(view, this.#options.writeIndex()).reforms ?? 0) : undefined
-    const substance = { history: this.#history(watch), voters, logged: view.logged, reforms, ...weighed }
+    const substance = { history: this.#history(installed), voters, logged: view.logged, reforms, ...weighed }
     const { lineage, origin } = view
     return { lineage, origin, forks, substance: hasFeature(view, SHARED_STATE) ? substance : undefined }
   }
 
-  #history({ streams }: ViewChangeCoordinator): tutti.Substance.History {
+  #history({ streams }: InstalledView): tutti.Substance.History {
     const { History } = tutti.Substance
     if (this.#options.hasChanges()) return History.CHANGES
     return streams.hasMessages ? History.MESSAGES : History.EMPTY
   }
 
-  #beaconOf(watch: ViewChangeCoordinator, nowMs: number): ControlBody {
-    const { view } = watch
-    const { lineage, forks, substance } = this.#claimOf(watch)
-    const canDecide = watch.hasFreshQuorum && !watch.isGivingWay(nowMs)
-    const hasHistory = hasLoggedMessages(watch)
-    const marks = isProvisional(watch) ? view.members.slice(0, MARKED_MEMBERS_MAX).flatMap(marksOf) : []
+  #beaconOf(installed: InstalledView, nowMs: number): ControlBody {
+    const { view } = installed
+    const { lineage, forks, substance } = this.#claimOf(installed)
+    const canDecide = installed.hasFreshQuorum && !installed.isGivingWay(nowMs)
+    const hasHistory = hasLoggedMessages(installed)
+    const marks = isProvisional(installed) ? view.members.slice(0, MARKED_MEMBERS_MAX).flatMap(marksOf) : []
     return {
       hail: {
         lineage: fromHex(lineage),
@@ -205,8 +205,8 @@ export class Beacons {
         hasHistory,
         substance,
         marks,
-        era: leasedEra(watch, nowMs),
-        survivor: watch.quorumLoss.survivor,
+        era: leasedEra(installed, nowMs),
+        survivor: installed.quorumLoss.survivor,
       },
     }
   }
@@ -231,14 +231,16 @@ const marksOf = ({ name, endpoint }: Member): number[] =>
   [name, keyOf(endpoint)].map(text => hash32(utf8.encode(text)) >>> 0)
 
 /** The lineage has never had the members that its founder expects, so no application has relied on it. */
-export const isProvisional = (watch: ViewChangeCoordinator): boolean =>
-  watch.view.expect > 0 && !hasLoggedMessages(watch)
+export const isProvisional = (installed: InstalledView): boolean =>
+  installed.view.expect > 0 && !hasLoggedMessages(installed)
 
 /** Whether the members' logs contain messages. */
-const hasLoggedMessages = ({ view, streams }: ViewChangeCoordinator): boolean => view.logged && streams.index > 0
+const hasLoggedMessages = ({ view, streams }: InstalledView): boolean => view.logged && streams.index > 0
 
-const leasedEra = ({ view, leadership }: ViewChangeCoordinator, nowMs: number): number | undefined =>
-  view.seats !== undefined && hasFeature(view, STORAGE) && leadership.leaseEndMs(nowMs) > nowMs ? view.era : undefined
+const leasedEra = ({ view, leases }: InstalledView, nowMs: number): number | undefined =>
+  view.seats !== undefined && hasFeature(view, STORAGE) && leases.leadership.leaseEndMs(nowMs) > nowMs
+    ? view.era
+    : undefined
 
 export const rivalry = (at: Endpoint, stopping: 'this' | 'that'): string =>
   `split brain: the group also runs at ${textOf(at)}, because two servers have copies of one log directory. ` +

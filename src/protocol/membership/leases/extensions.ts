@@ -8,7 +8,7 @@ const REQUEST_MS = 100
 const NONE = Number.NEGATIVE_INFINITY
 
 /** This member's part in the agreement on the next view. */
-interface BallotState {
+export interface BallotState {
   /** It has promised a ballot. */
   readonly isClosing: boolean
   /** The decision that it has accepted, if any. */

@@ -1,13 +1,12 @@
 import type { Endpoint } from '../../base/types.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import { isSame } from '../../wire/endpoints.js'
-import { CLIENTS, hasFeature, LINK_CHECKS, MOVES, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
+import { hasFeature, LINK_CHECKS, MOVES, PRESENCE, SHARED_STATE, WEIGHT } from '../../wire/features.js'
 import type { tutti } from '../../wire/generated/control.js'
 import { FAILURE_TIMEOUT_MS_MIN } from '../../wire/limits.js'
 import { withMinority } from '../../wire/minority.js'
 import { decodeProfile, encodeProfile, type Profile } from '../../wire/profile.js'
 import { absentSeats, allSeats } from '../../wire/seats.js'
-import { LEASE_MS } from '../../wire/timing.js'
 import { type AgreedView, isEncoded, type Peer, type ViewDecision } from '../../wire/view-codec.js'
 import { type Electorate, electorateOfVoters } from '../paxos/quorum.js'
 import { AgreementFrames } from './agreement/agreement-frames.js'
@@ -21,10 +20,8 @@ import type { ClosableStreams, MembershipEffects, MembershipOptions } from './ef
 import { DiskReports } from './failure/disk-reports.js'
 import { FailureDetector, NEVER } from './failure/failure-detector.js'
 import { REPORT_MS_MAX, SuspicionReports } from './failure/suspicion-reports.js'
-import { BorrowedLease } from './leases/borrowed-lease.js'
-import { EXTENDING_VOTERS_MAX, LeaseExtensions } from './leases/extensions.js'
-import { type FormerLeases, Leadership, lendableMs } from './leases/leadership.js'
-import { Pledges } from './leases/pledges.js'
+import type { FormerLeases } from './leases/leadership.js'
+import { Leases } from './leases/leases.js'
 import { QuorumLoss } from './quorum/quorum-loss.js'
 import { electorateOf, votersOf } from './quorum/voters.js'
 import { ResendTimer } from './resend-timer.js'
@@ -41,7 +38,7 @@ const PAIR_TIMEOUT_FACTOR = 2.5
 /** How long exclusions are suspended after a lost quorum returns, so that the remaining members can be heard too. */
 const GRACE_MS = REPORT_MS_MAX + 50
 
-export interface ViewChangeCoordinatorOptions extends MembershipOptions {
+export interface InstalledViewOptions extends MembershipOptions {
   readonly view: AgreedView
   readonly rank: number
   readonly streams: ClosableStreams
@@ -51,7 +48,7 @@ export interface ViewChangeCoordinatorOptions extends MembershipOptions {
   readonly formerLeases: FormerLeases
 }
 
-export interface WatchEffects extends Pick<MembershipEffects, 'persistVote'> {
+export interface InstalledViewEffects extends Pick<MembershipEffects, 'persistVote'> {
   /** Sends a frame of this view to one member, or to all (null). */
   send(to: number | null, body: ControlBody): void
   /** Probes a member. Its answer contains `nonce`. */
@@ -60,30 +57,25 @@ export interface WatchEffects extends Pick<MembershipEffects, 'persistVote'> {
 }
 
 /**
- * Watches one view: it collects suspicions and requests to join or leave, and begins a view change when it is this
- * member's turn. The coordinator is the most senior voter that is not to be excluded.
+ * A member's part in the view that it has installed. It collects suspicions and requests to join or leave, and takes
+ * part in the ballots on the next view. Every member has this object, but normally only the *coordinator* begins a
+ * ballot. The coordinator is the most senior voter that is not to be excluded.
  */
-export class ViewChangeCoordinator {
+export class InstalledView {
   readonly view: AgreedView
   readonly rank: number
   readonly streams: ClosableStreams
   readonly detector: FailureDetector
-  readonly leadership: Leadership
+  readonly leases: Leases
   readonly quorumLoss: QuorumLoss
   readonly isFollower: boolean
-  /** Only a follower has one. */
-  readonly #borrowed: BorrowedLease | undefined
-  readonly #extensions: LeaseExtensions
-  /** By rank: the stamps of the members that have asked for a lease in this turn. */
-  readonly #renewals = new Map<number, number>()
-  readonly #pledges: Pledges
   #decisionAskedAtMs = Number.NEGATIVE_INFINITY
   readonly #suspicions: SuspicionReports
   readonly #disks: DiskReports
   readonly #agreement: ViewAgreement
   readonly #frames: AgreementFrames
-  readonly #options: ViewChangeCoordinatorOptions
-  readonly #effects: WatchEffects
+  readonly #options: InstalledViewOptions
+  readonly #effects: InstalledViewEffects
   readonly #voters: readonly number[]
   readonly #electorate: Electorate
   /** When this member first promised or voted on the next view, or NEVER. */
@@ -104,7 +96,7 @@ export class ViewChangeCoordinator {
   /** This member cannot vote: it waits for the application's state, or keeps no log in a group with logs. */
   #lacksState: boolean
 
-  constructor(options: ViewChangeCoordinatorOptions, effects: WatchEffects, nowMs: number) {
+  constructor(options: InstalledViewOptions, effects: InstalledViewEffects, nowMs: number) {
     const { view, rank, streams, joiners, counters, profile, agreedAtMs, formerLeases, self } = options
     const voters = votersOf(view)
     this.view = view
@@ -133,9 +125,6 @@ export class ViewChangeCoordinator {
     )
     this.#options = options
     this.isFollower = streams.topology.isFollower(rank)
-    // As for a voter, agreeing to the view begins a lease, unless that needs the echoes of `quorumMin` voters.
-    const leasedUntilMs = Math.max(formerLeases.ownMs, view.quorumMin === 1 ? agreedAtMs + LEASE_MS : NEVER)
-    this.#borrowed = this.isFollower ? new BorrowedLease(rank, voters, leasedUntilMs) : undefined
     this.#agreement = new ViewAgreement(view, rank, streams, counters, {
       profile: () => this.#encodedProfile,
       send: (to, body) => effects.send(to, body),
@@ -144,24 +133,21 @@ export class ViewChangeCoordinator {
       decided: (decision, nowMs) => effects.decided(decision, nowMs),
       persistVote: (promised, vote, act) => effects.persistVote(promised, vote, act),
     })
-    this.#extensions = new LeaseExtensions(this.#agreement, formerLeases.extendedMs)
-    this.leadership = new Leadership(
-      view,
+    this.leases = new Leases(
       {
         ...voterContacts,
+        view,
         electorate,
+        agreedAtMs,
+        topology: streams.topology,
         echoedAtMs: streams.contacts.echoedAtMs,
-        borrowed: this.#borrowed,
-        extensions: this.#extensions,
+        ballot: this.#agreement,
+        mayGrant: () => this.hasQuorum && !this.isWaking,
+        isExcludable: (other, nowMs) => this.#suspicions.excludable(nowMs).has(other),
       },
       formerLeases,
-      nowMs,
-    )
-    this.#pledges = new Pledges(
-      view,
-      rank,
       // Persisting an empty vote flushes the view's record, which precedes it in the log.
-      { storeView: act => effects.persistVote(0, null, act), send: to => effects.send(to, { pledge: {} }) },
+      { storeView: act => effects.persistVote(0, null, act), send: (to, body) => effects.send(to, body) },
       nowMs,
     )
     this.#disks = new DiskReports(view, electorate, rank, options.disk)
@@ -192,9 +178,7 @@ export class ViewChangeCoordinator {
       this.#wishes.atMs,
       this.#announcements.atMs,
       this.#beginAtMs,
-      this.#pledges.deadlineMs,
-      this.#extensions.deadlineMs,
-      this.#borrowed?.deadlineMs ?? Number.POSITIVE_INFINITY,
+      this.leases.deadlineMs,
     )
   }
 
@@ -226,12 +210,6 @@ export class ViewChangeCoordinator {
     return Math.min(failureTimeoutMs, this.#profile.failureTimeoutMs ?? FAILURE_TIMEOUT_MS_MIN)
   }
 
-  /** Until when the pledges of the other servers let this member keep its locks, also in later views. */
-  pledgedUntilMs(nowMs: number): number {
-    if (!this.#pledges.areComplete || this.#agreement.vote !== undefined) return Number.NEGATIVE_INFINITY
-    return this.#pledges.keptUntilMs(this.leadership.echoedEndMs(nowMs), nowMs)
-  }
-
   /** The members that this one hears, and that hear a quorum themselves, are a quorum of the voters. */
   get hasQuorum(): boolean {
     return this.#suspicions.hasQuorum
@@ -259,20 +237,6 @@ export class ViewChangeCoordinator {
     )
   }
 
-  /**
-   * The leases that may outlast this view. Only a leaver gives its lease up. A refused port proves nothing, because a
-   * firewall can answer for a process that is alive.
-   */
-  leasesAfter({ next, gone, graceful = [] }: ViewDecision, nowMs: number): FormerLeases {
-    const leavers = hasFeature(next!, PRESENCE) ? graceful : gone
-    const { members } = this.view
-    const staying = new Set(next?.members.map(({ incarnation }) => incarnation))
-    const remaining = [...members.keys()].filter(
-      rank => !leavers.includes(rank) && !staying.has(members[rank].incarnation),
-    )
-    return this.leadership.next(next!, remaining, nowMs)
-  }
-
   #plan(staying: readonly number[], cut: readonly number[], nowMs: number): ViewDecision {
     const { joiners, random } = this.#options
     const areSurvivors = this.#agreement.isProposingToSurvivors
@@ -285,7 +249,7 @@ export class ViewChangeCoordinator {
     const mayBeMisled = areSurvivors && this.quorumLoss.mayBeMisled
     const next = planned && withMinority(this.view, this.#withNewEndpoints(planned), mayBeMisled)
     const renamed = areSurvivors && next !== null ? forSurvivors(next, random) : next
-    const tenureMs = next === null ? undefined : this.leadership.tenureMsFor(next, nowMs)
+    const tenureMs = next === null ? undefined : this.leases.leadership.tenureMsFor(next, nowMs)
     return { ...rest, next: renamed, tenureMs }
   }
 
@@ -499,12 +463,7 @@ export class ViewChangeCoordinator {
     if (this.quorumLoss.mayContinueWithCertainty(nowMs)) this.#agreeAmongSurvivors(nowMs)
     else this.#agree(nowMs)
     this.#noteClosing(nowMs)
-    this.#pledges.due(nowMs)
-    const lender = this.#borrowed?.due(nowMs, this.detector.suspects)
-    if (lender !== undefined) this.#effects.send(lender, { renew: { stamp: nowMs } })
-    if (this.#hasExtensions && !this.isFollower && this.#extensions.due(nowMs))
-      for (const voter of this.#voters) if (voter !== this.rank) this.#effects.send(voter, { renew: { stamp: nowMs } })
-    if (this.#renewals.size > 0) this.#lend(nowMs)
+    this.leases.due(nowMs)
   }
 
   /** Whether the view is in its steady state: nobody is suspected, and no view change has begun. */
@@ -541,41 +500,6 @@ export class ViewChangeCoordinator {
     this.#agreement.due(nowMs, suspects, true)
   }
 
-  get #hasExtensions(): boolean {
-    return hasFeature(this.view, CLIENTS) && this.#voters.length <= EXTENDING_VOTERS_MAX
-  }
-
-  /** Queues a request for a lease. Returns false unless it goes to a voter, from a member that may ask. */
-  #onRenew(rank: number, stamp: number): boolean {
-    const isValid =
-      (this.streams.topology.isFollower(rank) || this.#hasExtensions) && this.view.members[this.rank].voter
-    if (isValid) this.#renewals.set(rank, stamp)
-    return isValid
-  }
-
-  /** Answers the requests at the end of the turn, when any pause of this host has been detected. */
-  #lend(nowMs: number): void {
-    if (this.hasQuorum && !this.isWaking) {
-      const ms = this.#agreement.isClosing ? 0 : lendableMs(this.leadership.echoedEndMs(nowMs), nowMs)
-      for (const [rank, stamp] of this.#renewals) {
-        if (ms > 0 && this.streams.topology.isFollower(rank)) this.#effects.send(rank, { lease: { stamp, ms } })
-        else if (this.#mayExtend(rank, nowMs))
-          this.#effects.send(rank, { extension: { stamp, ms: lendableMs(this.leadership.leaseEndMs(nowMs), nowMs) } })
-      }
-    }
-    this.#renewals.clear()
-  }
-
-  /** A member that the ballot will exclude should stop its work now. */
-  #mayExtend(rank: number, nowMs: number): boolean {
-    return this.#hasExtensions && this.#extensions.isOpen && !this.#suspicions.excludable(nowMs).has(rank)
-  }
-
-  #onExtension(voter: number, extension: tutti.Extension.$Properties, nowMs: number): boolean {
-    if (!this.#hasExtensions || !this.#voters.includes(voter)) return false
-    return this.#extensions.onGranted(voter, extension, this.isFollower, nowMs)
-  }
-
   /**
    * Called for a frame of an unknown view, which suggests that this member has missed the decision. Any frame of the
    * old view prompts a resend, but followers send few, so they ask explicitly.
@@ -601,10 +525,7 @@ export class ViewChangeCoordinator {
     if (body.suspect) this.#onSuspect(rank, body.suspect, nowMs)
     else if (body.accused) return this.#suspicions.onAccusedBy(body.accused.by ?? 0, rank, nowMs)
     else if (body.wish) this.#onWish(rank, body.wish, nowMs)
-    else if (body.pledge) return this.#pledges.onPledge(rank)
-    else if (body.renew) return this.#onRenew(rank, body.renew.stamp ?? 0)
-    else if (body.extension) return this.#onExtension(rank, body.extension, nowMs)
-    else if (body.lease) return this.#voters.includes(rank) && (this.#borrowed?.onGranted(body.lease, nowMs) ?? false)
+    else if (body.pledge || body.renew || body.extension || body.lease) return this.leases.onControl(rank, body, nowMs)
     else {
       const isValid = this.#frames.receive(rank, body, nowMs)
       if (isValid && body.promise) this.#changes.onProfile(rank, decodeProfile(body.promise.profile), nowMs)
