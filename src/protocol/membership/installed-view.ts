@@ -12,7 +12,7 @@ import { type Electorate, electorateOfVoters } from '../paxos/quorum.js'
 import { AgreementFrames } from './agreement/agreement-frames.js'
 import { REPEAT_MS } from './agreement/decision-log.js'
 import { isResized } from './agreement/negotiation.js'
-import { forSurvivors } from './agreement/next-view.js'
+import { forSurvivors } from './agreement/new-lineage.js'
 import { type Joiners, type Merge, RequestedChanges } from './agreement/requested-changes.js'
 import { RollCall } from './agreement/roll-call.js'
 import { ViewAgreement } from './agreement/view-agreement.js'
@@ -129,7 +129,10 @@ export class InstalledView {
       profile: () => this.#encodedProfile,
       send: (to, body) => effects.send(to, body),
       overdue: (other, nowMs) => this.detector.watch(other, nowMs),
-      plan: (staying, cut, nowMs) => this.#plan(staying, cut, nowMs),
+      plan: (staying, cut, nowMs) =>
+        this.#agreement.isProposingToSurvivors
+          ? this.#planForSurvivors(staying, cut, nowMs)
+          : this.#plan(staying, cut, false, nowMs),
       decided: (decision, nowMs) => effects.decided(decision, nowMs),
       persistVote: (promised, vote, act) => effects.persistVote(promised, vote, act),
     })
@@ -237,20 +240,26 @@ export class InstalledView {
     )
   }
 
-  #plan(staying: readonly number[], cut: readonly number[], nowMs: number): ViewDecision {
+  /** The decision that this member proposes. @param mayBeMisled  see `withMinority` */
+  #plan(staying: readonly number[], cut: readonly number[], mayBeMisled: boolean, nowMs: number): ViewDecision {
+    const decision = this.#changes.plan(staying, cut, this.streams.index, nowMs)
+    if (decision.next === null) return decision
+    const next = withMinority(this.view, this.#withNewEndpoints(decision.next), mayBeMisled)
+    return { ...decision, next, tenureMs: this.leases.leadership.tenureMsFor(next, nowMs) }
+  }
+
+  /**
+   * The survivors of a dead quorum begin a new lineage. If a firewall has only made the quorum look dead, the two
+   * lineages can then merge later.
+   */
+  #planForSurvivors(staying: readonly number[], cut: readonly number[], nowMs: number): ViewDecision {
     const { joiners, random } = this.#options
-    const areSurvivors = this.#agreement.isProposingToSurvivors
-    // Survivors begin a new lineage, which merges with this one if a firewall has refused the ports. Invited joiners do
-    // not know it.
-    if (areSurvivors) joiners.take(nowMs)
+    // The joiners were invited to the old lineage, so they have to ask again.
+    joiners.take(nowMs)
     // An older release cannot take its direct streams into another lineage. The others are then excluded, and rejoin.
-    const entering = areSurvivors && !hasFeature(this.view, WEIGHT) ? [this.rank] : staying
-    const { next: planned, ...rest } = this.#changes.plan(entering, cut, this.streams.index, nowMs)
-    const mayBeMisled = areSurvivors && this.quorumLoss.mayBeMisled
-    const next = planned && withMinority(this.view, this.#withNewEndpoints(planned), mayBeMisled)
-    const renamed = areSurvivors && next !== null ? forSurvivors(next, random) : next
-    const tenureMs = next === null ? undefined : this.leases.leadership.tenureMsFor(next, nowMs)
-    return { ...rest, next: renamed, tenureMs }
+    const entering = hasFeature(this.view, WEIGHT) ? staying : [this.rank]
+    const decision = this.#plan(entering, cut, this.quorumLoss.mayBeMisled, nowMs)
+    return decision.next === null ? decision : { ...decision, next: forSurvivors(decision.next, random) }
   }
 
   #withNewEndpoints(next: AgreedView): AgreedView {

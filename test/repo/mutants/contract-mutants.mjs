@@ -45,7 +45,7 @@ export const contractMutants = [
   {
     name: 'contract: survivors believe another host',
     file: 'src/protocol/membership/installed-view.ts',
-    find: 'areSurvivors && this.quorumLoss.mayBeMisled',
+    find: 'this.quorumLoss.mayBeMisled',
     replace: 'false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },

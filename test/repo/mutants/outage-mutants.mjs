@@ -11,8 +11,8 @@ export const outageMutants = [
   mutant(
     'survivors keep their lineage',
     'src/protocol/membership/installed-view.ts',
-    'areSurvivors && next !== null',
-    'false',
+    'forSurvivors(decision.next, random)',
+    'decision.next',
   ),
   mutant(
     'an excluded member trusts the cut of survivors',

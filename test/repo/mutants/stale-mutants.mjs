@@ -104,7 +104,7 @@ export const staleMutants = [
   ],
   [
     'survivors forget their ancestors',
-    `${MEMBERSHIP}/agreement/next-view.ts`,
+    `${MEMBERSHIP}/agreement/new-lineage.ts`,
     'ancestors: ancestorsFrom(next)',
     'ancestors: undefined',
     STATE,

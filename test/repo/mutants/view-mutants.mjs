@@ -354,7 +354,7 @@ export const viewMutants = [
   },
   {
     name: 'gives every joiner a vote at once',
-    file: 'src/protocol/membership/agreement/next-view.ts',
+    file: 'src/protocol/membership/agreement/voting-by-members.ts',
     find: '2 * able.filter(({ voter }) => voter).length || members.length',
     replace: 'members.length',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
@@ -522,7 +522,7 @@ export const viewMutants = [
   },
   {
     name: 'gives a vote without asking mayVote',
-    file: 'src/protocol/membership/agreement/next-view.ts',
+    file: 'src/protocol/membership/agreement/voting-by-members.ts',
     find: 'voter || mayVote(incarnation)',
     replace: 'true',
     tests: ['test/protocol/scenarios/roles.test.ts'],

@@ -10,7 +10,7 @@ import { MEMBERS_MAX } from '../../../wire/limits.js'
 import { reformsOf } from '../../../wire/reforms.js'
 import { BEACON_MS_MAX, BEACON_MS_MIN, HASTENED_BEACON_MS } from '../../../wire/timing.js'
 import { isEnrolled } from '../../../wire/topology.js'
-import { lacksVoters, originOf } from '../../../wire/view-codec.js'
+import { type AgreedView, lacksVoters, originOf } from '../../../wire/view-codec.js'
 import type { Merge } from '../agreement/requested-changes.js'
 import type { Meeting } from '../choice.js'
 import { choose, MEETING } from '../choice.js'
@@ -167,20 +167,25 @@ export class Beacons {
     const { view } = installed
     const forks = isProvisional(installed) ? PROVISIONAL_FORKS : view.forks
     const voters = view.members.filter((_, rank) => isEnrolled(view, rank)).length
-    const hasChanges = this.#options.hasChanges()
-    const weighed = hasFeature(view, WEIGHT) &&
-      !view.logged && {
-        weight: weightOf(view, hasChanges),
-        confirms: hasChanges && view.quorumMin > 1 && !lacksVoters(view),
-        minoritySince:
-          hasFeature(view, MINORITIES) && view.servers !== undefined ? (view.minoritySince ?? 0) : undefined,
-        parentView: view.ancestors?.at(-1)?.viewId,
-      }
-    const isCounted = hasFeature(view, REFORMS) && view.logged
-    const reforms = isCounted ? (reformsOf(view, this.#options.writeIndex()).reforms ?? 0) : undefined
-    const substance = { history: this.#history(installed), voters, logged: view.logged, reforms, ...weighed }
+    const claims = view.logged ? this.#claimsWithLogs(view) : this.#claimsWithoutLogs(view)
+    const substance = { history: this.#history(installed), voters, logged: view.logged, ...claims }
     const { lineage, origin } = view
     return { lineage, origin, forks, substance: hasFeature(view, SHARED_STATE) ? substance : undefined }
+  }
+
+  #claimsWithLogs(view: AgreedView): tutti.Substance.$Properties {
+    return hasFeature(view, REFORMS) ? { reforms: reformsOf(view, this.#options.writeIndex()).reforms ?? 0 } : {}
+  }
+
+  #claimsWithoutLogs(view: AgreedView): tutti.Substance.$Properties {
+    if (!hasFeature(view, WEIGHT)) return {}
+    const hasChanges = this.#options.hasChanges()
+    return {
+      weight: weightOf(view, hasChanges),
+      confirms: hasChanges && view.quorumMin > 1 && !lacksVoters(view),
+      minoritySince: hasFeature(view, MINORITIES) && view.servers !== undefined ? (view.minoritySince ?? 0) : undefined,
+      parentView: view.ancestors?.at(-1)?.viewId,
+    }
   }
 
   #history({ streams }: InstalledView): tutti.Substance.History {

@@ -3,7 +3,7 @@ import { toHex } from '../../../wire/bytes.js'
 import { tutti } from '../../../wire/generated/control.js'
 import { lineageAfter } from '../../../wire/lineage-id.js'
 import type { AgreedView } from '../../../wire/view-codec.js'
-import { firstView } from '../agreement/next-view.js'
+import { firstView } from '../agreement/new-lineage.js'
 import type { MembershipOptions } from '../effects.js'
 import { isYounger, type LineageClaim, PROVISIONAL_FORKS, precedes } from '../quorum/precedence.js'
 

@@ -90,7 +90,7 @@ export function wouldReseat(view: AgreedView, givenUp: ReadonlySet<string>): boo
   return !isSameSeats(seats, view.seats) || !isSameSeats(formerSeats, view.formerSeats)
 }
 
-const isSameSeats = (a: readonly Seat[] = [], b: readonly Seat[] = []): boolean =>
+export const isSameSeats = (a: readonly Seat[] = [], b: readonly Seat[] = []): boolean =>
   a.length === b.length && a.every(({ id }, i) => id === b[i].id)
 
 const renamed = (seats: readonly Seat[], members: readonly Peer[]): Seat[] =>
