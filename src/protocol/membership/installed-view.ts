@@ -89,9 +89,8 @@ export class InstalledView {
   readonly #wishes: ResendTimer
   readonly #profile: Profile
   readonly #announcements: ResendTimer
-  #isLeaving = false
-  /** By when the ballot must begin, if this member is leaving. */
-  #leaveByMs = 0
+  /** By when the ballot must begin that lets this member leave. Null while it wants to stay. */
+  #leaveByMs: number | null = null
   #isWaking = false
   /** This member cannot vote: it waits for the application's state, or keeps no log in a group with logs. */
   #lacksState: boolean
@@ -190,6 +189,10 @@ export class InstalledView {
     const { voter, state } = this.view.members[this.rank]
     const wantsVote = this.#profile.role !== 'non-voter' && !this.isFollower && this.view.seats === undefined
     return !this.#lacksState && !voter && (wantsVote || state === 'awaited')
+  }
+
+  get #isLeaving(): boolean {
+    return this.#leaveByMs !== null
   }
 
   get #isProfileInView(): boolean {
@@ -362,7 +365,6 @@ export class InstalledView {
   /** Requests to leave, starting at `atMs`. @param byMs  by when the ballot must begin */
   leave(atMs: number, byMs: number): void {
     this.#leaveByMs = byMs
-    this.#isLeaving = true
     if (this.view.members.length > 1) this.#wishes.atMs = atMs
   }
 
@@ -593,8 +595,9 @@ export class InstalledView {
 
   /** Requests to leave, or to become a voter. */
   #sendWish(nowMs: number): void {
-    const mayWait = this.#isLeaving && this.view.confirm !== undefined
-    const patienceMs = mayWait ? Math.max(0, Math.floor(this.#leaveByMs - nowMs)) : undefined
+    const byMs = this.#leaveByMs
+    const mayWait = byMs !== null && this.view.confirm !== undefined
+    const patienceMs = mayWait ? Math.max(0, Math.floor(byMs - nowMs)) : undefined
     const wish = { leave: this.#isLeaving, ready: this.#isReady, patienceMs }
     const coordinator = this.coordinator(nowMs)
     const isRepeated = this.#wishes.intervalMs > WISH_MS_MIN

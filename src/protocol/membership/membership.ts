@@ -44,12 +44,20 @@ const ANSWERING_FOLLOWERS = 8
 /** How long a leaving member stays for joiners that can get the state from nobody else. */
 const LATE_JOINERS_MS = 2_000
 
+/** A member's intention to leave. It can outlast several views and phases. */
+interface Leaving {
+  readonly fromMs: number
+  /** By when the view change must begin. */
+  readonly byMs: number
+  /** Whether joiners have depended on this member alone for the replicated states, in any view since `fromMs`. */
+  hasLateJoiners: boolean
+}
+
 /**
  * One incarnation in the group: it joins or founds a group, goes from view to view, and leaves or is excluded
  * (docs/internals/membership.md).
  */
 export class Membership {
-  isLeaving = false
   /** Incarnations of an earlier group's members that were searching for a group when this member founded one. */
   formerMembers: readonly string[] = []
   readonly pauses: Pauses
@@ -60,10 +68,7 @@ export class Membership {
   readonly #relay: DecisionRelay
   readonly #moves: MoveAnnouncer
   #phase: Phase
-  #leavingFromMs = NEVER
-  #leaveByMs = NEVER
-  /** Whether this member is leaving while joiners depend on it alone for the replicated states. */
-  #hasLateJoiners = false
+  #leaving: Leaving | null = null
   /** The last lineage that this member was in, or null. */
   #lineage: string | null
 
@@ -84,6 +89,10 @@ export class Membership {
   get installed(): InstalledView | null {
     const phase = this.#phase
     return phase.is === 'discovering' || phase.is === 'lingering' ? null : phase.installed
+  }
+
+  get isLeaving(): boolean {
+    return this.#leaving !== null
   }
 
   get #discovery(): Discovery | null {
@@ -138,11 +147,9 @@ export class Membership {
   /** @param byMs  by when the view change must begin */
   leave(nowMs: number, byMs: number): void {
     if (this.isLeaving) return
-    this.isLeaving = true
-    this.#leavingFromMs = nowMs
-    this.#leaveByMs = byMs
+    this.#leaving = { fromMs: nowMs, byMs, hasLateJoiners: false }
     const phase = this.#phase
-    if (phase.is !== 'discovering') this.#requestToLeave(false, nowMs)
+    if (phase.is !== 'discovering') this.#requestToLeave(this.#leaving, false, nowMs)
     // The next view may already include this member, which must then install it to leave gracefully.
     else if (phase.discovery.invitation) phase.giveUpAtMs = nowMs + LINGER_MS
     else this.#depart(this.#options.exclusions.lastFrom(nowMs - LINGER_MS), nowMs)
@@ -421,21 +428,18 @@ export class Membership {
     this.#enter({ is: 'in view', installed })
     this.#beacons.onInstalled(nowMs)
     this.#moves.onInstalled(installed, nowMs)
-    if (this.isLeaving) this.#requestToLeave(isSoleProvider(view, rank), nowMs)
+    if (this.#leaving !== null) this.#requestToLeave(this.#leaving, isSoleProvider(view, rank), nowMs)
   }
 
   /**
    * Requests to leave, after a delay if joiners depend on this member.
    * @param isProviding  a joiner is waiting for this member's snapshot
    */
-  #requestToLeave(isProviding: boolean, nowMs: number): void {
+  #requestToLeave(leaving: Leaving, isProviding: boolean, nowMs: number): void {
     const { installed } = this
     if (installed === null) return
-    this.#hasLateJoiners ||= isSoleKeeper(installed.view, installed.rank) && this.#options.hasChanges()
-    installed.leave(
-      this.#hasLateJoiners || isProviding ? this.#leavingFromMs + LATE_JOINERS_MS : nowMs,
-      this.#leaveByMs,
-    )
+    leaving.hasLateJoiners ||= isSoleKeeper(installed.view, installed.rank) && this.#options.hasChanges()
+    installed.leave(leaving.hasLateJoiners || isProviding ? leaving.fromMs + LATE_JOINERS_MS : nowMs, leaving.byMs)
   }
 
   #carryOut(installed: InstalledView, decision: ViewDecision, nowMs: number): void {
@@ -476,6 +480,7 @@ export class Membership {
 
   /** Leaves at once, or waits if this member may be the only one that knows the decision about `closed` (C4). */
   #depart(closed: PastRank | null, nowMs: number): void {
+    invariant(this.isLeaving, 'only a member that wants to leave lingers')
     this.#enter({ is: 'lingering' })
     if (closed === null) this.#close()
     else this.#relay.linger(closed, nowMs)
@@ -538,6 +543,7 @@ export class Membership {
     if (!installed.hasQuorum) installed.quorumLoss.onBeacon(beacon, leadIn(meeting), from, nowMs)
     noteMeeting(meeting, sightings, nowMs)
     const { act, reason } = choose(MEETING, meeting, sightings, nowMs)
+    invariant(act !== 'give way' || meeting.isProvisional, 'only a provisional lineage ends without an invitation')
     if (act === 'start over') return this.#onExcluded(null, null, nowMs)
     if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(installed, lineage, null, nowMs)
     if (act === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
@@ -546,6 +552,7 @@ export class Membership {
     if ((reason === 'conflict' || reason === 'outdated') && this.#beacons.mayReport(nowMs))
       this.#effects.warn({ type: reason, at: from })
     if (act !== 'join') return this.#beacons.onIgnored(from, installed, nowMs)
+    invariant(!!beacon.canDecide && lineage !== installed.view.lineage, 'only another lineage with a quorum wins')
     sightings.note('winner', nowMs, { lineage, beacon })
     this.#effects.send(from, 0, 0, joinRequest(this.#options, this.#lineage))
   }

@@ -27,4 +27,11 @@ const SUCCESSORS: Record<Phase['is'], readonly Phase['is'][]> = {
 
 export function checkTransition(from: Phase, to: Phase): void {
   invariant(SUCCESSORS[from.is].includes(to.is), `a member that is ${from.is} is never ${to.is} next`)
+  if (to.is === 'closing')
+    invariant('installed' in from && from.installed === to.installed, 'a member closes only its current view')
+  if (to.is === 'in view' && from.is !== 'discovering') {
+    const { view } = to.installed
+    const isDecided = from.is === 'closing' && from.closing.decision.next === view
+    invariant(isDecided || view.members.length === 1, 'a member that changes its view without a decision is alone')
+  }
 }

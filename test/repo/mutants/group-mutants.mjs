@@ -241,7 +241,7 @@ export const groupMutants = [
   {
     name: 'joiners: leaves at once although it has admitted a joiner that needs its replicated states',
     file: 'src/protocol/membership/membership.ts',
-    find: 'this.#hasLateJoiners || ',
+    find: 'leaving.hasLateJoiners || ',
     replace: '',
     tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
   },

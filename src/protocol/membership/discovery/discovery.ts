@@ -1,4 +1,5 @@
 import { LRUCache } from 'lru-cache'
+import { invariant } from '../../../base/errors.js'
 import type { Endpoint } from '../../../base/types.js'
 import { toHex } from '../../../wire/bytes.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
@@ -307,6 +308,7 @@ export class Discovery {
     if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#seen.note('own pause', nowMs)
     if (this.#options.disk.isDamaged) this.#seen.note('better founder', nowMs)
     const { act, untilMs } = choose(FOUNDING, this.#searcher, this.#seen, nowMs)
+    if (act === 'found') this.#checkFounding()
     if (act === 'found' && (this.#witnesses?.due(nowMs) ?? true)) return true
     this.#deadlineMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
     this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)
@@ -317,6 +319,13 @@ export class Discovery {
     for (const { endpoint } of this.#unreached) this.#request(endpoint)
     this.#crowd.clear()
     return false
+  }
+
+  #checkFounding(): void {
+    const { past, log, mayStartOver } = this.#searcher
+    invariant(log !== 'messages', 'a log with messages never founds a new group')
+    const wasExcluded = past === 'excluded' && !mayStartOver
+    invariant(!wasExcluded || this.heirOf !== undefined, 'an excluded member founds a group only as an heir')
   }
 
   /** Why this member's join has not completed. */

@@ -1,7 +1,8 @@
+import { invariant } from '../../../base/errors.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
 import { CLIENTS, hasFeature, PRESENCE } from '../../../wire/features.js'
 import type { tutti } from '../../../wire/generated/control.js'
-import { LEASE_MS } from '../../../wire/timing.js'
+import { HANDOVER_MS, LEASE_MS } from '../../../wire/timing.js'
 import type { Topology } from '../../../wire/topology.js'
 import type { AgreedView, ViewDecision } from '../../../wire/view-codec.js'
 import { type FailureDetector, NEVER } from '../failure/failure-detector.js'
@@ -104,7 +105,9 @@ export class Leases {
     const excluded = [...members.keys()].filter(
       rank => !leavers.includes(rank) && !staying.has(members[rank].incarnation),
     )
-    return this.leadership.next(next!, excluded, nowMs)
+    const former = this.leadership.next(next!, excluded, nowMs)
+    invariant(excluded.length === 0 || former.allMs >= nowMs + HANDOVER_MS, "a view waits for excluded members' leases")
+    return former
   }
 
   /** Sends the pledges and requests that are due, and answers the requests of this turn. */
