@@ -127,7 +127,10 @@ export interface MembershipOptions extends MembershipHistory {
   readonly messageBytesMax: number
   /** The rules of a group that this member founds. */
   readonly rules: GroupRules
-  /** The previous incarnation's lineage, or null. A member that has voted in it never founds another one (C7). */
+  /**
+   * The previous incarnation's lineage, or null. A member that has voted in it founds another one only as an heir
+   * (C7 in docs/internals/schedules.md).
+   */
   readonly lineage: string | null
   /** Whether the option `peers` replaces IP multicast. Members may then be behind NAT. */
   readonly hasPeers: boolean

@@ -21,7 +21,7 @@ import { DiskReports } from './failure/disk-reports.js'
 import { FailureDetector, NEVER } from './failure/failure-detector.js'
 import { REPORT_MS_MAX, SuspicionReports } from './failure/suspicion-reports.js'
 import type { FormerLeases } from './leases/leadership.js'
-import { Leases } from './leases/leases.js'
+import { ViewLeases } from './leases/leases.js'
 import { QuorumLoss } from './quorum/quorum-loss.js'
 import { electorateOf, votersOf } from './quorum/voters.js'
 import { ResendTimer } from './resend-timer.js'
@@ -66,7 +66,7 @@ export class InstalledView {
   readonly rank: number
   readonly streams: ClosableStreams
   readonly detector: FailureDetector
-  readonly leases: Leases
+  readonly leases: ViewLeases
   readonly quorumLoss: QuorumLoss
   readonly isFollower: boolean
   #decisionAskedAtMs = Number.NEGATIVE_INFINITY
@@ -135,7 +135,7 @@ export class InstalledView {
       decided: (decision, nowMs) => effects.decided(decision, nowMs),
       persistVote: (promised, vote, act) => effects.persistVote(promised, vote, act),
     })
-    this.leases = new Leases(
+    this.leases = new ViewLeases(
       {
         ...voterContacts,
         view,
@@ -301,8 +301,8 @@ export class InstalledView {
 
   /**
    * Whether to accept a decision from an endpoint that no member of this view has. A joiner may be the only one left
-   * that knows the decision (C4), but anybody could forge it. So this member must have voted for it, or have promised a
-   * ballot whose quorum is gone.
+   * that knows the decision (C4 in docs/internals/schedules.md), but anybody could forge it. So this member must have
+   * voted for it, or have promised a ballot whose quorum is gone.
    */
   acceptsFromOutsider(decide: tutti.Decide.$Properties | null | undefined): boolean {
     if (!decide?.value?.next) return false

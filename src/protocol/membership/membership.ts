@@ -23,7 +23,7 @@ import { departuresFrom, UNDECIDED } from './agreement/departures.js'
 import { aloneAfter, firstView } from './agreement/new-lineage.js'
 import { isSoleKeeper, isSoleProvider } from './agreement/state-holders.js'
 import type { Searcher } from './choice.js'
-import { choose, leadIn, MEETING, noteMeeting, STRANDED } from './choice.js'
+import { choose, MEETING, noteMeeting, STRANDED, stateLead } from './choice.js'
 import { Admission, joinRequest } from './discovery/admission.js'
 import { Beacons, rivalry } from './discovery/beacons.js'
 import { Discovery } from './discovery/discovery.js'
@@ -198,7 +198,7 @@ export class Membership {
       this.#discovery?.onGroupFrame(nowMs)
       this.installed?.onLaterView(nowMs)
     }
-    // Members that the decision excludes may be the only ones that know it (C4).
+    // Members that the decision excludes may be the only ones that know it (C4 in docs/internals/schedules.md).
     else if (this.#answersLateMembers(nowMs)) this.#relay.answer(viewTag, rank, this.installed, nowMs)
   }
 
@@ -334,8 +334,8 @@ export class Membership {
     } else if (body.hail) this.#onBeacon(body.hail, from, nowMs)
     else if (isStatus(body)) (this.#discovery ?? this.#beacons).onStatus(from, nowMs)
     else if (body.decide) return this.#onOtherDecision(body.decide, viewTag, rank, nowMs)
-    // A proposer must learn an existing decision from every member that knows it (C4). A follower addresses one member
-    // at a time.
+    // A proposer must learn an existing decision from every member that knows it (C4 in docs/internals/schedules.md). A
+    // follower addresses one member at a time.
     else if (body.prepare || body.accept || body.renew) this.#relay.answer(viewTag, rank, this.installed, nowMs)
     if (viewTag !== 0) this.onOtherView(viewTag, rank, nowMs)
     return true
@@ -459,7 +459,7 @@ export class Membership {
     if (result === 'next') {
       if (merged.length > 0) this.#effects.merged(next!.lineage, true)
       // A member that remains alone may leave next, so it must let the others leave first, even if another member
-      // proposed the decision (C4).
+      // proposed the decision (C4 in docs/internals/schedules.md).
       if (next!.members.length === 1 && !this.#relay.isResending) this.#relay.resend(closed, decision, nowMs)
       this.#install(
         next!,
@@ -478,7 +478,10 @@ export class Membership {
     }
   }
 
-  /** Leaves at once, or waits if this member may be the only one that knows the decision about `closed` (C4). */
+  /**
+   * Leaves at once, or waits if this member may be the only one that knows the decision about `closed`
+   * (C4 in docs/internals/schedules.md).
+   */
   #depart(closed: PastRank | null, nowMs: number): void {
     invariant(this.isLeaving, 'only a member that wants to leave lingers')
     this.#enter({ is: 'lingering' })
@@ -540,7 +543,7 @@ export class Membership {
     const { sightings } = this.#options
     const meeting = this.#beacons.meeting(beacon, installed, nowMs)
     const { lineage } = meeting.theirs
-    if (!installed.hasQuorum) installed.quorumLoss.onBeacon(beacon, leadIn(meeting), from, nowMs)
+    if (!installed.hasQuorum) installed.quorumLoss.onBeacon(beacon, stateLead(meeting), from, nowMs)
     noteMeeting(meeting, sightings, nowMs)
     const { act, reason } = choose(MEETING, meeting, sightings, nowMs)
     invariant(act !== 'give way' || meeting.isProvisional, 'only a provisional lineage ends without an invitation')

@@ -94,6 +94,50 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 })
 
+describe('an excluded member with state meets a group of two newcomers', { tags: 'slow' }, () => {
+  /** b is excluded during a pause. Then a restarts, and founds a group with c. */
+  async function replaceGroup(site: Site): Promise<void> {
+    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
+    site.pause('b', 7_000)
+    await site.run(2_500)
+    site.kill('a')
+    await site.until(Promise.all([site.boot('a'), site.boot('c')]))
+  }
+
+  async function meet(site: Site): Promise<void> {
+    await site.runUntil(() => site.groups.b.view.members.length === 3)
+    await site.run(1_000)
+  }
+
+  test.each([
+    ['keeps its state if they have sent nothing', {}, [], ['order']],
+    ['takes their state if they have sent a message', {}, ['hello'], ['hello']],
+    ['takes their state if it could only found a provisional lineage', { servers: 3 }, [], []],
+  ])('it %s', async (_, options, sent, texts) => {
+    const site = await ledger(options)
+    await replaceGroup(site)
+    for (const text of sent) await site.until(site.confirm('a', text))
+    await meet(site)
+    expect(site.texts).toEqual({ a: texts, b: texts, c: texts })
+    expect(await warnings()).toContain('TUTTI_POSSIBLE_LOSS')
+  })
+
+  test.each([
+    ['keeps a map that they have not changed', 'prices', 7],
+    ['takes a map that they have changed', 'stock', 0],
+  ])('it %s', async (_, changed, pears) => {
+    const site = await ledger({ hasState: false })
+    allowWarnings('TUTTI_NO_SIZE')
+    const [, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
+    await site.until(map.set('pears', 7))
+    await replaceGroup(site)
+    const fresh = await site.until(ReplicatedMap.open(site.groups.a, 'stock'))
+    await site.until(ReplicatedMap.open(site.groups.c, changed).then(theirs => theirs.set('pears', 0)))
+    await meet(site)
+    expect([map.get('pears'), fresh.get('pears')]).toEqual([pears, pears])
+  })
+})
+
 test('an excluded member does not replace the newer state of a survivor that has re-formed the group', async () => {
   const site = await ledger()
   site.pause('b', 7_000)

@@ -66,8 +66,8 @@ export const groupMutants = [
   {
     name: 'leads at once after a further change of the view',
     file: 'src/protocol/membership/leases/leadership.ts',
-    find: 'remaining.includes(this.#leader) || isDeposed ? untilMs : leadersMs',
-    replace: 'remaining.includes(this.#leader) || isDeposed ? untilMs : nowMs',
+    find: 'excluded.includes(this.#leader) || isDeposed ? untilMs : leadersMs',
+    replace: 'excluded.includes(this.#leader) || isDeposed ? untilMs : nowMs',
     tests: ['test/protocol/membership/leader.test.ts'],
   },
   {

@@ -66,7 +66,7 @@ export const outageMutants = [
   mutant('confirms writes in a provisional lineage', 'src/services/replica/manager.ts', ' && agreed.expect === 0', ''),
   mutant('admits a client to a provisional lineage', ADMISSION, 'if (isProvisional(installed) &&', 'if (false &&'),
   mutant('forgets its expect after an exclusion', ADMISSION, '      expect,\n', 'expect: lineage ? 0 : expect,\n'),
-  mutant('moves to a lighter lineage', CHOICE, 's => leadIn(s) > 0', '() => false'),
+  mutant('moves to a lighter lineage', CHOICE, 's => stateLead(s) > 0', '() => false'),
   mutant('waits for a voter that has lost a merge', CHOICE, "seen.has('voter elsewhere', nowMs)", 'false'),
   mutant('keeps a group without logs beside logged messages', CHOICE, ' || !s.view.logged', ''),
   mutant('ignores weight in a merge', PRECEDENCE, '(areForks(a, b) ? 0 : compareWeight(a, b)) ||', ''),

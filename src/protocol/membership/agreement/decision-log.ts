@@ -45,7 +45,7 @@ interface DecisionAnswer extends KnownDecision {
 
 /**
  * The decisions about closed views, for members that have not received them. It outlives the incarnation, because this
- * member may be the only survivor that knows a decision (C4).
+ * member may be the only survivor that knows a decision (C4 in docs/internals/schedules.md).
  */
 export class DecisionLog {
   readonly #entries = new Map<number, LoggedDecision>()

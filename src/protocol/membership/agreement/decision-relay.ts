@@ -25,9 +25,9 @@ export const LINGER_MS = 2_000
 const REQUEST_MS = 40
 
 /**
- * The duties of a member after a view has closed, so that its decision never disappears (C4): the proposer resends the
- * decision, a leaver stays until a quorum has installed the next view, and each member sends the decision to those that
- * do not know it.
+ * The duties of a member after a view has closed, so that its decision never disappears
+ * (C4 in docs/internals/schedules.md): the proposer resends the decision, a leaver stays until a quorum has installed
+ * the next view, and each member sends the decision to those that do not know it.
  */
 export class DecisionRelay {
   readonly #decisions: DecisionLog

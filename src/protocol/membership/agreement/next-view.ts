@@ -32,7 +32,7 @@ import { votingBySeats } from './voting-by-seats.js'
  * this code makes it a view in which the group can go on.
  *
  * What must always hold:
- * - An excluded incarnation does not return as a joiner, and no joiner takes the name or the seat of a member.
+ * - An excluded incarnation does not return as a joiner, and no joiner takes the name or the seat of a staying member.
  * - The view is never empty. If nobody else could vote, a leaver stays. A leaver also stays to hand over the last copy
  *   of the log or of the replicated states.
  * - New voters cannot block the group by crashing (voting-by-members.ts). With seats, the quorums before and after a

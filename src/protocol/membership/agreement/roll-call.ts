@@ -5,8 +5,8 @@ const PROBE_MS = 20
 const ROUND_MS_MAX = 100
 
 /**
- * Finds a moment at which all members of a view are running (M7). A ballot stops all writes and lease renewals until
- * the last member has answered, whereas a roll call stops nothing.
+ * Finds a moment at which all members of a view are running (M7 in docs/internals/majority.md). A ballot stops all
+ * writes and lease renewals until the last member has answered, whereas a roll call stops nothing.
  */
 export class RollCall {
   /** Ranks of the members that have not answered in this round. */

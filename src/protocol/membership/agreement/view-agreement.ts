@@ -254,7 +254,8 @@ export class ViewAgreement {
   /** Phase 2a. */
   onAccept(ballot: Ballot, decision: ViewDecision, heard: readonly number[], nowMs: number): void {
     if (!this.#isFresh(ballot)) return
-    // A member whose vote may count must send no more reports (C1), even if it has not promised before.
+    // A member whose vote may count must send no more reports (C1 in docs/internals/schedules.md), even if it has not
+    // promised before.
     this.#streams.wedge()
     this.#own = null
     this.#vote(ballot, decision)
@@ -357,11 +358,11 @@ export class ViewAgreement {
     if (own.phase === 'prepare') {
       if (!mayCut || !proposer.isPromised || this.waiting(excluded).length > 0) return
       // A proposer that has lost its quorum since the promises would propose a view of itself alone, and the others
-      // would vote for it (C13).
+      // would vote for it (C13 in docs/internals/schedules.md).
       if (!(own.survivors ?? this.#electorate).isQuorum(rank => own.digests.has(rank) && !excluded.has(rank))) return
       const { bound } = proposer
       // A decision that may have been chosen is proposed unchanged. Its members are filled, and the next view excludes
-      // the dead ones (C3).
+      // the dead ones (C3 in docs/internals/schedules.md).
       if (bound !== null) {
         this.#counters.valuesReproposed++
         this.#propose(own, bound, nowMs)

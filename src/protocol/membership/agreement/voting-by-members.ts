@@ -10,7 +10,8 @@ import type { Knowledge, ViewDraft, VotingTerms } from './view-draft.js'
  * shrinks with the group.
  *
  * A view adds at most one voter for each voter that stays, so that it survives the crash of all new ones. Otherwise:
- * 1. {a} admits b and c, and both vote. 2. Both crash. 3. a is one voter of three, and blocks forever (C6).
+ * 1. {a} admits b and c, and both vote. 2. Both crash. 3. a is one voter of three, and blocks forever
+ * (C6 in docs/internals/schedules.md).
  *
  * Votes go by seniority, and `votersMax` limits their number. A member without the group's state, or without a log in a
  * group that keeps one, does not vote.

@@ -39,7 +39,7 @@ export function votingBySeats(view: AgreedView, draft: ViewDraft, knowledge: Kno
 /**
  * Until enough servers have the log to create the seats, the members vote as in any other group. A new group stays
  * provisional for that time. Otherwise two servers with new disks could found an empty group, and confirm writes beside
- * the log of the third (S6).
+ * the log of the third (S6 in docs/internals/seats.md).
  */
 function votingBeforeSeats(view: AgreedView, draft: ViewDraft, knowledge: Knowledge): VotingTerms {
   const terms = votingByMembers(view, draft, knowledge)

@@ -172,7 +172,7 @@ export class Admission {
     }
     if (lineage !== null && lineage !== view.lineage) {
       // The other lineage would end for good. It must not end for this one if this one may be dead itself, or is about
-      // to end too (C7).
+      // to end too (C7 in docs/internals/schedules.md).
       if (!installed.hasFreshQuorum || installed.isGivingWay(nowMs)) return
       this.#invitedAtMs.set(lineage, nowMs)
     }

@@ -27,8 +27,8 @@ const MARKED_MEMBERS_MAX = 48
 
 /**
  * Beacons let lineages of one group find each other. The coordinator of each lineage multicasts them; the receiver
- * decides which lineage ends (C7). The survivors of a lost quorum send them too, so that the newest one can count the
- * others.
+ * decides which lineage ends (C7 in docs/internals/schedules.md). The survivors of a lost quorum send them too, so that
+ * the newest one can count the others.
  *
  * With peers, a process may list one member only, and no member may list it. So each member refers such outsiders to
  * the coordinator, whose next beacon goes to them too.

@@ -40,7 +40,10 @@ export class Exclusions {
     return this.#atMs >= sinceMs ? this.#from : null
   }
 
-  /** The earliest time to rejoin. Without a back-off, a broken link would disrupt the group again and again (C12). */
+  /**
+   * The earliest time to rejoin. Without a back-off, a broken link would disrupt the group again and again
+   * (C12 in docs/internals/schedules.md).
+   */
   get rejoinAtMs(): number {
     return this.#atMs + this.#backoffMs
   }

@@ -11,11 +11,30 @@ import { isYounger, type LineageClaim, PROVISIONAL_FORKS, precedes } from '../qu
  * An *heir* is an excluded member that holds state of a group without logs. That may be the last copy: 1. a excludes b,
  * which is at a breakpoint. 2. a restarts, and founds a group. 3. b joins it, and gets a's empty state.
  *
- * So an heir founds the group in a newcomer's place, or beside it, and lets precedence decide. Of several heirs of
- * one lineage, the one with the latest view has the best copy. The others leave the founding to it.
+ * So an heir founds the group in a newcomer's place, or beside it, and lets precedence decide. It first listens for
+ * OWN_LINEAGE_MS, and simply rejoins if its old group answers. Of several heirs of one lineage, the one with the latest
+ * view has the best copy, and the others leave the founding to it. `Discovery` notes the sightings, and FOUNDING and
+ * JOINING in choice.ts act on them. What happens when an heir meets newcomers depends on how far they have got:
+ *
+ * - They are still searching. An heir with the option `state` founds the group before they do, if it has listened for
+ *   long enough. They join it, and receive its state. An heir with only replicated states just repeats its request to
+ *   join. The newcomer with the lowest incarnation then founds a group, but for a short time lets nobody open a state
+ *   without the heir (services/replica/former-members.ts). One of the next two cases follows.
+ * - Their group would lose a merge against the heir alone (`wouldYield`), and is a 'junior group'. The heir ignores its
+ *   invitations, and founds a lineage beside it. The newcomers end their lineage, join the heir, and receive its state.
+ * - Their group would win, and is a 'senior group'. The heir joins it. Their snapshot replaces the heir's `state`. The
+ *   heir offers its replicated states to their directory (services/replica/directory.ts), and they survive unless the
+ *   newcomers have changed them too.
+ *
+ * The heir is older, so it wins a tie against one newcomer. But it counts as one member, so *two* newcomers win once
+ * they have as much history as the heir: a message, or a change of a replicated state if the heir has such changes.
+ * And if `servers` or `expect` asks for two members, their group is established, whereas the heir's would be
+ * provisional. They then win even without any history.
+ *
+ * An heir that founds a group warns that its copy may be stale (staleness.ts).
  */
 
-/** The first view of the heir of `last`. It has no weight, so that the group wins if it still runs elsewhere. */
+/** The first view of the heir of `last`. It inherits no weight, so the old group wins if it still runs elsewhere. */
 export function heirView(last: AgreedView, options: MembershipOptions): AgreedView {
   const lineage = lineageAfter(last.lineage, options.random)
   return { ...firstView(options, lineage), hasMessages: true, ancestors: ancestorsFrom(last) }

@@ -19,7 +19,7 @@ interface Invited extends Joiner {
 /**
  * The joiners that the coordinator has invited. A view with a process that does not receive its packets, or that has
  * gone, would never be complete. So each joiner has to return the random number of its invitation, and only those that
- * have done so enter the next view (C6).
+ * have done so enter the next view (C6 in docs/internals/schedules.md).
  */
 export class Invitations {
   readonly #open = new Recent<number, Invited>(MEMBERS_MAX)

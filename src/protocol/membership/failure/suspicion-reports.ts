@@ -198,8 +198,8 @@ export class SuspicionReports {
 
   /**
    * Whether this member agrees with all suspicions of a proposer. Otherwise a proposer with one broken link could
-   * exclude a healthy member (C12). This member probes the others itself. A follower leaves that to the voters, because
-   * its promise decides nothing.
+   * exclude a healthy member (C12 in docs/internals/schedules.md). This member probes the others itself. A follower
+   * leaves that to the voters, because its promise decides nothing.
    */
   areShared(suspects: readonly number[], proposer: number, nowMs: number): boolean {
     if (this.#isFollower) return true

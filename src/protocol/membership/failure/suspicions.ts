@@ -13,7 +13,8 @@ const NOBODY: ReadonlySet<number> = new Set()
 
 /**
  * Collects which members of a view suspect which others, and derives whom to exclude. The suspicion of one member is
- * not enough if another one could confirm it, because the fault may lie in the one link between the two (C12).
+ * not enough if another one could confirm it, because the fault may lie in the one link between the two
+ * (C12 in docs/internals/schedules.md).
  */
 export class Suspicions {
   readonly #self: number

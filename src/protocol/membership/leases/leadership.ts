@@ -57,7 +57,10 @@ export interface FormerLeases {
 const leaderOf = ({ members }: AgreedView): number =>
   members.findIndex(({ voter, role }) => voter && role !== 'witness')
 
-/** How much of its lease a voter may lend. It counts itself in its quorum, and may promise or vote at any moment. */
+/**
+ * How much of its lease a voter may lend. A voter that is a quorum by itself has an endless lease, but may promise or
+ * vote at any moment. So it lends at most LEASE_MS.
+ */
 export const lendableMs = (endMs: number, nowMs: number): number => Math.max(0, Math.min(endMs - nowMs, LEASE_MS))
 
 /**
@@ -122,7 +125,7 @@ export class Leadership {
     return Math.max(this.echoedEndMs(nowMs), this.#extendedEndMs(nowMs))
   }
 
-  /** The same without extensions. */
+  /** When the lease of this member ends if extensions do not count. */
   echoedEndMs(nowMs: number): number {
     const { reachedAtMs, borrowed } = this.#support
     // A provisional lineage may be a minority beside the real group.
@@ -158,6 +161,7 @@ export class Leadership {
     return Math.max(times.sort((a, b) => b - a)[quorumMin - 1] ?? Number.NEGATIVE_INFINITY, this.former.supportedAtMs)
   }
 
+  /** When a voter last supported this member. Agreeing to this view counts, up to BRIDGE_MS after its last echo. */
   #bridgedAtMs(rank: number): number {
     return Math.min(this.#support.reachedAtMs(rank), this.#echoedAtMs(rank) + BRIDGE_MS)
   }
@@ -166,6 +170,7 @@ export class Leadership {
     return Math.max(this.#support.echoedAtMs[rank], this.#tenures[rank].echoedAtMs)
   }
 
+  /** When the latest probation in this view began. */
   get #probationFromMs(): number {
     return Math.max(...this.#tenures.map(tenure => tenure.sinceMs))
   }
@@ -178,9 +183,9 @@ export class Leadership {
 
   /**
    * The leases that may outlast this view.
-   * @param remaining  ranks of the members that neither stay nor are gone for certain
+   * @param excluded  ranks of the members that neither stay nor have left gracefully
    */
-  next(view: AgreedView, remaining: readonly number[], nowMs: number): FormerLeases {
+  next(view: AgreedView, excluded: readonly number[], nowMs: number): FormerLeases {
     const { leadersMs, allMs } = this.former
     const untilMs = nowMs + HANDOVER_MS
     const { members } = this.#view
@@ -199,7 +204,7 @@ export class Leadership {
     }
     return {
       ownMs: this.#support.borrowed?.untilMs ?? NEVER,
-      // It has to last until the first echoes of the new view.
+      // An extension has to last until the first echoes of the new view.
       extendedMs:
         view.lineage === this.#view.lineage && !lacksVoters(view)
           ? this.#extendedEndMs(nowMs)
@@ -208,8 +213,8 @@ export class Leadership {
       supportedAtMs:
         hasSeats && !lacksVoters(view) ? Math.min(this.#supportedAtMs(nowMs), nowMs) : Number.NEGATIVE_INFINITY,
       tenures,
-      leadersMs: remaining.includes(this.#leader) || isDeposed ? untilMs : leadersMs,
-      allMs: remaining.length > 0 ? untilMs : allMs,
+      leadersMs: excluded.includes(this.#leader) || isDeposed ? untilMs : leadersMs,
+      allMs: excluded.length > 0 ? untilMs : allMs,
     }
   }
 }

@@ -16,9 +16,9 @@ import { Pledges } from './pledges.js'
  * the others have excluded it, and would act beside its successor. So a member acts alone only while it holds a
  * *lease*, which expires unless a quorum keeps renewing it. Its successor waits until that lease must have expired.
  *
- * What must always hold: a lease from one view ends at most LEASE_MS after the decision on the next view. The members
- * of the next view wait for HANDOVER_MS, which adds a margin for clocks that run at different speeds. A lease has three
- * sources, and each keeps that bound in its own way:
+ * What must always hold: the lease of an excluded member ends at most LEASE_MS after a quorum has decided to exclude
+ * it. The members of the next view wait for HANDOVER_MS, which adds a margin for clocks that run at different speeds.
+ * A lease has three sources, and each keeps that bound in its own way:
  *
  * - Echoes (leadership.ts). Members of the core echo each other's status messages. A member stops when it promises a
  *   ballot, and a decision needs the promises of a quorum.
@@ -56,7 +56,7 @@ interface LeaseEffects {
 }
 
 /** Requests this member's lease in one view, and answers the requests of the other members. */
-export class Leases {
+export class ViewLeases {
   /** Computes when this member's lease ends, and who leads. */
   readonly leadership: Leadership
   readonly #context: LeaseContext

@@ -3,6 +3,33 @@ import { foundingOf } from '../../../wire/lineage-id.js'
 import { type AgreedView, headcount } from '../../../wire/view-codec.js'
 
 /**
+ * When two lineages of a group meet, one ends, and its members join the other. Where their states differ, the loser's
+ * changes can be lost. Precedence picks the winner so that the loss is as small as a beacon can tell. (A lineage with
+ * logged messages wins before precedence is asked: see MEETING in choice.ts.)
+ *
+ * Each side compares the two claims on its own. So for two different lineages, exactly one of `precedes(a, b)` and
+ * `precedes(b, a)` must hold, also if the sides run different releases. Otherwise both would end, or neither. That is
+ * why a criterion counts only if both claims carry it, and why the id breaks the last tie. The price is that precedence
+ * is not always transitive among three lineages.
+ *
+ * The first difference decides, so the criteria go from what applications were promised to mere guesses. The winner:
+ * 1. Is not provisional. Nobody has relied on a provisional lineage.
+ * 2. Has been re-formed more often (with logs). Servers that an operator has given up must not undo later writes.
+ * 3. Is no minority of `servers`, or became one later. A minority confirms nothing.
+ * 4. Has changed a replicated state, and meets a `quorumMin` above 1. This precedes weight, because a majority has
+ *    confirmed those changes, however large the other lineage once was.
+ * 5. Has more weight (`weightOf`). This precedes the current size, so that a lone survivor wins against several
+ *    servers that have restarted empty.
+ * 6. Has forked less often, that is, continued without a quorum. The primary side of a partition stays primary.
+ * 7. Has more history: changes of a replicated state, then any messages, then none.
+ * 8. Has more voters and followers.
+ * 9. Continues from a later view, if both are equally old.
+ * 10. Has the lower id. An id begins with the time of the founding, so the older group wins against a newcomer.
+ *
+ * Criteria 3 to 5 and 9 apply only without logs. See docs/internals/membership.md, "Precedence".
+ */
+
+/**
  * A provisional lineage claims this many forks in its beacons. It therefore loses against every established one, even
  * under the rules of a release that has no provisional lineages.
  */
@@ -11,6 +38,7 @@ export const PROVISIONAL_FORKS = 0xffffffff
 /** What a beacon says about its lineage. */
 export interface LineageClaim {
   readonly lineage: string
+  /** The first lineage of its history. Survivors and forks keep the origin, whereas a new group has its own. */
   readonly origin: string
   readonly forks: number
   /** The history, voters and weight by which lineages are ranked. Absent if the lineage has members of 0.1. */
@@ -40,13 +68,18 @@ export function precedes(a: LineageClaim, b: LineageClaim): boolean {
   return lead === 0 ? a.lineage < b.lineage : lead > 0
 }
 
-/** Whether `a` is another group than `b`, and was founded later. A lineage that `reform` began is one tick younger. */
+/**
+ * Whether `a` is another group than `b`, and was founded later. A difference of one tick does not count, because a
+ * lineage that continues `b` after `reform` is that much younger (wire/lineage-id.ts).
+ */
 export const isYounger = (a: LineageClaim, b: Pick<LineageClaim, 'lineage' | 'origin'>): boolean =>
   a.origin !== b.origin && foundingOf(a.lineage) > foundingOf(b.lineage) + 1
 
 /**
- * Within one origin, a minority has confirmed nothing since its last quorum, so it yields to a lineage with a later
- * one. It does not yield to other origins for that reason, because those may be servers that have restarted empty.
+ * `minoritySince` is 0 while a lineage has a quorum of the servers. Otherwise it is the id of the last view that had
+ * one, and the lineage has confirmed nothing since. So of two lineages with a common origin, the one that had the
+ * quorum last has the latest confirmed writes. That does not follow for different origins: the lineage with the quorum
+ * may consist of servers that have restarted empty.
  */
 function compareLastQuorum(a: LineageClaim, b: LineageClaim): number {
   const [ours, theirs] = [a, b].map(({ substance }) => substance?.minoritySince)

@@ -172,8 +172,8 @@ export class QuorumLoss {
       this.#seen.note('lighter group', nowMs)
     const id = beacon.view ?? 0
     // The dead may have continued in another lineage, and left a survivor there.
-    const isHeir = survivor && lead <= 0 && beacon.origin && toHex(beacon.origin) === view.origin
-    if (id === view.id ? !(isOurs && survivor) : !(isOurs || isHeir)) return
+    const isSuccessor = survivor && lead <= 0 && beacon.origin && toHex(beacon.origin) === view.origin
+    if (id === view.id ? !(isOurs && survivor) : !(isOurs || isSuccessor)) return
     const own = { view: view.id, survivor: { index: streams.index, rank: self } }
     if (compare(beacon, this.newerSurvivor(nowMs)?.beacon ?? own) >= 0 && compare(beacon, own) > 0)
       this.#seen.note('newer survivor', nowMs, { from, beacon })
