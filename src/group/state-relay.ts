@@ -113,7 +113,7 @@ export class StateRelay<State, Change> {
    * with a call of `review`, or when a `send` settles.
    */
   get isUnsettled(): boolean {
-    this.#hasWaited &&= this.#replicas.writesTo(this.#name)?.isDrained === false
+    this.#hasWaited &&= this.#replicas.writes.to(this.#name)?.isDrained === false
     return this.#hasWaited && !this.#messaging.context.lifecycle.isClosed
   }
 
@@ -121,7 +121,7 @@ export class StateRelay<State, Change> {
   send(change: Change, safe: boolean, signal: AbortSignal | undefined, isObsolete: () => boolean): Promise<void> {
     const { context, sends } = this.#messaging
     const { waitingSendsMax } = context.options
-    const writes = this.#replicas.writesTo(this.#name)
+    const writes = this.#replicas.writes.to(this.#name)
     this.#unsent = writes?.hasUnsent ? this.#unsent + 1 : 0
     if (this.#unsent >= waitingSendsMax) throw tooMany(waitingSendsMax)
     const sent = this.#replica!.send(change, { safe, signal, isObsolete, traffic: MESSAGE })

@@ -1,5 +1,5 @@
 import type { MemberContext } from '../../runtime/context.js'
-import type { Directory } from './directory.js'
+import type { ElectedDirectory } from './elected-directory.js'
 import type { Holder } from './messages.js'
 
 /** After this long, the holder of an outdated copy no longer keeps a state alive that the others have closed. */
@@ -20,7 +20,7 @@ export class Absences {
   }
 
   /** Starts the clock for each holder that a new directory lists as absent. */
-  onDirectory({ entries }: Directory): void {
+  onDirectory({ entries }: ElectedDirectory): void {
     const nowMs = this.#context.clock.now()
     const holders = [...entries.values()].flatMap(({ absent }) => absent)
     this.#sinceMs = new Map(holders.map(({ process }) => [process, this.#sinceMs.get(process) ?? nowMs]))

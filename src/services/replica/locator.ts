@@ -29,6 +29,14 @@ export interface Locator {
   isSeniorHolder(name: string): boolean
 }
 
+/** The write queues of all open states. */
+export interface LocalWrites {
+  /** Whether a current copy has unsent writes, which the states with `trailsOtherWrites` must not overtake. */
+  readonly hasUnsent: boolean
+  /** See `WriteQueue.takeBack`. */
+  takeBack(): void
+}
+
 /** The replicated states of a member, as its locators and write queues see them. */
 export interface LocalStates extends CopySetting {
   readonly durability: Durability
@@ -38,8 +46,7 @@ export interface LocalStates extends CopySetting {
   readonly locator: Locator | undefined
   /** The view has as many voters as `quorumMin` demands, and its lineage is not provisional. */
   readonly hasEnoughVoters: boolean
-  /** Whether a current copy has unsent writes, which the states with `trailsOtherWrites` must not overtake. */
-  readonly hasUnsentWrites: boolean
+  readonly writes: LocalWrites
   copies(): Copy[]
   copy(name: string): Copy | undefined
   /** Whether the application has that state open. */
@@ -48,8 +55,6 @@ export interface LocalStates extends CopySetting {
   nextId(): number
   /** The group has this state, or its holders have changed. */
   onStateSeen(name: string): void
-  /** See `WriteQueue.takeBack`. */
-  takeBackWrites(): void
 }
 
 export const needsLog = (name: string): StateBlocker => ({

@@ -6,7 +6,6 @@ import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { CONTROL } from '../../runtime/traffic.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
 import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
 import { isServed } from '../../wire/served.js'
@@ -18,14 +17,14 @@ import { adapterFactoryOf } from '../machines/adapters.js'
 import { LOCK_STATE, type LockQueues } from '../machines/lock.js'
 import { MemoryBudget } from '../memory/budget.js'
 import type { MemoryQuota } from '../memory/quota.js'
-import { pack } from '../msgpack/index.js'
 import { StateAdministration } from './administration.js'
 import { BorrowedSnapshots } from './borrowed-snapshots.js'
-import { builtInMachine, isKept, TRAILING_STATES, traitsOf } from './built-in.js'
+import { builtInMachine, isKept, traitsOf } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
 import type { Copy, SequencePosition } from './copy.js'
 import { CustomMachine, machineOf } from './custom-machine.js'
 import { DirectoryLocator } from './directory-locator.js'
+import { handOver } from './handover.js'
 import { HeldStates } from './held-states.js'
 import { Loads } from './loads.js'
 import type { Locator, StateBlocker } from './locator.js'
@@ -33,7 +32,7 @@ import { TO_ALL, TO_ONE, type ToAll } from './messages.js'
 import { NoticeStream } from './notice-stream.js'
 import { OpenState, type StateRegistry } from './open-state.js'
 import { checkReplicaOptions } from './option-checks.js'
-import type { ChangeOptions, Machine, StateMachine } from './options.js'
+import type { Machine, StateMachine } from './options.js'
 import type { Pace } from './pause-announcer.js'
 import { isPauseNotice, PauseAnnouncer } from './pause-announcer.js'
 import type { Replica } from './replica.js'
@@ -43,11 +42,7 @@ import { unservable, unservedAdapter } from './servable.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import { StateCollector } from './state-collector.js'
 import { StateReads } from './state-reads.js'
-import type { WriteQueue } from './write-queue.js'
-
-const HANDOVER_POLL_MS = 5
-/** A member that leaves gives up a handover that has not advanced for this long. */
-const HANDOVER_STALL_MS = 2_500
+import { WriteQueues } from './write-queues.js'
 
 /** Follows one state, whether this member has a copy of it or not. */
 export interface StateTap {
@@ -57,7 +52,12 @@ export interface StateTap {
   review(): void
 }
 
-/** The replicated states of one member. Every member runs this service, whether it opens a state or not. */
+/**
+ * The replicated states of one member. Every member runs this service, whether it opens a state or not.
+ *
+ * It passes views and messages to the parts that do the work. Each open state has a `Copy` with its data, and a
+ * `WriteQueue` with this member's changes. The `DirectoryLocator` finds the state for a copy that is not current.
+ */
 export class ReplicaManager implements Service, StateRegistry {
   readonly context: MemberContext
   readonly channel: ServiceChannel
@@ -65,6 +65,7 @@ export class ReplicaManager implements Service, StateRegistry {
   readonly quota: MemoryQuota
   readonly memory: MemoryBudget
   readonly sender: SnapshotSender
+  readonly writes: WriteQueues
   readonly loads: Loads
   readonly pace: Pace
   readonly reads: StateReads
@@ -100,6 +101,7 @@ export class ReplicaManager implements Service, StateRegistry {
     memory: MemoryPort | undefined,
   ) {
     this.memory = new MemoryBudget(memory, context, new HeldStates(this.#open, this))
+    this.writes = new WriteQueues(this.#open)
     this.quota = quota
     this.durability = durability
     this.channel = channel
@@ -138,50 +140,9 @@ export class ReplicaManager implements Service, StateRegistry {
     return opened as Promise<Replica<State, Change>>
   }
 
-  /** Sends a packed change for another service, which can do so even while the member leaves. */
-  async write(name: string, change: Uint8Array, options: ChangeOptions): Promise<void> {
-    const state = this.#open.get(name)
-    if (state === undefined) throw new TuttiError('ERR_TUTTI_STATE', `the replicated state ${name} is closed`)
-    await state.writes.add(pack(['change', name, change] satisfies ToAll), options)
-  }
-
-  /** Calls `done` when this member's changes are sent and no member needs its copies, or when that has stalled. */
   leave(done: () => void): void {
     for (const state of this.#open.values()) if (state.isOpening) state.close(this.context.lifecycle.error)
-    let { progress } = this.sender
-    let stalledMs = 0
-    let barriers: AbortController | undefined
-    const poll = (): void => {
-      stalledMs = progress === this.sender.progress && !this.reads.isActive ? stalledMs + HANDOVER_POLL_MS : 0
-      progress = this.sender.progress
-      const isWriting =
-        this.hasEnoughVoters && [...this.#open.values()].some(({ copy, writes }) => copy.isCurrent && !writes.isDrained)
-      const isHandingOver = isWriting || this.reads.isActive || this.sender.isSending || this.directory.isNeeded
-      if (!isHandingOver && !barriers && this.directory.isLastHolder && hasFeature(this.position.view, MACHINES)) {
-        barriers = new AbortController()
-        void this.#awaitOpeners(barriers)
-      }
-      const { engine, clock, driver } = this.context
-      const hasTime = stalledMs < HANDOVER_STALL_MS
-      if (barriers && (!hasTime || engine.status.blocker(clock.now())?.reason === 'no-quorum')) barriers.abort()
-      if (hasTime && (isHandingOver || barriers?.signal.aborted === false)) driver.after(HANDOVER_POLL_MS, poll)
-      else done()
-    }
-    poll()
-  }
-
-  /**
-   * Ends `wait` once the notices that others have sent so far are delivered. The reports on the first barrier travel
-   * behind them, so the second one is ordered after them.
-   */
-  async #awaitOpeners(wait: AbortController): Promise<void> {
-    const options = { safe: true, traffic: CONTROL, signal: wait.signal }
-    try {
-      for (let i = 0; i < 2; i++) await this.channel.multicast(pack(['barrier', ''] satisfies ToAll), options)
-    } catch (error) {
-      if (!wait.signal.aborted) this.context.onSendError(error as TuttiError)
-    }
-    wait.abort()
+    handOver(this, this.directory, done)
   }
 
   /** Whether a lock is held, or the lineage of the last view has granted a lock or a run-once key. */
@@ -286,7 +247,7 @@ export class ReplicaManager implements Service, StateRegistry {
       // Even with logs: the view may have a member that cannot apply these writes.
       state.writes.takeBack(need => need !== undefined && !hasFeature(agreed, need.feature))
       state.copy.followView()
-      this.flush(state)
+      this.writes.flush(state.writes)
     }
     for (const tap of this.taps.values()) tap.review()
   }
@@ -374,10 +335,6 @@ export class ReplicaManager implements Service, StateRegistry {
     return this.#open.get(name)?.copy
   }
 
-  writesTo(name: string): WriteQueue | undefined {
-    return this.#open.get(name)?.writes
-  }
-
   isUsed(name: string): boolean {
     return this.#open.get(name)?.isUsed === true
   }
@@ -393,26 +350,11 @@ export class ReplicaManager implements Service, StateRegistry {
     const refusal =
       state?.isOpening && !this.log && unservedAdapter(name, this.position.view, this.directory.round!.directory!)
     if (refusal) return state.fail(refusal)
-    if (state !== undefined) return this.flush(state)
+    if (state !== undefined) return this.writes.flush(state.writes)
     if (!this.#isKept(name) || this.#broken.has(name)) return
     const { clock } = this.context
     this.#add(name, builtInMachine(name, clock) ?? adapterFactoryOf(name)!(clock))
     this.locator?.reconcile(name)
-  }
-
-  takeBackWrites(): void {
-    for (const { writes } of this.#open.values()) writes.takeBack()
-  }
-
-  get hasUnsentWrites(): boolean {
-    for (const { copy, writes } of this.#open.values())
-      if (writes.hasUnsent && copy.isCurrent && !copy.traits.trailsOtherWrites) return true
-    return false
-  }
-
-  flush({ writes }: OpenState): void {
-    writes.flush()
-    for (const name of TRAILING_STATES) this.#open.get(name)?.writes.flush()
   }
 
   keeps({ name, machine }: Copy): boolean {
@@ -486,8 +428,7 @@ export class ReplicaManager implements Service, StateRegistry {
   #onBarrier(name: string, { from, data }: Message<'message'>): void {
     const state = from.incarnation === this.#incarnation ? this.#open.get(name) : undefined
     if (state === undefined) return
-    const { round } = this.directory
-    const isVoid = round !== undefined && !this.position.view.logged && !round.directory?.holds(name, from.incarnation)
+    const isVoid = this.directory.source?.isVoid(name, from.incarnation)
     state.writes.onDelivered(data, isVoid ? 'void' : state.copy.isCurrent ? 'applied' : 'counted')
   }
 

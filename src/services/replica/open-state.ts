@@ -18,6 +18,7 @@ import type { ChangeOptions, ChangeOrigin, Machine, Need } from './options.js'
 import { Replica } from './replica.js'
 import { idOf, REPETITION_BYTES } from './request.js'
 import { WriteQueue } from './write-queue.js'
+import type { WriteQueues } from './write-queues.js'
 
 const PRUNE_MS = 1_000
 const NEEDS_RESULTS: Need = { feature: MACHINES, use: 'a change with an id' }
@@ -25,13 +26,12 @@ const NEEDS_RESULTS: Need = { feature: MACHINES, use: 'a change with an id' }
 /** The manager of the open states. */
 export interface StateRegistry extends LocalStates {
   readonly quota: MemoryQuota
+  readonly writes: WriteQueues
   /** Whether this member holds the copy even if the application does not use it. */
   keeps(copy: Copy): boolean
   remove(state: OpenState, isBroken: boolean): void
   /** A copy has become current, or the application has stopped using one. */
   reviewStaleness(): void
-  /** Sends and settles the writes to that state that have waited. */
-  flush(state: OpenState): void
 }
 
 /** The application's use of a state. */
@@ -176,7 +176,7 @@ export class OpenState implements CopyListener {
       handle.opening = undefined
     }
     this.#registry.locator?.reconcile(this.copy.name)
-    this.#registry.flush(this)
+    this.#registry.writes.flush(this.writes)
     this.#registry.reviewStaleness()
     this.#expiry?.review()
     this.#prune()
@@ -212,7 +212,7 @@ export class OpenState implements CopyListener {
    * because other copies may still be suspended in this one.
    */
   #unblockTrailing(): void {
-    if (this.writes.hasUnsent) this.#registry.context.driver.after(0, () => this.#registry.flush(this))
+    if (this.writes.hasUnsent) this.#registry.context.driver.after(0, () => this.#registry.writes.flush(this.writes))
   }
 
   /** Before 0.4: `reply` does not exist, so the same `apply` throws at that member, and its copy falls behind. */

@@ -110,7 +110,7 @@ export class StateCollector implements SnapshotSource {
     const { round } = this.#locator
     if (machine !== undefined || followsLog || round === undefined || this.#states.copy(name)) return false
     // Nobody reports in a view without open states.
-    const isClosed = round.directory === undefined ? !round.hasReported : !round.directory.entries.has(name)
+    const isClosed = round.directory === undefined ? round.ownReport !== 'sent' : !round.directory.entries.has(name)
     return isClosed && hasFeature(this.#states.position.view, LARGE_STATES)
   }
 

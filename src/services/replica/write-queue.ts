@@ -205,7 +205,7 @@ export class WriteQueue {
   /** Whether a change that is sent now is expected to be applied, and not to be void. */
   #isWritable(): boolean {
     const { locator, hasEnoughVoters, context, position } = this.#states
-    if (this.#copy.traits.trailsOtherWrites && this.#states.hasUnsentWrites) return false
+    if (this.#copy.traits.trailsOtherWrites && this.#states.writes.hasUnsent) return false
     // The engine may be in a view that this member's copy knows nothing of.
     const isInView = context.latestView?.tag === position.view.tag
     return this.#copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.#copy.name) === true

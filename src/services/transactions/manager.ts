@@ -256,7 +256,7 @@ export class TransactionManager implements SessionOwner {
   }
 
   write(change: Uint8Array): Promise<void> {
-    return this.#host.replicas.write(this.#replica.name, change, { safe: true, traffic: CONTROL })
+    return this.#host.replicas.writes.add(this.#replica.name, change, { safe: true, traffic: CONTROL })
   }
 
   holds(id: string): boolean {

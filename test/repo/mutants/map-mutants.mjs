@@ -163,7 +163,7 @@ export const mapMutants = [
   },
   {
     name: 'maps: takes a map from an older member that has skipped changes',
-    file: 'src/services/replica/directory-locator.ts',
+    file: 'src/services/replica/directory-round.ts',
     find: 'machine.extension ? having(needed) : ',
     replace: '',
     tests: ['test/compat/map-entries.test.ts'],

@@ -60,7 +60,7 @@ export const outageMutants = [
   mutant(
     'writes before a former member is back',
     'src/services/replica/directory-locator.ts',
-    'if (round.isReportHeld) return',
+    "this.#formerMembers.areAwaited ? 'held' : ",
     '',
   ),
   mutant('confirms writes in a provisional lineage', 'src/services/replica/manager.ts', ' && agreed.expect === 0', ''),

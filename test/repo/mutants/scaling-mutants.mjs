@@ -133,7 +133,7 @@ export const scalingMutants = [
   ),
   mutant(
     'locks do not wait for the lease of a host with the only table',
-    'services/replica/directory-locator',
+    'services/replica/elected-source',
     'areLong(awaited, HANDOVER_MS)',
     'areLong(awaited, 0 * HANDOVER_MS)',
     'recipes/absent-lock-table',

@@ -34,7 +34,7 @@ export const staleMutants = [
   ],
   [
     'an elected copy aborts what is undecided',
-    'src/services/replica/directory-locator.ts',
+    'src/services/replica/elected-source.ts',
     'if (isStale || loss !== undefined) copy',
     'if (loss !== undefined) copy',
     COPIES,
