@@ -3,10 +3,10 @@ import { listed } from '../../base/prose.js'
 import type { Member } from '../../base/types.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { pack } from '../msgpack/index.js'
+import { lendSnapshot } from '../replica/borrowed-snapshots.js'
 import type { Copy } from '../replica/copy.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from '../replica/locator.js'
 import type { ToAll } from '../replica/messages.js'
-import { featuresIn } from '../replica/snapshot.js'
 import { type Version, versionAt } from '../replica/version.js'
 
 interface Search {
@@ -53,7 +53,7 @@ export class SearchLocator implements Locator {
     const fetches = this.#fetches.get(name) ?? []
     this.#searches.delete(name)
     this.#fetches.delete(name)
-    for (const { by, id } of fetches) this.onFetch(by, name, id)
+    for (const { by, id } of fetches) if (!lendSnapshot(this.#states, by, name, id)) this.postponeFetch(by, name, id)
   }
 
   count(name: string, _from: Member, index: number): Version {
@@ -137,13 +137,9 @@ export class SearchLocator implements Locator {
     this.#choose(search)
   }
 
-  onFetch(by: string, name: string, id: number): void {
-    const { sender } = this.#states
-    const copy = this.#states.copy(name)
-    if (copy === undefined) sender.tell(by, ['closed', name, id])
-    // Nothing tells the release of that member. One of 0.1 fails on what it cannot decode.
-    else if (copy.isCurrent) void sender.send(by, copy, id, featuresIn(this.#states.position.view))
-    else this.#fetches.set(name, [...(this.#fetches.get(name) ?? []).filter(fetch => fetch.by !== by), { by, id }])
+  /** A searcher may fetch from a member that is still searching itself. It gets its answer when that search ends. */
+  postponeFetch(by: string, name: string, id: number): void {
+    this.#fetches.set(name, [...(this.#fetches.get(name) ?? []).filter(fetch => fetch.by !== by), { by, id }])
   }
 
   get #lacksLog(): boolean {

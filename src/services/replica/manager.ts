@@ -18,7 +18,7 @@ import { LOCK_STATE, type LockQueues } from '../machines/lock.js'
 import { MemoryBudget } from '../memory/budget.js'
 import type { MemoryQuota } from '../memory/quota.js'
 import { StateAdministration } from './administration.js'
-import { BorrowedSnapshots } from './borrowed-snapshots.js'
+import { BorrowedSnapshots, lendSnapshot } from './borrowed-snapshots.js'
 import { builtInMachine, isKept, traitsOf } from './built-in.js'
 import type { ChangeEnvelope } from './change-envelope.js'
 import type { Copy, SequencePosition } from './copy.js'
@@ -280,7 +280,10 @@ export class ReplicaManager implements Service, StateRegistry {
     if (message === null) return this.channel.countMalformed()
     const [kind, name, id] = message
     if (kind === 'answer') return this.#search.onAnswer(from.incarnation, name, id, message[3])
-    if (kind === 'fetch') return this.#search.onFetch(from.incarnation, name, id)
+    if (kind === 'fetch') {
+      if (!lendSnapshot(this, from.incarnation, name, id)) this.#search.postponeFetch(from.incarnation, name, id)
+      return
+    }
     const borrowed = this.#borrowed.incoming.get(id)
     if (borrowed?.provider.incarnation === from.incarnation)
       return kind === 'part' ? borrowed.add(message[3], message[4]) : borrowed.cancel()
