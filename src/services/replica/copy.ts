@@ -1,3 +1,28 @@
+// A copy is the data of one replicated state at this member. The group goes on changing the state while a member is
+// excluded or is loading it. So a copy must enter the sequence of changes without missing or repeating one.
+//
+//   empty ─────┬─► fetching ─► loading ─► current      `resume` skips loading, because it needs no data from elsewhere.
+//   suspended ─┘                                       `suspend` leads back to the left from any state.
+//
+// The locator decides where the data comes from: see elected-source.ts and log-source.ts. These rules always hold:
+//
+// - A current copy has a version, and applies each change as it is delivered, in the order of the indexes.
+// - No change is missed. A copy begins its *backlog* before it loads, and keeps all later changes there. The snapshot
+//   or the log supplies the earlier ones. If the two overlap, `applyChange` skips what the data already has.
+// - A copy has one load at a time. A load that was given up may still be running, but its result is ignored.
+// - A suspended copy keeps its data until the replacement is complete. The application can still read that data, and
+//   the group can still elect it if the provider fails. Only the data of a dropped state never becomes current again.
+// - In a group with logs, a copy becomes current only through the log or through a holder's snapshot. Its own data is
+//   not enough, because the log may have other changes.
+//
+// Every way to `current` ends in `#install`, whose order matters:
+//
+// 1. It works out what the old data loses, while it still has the old version.
+// 2. It announces the replacement, and then applies the backlog. Listeners thus see the new state before its changes.
+// 3. It enters the current view. Each change of the backlog has first entered its own, possibly earlier, view.
+// 4. It reports a discarded copy, which the listener can now compare with the up-to-date state.
+// 5. It calls `onCurrent`, which resolves `replicate` and sends the writes that have waited.
+
 import { invariant, messageOf, stateError, type TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -83,7 +108,7 @@ interface Backlog {
   readonly changes: EncodedChange[]
   /** The version after these changes. */
   version: Version
-  /** What the snapshot that is being decoded takes so far. */
+  /** The memory that the decoded part of the snapshot takes. */
   decoded?: StateSize | undefined
 }
 
@@ -100,10 +125,18 @@ type CopyState =
       readonly backlog: Backlog
     }
 
-/**
- * The data of one replicated state at this member. A *current* copy applies each change as it is delivered. A suspended
- * one keeps its data, readable and on offer to the group, until it has caught up or another state has been loaded.
- */
+/** What has happened to a copy since it was last current. These facts are independent, and all end in `#install`. */
+interface Interruption {
+  /** The group may have confirmed changes without this member. */
+  isLeftBehind?: true
+  /** The changes after `#stableCount` were not safe, and may lie beyond the cut that excluded this member. */
+  hasUnstableTail?: true
+  /** A view has changed the suspended data, so the changes that it has missed no longer fit. */
+  hasSkippedAhead?: true
+  /** The log has failed to bring the copy up to date. */
+  needsHolder?: true
+}
+
 export class Copy {
   readonly name: string
   readonly id: number
@@ -122,22 +155,18 @@ export class Copy {
   readonly #replayFaults: ChangeFaults
   #data: IndexedState = { state: undefined, index: 0 }
   #state: CopyState = { is: 'empty' }
-  /** Where the copy was last current. */
+  /** Where the copy was last current, or how far it has caught up since. Undefined until it is first suspended. */
   #suspendedAt: SequencePosition | undefined
   /** The number of changes that all surviving members are known to have too. */
   #stableCount = 0
-  /** Later changes were not safe, and may lie beyond the cut that excluded this member. */
-  #hasUnstableTail = false
-  /** Since the copy was last current, the group may have confirmed changes without this member. */
-  #isLeftBehind = false
+  #interruption: Interruption = {}
   /** Index of the last change that the copy has applied or kept since it was suspended. */
   #takenIndex = 0
-  /** The copy has been current in a view with the feature MACHINES. From then on, no snapshot of it is lossy. */
+  /**
+   * The copy has been current in a view without members before 0.4. Those members need a snapshot as a plain tree,
+   * which loses shared references. From then on, this copy no longer falls back to a tree for such a reader.
+   */
   #isUpgraded = false
-  /** A view has changed the suspended data, so the changes that it has missed no longer fit. */
-  #hasSkippedAhead = false
-  /** The log has failed to bring the copy up to date since it was last current. */
-  #needsHolder = false
   /** About how long reading all of a custom state takes: as long as the last time, plus its changes since then. */
   #readMs = 0
 
@@ -181,7 +210,10 @@ export class Copy {
     return this.#state.is === 'loading'
   }
 
-  /** The others have gone on without this copy. It will count as replaced, even if it catches up in place. */
+  /**
+   * Whether the copy reads the log while another member holds the state. A suspended copy then reports that it was
+   * replaced even if it keeps its data, because writes that were computed from that data are outdated.
+   */
   get isCatchingUp(): boolean {
     return this.#state.is === 'loading' && this.#state.source === 'log beside a holder'
   }
@@ -199,31 +231,38 @@ export class Copy {
     return this.machine instanceof CustomMachine || this.traits.grows !== undefined
   }
 
-  /** The application's `apply` may have changed with this process, so two replays of a log could differ. */
+  /**
+   * For a copy that is not current: whether it is a custom state that has just been opened. The application may have
+   * been deployed with another `apply` since the log was written. A replay could then differ from the holders' copies.
+   */
   get hasNewCode(): boolean {
     return this.machine instanceof CustomMachine && this.#suspendedAt === undefined
   }
 
   /**
-   * Whether the data may lack confirmed changes that nobody in this view knows of (membership/staleness.ts). The
-   * lineage in which the copy was last current does know what it lacks.
+   * Whether the data may lack confirmed changes that nobody in this view knows of (membership/staleness.ts). That is
+   * possible only in another lineage. The copy's own lineage has counted the changes that the copy has missed.
    */
   get isStale(): boolean {
-    return (
-      this.#isLeftBehind && this.version !== null && this.#suspendedAt?.view.lineage !== this.#position.view.lineage
-    )
+    if (!this.#interruption.isLeftBehind || this.version === null) return false
+    return this.#suspendedAt?.view.lineage !== this.#position.view.lineage
   }
 
-  /** Whether `catchUp` is worth a try. */
+  /**
+   * In a group with logs: whether to try `catchUp` before asking a holder for a snapshot. That pays only for a state
+   * that may be large. A new copy needs the log of an earlier process, and code that cannot have changed. A suspended
+   * copy needs data that the log's changes can continue.
+   */
   get mayCatchUp(): boolean {
-    if (!this.mayBeLarge || this.#needsHolder || this.#log === undefined || !this.#position.view.logged) return false
+    if (!this.mayBeLarge || this.#interruption.needsHolder || this.#log === undefined) return false
     return this.#suspendedAt === undefined ? this.#log.isContinued && !this.hasNewCode : this.#resumableAt !== undefined
   }
 
-  /** The place from which the log's changes can be applied to this data, if it is in the group's history. */
+  /** The place after which the log's changes continue this data. `#replay` checks that the log has that place. */
   get #resumableAt(): SequencePosition | undefined {
-    if (this.#hasSkippedAhead) return undefined
-    // An exclusion may have come between a custom state's `initial` and its record.
+    if (this.#interruption.hasSkippedAhead) return undefined
+    // A custom state without changes may be this member's own result of `initial`, if an exclusion kept that from being
+    // recorded. The log may then begin with another member's result.
     const isBlank = this.version === null || (this.version.count === 0 && this.machine instanceof CustomMachine)
     return isBlank || this.machine[FOLLOWS] || !this.#suspendedAt?.view.logged ? undefined : this.#suspendedAt
   }
@@ -251,7 +290,7 @@ export class Copy {
     return result
   }
 
-  /** @param features  those of the members that may read it */
+  /** @param features  the features of the members that may read the snapshot */
   snapshot(features: number): Promise<CopySnapshot> {
     return this.read(data => this.#snapshotOf(data, { features }))
   }
@@ -290,7 +329,7 @@ export class Copy {
 
   /** This member has lost its view, and the group may have gone on without it. */
   onLeftBehind(): void {
-    this.#isLeftBehind = true
+    this.#interruption.isLeftBehind = true
   }
 
   /** Passes a view to `Machine.enterView`, unless the state is from a checkpoint that is ahead of it. */
@@ -299,20 +338,26 @@ export class Copy {
     if (this.isInStep) this.#enterView(view.members)
   }
 
-  /** This member has stayed for a view, but the gate has dropped changes before it for lack of a quorum. */
+  /**
+   * This member has stayed for a view, but the gate has dropped changes before it for lack of a quorum. The suspended
+   * data enters the view anyway, so that the application does not read the entries of members that have left.
+   */
   skipToView({ members }: AgreedView): void {
     if (this.#state.is !== 'suspended' || !enterView(this.machine, this.#data, members)) return
-    this.#hasSkippedAhead = true
+    this.#interruption.hasSkippedAhead = true
     this.#listener.onChangeByView()
   }
 
   /**
-   * Branches the version after an exclusion: the last unsafe changes may differ from the group's of the same number.
+   * This member is back in its lineage after an exclusion. It may have applied unsafe changes that the group never
+   * delivered, and the group has given their numbers to other changes. So they move into an epoch of their own.
+   * Otherwise this copy could pass for a current or a newer one.
    */
   onRejoined(incarnation: string): void {
+    invariant(!this.isCurrent, 'a copy is suspended while its member has no view')
     if (this.version === null || this.version.count <= this.#stableCount) return
     this.version = branch(this.version, incarnation, this.#stableCount)
-    this.#hasUnstableTail = true
+    this.#interruption.hasUnstableTail = true
   }
 
   /** Stops applying changes, and gives up a state that is being loaded. The data is then that of `version`. */
@@ -321,13 +366,14 @@ export class Copy {
     this.close()
   }
 
-  /** Like `suspend`, but a read of the data can take its time. */
+  /** Like `suspend`, but does not finish a running `read` first. The data of a closed copy no longer changes. */
   close(): void {
     const { is, incoming } = this.#state
     incoming?.cancel()
     this.#state = { is: is === 'current' || this.#suspendedAt !== undefined ? 'suspended' : 'empty' }
     this.#takenIndex = 0
     if (is !== 'current') return
+    invariant(this.version !== null, 'a current copy has a version')
     this.#suspendedAt = { view: this.#position.view, index: this.#position.index }
     this.#listener.onSuspended()
   }
@@ -372,7 +418,8 @@ export class Copy {
 
   /** Loads the snapshot that `expect` has announced. */
   loadSnapshot(): void {
-    const incoming = this.incoming!
+    const { incoming } = this
+    invariant(incoming !== undefined, 'a copy loads only a snapshot that it expects')
     const failed = (error: unknown): void => this.fail('restore failed', error)
     void this.#load('snapshot', failed, async () => {
       const content = await restore(this.#counting(this.machine), incoming, this.#host.pace)
@@ -382,7 +429,8 @@ export class Copy {
 
   /** Becomes current with the copy's own data, or else with the initial state. */
   resume(): void {
-    // In another lineage the indexes begin again.
+    invariant(!this.#position.view.logged, 'with logs, a state comes from the log or from a holder')
+    // In another lineage the indexes begin again. With its old index, the data would skip the first changes there.
     this.#data.index = 0
     let data = this.#data
     try {
@@ -407,7 +455,8 @@ export class Copy {
 
   /** Loads a state without a holder from this member's log. @param upTo  index at which the backlog begins */
   loadFromLog(upTo: number): void {
-    const log = this.#log!
+    const log = this.#log
+    invariant(log !== undefined && this.#position.view.logged, "a copy replays only its group's log")
     const machine = this.#counting(replaying(this.machine))
     const failed = (error: unknown): void => this.fail('initial failed, or the log cannot be read', error)
     void this.#load('log', failed, async isWanted => {
@@ -423,15 +472,16 @@ export class Copy {
     })
   }
 
-  /** Like `loadFromLog`, to spare the holders a snapshot. The copy asks for one if the log does not do. */
+  /** Reads the log although the state has a holder. Falls back to a snapshot if the result could differ from that. */
   catchUp(upTo: number): void {
+    invariant(this.mayCatchUp, "a copy reads the log beside a holder only if that can give the holder's state")
     const log = this.#log!
     const since = this.#resumableAt
     const failed = (error: unknown): void => {
       const problem = `the replicated state ${this.name} cannot be read from the log, so another member supplies it`
       if (!(error instanceof NeedsHolder))
         this.#context.reporter.warn('ERR_TUTTI_STATE', `${problem}: ${messageOf(error)}`)
-      this.#needsHolder = true
+      this.#interruption.needsHolder = true
       this.suspend()
       this.#listener.onNeedsHolder()
     }
@@ -448,7 +498,8 @@ export class Copy {
   }
 
   /**
-   * The machine for the current load. Its snapshot shares what it can with this data, and counts while it is decoded.
+   * The machine for the current load. The old and the new data are in memory together until the load ends. So the
+   * decoder reuses the unchanged entries of the old data, and reports the size of the new data to the memory budget.
    */
   #counting(machine: Machine): Machine {
     const backlog = this.#state.backlog!
@@ -496,7 +547,8 @@ export class Copy {
       // The member steps out to replace a damaged log, and then loads the copy again.
       return isWanted() && !journal?.heals(error) ? failed(error) : undefined
     }
-    // A pass that does not shorten the backlog is the last one: the writers are faster than these slices.
+    // More changes arrive while the backlog is applied over several turns. If a pass does not shorten it, the writers
+    // are faster than this loop, and `#install` applies the rest in one turn.
     let before = Number.POSITIVE_INFINITY
     while (backlog.changes.length > BACKLOG_MAX && backlog.changes.length < before) {
       before = backlog.changes.length
@@ -513,7 +565,10 @@ export class Copy {
   }
 
   #install(data: IndexedState): void {
-    const { changes, version } = this.#state.backlog!
+    const { backlog } = this.#state
+    invariant(backlog !== undefined, 'a copy becomes current only with the changes since it asked for the state')
+    invariant(data !== this.#data || this.version !== null, 'the data of a dropped state never becomes current again')
+    const { changes, version } = backlog
     const { view } = this.#position
     const former = this.#data
     const isReplaced = (data !== former || this.isCatchingUp) && this.#suspendedAt !== undefined
@@ -524,7 +579,7 @@ export class Copy {
       ? versionAt(view.lineage, Math.max(data.index, changes.at(-1)?.origin.index ?? 0))
       : version
     this.#stableCount = this.version.count - changes.length
-    this.#isLeftBehind = this.#hasUnstableTail = this.#needsHolder = this.#hasSkippedAhead = false
+    this.#interruption = {}
     this.#state = { is: 'current' }
     this.#host.memory.onChanged()
     if (isReplaced) this.#listener.onReplaced()
@@ -535,7 +590,10 @@ export class Copy {
     if (this.isCurrent) this.#listener.onCurrent()
   }
 
-  /** Transactions carry the content of a replaced copy over, and must not rely on what a stale one lacks. */
+  /**
+   * Marks stale data before it is replaced. Transactions carry the entries of a replaced table over into the new one.
+   * Without the mark, they would abort a transaction that looks undecided here, although it may have been committed.
+   */
   #discardStale(): void {
     if (hasFeature(this.#position.view, OUTCOMES)) this.machine.noteLoss?.(this.state)
   }
@@ -549,13 +607,18 @@ export class Copy {
     const report = (): void => {
       // Within a lineage, logs lose only changes that were never confirmed.
       if (!view.logged || last.lineage !== view.lineage) this.losses++
-      // The group gets the content of a table back, but not the changes that this copy has missed.
+      // The entries of such a table are merged into the group's, so the application sees no discarded copy. It must
+      // still learn that the changes which this copy has missed are lost.
       if (isStale && (this.traits.salvage || this.machine.noteLoss)) this.reportStale()
       this.#listener.onDiscarded(state)
     }
     if (own.count === 0) return undefined
+    // Without logs, the versions tell. An unstable tail was never confirmed, so losing it needs no report.
     if (!view.logged || !last.logged)
-      return commonCount(own, next) < (this.#hasUnstableTail ? this.#stableCount : own.count) ? report : undefined
+      return commonCount(own, next) < (this.#interruption.hasUnstableTail ? this.#stableCount : own.count)
+        ? report
+        : undefined
+    // With logs, a version is only an index. The log tells whether the old data is part of the group's history.
     const log = this.#log
     if (log === undefined) return undefined
     const isKept = (): boolean => log.has(last, index) ?? last.lineage === view.lineage

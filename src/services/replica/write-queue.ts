@@ -1,3 +1,28 @@
+// A write queue takes this member's changes to one state from the call to its result. Sending a change is not enough:
+// it may be *void*, so that no member applies it (elected-source.ts), and an exclusion may hide what became of it.
+//
+//   #unsent ─► #undelivered ─► #withheld ─► settled      A write skips #unsent and #withheld if it need not wait.
+//                  ▲  │ void       │ interrupted, and has an id
+//                  │  ▼            │
+//                #repeats ◄────────┘
+//
+// These rules always hold:
+//
+// - A write is sent only from a current copy, in the view that the copy knows.
+// - A write takes effect at most once. It is sent again only if it was void, or if it has an id, by which every copy
+//   recognises a repetition (request.ts).
+// - Void writes keep their order. They are repeated before the unsent ones, and a new write queues behind both.
+// - A safe write resolves only when this member's copy has it, and the view has enough voters. The error of an
+//   interrupted write waits for a current copy too, so that the caller can check the state.
+// - ERR_TUTTI_EXCLUDED means that no member has applied the write. If one may have, the code is ERR_TUTTI_FATE_UNKNOWN.
+//
+// Each attempt has two outcomes. `onDelivered` tells what the state did with the message. After that, `#onSent` or
+// `#onLost` tells whether the message is safe, and decides about the call. Both ignore a void attempt, because its
+// write is queued again or has failed already. An unsafe write resolves as soon as it is on its way.
+//
+// The order in `flush` matters. It concludes the withheld writes first, because some of them become repetitions, which
+// must go out before the unsent writes.
+
 import { aborted, onAbort } from '../../base/async.js'
 import { TuttiError } from '../../base/errors.js'
 import type { MulticastOptions } from '../../runtime/service-channel.js'
@@ -17,7 +42,7 @@ interface Write extends ResultSlot {
   readonly request: Uint8Array | undefined
   /** An earlier attempt may have been applied. */
   isInDoubt: boolean
-  /** `Copy.recorded` and `Copy.losses` before that attempt. */
+  /** `Copy.recorded` and `Copy.losses` before the first attempt that may have been applied. See `#stamp`. */
   recorded: number
   losses: number
   readonly safe: boolean
@@ -39,15 +64,10 @@ interface Attempt {
   isDetached: boolean
 }
 
-/**
- * This member's changes to one state, from the call to its result. A change that is delivered while the members
- * rebuild their directory is void everywhere, and is sent again in its order. So is a change with an id
- * that an exclusion has interrupted.
- */
 export class WriteQueue {
   readonly #copy: Copy
   readonly #states: LocalStates
-  /** The writes that were void. They precede the unsent ones. */
+  /** The writes that were void, and the interrupted ones with an id. They precede the unsent ones. */
   readonly #repeats = new Set<Write>()
   #unsent = new Set<Write>()
   #undelivered: Attempt[] = []
@@ -145,8 +165,10 @@ export class WriteQueue {
   }
 
   /**
-   * Requeues the writes that wait for the window. In a new view this member's report would overtake them, so they would
-   * be applied ahead of earlier writes, which are void and must be resent.
+   * Requeues the writes that still wait for the send window. Without logs, a new round would otherwise reorder them:
+   * 1. Write A is sent, and write B waits for the window.
+   * 2. This member's report overtakes B, because notices have their own lane.
+   * 3. A is delivered before the last report, and is void. B is delivered after it, and is applied before A's repeat.
    * @param isAffected  selects writes by their need. Default: all
    */
   takeBack(isAffected: (need: Need | undefined) => boolean = () => true): void {
@@ -215,7 +237,8 @@ export class WriteQueue {
   #admit({ feature, use }: Need): TuttiError | undefined {
     const older = this.#states.locator!.lacking(feature)
     if (older !== undefined) return needsUpgrade(use, feature, `upgrade ${older}`)
-    // When the change is applied, its record may be written already, and be the last one.
+    // The log's format rises only with the next record. If it were raised when the change is applied, the change could
+    // be the last record of a log that an older release still opens.
     this.#states.log?.require(feature)
     return undefined
   }
@@ -229,13 +252,19 @@ export class WriteQueue {
     return sent.then(() => (position.index <= durability.index ? undefined : durability.confirmOwn()))
   }
 
+  /**
+   * Prepares an attempt of a change with an id. Copies recognise a repetition by its recorded result, but they forget
+   * old results. So a repetition says how many results had been recorded before the first attempt. A copy that has
+   * forgotten more than that cannot tell whether an unknown id is new, and skips the change.
+   */
   #stamp(write: Write, request: Uint8Array): void {
     const { recorded, losses } = this.#copy
     write.result = undefined
     // The count falls if a restart from logs has removed the last changes.
     write.recorded = write.isInDoubt ? Math.min(write.recorded, recorded) : recorded
     if (!write.isInDoubt) write.losses = losses
-    // A state that has lost changes may have lost this one's result, so the repetition only looks for that.
+    // If the state has lost changes since, the first attempt and its result may be among them. With -1, the copies
+    // return the result if they have it, but never apply the change.
     else write.message = repetitionOf(request, losses === write.losses ? write.recorded : -1)
   }
 
@@ -244,10 +273,12 @@ export class WriteQueue {
     if (outcome === 'void') return
     attempt.isDetached = !write.safe
     const hasLostView = this.#states.locator === undefined
-    // With logs every message is safe, so its result may come only with the exclusion.
+    // With logs, even an unsafe write is sent as a safe message. So its send may resolve only with the exclusion, after
+    // `abandon` has run. This member will never deliver it, and must not wait for that.
     if (attempt.isDetached && hasLostView) this.abandon()
     if (!write.safe || (outcome === 'applied' && this.#states.hasEnoughVoters)) write.settle()
-    // The others delivered it after they had excluded this member, but none of them may have held the state.
+    // The message is safe, but this member was excluded before it could deliver it. The others have delivered it, but
+    // it may have been void there, or none of them may have held the state.
     else if (outcome === 'unknown') this.#onLost(attempt, this.#closed ?? unknownFate())
     else
       this.#finish(write, hasLostView || (outcome === 'applied' && !this.#copy.isCurrent) ? unknownFate() : undefined)
@@ -260,6 +291,7 @@ export class WriteQueue {
     this.#finish(attempt.write, error)
   }
 
+  /** Concludes the write now, or withholds its result until `flush` can. */
   #finish(write: Write, error: TuttiError | undefined): void {
     if (this.#closed !== undefined) return write.settle(error ?? this.#closed)
     if (this.#copy.isCurrent && (error !== undefined || this.#states.hasEnoughVoters)) {
