@@ -66,8 +66,7 @@ export class Durability implements Service {
   /** By rank: the last message that the voter has on disk, or -1 if it may not have the view on disk. */
   #stored: number[] = []
   #isAsking = false
-  #maySubscribe = false
-  #isSubscribed = false
+  #subscription: 'unsupported' | 'off' | 'on' = 'unsupported'
   /** Turns that have delivered messages of this member since its last durable one. */
   #plainTurns = 0
   readonly #subscribers = new Set<string>()
@@ -99,8 +98,8 @@ export class Durability implements Service {
       }
     }
     for (const from of senders) if (this.#subscribers.has(from)) this.#store(from, this.#latest.get(from)!)
-    if (senders.has(this.#self) && ++this.#plainTurns > PLAIN_TURNS_MAX && this.#isSubscribed) {
-      this.#isSubscribed = false
+    if (senders.has(this.#self) && ++this.#plainTurns > PLAIN_TURNS_MAX && this.#subscription === 'on') {
+      this.#subscription = 'off'
       this.#request(this.#latest.get(this.#self)!)
     }
   }
@@ -129,8 +128,7 @@ export class Durability implements Service {
     this.#electorate = electorateOf(agreed)
     this.#voters = this.#electorate.acceptors.map(rank => view.members[rank])
     this.#stored = view.members.map(() => -1)
-    this.#maySubscribe = hasFeature(agreed, SYNC_ON_DELIVERY)
-    this.#isSubscribed = false
+    this.#subscription = hasFeature(agreed, SYNC_ON_DELIVERY) ? 'off' : 'unsupported'
     this.#subscribers.clear()
     for (const [from, request] of this.#early.takeAll()) {
       if (view.members.some(({ incarnation }) => incarnation === from)) this.#requested(from, request)
@@ -154,8 +152,8 @@ export class Durability implements Service {
   confirmOwn(): Promise<void> {
     const index = this.#latest.get(this.#self)
     if (index === undefined) return this.confirm()
-    if (!this.#isSubscribed) {
-      this.#isSubscribed = this.#maySubscribe && this.#plainTurns === 1
+    if (this.#subscription !== 'on') {
+      if (this.#subscription === 'off' && this.#plainTurns === 1) this.#subscription = 'on'
       this.#askSoon()
     }
     this.#plainTurns = 0
@@ -233,14 +231,14 @@ export class Durability implements Service {
     this.#isAsking = true
     queueMicrotask(() => {
       this.#isAsking = false
-      if (this.#waiting.length > 0 || this.#isSubscribed) this.#request(0)
+      if (this.#waiting.length > 0 || this.#subscription === 'on') this.#request(0)
     })
   }
 
   /** Asks for all messages that wait, and at least for those up to `indexMin`. */
   #request(indexMin: number): void {
     const index = this.#waiting.reduce((max, { index }) => Math.max(max, index), indexMin)
-    const kind = this.#isSubscribed ? 'subscribe' : 'need'
+    const kind = this.#subscription === 'on' ? 'subscribe' : 'need'
     for (const { incarnation } of this.#voters) this.#tell(incarnation, [kind, this.#name, index])
   }
 

@@ -6,9 +6,7 @@ import type { ReleaseSurvey } from './release-survey.js'
 
 /** Refuses the join, or warns, if an older member keeps this member's `meta` out of the views. */
 export class MetaSupport {
-  /** This member has metadata, and its view cannot carry it. */
-  isMissing = false
-  #isReported = false
+  #problem: 'none' | 'unreported' | 'reported' = 'none'
   readonly #context: MemberContext
   readonly #survey: ReleaseSurvey
   readonly #refuseJoin: (error: TuttiError) => void
@@ -19,18 +17,23 @@ export class MetaSupport {
     this.#refuseJoin = refuseJoin
   }
 
+  /** This member has metadata, and its view cannot carry it. */
+  get isMissing(): boolean {
+    return this.#problem !== 'none'
+  }
+
   onView(view: AgreedView): void {
-    this.isMissing = this.#context.options.meta !== undefined && !hasFeature(view, PRESENCE)
-    this.#isReported &&= this.isMissing
+    if (this.#context.options.meta === undefined || hasFeature(view, PRESENCE)) this.#problem = 'none'
+    else if (this.#problem === 'none') this.#problem = 'unreported'
     if (this.isMissing) this.#context.driver.schedule(0, this.#check)
   }
 
   readonly #check = (): void => {
     const { lifecycle, reporter } = this.#context
-    if (!this.isMissing || this.#isReported || lifecycle.isLeaving) return
+    if (this.#problem !== 'unreported' || lifecycle.isLeaving) return
     const [older] = this.#survey.ask(PRESENCE, this.#check).outdated
     if (older === undefined) return
-    this.#isReported = true
+    this.#problem = 'reported'
     const problem = `${older.name} runs tutti ${older.version}, which does not have the option \`meta\``
     if (lifecycle.hasJoined)
       reporter.warn('TUTTI_OUTDATED', `${problem}, so no member has metadata. Upgrade ${older.name}`)

@@ -30,19 +30,18 @@ interface Outgoing {
   isSent: boolean
 }
 
-/** A state that is being received. */
+/** A state that is being received. It is given up once it is no longer `#incoming`. */
 interface Incoming {
   readonly event: StateEvent
   readonly from: Member
   readonly inbox: Inbox<Buffer>
-  /** The sender is gone, or this member is. */
-  isLost: boolean
-  /** A part is here, so the sender has taken its snapshot. */
-  isTaken: boolean
-  /** The application has received a part. */
-  isBegun: boolean
-  /** All parts are here, so the sender is no longer needed. */
-  isWhole: boolean
+  /**
+   * `arriving`: a part is here, so the sender has taken its snapshot.
+   * `whole`: all parts are here, so the sender is no longer needed.
+   */
+  arrival: 'awaited' | 'arriving' | 'whole'
+  /** The application has received a part, so its own state may no longer be intact. */
+  hasApplicationRead: boolean
 }
 
 /**
@@ -101,10 +100,13 @@ export class SnapshotTransfer implements Transfer {
     const incoming = this.#incoming
     if (provider === null) {
       // This member may now provide the state. Unless it delivers its held messages first, its snapshots lack them.
-      if (!incoming?.isWhole) this.#beginWithOwn(incoming?.event.view.lineage === view.lineage)
+      if (incoming?.arrival !== 'whole') this.#beginWithOwn(incoming?.event.view.lineage === view.lineage)
       // The others can agree on a view before they learn that this member has the state. If it began again for
       // such a view, it would drop a whole state that the old provider may no longer have.
-    } else if (isFirst || (incoming !== null && !incoming.isWhole && incoming.from.incarnation !== provider)) {
+    } else if (
+      isFirst ||
+      (incoming !== null && incoming.arrival !== 'whole' && incoming.from.incarnation !== provider)
+    ) {
       // The new state contains the messages to the group so far, which would otherwise be applied twice. It lacks
       // those to this member alone, which nobody would send again.
       const told = isFirst ? [] : this.#held.filter(isTold)
@@ -142,7 +144,8 @@ export class SnapshotTransfer implements Transfer {
     const { heldBytesMax } = this.#context.options
     // The snapshot waits for the provider's loop, which may await a send. So this member must not close the windows
     // before the provider's own read-ahead has ended.
-    const bytesMax = this.#incoming.isTaken ? heldBytesMax : Math.max(heldBytesMax, this.#channel.readAhead.bytesMax)
+    const bytesMax =
+      this.#incoming.arrival !== 'awaited' ? heldBytesMax : Math.max(heldBytesMax, this.#channel.readAhead.bytesMax)
     for (const event of batch) {
       // Otherwise the application's first event would be a tell from a member of which it knows nothing.
       if (event.type === 'view' && this.#held.every(isTold)) this.#held.unshift(event)
@@ -158,7 +161,7 @@ export class SnapshotTransfer implements Transfer {
   onDelivery(delivery: Delivery): boolean {
     if (delivery.channel !== this.#channel.tag) return false
     const incoming = this.#incoming
-    if (delivery.type !== 'told' || incoming === null || incoming.isWhole) this.#channel.consume(delivery)
+    if (delivery.type !== 'told' || incoming === null || incoming.arrival === 'whole') this.#channel.consume(delivery)
     else if (delivery.from.incarnation === incoming.from.incarnation) this.#take(delivery, incoming)
     else this.#early.add(delivery.from.incarnation, delivery)
     return true
@@ -173,8 +176,8 @@ export class SnapshotTransfer implements Transfer {
 
   #take(part: Delivery, incoming: Incoming): void {
     const messages = part.messages().map(({ data }) => data)
-    incoming.isTaken = true
-    incoming.isWhole ||= messages.some(data => data[0] === END)
+    if (messages.some(data => data[0] === END)) incoming.arrival = 'whole'
+    else if (incoming.arrival === 'awaited') incoming.arrival = 'arriving'
     incoming.inbox.add(messages, () => this.#channel.consume(part))
   }
 
@@ -183,7 +186,7 @@ export class SnapshotTransfer implements Transfer {
    * still delivered.
    */
   end(ended: () => void): void {
-    if (!this.#incoming?.isWhole) this.abandon()
+    if (this.#incoming?.arrival !== 'whole') this.abandon()
     if (this.#incoming === null) ended()
     else this.#ended = ended
   }
@@ -199,7 +202,6 @@ export class SnapshotTransfer implements Transfer {
     const incoming = this.#incoming
     if (incoming === null) return
     const held = this.#held
-    incoming.isLost = true
     incoming.inbox.abort(
       new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} has left before it had sent the state`),
     )
@@ -229,15 +231,7 @@ export class SnapshotTransfer implements Transfer {
   }
 
   #await(event: StateEvent, from: Member): void {
-    const incoming: Incoming = {
-      event,
-      from,
-      inbox: new Inbox(),
-      isLost: false,
-      isTaken: false,
-      isBegun: false,
-      isWhole: false,
-    }
+    const incoming: Incoming = { event, from, inbox: new Inbox(), arrival: 'awaited', hasApplicationRead: false }
     this.#incoming = incoming
     this.receivedBytes = 0
     for (const part of this.#early.take(from.incarnation)) this.#take(part, incoming)
@@ -247,16 +241,16 @@ export class SnapshotTransfer implements Transfer {
   }
 
   async #restore(incoming: Incoming): Promise<void> {
-    if (incoming.isLost) return
+    if (incoming !== this.#incoming) return
     const { event, from } = incoming
     try {
       const missingBytes = PAYLOAD_BYTES_MIN - this.#channel.payloadBytesMax
       if (missingBytes > 0) throw limitTooSmall(missingBytes)
       await this.#state!.restore(this.#partsFrom(incoming), { from, index: event.index })
       if (this.#provenance.replace(event.view)) this.#listener.onOverwritten(this.#provenance.hasMerged)
-      if (!incoming.isLost) this.#complete()
+      if (incoming === this.#incoming) this.#complete()
     } catch (error) {
-      if (incoming.isLost) return
+      if (incoming !== this.#incoming) return
       const why = messageOf(error)
       const cause = { cause: error }
       const isOurs = !(error instanceof TuttiError)
@@ -273,7 +267,7 @@ export class SnapshotTransfer implements Transfer {
       if (data[0] === FAILED)
         throw new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} could not give the state: ${part}`)
       this.receivedBytes += part.length
-      incoming.isBegun = true
+      incoming.hasApplicationRead = true
       return part
     })
   }
@@ -282,7 +276,7 @@ export class SnapshotTransfer implements Transfer {
   #beginWithOwn(isSameLineage: boolean): void {
     const incoming = this.#incoming
     if (incoming === null) return
-    if (!incoming.isBegun) {
+    if (!incoming.hasApplicationRead) {
       // The messages of a lineage mean nothing to a member that has never had its state.
       if (!isSameLineage) this.abandon()
       return this.#complete()

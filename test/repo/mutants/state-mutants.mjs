@@ -73,8 +73,8 @@ export const stateMutants = [
   {
     name: 'states: needs the sender after the whole state has arrived',
     file: 'src/services/transfer/snapshot-transfer.ts',
-    find: 'incoming.isWhole ||= ',
-    replace: 'incoming.isWhole &&= ',
+    find: "incoming.arrival = 'whole'",
+    replace: "incoming.arrival = 'arriving'",
     tests: ['test/services/state.test.ts'],
   },
   {
