@@ -1,4 +1,6 @@
 // How a state follows from its base and its changes. All honest members must arrive at the same bytes.
+//
+// Rule B48 is defined in docs/internals/byzantine.md.
 
 import { attempt } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'

@@ -1,3 +1,5 @@
+// Rule B49 is defined in docs/internals/byzantine.md.
+
 import { abortable, checkSignal } from '../../base/async.js'
 import type { Delivery, EpochMembers } from '../../base/delivery.js'
 import { optionError, TuttiError } from '../../base/errors.js'

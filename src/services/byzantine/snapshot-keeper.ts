@@ -1,3 +1,5 @@
+// Rules such as B32 are defined in docs/internals/byzantine.md.
+
 import type { Member } from '../../base/types.js'
 import type { Offered } from '../../protocol/byzantine/catch-up.js'
 import type { SnapshotLog } from '../../protocol/byzantine/snapshot-log.js'

@@ -12,6 +12,8 @@
 //
 // From level 3 on, a state's first change asks for a snapshot, so that `initial` need never run again. The start of
 // that level asks for one of every state, because earlier snapshots have lost the shared references.
+//
+// Rules such as B30 are defined in docs/internals/byzantine.md.
 
 import type { Member } from '../../base/types.js'
 import type { ContentId } from '../../protocol/byzantine/download.js'

@@ -1,3 +1,5 @@
+// Rule T2 is defined in docs/internals/commit.md.
+
 import { abortable, aborted, deferred, onAbort } from '../../base/async.js'
 import { TuttiError } from '../../base/errors.js'
 import type { Abort, Decision } from '../../protocol/commit/decision.js'

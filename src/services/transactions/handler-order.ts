@@ -1,3 +1,5 @@
+// Rule T12 is defined in docs/internals/commit.md.
+
 import { Fifo } from '../../runtime/fifo.js'
 
 /** The place of a waiting `prepare`, or of an unfinished commit. */

@@ -1,3 +1,5 @@
+// Rule T15 is defined in docs/internals/commit.md.
+
 import { type Outcome, outcomeOf } from '../../protocol/commit/decision.js'
 import { heuristicOf, isBusy, type Site, siteOf, type TransactionEntry } from '../../protocol/commit/entry.js'
 import type { TransactionTable } from '../../protocol/commit/table.js'

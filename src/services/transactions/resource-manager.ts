@@ -1,3 +1,5 @@
+// Rules such as T4 are defined in docs/internals/commit.md.
+
 import { inspect } from 'node:util'
 import { TuttiError } from '../../base/errors.js'
 import type { Outcome } from '../../protocol/commit/decision.js'

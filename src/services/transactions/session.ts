@@ -1,3 +1,5 @@
+// Rules such as T1 are defined in docs/internals/commit.md.
+
 import { isGone } from '../../base/errors.js'
 import { type Abort, departureOf, outcomeOf } from '../../protocol/commit/decision.js'
 import { isBusy, type Site, siteOf, type TransactionEntry } from '../../protocol/commit/entry.js'

@@ -1,3 +1,5 @@
+// Rule R21 is defined in docs/internals/recovery.md.
+
 import { TuttiError } from '../../base/errors.js'
 import type { LogEntry } from '../../base/ports.js'
 import type { Member } from '../../base/types.js'

@@ -1,3 +1,5 @@
+// Rule M4 is defined in docs/internals/majority.md.
+
 import { type DeliveredEvent, Delivery, type StateEvent } from '../../base/delivery.js'
 import { stateError, type TuttiError } from '../../base/errors.js'
 import type { Member, ViewEvent } from '../../base/types.js'

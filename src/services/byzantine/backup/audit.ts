@@ -1,5 +1,7 @@
 // Trust begins with the keys that the operator names, and runs backwards. Their owners have signed the last decision,
 // each batch has the digest of the one before, and the last batch of an epoch has the digest of that epoch's roster.
+//
+// Rule B44 is defined in docs/internals/byzantine.md.
 
 import { TuttiError } from '../../../base/errors.js'
 import type { SignaturePort } from '../../../base/ports.js'

@@ -1,5 +1,7 @@
 // Only an application can compute its state. So a restored log has the old checkpoint and decisions, and then a batch
 // that ends their epoch. Each new member replays them, and makes the first checkpoint of the new group.
+//
+// Rules such as B42 are defined in docs/internals/byzantine.md.
 
 import { optionError, TuttiError } from '../../../base/errors.js'
 import type { LogEntry, LogPort } from '../../../base/ports.js'

@@ -1,3 +1,5 @@
+// Rule B45 is defined in docs/internals/byzantine.md.
+
 import { attempt } from '../../../base/errors.js'
 import type { LedgerCheckpoint, ParsedEntry } from '../../../protocol/byzantine/ledger.js'
 import { digestOf, type Roster } from '../../../protocol/byzantine/roster.js'
