@@ -4,7 +4,7 @@ import { isDamage } from '../log/disk.js'
 import { PersistentState } from '../log/persistent-state.js'
 import { readPersistentState } from '../log/read-persistent-state.js'
 import type { EngineConfig } from '../protocol/contract/config.js'
-import { Engine } from '../protocol/engine/engine.js'
+import { Engine, type StatePort } from '../protocol/engine/engine.js'
 import type { MemberEngine } from '../protocol/engine/member-engine.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import { BACKUP_CHANNEL } from '../services/backup/messages.js'
@@ -49,6 +49,16 @@ export class CrashTolerantMode implements Mode {
   readonly #damage: TuttiError | undefined
   #healer: LogHealer | undefined
   #replicas!: ReplicaManager
+  /** The first engine is constructed before `#replicas`, but asks nothing until its first input. */
+  readonly #states: StatePort = {
+    mayVote: incarnation => this.#replicas.directory.mayVote(incarnation),
+    patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
+    hasChanges: () => this.#replicas.directory.changeCount > 0,
+    logNeedsAny: features => (this.#replicas.log === undefined ? false : this.#replicas.log.needsAny(features)),
+    // The channel of the replicated states also carries the reports with which each view begins.
+    writeIndex: () =>
+      Math.max(this.persisted?.indexOutside(channelTag(REPLICAS_CHANNEL)) ?? 0, this.#replicas.directory.changeCount),
+  }
 
   /**
    * @param persisted  the state that was read from the log, if there is a log
@@ -61,17 +71,7 @@ export class CrashTolerantMode implements Mode {
 
   newEngine(common: EngineConfig, nowMs: number, past?: MemberEngine): MemberEngine {
     this.persisted = this.#healer?.onExcluded() ?? this.persisted
-    const config: EngineConfig = {
-      ...common,
-      persisted: this.persisted,
-      mayVote: incarnation => this.#replicas.directory.mayVote(incarnation),
-      patienceMs: (incarnation, fromMs) => this.#replicas.loads.patienceMs(incarnation, fromMs),
-      hasChanges: () => this.#replicas.directory.changeCount > 0,
-      logNeedsAny: features => (this.#replicas.log === undefined ? false : this.#replicas.log.needsAny(features)),
-      // The channel of the replicated states also carries the reports with which each view begins.
-      writeIndex: () =>
-        Math.max(this.persisted?.indexOutside(channelTag(REPLICAS_CHANNEL)) ?? 0, this.#replicas.directory.changeCount),
-    }
+    const config: EngineConfig = { ...common, persisted: this.persisted, states: this.#states }
     return new Engine(config, randomId(config.random), nowMs, past?.carriedOver)
   }
 

@@ -205,7 +205,7 @@ export class Driver {
     this.wake()
   }
 
-  /** The answers of `EngineConfig.mayVote` may have changed. */
+  /** The answers of `StatePort.mayVote` may have changed. */
   reviewVotes(): void {
     this.#engine.reviewVotes?.(this.#ports.clock.now())
     this.wake()

@@ -1,18 +1,11 @@
 import type { DiskFault, Endpoint, MemoryUse, Sealing } from '../../base/types.js'
 import type { MembershipOptions } from '../membership/effects.js'
 import type { DiskHealth } from '../membership/failure/disk-reports.js'
+import type { StatePort } from '../membership/state-port.js'
 
 type Passed = 'checkBodies' | 'messageBytesMax' | 'rules' | 'persisted' | 'random'
-/** The defaults are those of an ordinary member of this release without replicated states. */
-type Optional =
-  | 'profile'
-  | 'expect'
-  | 'mayVote'
-  | 'patienceMs'
-  | 'hasChanges'
-  | 'logNeedsAny'
-  | 'writeIndex'
-  | 'hasPeers'
+/** The defaults are those of an ordinary member of this release. */
+type Optional = 'profile' | 'expect' | 'hasPeers'
 
 /** What an engine is told when it is constructed. */
 export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<Pick<MembershipOptions, Optional>> {
@@ -33,6 +26,8 @@ export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<P
   /** The application has a state, or this member a log, that joiners receive. */
   readonly hasState: boolean
   readonly hasLog: boolean
+  /** Default: `NO_STATES`. */
+  readonly states?: StatePort
   /** The disk of the log. Default: it is sound. */
   readonly disk?: DiskHealth & { readonly fault: DiskFault | null }
   /** The time of day in milliseconds, for fencing tokens. */

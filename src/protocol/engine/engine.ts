@@ -31,6 +31,7 @@ import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
 import { highestBallot } from '../membership/restart/restart-rules.js'
 import { Sightings } from '../membership/sightings.js'
+import { NO_STATES } from '../membership/state-port.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { environmentOf } from '../view/environment.js'
 import type { EventLoopMonitor } from '../view/event-loop-monitor.js'
@@ -60,13 +61,14 @@ const CAUGHT_UP_MS = 250
 export { SAFE_CLASS } from '../../wire/order.js'
 export type { DiskHealth } from '../membership/failure/disk-reports.js'
 export type { LoggedKnowledge } from '../membership/restart/restart-rules.js'
+export type { StatePort } from '../membership/state-port.js'
 export { PENDING, REFUSED, TAKEN } from '../view/send-stream.js'
 export type { Blocker } from './member-status.js'
 
 /**
  * One incarnation of a member, as a function of its inputs. Datagrams, messages of the application, time and random
  * bits are inputs; datagrams, deliveries and events leave through `outbox`. The engine uses no socket, timer or disk.
- * This file has the control flow only.
+ * It asks about the replicated states through the `StatePort`. This file has the control flow only.
  */
 export class Engine {
   readonly outbox = new Outbox()
@@ -166,11 +168,7 @@ export class Engine {
           },
         },
         expect: config.expect ?? 1,
-        mayVote: config.mayVote ?? (() => true),
-        patienceMs: config.patienceMs ?? (() => 0),
-        hasChanges: config.hasChanges ?? (() => false),
-        logNeedsAny: config.logNeedsAny ?? (() => false),
-        writeIndex: config.writeIndex ?? (() => 0),
+        ...(config.states ?? NO_STATES),
         lineage: before?.lineage ?? null,
         ...this.#history,
         disk: config.disk ?? SOUND_DISK,
@@ -519,7 +517,7 @@ export class Engine {
     this.#membership.watch?.onStateReceived(nowMs)
   }
 
-  /** The answers of `mayVote` may have changed. */
+  /** The answers of `StatePort.mayVote` may have changed. */
   reviewVotes(nowMs: number): void {
     this.#membership.watch?.reviewVotes(nowMs)
   }

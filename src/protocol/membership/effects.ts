@@ -14,6 +14,7 @@ import type { RestartDelay } from './leases/restart-delay.js'
 import type { Tokens } from './leases/tokens.js'
 import type { LoggedKnowledge } from './restart/restart-rules.js'
 import type { Sightings } from './sightings.js'
+import type { StatePort } from './state-port.js'
 
 /** What a view change needs of the closing view's streams. */
 export interface ClosableStreams {
@@ -105,24 +106,11 @@ export interface MembershipHistory {
   readonly restartDelay: RestartDelay
 }
 
-export interface MembershipOptions extends MembershipHistory {
+export interface MembershipOptions extends MembershipHistory, StatePort {
   readonly self: Peer
   readonly profile: Profile
   /** The number of members for which `join` waits. */
   readonly expect: number
-  /**
-   * Whether the coordinator may give a member a vote, in views with SHARED_STATE. It is overruled if no voter would be
-   * left.
-   */
-  readonly mayVote: (incarnation: string) => boolean
-  /** The extra time allowed for a member's silence that began at `fromMs`, while the member loads a state. */
-  readonly patienceMs: (incarnation: string, fromMs: number) => number
-  /** Whether a replicated state of the group has been changed. */
-  readonly hasChanges: () => boolean
-  /** Whether this member's log has changes that need one of these features. Undefined: not known yet. */
-  readonly logNeedsAny: (features: number) => boolean | undefined
-  /** With logs: index of the last message of the application, or of the last change of a replicated state. */
-  readonly writeIndex: () => number
   readonly checkBodies: boolean
   readonly messageBytesMax: number
   /** The rules of a group that this member founds. */

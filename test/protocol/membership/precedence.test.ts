@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { NO_STATES } from '../../../src/protocol/membership/state-port.js'
 import { World } from '../../setup/world.js'
 import { Story } from '../scenarios/story.js'
 
@@ -58,7 +59,7 @@ describe.each(SEEDS)('of two established lineages (%i)', seed => {
   function losers(prepare: (story: Story) => void, hasChanges = () => false): string {
     const story = new Story({ seed })
     const connect = story.split('a')
-    story.startWith({ hasChanges }, 'a')
+    story.startWith({ states: { ...NO_STATES, hasChanges } }, 'a')
     story.start('b', 'c')
     story.untilOne('b', 'c')
     prepare(story)

@@ -1,5 +1,6 @@
 import type { JoinOptions } from 'tutti'
 import { describe, expect, test } from 'vitest'
+import { NO_STATES } from '../../../src/protocol/membership/state-port.js'
 import { World } from '../../setup/world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { Story, viewsOf } from './story.js'
@@ -127,7 +128,7 @@ test.each<[object, string]>([
 
 test('a joiner gets its vote only when mayVote allows it, or no voter is left', () => {
   const allowed = new Set<string>()
-  const story = new Story({ config: { mayVote: incarnation => allowed.has(incarnation) } })
+  const story = new Story({ config: { states: { ...NO_STATES, mayVote: incarnation => allowed.has(incarnation) } } })
   const [a] = story.group('a')
   const [b] = story.start('b')
   story.run(2_000)
