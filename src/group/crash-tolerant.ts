@@ -72,7 +72,7 @@ export class CrashTolerantMode implements Mode {
   newEngine(common: EngineConfig, nowMs: number, past?: MemberEngine): MemberEngine {
     this.persisted = this.#healer?.onExcluded() ?? this.persisted
     const config: EngineConfig = { ...common, persisted: this.persisted, states: this.#states }
-    return new Engine(config, randomId(config.random), nowMs, past?.carriedOver)
+    return new Engine(config, randomId(config.random), nowMs, past?.crashTolerant?.carriedOver)
   }
 
   start(host: ModeHost): ModeServices {

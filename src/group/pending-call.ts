@@ -192,8 +192,8 @@ function heldTell(context: MemberContext, sends: SendManager): Pending | null {
   for (const { name, incarnation } of view?.members ?? []) {
     const subject = sends.heldFor(incarnation)
     if (subject === undefined) continue
-    const isSlow = () => context.engine.slowTold?.includes(name) === true
-    const reason = isSlow() ? 'window' : (engine.waitReasonOf?.(incarnation) ?? 'window')
+    const isSlow = () => context.engine.crashTolerant?.slowTold.includes(name) === true
+    const reason = isSlow() ? 'window' : (engine.crashTolerant?.waitReasonOf(incarnation) ?? 'window')
     const members = reason === 'cap' ? [] : [name]
     const remedy =
       reason === 'window'

@@ -104,7 +104,7 @@ export class MemberContext {
    */
   get hasParking(): boolean {
     const { engine } = this
-    return engine.park !== undefined && engine.view !== null && hasFeature(engine.view, PARKING)
+    return engine.crashTolerant !== undefined && engine.view !== null && hasFeature(engine.view, PARKING)
   }
 
   /** The member with that incarnation in the installed view, or in the engine's. */

@@ -201,13 +201,13 @@ export class Driver {
   }
 
   onStateReceived(): void {
-    this.#engine.stateReceived?.(this.#ports.clock.now())
+    this.#engine.crashTolerant?.stateReceived(this.#ports.clock.now())
     this.wake()
   }
 
   /** The answers of `StatePort.mayVote` may have changed. */
   reviewVotes(): void {
-    this.#engine.reviewVotes?.(this.#ports.clock.now())
+    this.#engine.crashTolerant?.reviewVotes(this.#ports.clock.now())
     this.wake()
   }
 
@@ -218,7 +218,7 @@ export class Driver {
   probe(endpoint: Endpoint, refused: () => void): void {
     const probe = { endpoint, refused }
     this.#probes.add(probe)
-    this.#engine.probe?.(endpoint)
+    this.#engine.crashTolerant?.probe(endpoint)
     this.after(PROBE_MS, () => this.#probes.delete(probe))
     this.wake()
   }
@@ -236,7 +236,7 @@ export class Driver {
         'reform() is not needed. A quorum of the view is alive, so the group continues by itself',
       )
     }
-    this.#engine.reform?.(this.#ports.clock.now())
+    this.#engine.crashTolerant?.reform(this.#ports.clock.now())
     this.wake()
   }
 
@@ -280,9 +280,11 @@ export class Driver {
     const { dropped, droppedFrom } = counters
     const { clock, network } = this.#ports
     const sending = { ...this.#engine.sending(clock.now()), slowReaders: [...slowReaders] }
-    const disks = { diskFault: this.#sink.disk?.fault ?? null, awaitedDisks: status.awaitedDisks?.(clock.now()) ?? [] }
-    const health = this.#engine.health?.(clock.now()) ?? null
-    const lags = this.#engine.lagsMs?.(clock.now())?.map((ms, rank) => [this.#engine.view!.members[rank].name, ms])
+    const disks = { diskFault: this.#sink.disk?.fault ?? null, awaitedDisks: status.awaitedDisks(clock.now()) }
+    const health = this.#engine.health(clock.now())
+    const lags = this.#engine.crashTolerant
+      ?.lagsMs(clock.now())
+      ?.map((ms, rank) => [this.#engine.view!.members[rank].name, ms])
     const drops = { dropped: { ...dropped }, droppedFrom: { ...droppedFrom } }
     return {
       ...counters,
@@ -327,7 +329,7 @@ export class Driver {
     this.#engine.receive(bytes, from, nowMs, slab)
     if (counters.droppedPackets > droppedPackets) this.#sink.onDrop?.(bytes, from)
     if (this.#engine.isTurnDue) this.#endTurn()
-    else if (this.#engine.wasProbe) this.#endQuietTurn()
+    else if (this.#engine.crashTolerant?.wasProbe) this.#endQuietTurn()
     else if (isLast && this.#mayEndAtOnce(nowMs)) this.#endTurn(nowMs)
     else this.#defer()
   }
@@ -342,7 +344,7 @@ export class Driver {
 
   #onRefused(endpoint: Endpoint): void {
     if (this.#isClosed) return
-    this.#engine.refused?.(endpoint, this.#ports.clock.now())
+    this.#engine.crashTolerant?.refused(endpoint, this.#ports.clock.now())
     for (const probe of [...this.#probes]) {
       if (!isSame(probe.endpoint, endpoint)) continue
       this.#probes.delete(probe)
@@ -358,7 +360,7 @@ export class Driver {
   }
 
   get #hasShortPath(): boolean {
-    return this.#engine.endShortTurn !== undefined
+    return this.#engine.crashTolerant !== undefined
   }
 
   /** Schedules a full turn, because something has changed that the short path does not handle. */
@@ -395,12 +397,13 @@ export class Driver {
   /** Runs the engine, and sends its datagrams. Returns `shortDeadlineMs` if it took the short path. */
   #run(nowMs: number): number | undefined {
     const engine = this.#engine
-    const isShort = !this.#needsFullTurn && nowMs < this.#armedAtMs && engine.endShortTurn?.(nowMs) === true
+    const isShort =
+      !this.#needsFullTurn && nowMs < this.#armedAtMs && engine.crashTolerant?.endShortTurn(nowMs) === true
     this.#needsFullTurn = false
     if (!isShort) engine.endTurn(nowMs)
     if (this.#journal !== undefined) this.#log(this.#journal)
     this.#sendDatagrams()
-    return isShort ? engine.shortDeadlineMs : undefined
+    return isShort ? engine.crashTolerant.shortDeadlineMs : undefined
   }
 
   #deliver(outbox: Outbox): void {
@@ -437,7 +440,7 @@ export class Driver {
     if (this.#isTurnScheduled || this.#isClosed) return this.wake()
     const nowMs = this.#ports.clock.now()
     this.#noteSuspension(nowMs)
-    const atMs = this.#engine.endQuietTurn?.(nowMs) ? this.#deadlineMs : nowMs
+    const atMs = this.#engine.crashTolerant?.endQuietTurn(nowMs) ? this.#deadlineMs : nowMs
     if (atMs <= nowMs) return this.wake()
     this.#sendDatagrams()
     this.#arm(atMs)
@@ -457,7 +460,7 @@ export class Driver {
   #noteSuspension(nowMs: number): void {
     const offsetMs = this.#ports.clock.timeOfDay() - nowMs
     if (offsetMs - this.#offsetMs > SUSPENDED_MS) {
-      this.#engine.resumed?.(nowMs)
+      this.#engine.crashTolerant?.resumed(nowMs)
       this.#needsFullTurn = true
     }
     this.#offsetMs = offsetMs

@@ -191,7 +191,7 @@ export class Durability implements Service {
     journal.whenStored(index, () => {
       if (context.latestView?.tag !== view.tag || view !== this.#view) return
       this.#announcingIn = null
-      context.engine.announceStored!(index)
+      context.engine.crashTolerant!.announceStored(index)
       this.onStored(view.tag, rank, index)
       if (this.#expected > index) this.#announce()
     })

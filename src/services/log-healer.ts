@@ -143,7 +143,7 @@ export class LogHealer {
     if (this.#phase.is === 'starting') return isDispensable ? void this.#renew(journal!.persisted) : undefined
     // Only a member of a view can be excluded.
     this.#enter({ is: isDispensable && engine.view !== null ? 'stepping out' : 'serving' })
-    if (sound.length > 0) engine.handOverJoiners!(clock.now())
+    if (sound.length > 0) engine.crashTolerant!.handOverJoiners(clock.now())
   }
 
   async #renew(empty: PersistentState): Promise<void> {

@@ -106,7 +106,7 @@ test('a kept message keeps at most 64 KiB alive, 16 KiB among small ones, and a 
 })
 
 test('the copies of unread messages reuse memory, but only once they have been read', () => {
-  const driver = { engine: { park() {}, unpark() {} }, consume() {}, wake() {} }
+  const driver = { engine: { crashTolerant: { park() {}, unpark() {} } }, consume() {}, wake() {} }
   const ledger = new UnreadLedger(driver as never)
   const parked = (packets: number, size: number) => {
     const { delivery, sent } = deliveryOf(train(packets, [size]))

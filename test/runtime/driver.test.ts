@@ -7,9 +7,8 @@ function setUp() {
   const engine = {
     outbox: new Outbox(),
     deadlineMs: 100,
-    shortDeadlineMs: Number.POSITIVE_INFINITY,
+    crashTolerant: { shortDeadlineMs: Number.POSITIVE_INFINITY, endShortTurn: () => true, endQuietTurn: () => false },
     consume() {},
-    endShortTurn: () => true,
     endTurn: vi.fn(),
   }
   const deferred: (() => void)[] = []

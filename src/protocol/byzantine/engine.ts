@@ -119,6 +119,7 @@ export class ByzantineEngine implements MemberEngine {
     hasQuorum: () => this.#hasQuorum,
     leader: () => undefined,
     unanswered: () => [],
+    awaitedDisks: () => [],
     blocker: (nowMs: number) => this.#blocker(nowMs),
   }
   readonly surveys: ByzantineSurveys

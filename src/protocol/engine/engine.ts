@@ -216,6 +216,11 @@ export class Engine {
     return this.#views.current
   }
 
+  /** See `MemberEngine`, which shows a part of this class only through this property. */
+  get crashTolerant(): this {
+    return this
+  }
+
   get deadlineMs(): number {
     if (this.#isClosed) return Number.POSITIVE_INFINITY
     return Math.min(
@@ -494,6 +499,11 @@ export class Engine {
   /** How this member has sent in the last second. */
   sending(nowMs: number): Sending {
     return this.#sends.read(nowMs)
+  }
+
+  /** Only a Byzantine group reports its health. */
+  health(): null {
+    return null
   }
 
   /** See `ViewStreams.lagsMs`. */

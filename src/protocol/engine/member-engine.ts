@@ -16,35 +16,26 @@ type State =
   | 'isStranded'
   | 'isLogged'
 type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'resize' | 'overflowed' | 'leave' | 'endTurn'
-/** What only an engine with changing views has. */
-type ViewChanges =
-  | 'wasProbe'
-  | 'endQuietTurn'
-  | 'endShortTurn'
-  | 'shortDeadlineMs'
-  | 'refused'
-  | 'resumed'
-  | 'probe'
-  | 'handOverJoiners'
-  | 'announceStored'
-  | 'reform'
-  | 'stateReceived'
-  | 'reviewVotes'
-  | 'carriedOver'
-  | 'formerMembers'
-  | 'waitReasonOf'
-  | 'slowTold'
-  | 'parked'
-  | 'park'
-  | 'unpark'
+
+type ShortTurns = 'wasProbe' | 'endQuietTurn' | 'endShortTurn' | 'shortDeadlineMs'
+type FailureDetection = 'refused' | 'resumed' | 'probe'
+type ViewChanges = 'handOverJoiners' | 'reform' | 'stateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers'
+type Streams = 'announceStored' | 'lagsMs' | 'waitReasonOf' | 'slowTold'
+type Parking = 'parked' | 'park' | 'unpark'
+
+/** What the runtime and the services use of `Engine`, and a Byzantine engine lacks as a whole. */
+export type CrashTolerantPart = Pick<Engine, ShortTurns | FailureDetection | ViewChanges | Streams | Parking>
 
 /** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */
-export interface MemberEngine extends Pick<Engine, State | Inputs>, Partial<Pick<Engine, ViewChanges>> {
+export interface MemberEngine extends Pick<Engine, State | Inputs> {
   readonly self: Pick<Peer, 'name' | 'incarnation' | 'endpoint' | 'role'>
   readonly surveys: SurveyProtocol
-  /** Only in a Byzantine group. */
-  health?(nowMs: number): Health
-  lagsMs?: Engine['lagsMs']
-  readonly status: Pick<MemberStatus, 'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs'> &
-    Partial<Pick<MemberStatus, 'awaitedDisks'>>
+  readonly status: Pick<
+    MemberStatus,
+    'hasQuorum' | 'leader' | 'blocker' | 'unanswered' | 'formerLeasesEndMs' | 'awaitedDisks'
+  >
+  /** Undefined in a Byzantine group. */
+  readonly crashTolerant?: CrashTolerantPart
+  /** Null unless the group is Byzantine. */
+  health(nowMs: number): Health | null
 }

@@ -76,12 +76,12 @@ export class UnreadLedger {
       from?.copy?.release()
     } else {
       this.#entries.set(delivery, { copy: from === undefined ? delivery.moveOut(this.#pool) : from.copy, ...to })
-      if (to.state === 'parked') driver.engine.park!(delivery, to.bytes)
+      if (to.state === 'parked') driver.engine.crashTolerant!.park(delivery, to.bytes)
       else this.#charged[to.allowance] += to.bytes
     }
     if (from === undefined) driver.consume(delivery)
     else if (from.state === 'parked') {
-      driver.engine.unpark!(delivery, from.bytes)
+      driver.engine.crashTolerant!.unpark(delivery, from.bytes)
       driver.wake()
     } else {
       this.#charged[from.allowance] -= from.bytes

@@ -196,8 +196,8 @@ export class ReadAhead {
   /** How much of a sender's window this member's unread messages take. */
   #heldBytes(type: Delivery['type'], sender: string): number {
     const { engine, hasParking } = this.#context
-    if (engine.parked === undefined) return 0
-    if (hasParking) return engine.parked.of(type, sender)
+    if (engine.crashTolerant === undefined) return 0
+    if (hasParking) return engine.crashTolerant.parked.of(type, sender)
     const unread = [...this.#queues.values()].flatMap(queue => queue.unread(this.#ledger.countsAsRead))
     return bytesOf(unread.filter(delivery => delivery.type === type && delivery.from.incarnation === sender))
   }
@@ -247,7 +247,7 @@ export class ReadAhead {
 
   /** Whether these messages count against the windows of all members, because their sender has gone. */
   #holdsAllWindows(delivery: Delivery): boolean {
-    if (!this.#ledger.isParked(delivery) || this.#context.engine.parked!.excess === 0) return false
+    if (!this.#ledger.isParked(delivery) || this.#context.engine.crashTolerant!.parked.excess === 0) return false
     return !this.#senders.includes(delivery.from.incarnation)
   }
 

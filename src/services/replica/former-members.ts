@@ -32,7 +32,7 @@ export class FormerMembers {
   onView({ members, logged, expect }: AgreedView, isFirst: boolean): void {
     const { engine, driver } = this.#context
     // With logs, the log decides what a state is.
-    const heard = logged ? [] : [...this.#awaited, ...((isFirst && engine.formerMembers) || [])]
+    const heard = logged ? [] : [...this.#awaited, ...((isFirst && engine.crashTolerant!.formerMembers) || [])]
     this.#awaited = heard.filter(former => !members.some(({ incarnation }) => incarnation === former))
     // A provisional lineage admits no member without a vote, so the time begins when it is established.
     if (this.areAwaited && expect === 0) driver.schedule(WAIT_MS, this.#giveUp)
