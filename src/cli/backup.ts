@@ -95,7 +95,7 @@ async function backupGroup(name: string, file: string, flags: BackupFlags): Prom
   const leave = () => group.leave().catch(() => {})
   stop.signal.addEventListener('abort', leave)
   async function* bytesFrom(source: string): AsyncGenerator<Uint8Array> {
-    for await (const chunk of group.backupFrom(source)) {
+    for await (const chunk of group.internals.backupFrom(source)) {
       timer.refresh()
       yield chunk
     }

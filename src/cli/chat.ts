@@ -297,12 +297,12 @@ class Chat {
   }
 }
 
-function whoLines({ view, self, reachesQuorum }: Group): string[] {
+function whoLines({ view, self, internals }: Group): string[] {
   const { id, members } = view
   const rows = members.map(({ name, incarnation, endpoint: { address, port }, voter }) => {
     const notes = [`${address}, port ${port}`, incarnation === self.incarnation && 'you', !voter && 'no vote']
     return `  ${printable(name)} (${notes.filter(Boolean).join('; ')})`
   })
   const count = `${members.length} member${members.length > 1 ? 's' : ''}`
-  return [`${count} in view ${id}${reachesQuorum ? '' : ', without a quorum'}:`, ...rows]
+  return [`${count} in view ${id}${internals.reachesQuorum ? '' : ', without a quorum'}:`, ...rows]
 }

@@ -156,7 +156,7 @@ async function query(
   signal: AbortSignal,
 ): Promise<Iterable<string>> {
   if (verify) {
-    const { isEqual, lines } = verificationReport(await group.verifyStates({ signal }), json === true)
+    const { isEqual, lines } = verificationReport(await group.internals.verifyStates({ signal }), json === true)
     if (!isEqual) process.exitCode = FAILED
     return lines
   }

@@ -1,9 +1,8 @@
 import type { Deferred } from '../base/async.js'
-import type { AsyncScope } from '../base/async-scope.js'
 import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
 import { optionError, TuttiError } from '../base/errors.js'
 import { INSPECT, type Inspect, print } from '../base/inspect.js'
-import type { ClockPort, Ports } from '../base/ports.js'
+import type { Ports } from '../base/ports.js'
 import type { ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../base/types.js'
 import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import type { EngineConfig } from '../protocol/contract/config.js'
@@ -13,7 +12,7 @@ import { Mismatches } from '../protocol/seal/mismatches.js'
 import { SealedNetwork } from '../protocol/seal/sealed-network.js'
 import type { Secret } from '../protocol/seal/secrets.js'
 import type { ReconfigureOptions } from '../runtime/byzantine-options.js'
-import { MemberContext, type Reporter } from '../runtime/context.js'
+import { MemberContext } from '../runtime/context.js'
 import { DiskMonitor } from '../runtime/disk-monitor.js'
 import { Dispatcher } from '../runtime/dispatcher.js'
 import { Driver, type DriverSink } from '../runtime/driver.js'
@@ -33,31 +32,25 @@ import { SendManager } from '../runtime/send-manager.js'
 import { ServiceRegistry } from '../runtime/service-registry.js'
 import { Stint } from '../runtime/stint.js'
 import type { Transfer, TransferListener } from '../runtime/transfer.js'
-import type { TurnBudget } from '../runtime/turn-budget.js'
-import type { AwaitedCall } from '../runtime/unread/loop-calls.js'
 import { Parking } from '../runtime/unread/parking.js'
 import { ReadAhead } from '../runtime/unread/read-ahead.js'
 import type { Checkpoint } from '../services/checkpoint/checkpointer.js'
 import { MetaSupport } from '../services/compat/meta-support.js'
 import { ReleaseSurvey } from '../services/compat/release-survey.js'
-import type { Durability } from '../services/durability.js'
 import { EventGate } from '../services/event-gate.js'
 import { warnOfDamagedLog } from '../services/log-healer.js'
-import type { MemoryBudget } from '../services/memory/budget.js'
-import type { StateCallOptions, StateInfo, Verification } from '../services/replica/administration.js'
-import type { ReplicaManager } from '../services/replica/manager.js'
+import type { StateCallOptions, StateInfo } from '../services/replica/administration.js'
 import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.js'
 import type { AnyResult, StateMachine } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
-import type { CommitService } from '../services/transactions/service.js'
 import { channelTag } from '../wire/channel-tags.js'
-import { mayConfirm } from '../wire/minority.js'
 import { awaitsSeat, isEnrolled } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel, type ChannelOptions } from './channel.js'
 import { Diagnostics } from './diagnostics.js'
 import { Drains } from './drains.js'
 import type { Unreplayed } from './exclusion-warning.js'
+import { GroupInternals } from './internals.js'
 import type { GroupEvents } from './listeners.js'
 import { MergeLosses } from './merge-losses.js'
 import { type Messaging, Messenger } from './messenger.js'
@@ -84,6 +77,8 @@ const logLeftOpen = (): TuttiError =>
 export class Group extends Messenger<GroupEvents> {
   /** The group's name. */
   readonly name: string
+  /** @internal What recipes, integrations and commands need beyond the public API. */
+  readonly internals: GroupInternals
   readonly #ports: Ports
   readonly #ready: Deferred<Group>
   readonly #config: EngineConfig
@@ -114,8 +109,6 @@ export class Group extends Messenger<GroupEvents> {
   #lacksMembers = true
   /** The installed view gives this member a vote, or makes it a follower. */
   #isEnrolled = false
-  #continuesApart = false
-  #onLeaseExpired = (): void => {}
 
   /** @internal Use `join`, or `openGroup` with your own ports. */
   constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, mode: Mode) {
@@ -148,7 +141,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#config = {
       ...engineConfigOf(options, ports, persisted),
       disk: this.#disk,
-      memoryUse: () => this.memory.use,
+      memoryUse: () => this.#services.replicas.memory.use,
       sealing: () => this.#sealed?.sealing,
     }
     const engine = mode.newEngine(this.#config, ports.clock.now())
@@ -209,6 +202,7 @@ export class Group extends Messenger<GroupEvents> {
       stream: (tag, stream) => this.#messenger(tag)?.outlet.emitStream(stream) ?? false,
       logFailed: error => this.#close(error),
     })
+    this.internals = new GroupInternals(context, this.#services, readAhead, this.#windDown)
     this.#transfer = this.#services.transfer
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, registry, this.#transfer)
     const { trusting } = this.#services
@@ -323,11 +317,6 @@ export class Group extends Messenger<GroupEvents> {
     return this.#services.replicas.open(name, options)
   }
 
-  /** @internal For `tutti state --verify`. */
-  async verifyStates(options: StateCallOptions = {}): Promise<Verification> {
-    return trusted(this.#services, 'states').replicas.administration.verify(options)
-  }
-
   /** Lists the replicated states of the group, whether this member has opened them or not. */
   async states(options: StateCallOptions = {}): Promise<StateInfo[]> {
     warnOfUnknownOptions('group.states', options, STATE_CALL_OPTIONS)
@@ -347,118 +336,6 @@ export class Group extends Messenger<GroupEvents> {
   async dropState(name: string, options: StateCallOptions = {}): Promise<void> {
     warnOfUnknownOptions('group.dropState', options, STATE_CALL_OPTIONS)
     return trusted(this.#services, 'dropState').replicas.administration.drop(name, options)
-  }
-
-  /** @internal For `tutti/transactions`. */
-  get commitService(): CommitService {
-    return trusted(this.#services, 'transactions()').commits
-  }
-
-  /** @internal For metrics: what `survey` returns, without a packet. */
-  get ownReport(): MemberReport {
-    return this.#context.engine.surveys.report(this.#ports.clock.now())
-  }
-
-  /** @internal For `tutti backup`: yields a backup of the named member's log. */
-  backupFrom(name: string): AsyncIterable<Uint8Array> {
-    return trusted(this.#services, 'backups').backups.fetch(name)
-  }
-
-  /** @internal For recipes: whether the group has `partition: 'continue'`, regardless of this member's own option. */
-  get continuesApart(): boolean {
-    return this.#continuesApart
-  }
-
-  /** @internal Whether the view is a quorum of `servers`, so that safe sends need not wait for more members. */
-  get mayConfirm(): boolean {
-    const view = this.#context.latestView
-    return view !== null && mayConfirm(view)
-  }
-
-  /** @internal For recipes: reports `remedy` if the result of the application's callback takes long. */
-  watchTask<T>(result: Promise<T>, remedy: string, reason: 'callback' | 'conflict' = 'callback'): Promise<T> {
-    return this.#context.tasks.watch(result, remedy, reason)
-  }
-
-  /** @internal For recipes: see `ReplicaManager.refreshing`. */
-  get refreshingStates(): Promise<void> | undefined {
-    return this.#services.trusting?.replicas.refreshing
-  }
-
-  /** @internal For exports: undefined unless a crash can undo a message that the logs do not have yet. */
-  get durability(): Pick<Durability, 'confirm'> | undefined {
-    return this.#context.engine.isLogged ? this.#services.trusting?.durability : undefined
-  }
-
-  /** @internal For the simulator's checkers: undefined in a Byzantine group. */
-  get replicas(): ReplicaManager | undefined {
-    return this.#services.trusting?.replicas
-  }
-
-  /** @internal For recipes and metrics. */
-  get memory(): MemoryBudget {
-    return this.#services.replicas.memory
-  }
-
-  /** @internal For recipes: false in a Byzantine group. */
-  get hasLocks(): boolean {
-    return this.#services.trusting !== undefined
-  }
-
-  /**
-   * @internal For recipes: whether messages and changes get through, as far as this member knows. Unlike `hasQuorum` it
-   * needs no lease, so it gives no right to act alone.
-   */
-  get reachesQuorum(): boolean {
-    return this.#context.reachesQuorum
-  }
-
-  /** @internal For recipes. */
-  get reporter(): Pick<Reporter, 'waiting' | 'listenerFailed'> {
-    return this.#context.reporter
-  }
-
-  /** @internal For recipes: the context of all listeners. */
-  get scope(): AsyncScope {
-    return this.#driver.scope
-  }
-
-  /** @internal For recipes. */
-  get budget(): TurnBudget {
-    return this.#context.budget
-  }
-
-  /** @internal For recipes. */
-  get clock(): Pick<ClockPort, 'now' | 'timeOfDay'> {
-    return this.#ports.clock
-  }
-
-  /** @internal For recipes: see `Driver.after`. */
-  after(ms: number, fire: () => void): void {
-    this.#driver.after(ms, fire)
-  }
-
-  /** @internal For recipes: see `ReadAhead.during`. */
-  readAheadDuring(call: AwaitedCall): () => void {
-    return this.#messaging.readAhead.during(call)
-  }
-
-  /**
-   * @internal For recipes: sets the function that is called whenever this member has to give up its locks for lack of a
-   * quorum.
-   */
-  onLapse(lapsed: () => void): void {
-    this.#onLeaseExpired = lapsed
-  }
-
-  /** @internal For recipes: `stop` is called when this member leaves or closes. See `WindDown`. */
-  beforeLeaving(stop: () => Promise<void>): () => void {
-    return this.#windDown.add(stop)
-  }
-
-  /** @internal For recipes: gives a warning to the logger, or prints it. */
-  warn(code: string, text: string): void {
-    this.#diagnostics.warn(code, text)
   }
 
   /** Whether this member keeps a message log. */
@@ -484,7 +361,7 @@ export class Group extends Messenger<GroupEvents> {
    * close. If that takes more than 5 s, the member closes anyway, and the promise rejects with ERR_TUTTI_LEAVE_TIMEOUT.
    */
   leave(): Promise<void> {
-    this.scope.run(() => {
+    this.#driver.scope.run(() => {
       if (this.#lifecycle.isLeaving) return
       if (this.#windDown.hasWork) this.#lifecycle.stop()
       this.#windDown.run(
@@ -652,8 +529,8 @@ export class Group extends Messenger<GroupEvents> {
 
   #installed({ view, change, agreed }: ViewEvent): void {
     this.#lacksMembers = headcount(agreed) < expectedBy(this.#context.options, agreed)
-    this.#continuesApart = agreed.continues
-    if (lacksVoters(agreed) || agreed.expect > 0 || !this.mayConfirm) this.#context.waits.begin()
+    this.internals.continuesApart = agreed.continues
+    if (lacksVoters(agreed) || agreed.expect > 0 || !this.internals.mayConfirm) this.#context.waits.begin()
     this.#context.install(view)
     this.#context.reachability.onView(this.#ports.clock.now())
     const { rank } = this.#context
@@ -683,7 +560,7 @@ export class Group extends Messenger<GroupEvents> {
     else if (event.type === 'report') {
       this.#messaging.releases.onReport(event.report)
       this.#services.trusting?.healer?.onReport(event.report)
-    } else if (event.type === 'lease-expired') this.#onLeaseExpired()
+    } else if (event.type === 'lease-expired') this.internals.onLapse()
     else if (event.type === 'abandoned') this.#endStint(event.lineage, event.isStale)
     else if (event.type === 'excluded') this.#rejoin(event.lineage, event.isStale, event.reason)
     else if (event.type === 'closed') this.#close(event.error)

@@ -5,16 +5,17 @@ const POLL_MS = 50
 
 /** Calls `began` whenever the member stops reaching a quorum. Returns a function that ends this. */
 export function watchOutages(group: Group, began: () => void): () => void {
-  let { hasQuorum: hasLease, reachesQuorum: hasReached } = group
+  let hasLease = group.hasQuorum
+  let hasReached = group.internals.reachesQuorum
   let isPolling = false
   let isOver = false
   const look = (): void => {
     const hadReached = hasReached
-    hasReached = group.reachesQuorum
+    hasReached = group.internals.reachesQuorum
     if (hadReached && !hasReached) began()
     if (hasLease || isPolling) return
     isPolling = true
-    group.after(POLL_MS, () => {
+    group.internals.after(POLL_MS, () => {
       isPolling = false
       if (!isOver) look()
     })

@@ -45,7 +45,7 @@ export async function leader(
     'Pass the signal to everything that the work awaits, and do not await `leave` inside the work'
   const delayLeaving = async (lease: Lease): Promise<void> => {
     const settled = deferred<void>()
-    const forget = group.beforeLeaving(() => group.watchTask(settled.promise, remedy))
+    const forget = group.internals.beforeLeaving(() => group.internals.watchTask(settled.promise, remedy))
     try {
       await work(lease)
     } finally {

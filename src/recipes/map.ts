@@ -90,10 +90,10 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     checkKey(name, 'the name of a map')
     checkSignal(signal)
     const group = isThenable(joining) ? await abortable(joining, signal) : joining
-    const machine = group.hasLocks ? mapMachine(group.clock) : MAP_MACHINE
+    const machine = group.internals.hasLocks ? mapMachine(group.internals.clock) : MAP_MACHINE
     const map = new ReplicatedMap<V>(group, await group.replicate(MAP_PREFIX + name, { ...machine, signal }))
     // The application must not see entries that ran out while no member had the map open.
-    if (map.#state.timers.firstDueMs <= group.clock.now()) {
+    if (map.#state.timers.firstDueMs <= group.internals.clock.now()) {
       await abortable(map.#replica.expire(), signal).catch(error => {
         map.close()
         throw error
@@ -104,10 +104,10 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 
   private constructor(group: Group, replica: Replica<MapEntries, MapChange>) {
     super()
-    group.scope.adopt(this)
+    group.internals.scope.adopt(this)
     this.#group = group
     this.#replica = replica
-    this.#cache = group.memory.cache
+    this.#cache = group.internals.memory.cache
     this.#turns = new UpdateTurns(group, replica.name)
     this.#ephemerals = new Ephemerals(group, replica)
     this.#watchers = new MapWatchers(group)
@@ -235,7 +235,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     const distinct = checkKeys(keys)
     checkFunction(change, 'updateMany')
     checkSignal(signal)
-    if (!this.#group.hasLocks) {
+    if (!this.#group.internals.hasLocks) {
       const remedy = 'keep the values under one key, or use group.replicate'
       throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `a Byzantine group does not support map.updateMany: ${remedy}`)
     }
@@ -275,7 +275,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     if (!Number.isFinite(by)) throw wrongOption('the amount of map.increment', 'a finite number', by)
     const lifetime = lifetimeOf(this.#group, options)
     const needs = lifetime === undefined ? INCREMENT : INCREMENT_WITH_LIFETIME
-    if (!this.#group.hasLocks) {
+    if (!this.#group.internals.hasLocks) {
       const add = (value: V | undefined) => (sumOf(value, by) ?? notCountable(key, value, by)) as V
       return this.update(key, add, options) as Promise<number>
     }
@@ -316,7 +316,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   lifetimeOf(key: string): { ttl?: number; owner?: string } {
     const { timer, owner } = this.#replica.state.get(key) ?? {}
     return {
-      ...(timer && { ttl: Math.max(0, Math.ceil(timer.dueMs - this.#group.clock.now())) }),
+      ...(timer && { ttl: Math.max(0, Math.ceil(timer.dueMs - this.#group.internals.clock.now())) }),
       ...(owner && { owner: owner.name }),
     }
   }
@@ -403,7 +403,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   #awaitCallback<T>(key: string, result: PromiseLike<T>, signal: AbortSignal | undefined): Promise<T> {
     const problem = `the callback that updates ${key} in the ${this.#replica.name} has not settled`
     const remedy = `${problem}. Check what the callback awaits. It must not await another update of the same key`
-    return this.#group.watchTask(abortable(result, signal), remedy)
+    return this.#group.internals.watchTask(abortable(result, signal), remedy)
   }
 
   /** Writes a value if the entry still has the version `ifIndex`. */
@@ -443,7 +443,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 
   async #deleteIf(key: string, condition: DeleteOptions<V>['if'], signal: AbortSignal | undefined): Promise<boolean> {
     checkFunction(condition, 'the option `if` of delete')
-    if (!this.#group.hasLocks)
+    if (!this.#group.internals.hasLocks)
       throw new TuttiError(
         'ERR_TUTTI_UNSUPPORTED',
         'a Byzantine group does not support a conditional delete: use group.replicate',
@@ -545,7 +545,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   async #purge(): Promise<void> {
-    const { budget } = this.#group
+    const { budget } = this.#group.internals
     while (!this.#isClosed && this.#state.purge(STRIDE)) if (budget.spend(STRIDE)) await budget.renewed()
   }
 

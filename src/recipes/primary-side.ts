@@ -16,7 +16,7 @@ const WAITING = new WeakMap<Group, Set<() => void>>()
 
 /** Warns if the call can succeed on both sides of a partition, and its caller has not chosen that. */
 export function warnOfBothSides(group: Group, call: string, primaryOnly: boolean | undefined): void {
-  if (primaryOnly !== undefined || !group.continuesApart) return
+  if (primaryOnly !== undefined || !group.internals.continuesApart) return
   const remedy = 'Pass primaryOnly: true to run it only on the side with a quorum, or primaryOnly: false to accept this'
   warnOnce(
     group,
@@ -63,5 +63,5 @@ function warnOnce(group: Group, code: string, text: string): void {
   const warned = WARNED.get(group) ?? new Set()
   if (warned.has(text)) return
   WARNED.set(group, warned.add(text))
-  group.warn(code, text)
+  group.internals.warn(code, text)
 }

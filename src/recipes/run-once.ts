@@ -42,15 +42,15 @@ const claimsOf = oncePerGroup(async group => {
         continue
       }
       // A member whose states are current wins first.
-      if (group.refreshingStates !== undefined) {
-        await abortable(group.refreshingStates, signal)
+      if (group.internals.refreshingStates !== undefined) {
+        await abortable(group.internals.refreshingStates, signal)
         continue
       }
       // This copy may show a claim that the group has lost, so only a confirmed one wins.
       const hasWon = (await isConfirmed(winners.send({ key, id }, { signal }))) && winners.state.get(key) === id
       // The run must read what earlier runs have written. The merge that brings that may also bring another winner, so
       // the claim is confirmed again afterwards.
-      if (hasWon && group.refreshingStates === undefined && !mustWait()) return true
+      if (hasWon && group.internals.refreshingStates === undefined && !mustWait()) return true
     }
     return false
   }

@@ -71,7 +71,7 @@ export async function shards(
   const table = await abortable(joining, signal)
     .then(joined => {
       group = joined
-      if (!group.hasLocks)
+      if (!group.internals.hasLocks)
         throw new TuttiError(
           'ERR_TUTTI_UNSUPPORTED',
           'a Byzantine group does not support shards, which would trust a single member: assign the work with `replicate`',

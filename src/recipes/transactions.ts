@@ -57,10 +57,10 @@ export async function transactions<Part = unknown>(
     warnOfMisspeltOptions('a participant', participant, ['recover', 'resource'])
   }
   const member = await abortable(group, signal)
-  if (member?.commitService === undefined) throw wrong('transactions need a group from join()', member)
+  if (member?.internals?.commitService === undefined) throw wrong('transactions need a group from join()', member)
   const scope = JSON.stringify([member.name, name, member.self.name])
   const settings = { name, scope, participant: participant ? scoped(participant) : undefined, protocol, prepareMsMax }
-  return new Transactions(await member.commitService.open(settings, signal))
+  return new Transactions(await member.internals.commitService.open(settings, signal))
 }
 
 /** The transactions of one name at this member; `transactions` creates it. */

@@ -4,7 +4,7 @@ import type { Release } from './release.js'
  * The abilities that workloads ask about, each with its name in `Release.lacks`. One that the API does not show has
  * the name of something that came with it.
  */
-const NAMES = {
+export const NAMES = {
   /** `ttl`, `ephemeral`, `increment`, `delete` with `if`, `sync` and `watch` of a map. */
   entries: 'map.increment',
   ifAvailable: 'shards',

@@ -4,6 +4,7 @@ import type { Order, View, ViewChange } from '../base/types.js'
 import type { Group } from '../group/group.js'
 import type { SendOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
+import { internalsOf } from './internals.js'
 import type { AgreementEvent, Payload, TraceCommand, TraceEvent, TraceLine } from './trace.js'
 
 type Body<T> = T extends unknown ? Omit<T, 'process' | 't'> : never
@@ -105,11 +106,12 @@ export class Recorder {
       this.#line({ op: 'channel', name })
       return Reflect.apply(replicate, group, [name, options])
     }
+    const internals = internalsOf(group)
     // Transactions and calls have indices too.
-    Object.defineProperty(group, 'commitService', {
+    Object.defineProperty(internals, 'commitService', {
       get: () => {
         this.#line({ op: 'channel', name: 'transactions' })
-        return Reflect.get(Object.getPrototypeOf(group), 'commitService', group)
+        return Reflect.get(Object.getPrototypeOf(internals), 'commitService', internals)
       },
     })
     group.answer = (handler, options) => {

@@ -5,6 +5,7 @@ import { readPath } from '../base/input/paths.js'
 import type { Ports } from '../base/ports.js'
 import { openByzantineMode } from '../group/byzantine.js'
 import { Group } from '../group/group.js'
+import { GroupInternals } from '../group/internals.js'
 import { openChecked, openGroup, preloadByzantineMode } from '../group/open-group.js'
 import { TopicBus } from '../integrations/bus/index.js'
 import { leader } from '../recipes/leader.js'
@@ -58,7 +59,7 @@ export const THIS_RELEASE: Release = {
  */
 export function exportBuild(): Build {
   preloadByzantineMode(openByzantineMode)
-  return { ...THIS_RELEASE, Group }
+  return { ...THIS_RELEASE, Group, GroupInternals }
 }
 
 /** Releases before 0.3 have a module for each source file. */
@@ -92,9 +93,14 @@ async function importBuild(dir: string): Promise<Build> {
   return Object.assign({}, ...(await Promise.all(paths.map(load))))
 }
 
-type Build = Release & { readonly Group: typeof Group }
+type Build = Release & {
+  readonly Group: typeof Group
+  /** Before 0.7, its members are those of `Group`. So both go by the name `group` in `Release.lacks`. */
+  readonly GroupInternals?: typeof GroupInternals
+}
 
-async function abilitiesOf(build: Build): Promise<string[]> {
+/** @internal What a build has, by the names in `Release.lacks`. */
+export async function abilitiesOf(build: Build): Promise<string[]> {
   // Every release lists the options that it knows when it refuses an unknown one, and then only closes its ports.
   const known = (options: object): Promise<string[]> =>
     build.openGroup('probe', options as JoinOptions, { network: { close() {} } } as Ports).then(
@@ -105,6 +111,7 @@ async function abilitiesOf(build: Build): Promise<string[]> {
     ...(await known({ unknown: true })),
     ...(await known({ log: { unknown: true } })).map(name => `log.${name}`),
     ...membersOf(build.Group.prototype).map(name => `group.${name}`),
+    ...membersOf(build.GroupInternals?.prototype ?? null).map(name => `group.${name}`),
     ...membersOf(build.ReplicatedMap.prototype).map(name => `map.${name}`),
     ...membersOf(build.TopicBus?.prototype ?? null).map(name => `bus.${name}`),
     ...Object.keys(build),

@@ -12,6 +12,7 @@ import { checkCopies, type OpenedCopy } from './cluster/copies/checkers.js'
 import { Conditions, type CutOptions, type Impairment, type Scope } from './conditions.js'
 import { type Processors, SharedCores } from './cores.js'
 import { Disks } from './disks.js'
+import { internalsOf } from './internals.js'
 import { Outsider } from './outsider.js'
 import type { PacketCensus } from './packet-census.js'
 import { SeededRandom } from './random.js'
@@ -259,8 +260,9 @@ export class Simulation {
           return replica as never
         })
       }
+      const internals = internalsOf(opened)
       // Before 0.6, any view confirms safe sends. With logs, the seats make the quorum, and may lag behind `servers`.
-      const countsServers = 'mayConfirm' in opened && !opened.hasLog && !opened.continuesApart
+      const countsServers = 'mayConfirm' in internals && !opened.hasLog && !internals.continuesApart
       return recorder.attach(opened, countsServers ? options.servers : undefined)
     }
     return { ports: { network: port, clock: process.clock, random, signatures, cipher: port.cipher }, attach }

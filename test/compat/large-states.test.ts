@@ -35,7 +35,7 @@ describe.runIf(hasRelease(V0_4))('beside 0.4', () => {
       await sim.until(groups[name].leave())
       const copy = await start(name, ORDERS, {}, step === 5 ? old : undefined)
       await sim.until(Promise.allSettled([2, -1].map(count => copy.send(count, { id: `${step} ${count}` }))))
-      const digests = [...(await sim.until(groups.a.verifyStates())).digests.values()]
+      const digests = [...(await sim.until(groups.a.internals.verifyStates())).digests.values()]
       expect(digests).toEqual(Array(3).fill([['shop', String(digests[0][0][1]), null]]))
     }
   })

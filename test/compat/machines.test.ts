@@ -17,7 +17,7 @@ describe.runIf(hasRelease(V0_3)).each([{}, LOGS])('beside a member of 0.3 (%j)',
     const old = await start('old', PLAIN, {}, await older())
     const refusal = { code: 'ERR_TUTTI_UNSUPPORTED', message: expect.stringMatching(/0\.4.*upgrade old$/) }
     await expect(sim.until(a.send(1, { id: 'x' }))).rejects.toMatchObject(refusal)
-    await expect(sim.until(groups.a.verifyStates())).rejects.toMatchObject(refusal)
+    await expect(sim.until(groups.a.internals.verifyStates())).rejects.toMatchObject(refusal)
     expect(await sim.until(a.send(1))).toEqual({ free: 99 })
     await sim.run(100)
     expect([old.state, reports[0]]).toEqual([{ free: 99 }, expect.stringMatching(/reply.*upgrade old$/)])

@@ -50,7 +50,7 @@ describe('publish', () => {
     const published = c.publish('x', 1, RETAIN)
     sim.partition(['c'])
     await sim.until(published)
-    expect(groups[2].reachesQuorum).toBe(false)
+    expect(groups[2].internals.reachesQuorum).toBe(false)
   })
 
   test('with queue: false waits through a partition, also on a bus that closes', { tags: 'slow' }, async () => {

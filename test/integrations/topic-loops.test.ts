@@ -28,7 +28,7 @@ describe('the budget of a turn', () => {
     const read = async () => {
       const all: unknown[] = []
       for await (const { data } of buses[0].subscribe('q.*')) {
-        const turn = groups[0].clock.now()
+        const turn = groups[0].internals.clock.now()
         counts.set(turn, (counts.get(turn) ?? 0) + 1)
         if (all.push(data) === 300) break
       }
@@ -41,7 +41,7 @@ describe('the budget of a turn', () => {
   /** Returns how many messages of a burst a reader gets that computes for `stepMs(message)` on each. */
   async function readOfBurst(stepMs: (message: number) => number): Promise<number> {
     const { sim, groups, buses } = await world('a')
-    const { clock } = groups[0]
+    const { clock } = groups[0].internals
     const now = clock.now.bind(clock)
     let busyMs = 0
     vi.spyOn(clock, 'now').mockImplementation(() => now() + busyMs)

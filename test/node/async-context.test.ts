@@ -47,7 +47,7 @@ const SCENES: Record<string, Scene> = {
       const state = { snapshot: spy('snapshot', chunks()), restore }
       const options = { state, logger: { info: spy('logger'), warn: spy('logger') }, peers: spy('peers', '127.0.0.1') }
       const a = await member('a', options)
-      a.warn('TUTTI_TEST', 'a warning')
+      a.internals.warn('TUTTI_TEST', 'a warning')
       void (async () => {
         for await (const _ of a);
       })()

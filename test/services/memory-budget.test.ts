@@ -81,7 +81,7 @@ test('the cache shrinks first, and overwritten values take none of it', async ()
   for (let i = 0; i < 10; i++) await sim.until(map.set('busy', [TEXT]).then(() => map.get('busy')))
   expect(map.get('kept')).toBe(kept)
   memory.reach(0.8)
-  expect([group.memory.cache.bytes, map.get('kept'), await fill(sim, map, 1, 1)]).toEqual([0, {}, 1])
+  expect([group.internals.memory.cache.bytes, map.get('kept'), await fill(sim, map, 1, 1)]).toEqual([0, {}, 1])
 })
 
 test('a client stops nobody, and gives up a map only when that would end it', { tags: 'slow' }, async () => {
@@ -150,14 +150,16 @@ test('values beyond a tenth of the heap are cached in free memory, and give way 
   await sim.until(Promise.all(keys.map(key => map.set(key, Array(5_000).fill(0)))))
   const copies = keys.map(key => map.get(key))
   expect(keys.map((key, i) => map.get(key) === copies[i])).toEqual([true, true, true])
-  const replay = vi.spyOn(group.memory.states, 'transientBytes', 'get').mockReturnValue(Number.POSITIVE_INFINITY)
+  const replay = vi
+    .spyOn(group.internals.memory.states, 'transientBytes', 'get')
+    .mockReturnValue(Number.POSITIVE_INFINITY)
   memory.reach(0.1)
-  expect(group.memory.cache.bytes).toBe(0)
+  expect(group.internals.memory.cache.bytes).toBe(0)
   replay.mockRestore()
   memory.reach(0.1)
   expect(map.get('north')).toBe(map.get('north'))
   memory.reach(0.9)
-  expect(group.memory.cache.bytes).toBe(0)
+  expect(group.internals.memory.cache.bytes).toBe(0)
 })
 
 test('a member warns once if it decodes large values again and again', { tags: 'slow' }, async () => {
@@ -220,7 +222,7 @@ test('closed maps take at most 2 MiB, and a cleared one is not rebuilt', { tags:
     await sim.until(day.set('orders', 'x'.repeat(750_000)))
     day.close()
   }
-  expect(a.group.memory.states.transientBytes).toBeLessThan(2 << 20)
+  expect(a.group.internals.memory.states.transientBytes).toBeLessThan(2 << 20)
   const write = vi.spyOn(MapEntries.prototype, 'write')
   await sim.until(a.group.checkpoint())
   expect(write).toHaveBeenCalledTimes(1)
@@ -281,7 +283,7 @@ test.runIf(hasRelease(V0_5))(
       await sim.until(groups[name].checkpoint().then(() => groups[name].leave()))
       await sim.until(start(name))
       await sim.until(Promise.all(samples.splice(0, 200).map((value, i) => maps['abc'[i % 3]].set(name + i, value))))
-      const { digests } = await sim.until(groups.a.verifyStates({}))
+      const { digests } = await sim.until(groups.a.internals.verifyStates({}))
       expect([...digests.values()]).toEqual(Array(3).fill([['map data', digests.get('c')[0][1], null]]))
       expect(inspect([...maps.a], WHOLE)).toBe(inspect([...maps.c], WHOLE))
     }

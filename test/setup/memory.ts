@@ -36,7 +36,7 @@ export class SizedMemory extends ScriptedMemory {
     (this.#group = await openGroup(name, options, { ...ports, memory: this }))
 
   read() {
-    const sizes = [...(this.#group?.memory.states.sizes.values() ?? [])]
+    const sizes = [...(this.#group?.internals.memory.states.sizes.values() ?? [])]
     const heapBytes = sizes.reduce((sum, size) => sum + size.heapBytes, this.usedShare() * this.heapBytesMax)
     return { heapBytes, heapBytesMax: this.heapBytesMax, bufferBytes: 0, hostBytesMax: 3 * this.heapBytesMax }
   }

@@ -58,7 +58,7 @@ export class FileReceiver {
     const ending = await new Promise<Ending>(resolve => {
       this.#finish = resolve
       group.once('left', () => resolve('failed'))
-      group.on('waiting', ({ reason }) => reason === 'search' && group.continuesApart && resolve('stranded'))
+      group.on('waiting', ({ reason }) => reason === 'search' && group.internals.continuesApart && resolve('stranded'))
     })
     detach()
     clearInterval(ticks)
@@ -118,7 +118,8 @@ export class FileReceiver {
     if (awaited.length === 0 || this.#waitedMs >= timeoutMs) return this.#finish('asked')
     if (passedMs === 0)
       this.#progress.notice(`waiting: up to ${timeoutMs / 1_000} s for ${awaited.join(', ')} to return`)
-    const { reachesQuorum, view } = this.#group
+    const { view } = this.#group
+    const { reachesQuorum } = this.#group.internals
     const isBack = reachesQuorum && view.members.some(({ name }) => awaited.includes(name))
     this.#waitedMs = isBack ? 0 : this.#waitedMs + passedMs
   }

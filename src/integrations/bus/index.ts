@@ -104,7 +104,7 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
    * Whether messages are delivered without delay. False while this member is still joining, or cannot reach a quorum.
    */
   get hasQuorum(): boolean {
-    return this.#receiver?.channel.group.reachesQuorum ?? false
+    return this.#receiver?.channel.group.internals.reachesQuorum ?? false
   }
 
   /**
@@ -197,7 +197,7 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
   }
 
   #open(group: Group, name: string): void {
-    group.scope.adopt(this)
+    group.internals.scope.adopt(this)
     this.#receiver = Receiver.of(group.channel(name))
     this.#receiver.join(this.#audience)
     this.#publisher.joined(this.#receiver)

@@ -82,7 +82,7 @@ export class LoopRequests {
       'Do not await a reply in its loop, or raise its highWaterMark'
     if (stall.reported === undefined) {
       stall.reported = deferred()
-      void group.watchTask(stall.reported.promise, problem)
+      void group.internals.watchTask(stall.reported.promise, problem)
     }
     if (!isLikely || stall.boundMs < STUCK_MS) return
     for (const reply of replies) reply.fail(new TuttiError('ERR_TUTTI_UNREAD', problem))

@@ -63,7 +63,7 @@ export class TopicPublisher {
     group.on('blocked', this.#blocked)
     this.#unwatchOutages = watchOutages(group, this.#outageBegan)
     this.flush()
-    if (!group.reachesQuorum) this.#endWaits()
+    if (!group.internals.reachesQuorum) this.#endWaits()
   }
 
   joinFailed(error: unknown): void {
@@ -119,7 +119,7 @@ export class TopicPublisher {
       sent.then(() => settle(), settle)
       if (!outgoing.delivery.safe || !outgoing.queue) return
       const channel = this.#receiver?.channel
-      if (channel === undefined || channel.group.reachesQuorum) return void this.#waiting.add(end)
+      if (channel === undefined || channel.group.internals.reachesQuorum) return void this.#waiting.add(end)
       // Resolve in the next turn. Otherwise a loop of calls would starve the event loop, and the quorum would never
       // return.
       isOver = true
@@ -159,7 +159,8 @@ export class TopicPublisher {
 
   /** The group does not emit 'blocked' for messages that wait in this queue, or for more servers. */
   readonly #outageBegan = (): void => {
-    if (this.#queue.size + this.#lastChanges.size > 0 || !this.#receiver!.channel.group.mayConfirm) this.#endWaits()
+    if (this.#queue.size + this.#lastChanges.size > 0 || !this.#receiver!.channel.group.internals.mayConfirm)
+      this.#endWaits()
   }
 
   #endWaits(): void {
@@ -196,7 +197,7 @@ export class TopicPublisher {
     this.#warnedIn = group.view
     const problem = `the bus ${name} has dropped changes to retained values that this member made while it was cut off`
     const example = `Other members changed the same topics, such as ${conflict!.topic} by ${conflict!.from.name}`
-    return group.warn(
+    return group.internals.warn(
       'TUTTI_STATE_DISCARDED',
       `${problem}. ${example}. To handle such conflicts yourself, pass \`lost\` to \`publish\``,
     )

@@ -197,7 +197,7 @@ export class Receiver {
     const resume = this.#resume
     this.#resume = isPaused ? (resume ?? this.channel.events.pause()) : undefined
     // Otherwise each message would enter the scope by itself.
-    if (!isPaused && resume !== undefined) this.channel.group.scope.run(resume)
+    if (!isPaused && resume !== undefined) this.channel.group.internals.scope.run(resume)
     if (this.#hasLeft && this.#resume === undefined) queueMicrotask(() => this.#endIfRead())
   }
 
@@ -313,7 +313,7 @@ export class Receiver {
         else this.#restart(this.#subscriptions.filter(subscription => !this.#starting.has(subscription)))
       },
       discarded: () =>
-        group.warn(
+        group.internals.warn(
           'TUTTI_STATE_DISCARDED',
           `the bus ${name} had retained values that the group lacks. They were replaced with the group's values. ` +
             "If you still need them, publish them again after 'missed'",

@@ -133,7 +133,7 @@ export class Export extends EventEmitter<ExportEvents> {
     }
     const close = () => this.close()
     this.#group = group
-    group.scope.adopt(this)
+    group.internals.scope.adopt(this)
     group.on('left', close)
     source.on('message', receive)
     group.on('leader', lead)
@@ -144,7 +144,7 @@ export class Export extends EventEmitter<ExportEvents> {
       this.#progress?.close()
     }
     if (this.#isClosed) return this.#close()
-    if (group.durability !== undefined) this.#forgetOnExclusion(group)
+    if (group.internals.durability !== undefined) this.#forgetOnExclusion(group)
     const backlog = this.#backlog
     this.#progress = await group.replicate<ExportBacklog, bigint>(EXPORT_PREFIX + this.#stream.name, {
       [APPROXIMATE]: true,
@@ -234,7 +234,7 @@ export class Export extends EventEmitter<ExportEvents> {
     }
     const messages = this.#backlog.first(BATCH_MESSAGES, BATCH_BYTES)
     if (messages.length === 0) return false
-    await this.#group!.durability?.confirm()
+    await this.#group!.internals.durability?.confirm()
     if (!this.#isPositioned) return true
     const appended = await this.#stream.append(messages)
     if (!Number.isInteger(appended) || appended < 0 || appended > messages.length)

@@ -190,7 +190,7 @@ export class Persistence {
   /** Closes this broker's copy of the state, once its pending changes have been applied. */
   async destroy(): Promise<void> {
     if (this.#replica === undefined) return
-    if (this.#group.reachesQuorum) await this.#post(['barrier'])
+    if (this.#group.internals.reachesQuorum) await this.#post(['barrier'])
     this.#replica.close()
   }
 

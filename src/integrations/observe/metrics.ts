@@ -128,7 +128,7 @@ function readLags(group: Group): Value[] {
 const namedSeats = new WeakMap<Group, readonly string[]>()
 
 function readAbsentSeats(group: Group): Value[] {
-  const { seats = [], seat } = group.ownReport
+  const { seats = [], seat } = group.internals.ownReport
   // A member without a view reports every seat as absent, even its own.
   const absent = seats.filter(({ id, member, isFormer }) => member === 'absent' && !isFormer && id !== seat)
   const names = [...new Set(seats.map(({ name }) => name))]
@@ -139,10 +139,10 @@ export const METRICS: readonly Metric[] = [
   gauge('members', 'max', 'Members of the view', ({ view }) => view.members.length),
   gauge('view_id', 'max', 'Number of the view', ({ view }) => view.id),
   gauge('has_quorum', 'min', '1 if this member hears from a quorum of its view', ({ hasQuorum }) => hasQuorum),
-  gauge('has_view', 'min', '1 if this member is in a view', ({ ownReport }) => ownReport.place !== null),
+  gauge('has_view', 'min', '1 if this member is in a view', ({ internals }) => internals.ownReport.place !== null),
   gauge('absent_seat', 'max', '1 for each seat whose server is not with this member', readAbsentSeats),
   gauge('missing_servers', 'max', 'Servers that the view lacks, by the option `servers`', group => {
-    const { servers } = group.ownReport
+    const { servers } = group.internals.ownReport
     return servers && Math.max(0, servers.expected - servers.present)
   }),
   gauge('is_leader', 'sum', '1 at the leader', ({ leader, self }) => leader?.incarnation === self.incarnation),
@@ -176,12 +176,17 @@ export const METRICS: readonly Metric[] = [
     stateSet('fault', DISK_FAULTS, group.stats().diskFault),
   ),
   gauge('awaited_disks', 'max', 'Failed disks for which the group waits', group => group.stats().awaitedDisks.length),
-  gauge('memory_used_ratio', 'max', 'Live memory as a share of its limit', ({ ownReport }) => ownReport.memory?.share),
-  gauge('state_bytes', 'max', "Memory of this member's copy of a map, or of retained values", ({ memory }) =>
-    Array.from(memory.states.sizes, ([state, { bytes }]) => ({ labels: { state }, value: bytes })),
+  gauge(
+    'memory_used_ratio',
+    'max',
+    'Live memory as a share of its limit',
+    ({ internals }) => internals.ownReport.memory?.share,
   ),
-  gauge('memory_level', 'max', "1 while this member's memory nears its quota, or has reached it", ({ ownReport }) =>
-    stateSet('level', ['high', 'full'], ownReport.memory?.level ?? null),
+  gauge('state_bytes', 'max', "Memory of this member's copy of a map, or of retained values", ({ internals }) =>
+    Array.from(internals.memory.states.sizes, ([state, { bytes }]) => ({ labels: { state }, value: bytes })),
+  ),
+  gauge('memory_level', 'max', "1 while this member's memory nears its quota, or has reached it", ({ internals }) =>
+    stateSet('level', ['high', 'full'], internals.ownReport.memory?.level ?? null),
   ),
   gauge(
     'faults_left',

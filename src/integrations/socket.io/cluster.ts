@@ -226,7 +226,7 @@ export class ServerCluster {
   }
 
   get #isAlone(): boolean {
-    return this.#hasLeft || (this.#options.whenBlocked === 'local' && !this.#group?.reachesQuorum)
+    return this.#hasLeft || (this.#options.whenBlocked === 'local' && !this.#group?.internals.reachesQuorum)
   }
 
   get #self(): string {

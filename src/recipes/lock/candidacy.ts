@@ -39,7 +39,7 @@ async function lead(group: Group, { work, subject }: Candidacy, lease: Lease): P
     if (!signal.aborted || !(isAbort || isInterruption(error))) throw error
     // The member stays a candidate after an exclusion, but what the work meant to save may be lost.
     if (!isAbort && isInterruption(error) && error.code !== 'ERR_TUTTI_ABORTED')
-      group.warn(error.code, `${subject} has failed after its lease ended: ${error.message}`)
+      group.internals.warn(error.code, `${subject} has failed after its lease ended: ${error.message}`)
   }
   if (!signal.aborted) await once(signal, 'abort')
 }

@@ -86,7 +86,7 @@ export class Locks {
     })
     replica.on('replaced', () => this.#replaced())
     group.on('quorum', hasQuorum => hasQuorum && this.#review())
-    group.onLapse(() => this.#endLeases())
+    group.internals.onLapse = () => this.#endLeases()
     group.on('left', () => this.#left())
     this.#review()
   }
@@ -131,7 +131,7 @@ export class Locks {
       // The signal has also aborted for an instant between two incarnations, so the decision comes a microtask later.
       if (this.#group.signal.aborted) void Promise.resolve().then(() => this.#incarnationEnded())
       const detach = onAbort(signal, () => fail(cancelled()))
-      const end = this.#group.readAheadDuring({
+      const end = this.#group.internals.readAheadDuring({
         behind: 'messages',
         awaits: incarnation => this.holderOf(name)?.by === incarnation,
         awaitsProtocol: () => !this.#isQueued(name, id),
@@ -198,7 +198,7 @@ export class Locks {
     waiting.isClaiming = true
     try {
       while (isDue()) {
-        const { refreshingStates } = this.#group
+        const { refreshingStates } = this.#group.internals
         // A claim that this member could not use would hold up those behind it.
         if (refreshingStates !== undefined) {
           await refreshingStates
@@ -273,7 +273,7 @@ export class Locks {
     if (waiting === undefined) return void this.#release(name, first.id, CONTROL)
     if (waiting.isClaiming || waiting.confirmedIn !== this.#group.signal) return
     // The holder must read what earlier holders have written.
-    if (this.#group.refreshingStates !== undefined) return void this.#stepBack(first.id, waiting)
+    if (this.#group.internals.refreshingStates !== undefined) return void this.#stepBack(first.id, waiting)
     // The merge with the primary side ends this incarnation, and the call claims the lock again.
     if (waiting.primaryOnly && !this.#group.view.primary) return warnOfWait(this.#group)
     const rivals = this.#queuesOf(name).filter(other => other !== queue)

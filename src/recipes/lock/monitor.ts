@@ -51,7 +51,7 @@ export class LockMonitor {
   watch(name: string, id: string): () => void {
     const waiters = this.#waiters.get(name) ?? { sinceMs: new Map() }
     this.#waiters.set(name, waiters)
-    waiters.sinceMs.set(id, this.#group.clock.now())
+    waiters.sinceMs.set(id, this.#group.internals.clock.now())
     if (!this.#isPolling) void this.#poll()
     return () => {
       waiters.sinceMs.delete(id)
@@ -60,10 +60,10 @@ export class LockMonitor {
   }
 
   async #poll(): Promise<void> {
-    const { clock, budget } = this.#group
+    const { clock, budget } = this.#group.internals
     this.#isPolling = true
     while (this.#waiters.size > 0) {
-      await new Promise<void>(resolve => this.#group.after(POLL_MS, resolve))
+      await new Promise<void>(resolve => this.#group.internals.after(POLL_MS, resolve))
       // Without a quorum no holder works, and the group reports what it lacks.
       if (!this.#group.hasQuorum) continue
       let graph: Map<string, Wait[]> | undefined
@@ -89,7 +89,7 @@ export class LockMonitor {
           'Check that the work under the lock does not await this call'
         : 'Check whether its work hangs, or pass a signal to limit the wait'
     const remedy = `${member ?? FORMER} holds the lock ${quoted(name)}. ${advice}`
-    this.#group.reporter.waiting({
+    this.#group.internals.reporter.waiting({
       call: 'lock',
       reason: 'held',
       members: member === undefined ? [] : [member],
@@ -99,7 +99,7 @@ export class LockMonitor {
 
   /** Busy members form cycles all the time, so only one that lasts gets a warning. */
   #reviewCycle(waiters: Waiters, cycle: readonly Wait[]): void {
-    const nowMs = this.#group.clock.now()
+    const nowMs = this.#group.internals.clock.now()
     const ids = cycle.map(({ name }) => this.#holderOf(name)?.id).join()
     if (waiters.cycle?.ids !== ids) waiters.cycle = { ids, sinceMs: nowMs }
     if (cycle.length === 0 || waiters.cycle.isReported || nowMs < waiters.cycle.sinceMs + REPORT_AFTER_MS) return
@@ -109,7 +109,7 @@ export class LockMonitor {
         `${this.#nameOf(claim) ?? FORMER} holds ${quoted(cycle.at(i - 1)!.name)} and waits for ${quoted(name)}`,
     )
     const remedy = 'Take nested locks in the same order everywhere, for example sorted by name'
-    this.#group.warn('TUTTI_LOCK_CYCLE', `possible deadlock: ${steps.join('; ')}. ${remedy}`)
+    this.#group.internals.warn('TUTTI_LOCK_CYCLE', `possible deadlock: ${steps.join('; ')}. ${remedy}`)
   }
 
   /** By incarnation. */

@@ -100,7 +100,8 @@ export class Ephemerals {
   }
 
   async #compareAll(): Promise<void> {
-    const { budget, self } = this.#group
+    const { self } = this.#group
+    const { budget } = this.#group.internals
     const { owned } = this.#replica.state
     const present = [...this.#incarnations.add(self.incarnation)].map(own => owned.get(own)?.keys.slice() ?? [])
     const review = {}
@@ -131,7 +132,7 @@ export class Ephemerals {
     const isDue = () => this.#own.get(key) === entry && !this.#replica.state.has(key) && !this.#group.signal.aborted
     this.#returning.add(entry)
     while (isDue()) {
-      const leftMs = timer && Math.ceil(timer.dueMs - this.#group.clock.now())
+      const leftMs = timer && Math.ceil(timer.dueMs - this.#group.internals.clock.now())
       if (leftMs !== undefined && leftMs <= 0) this.#own.delete(key)
       else {
         const ttl = timer && { ttl: [leftMs!, timer.untilMs] as const }
@@ -150,9 +151,9 @@ export class Ephemerals {
         report(this.#group, `cannot restore an entry of the ${this.#replica.name}`, error)
       else if (!this.#hasWarned) {
         this.#hasWarned = true
-        this.#group.warn('TUTTI_OUTDATED', `${this.#replica.name}: ${error.message}`)
+        this.#group.internals.warn('TUTTI_OUTDATED', `${this.#replica.name}: ${error.message}`)
       }
-      await new Promise<void>(resolve => this.#group.after(RETRY_MS, resolve))
+      await new Promise<void>(resolve => this.#group.internals.after(RETRY_MS, resolve))
     }
   }
 }

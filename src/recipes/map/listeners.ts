@@ -32,7 +32,7 @@ export class MapListeners<V> {
   constructor(group: Group, map: EventEmitter<MapEvents<V>>) {
     this.#group = group
     this.#map = map as EventEmitter
-    this.#queue = new SlicedQueue(group.budget)
+    this.#queue = new SlicedQueue(group.internals.budget)
   }
 
   emit<Event extends keyof MapEvents<V>>(event: Event, ...args: MapEvents<V>[Event]): void {
@@ -44,7 +44,7 @@ export class MapListeners<V> {
   changed(effects: readonly MapEffect[], from: Member): void {
     if (this.#map.listenerCount('change') === 0) return
     const emit = ({ key, entry }: MapEffect): void =>
-      this.#emitNow('change', key, entry && this.#group.memory.cache.read<V>(entry), from)
+      this.#emitNow('change', key, entry && this.#group.internals.memory.cache.read<V>(entry), from)
     if (effects[0]?.cause === 'expired') this.#queue.add(visiting(effects, emit), effects.length)
     else if (this.#queue.isEmpty) effects.forEach(emit)
     else this.#queue.after(() => effects.forEach(emit))
@@ -73,8 +73,8 @@ export class MapListeners<V> {
     } catch (error) {
       // The replica of a Byzantine group reports it, so that a faulty member's value cannot end the process. No event
       // is ever queued there, since entries have no lifetimes and no copy is discarded.
-      if (!this.#group.hasLocks) throw error
-      this.#group.reporter.listenerFailed(error)
+      if (!this.#group.internals.hasLocks) throw error
+      this.#group.internals.reporter.listenerFailed(error)
     }
   }
 }

@@ -64,7 +64,7 @@ export class LoserQueues {
   #begin(key: string, losers: string[]): void {
     const queue: Queue = { losers, turn: deferred<void>() }
     this.#queues.set(key, queue)
-    this.#group.after(this.#turnMs, () => this.#queues.get(key) === queue && this.#pass(key))
+    this.#group.internals.after(this.#turnMs, () => this.#queues.get(key) === queue && this.#pass(key))
   }
 
   #pass(key: string): void {

@@ -47,9 +47,9 @@ export function lifetimeOf(group: Group, options: WriteOptions, isUpdate = false
   if (ttl !== undefined && !(typeof ttl === 'number' && ttl > 0 && ttl <= Number.MAX_SAFE_INTEGER))
     throw wrongOption('ttl', 'a number of milliseconds above 0', ttl)
   checkFlag('ephemeral', ephemeral)
-  const setsOwner = ephemeral === true || (ephemeral === false && isUpdate && group.hasLocks)
+  const setsOwner = ephemeral === true || (ephemeral === false && isUpdate && group.internals.hasLocks)
   if (ttl === undefined && !setsOwner) return undefined
-  if (!group.hasLocks) {
+  if (!group.internals.hasLocks) {
     const why =
       ttl === undefined
         ? 'ephemeral, because its members never leave'
@@ -60,7 +60,7 @@ export function lifetimeOf(group: Group, options: WriteOptions, isUpdate = false
     )
   }
   return {
-    ...(ttl !== undefined && { ttl: [ttl, Math.ceil(group.clock.timeOfDay() + ttl)] }),
+    ...(ttl !== undefined && { ttl: [ttl, Math.ceil(group.internals.clock.timeOfDay() + ttl)] }),
     ...(setsOwner && { ephemeral }),
   }
 }

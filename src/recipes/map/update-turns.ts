@@ -44,7 +44,7 @@ export class UpdateTurns {
   constructor(group: Group, state: string) {
     this.#group = group
     this.#state = state
-    this.#losers = new LoserQueues(group, group.hasLocks ? TURN_MS : BYZANTINE_TURN_MS)
+    this.#losers = new LoserQueues(group, group.internals.hasLocks ? TURN_MS : BYZANTINE_TURN_MS)
   }
 
   /** Repeats `attempt` until it returns true. Without competition, the first attempt begins within this call. */
@@ -71,7 +71,8 @@ export class UpdateTurns {
   /** A conditional write has arrived. If it has failed and `isRepeated`, its member gets a turn. */
   decided(key: string, from: Member, isWritten: boolean, isRepeated: boolean): void {
     const losers = this.#losers
-    this.#hasSeenConflict ||= !isWritten && this.#group.hasLocks && from.incarnation !== this.#group.self.incarnation
+    this.#hasSeenConflict ||=
+      !isWritten && this.#group.internals.hasLocks && from.incarnation !== this.#group.self.incarnation
     if (isWritten) losers.won(key, from.name)
     else if (isRepeated && (this.#queues.has(key) || losers.has(key))) losers.lost(key, from.name)
   }
@@ -93,7 +94,7 @@ export class UpdateTurns {
     if (await race()) return
     const problem = `an update of ${listOf(keys)} in the ${this.#state} has lost a race with another write, and has not finished since`
     const remedy = `${problem}. Check the network, or let fewer members write that key`
-    await this.#group.watchTask(this.#retry(keys, race, attempt, signal), remedy, 'conflict')
+    await this.#group.internals.watchTask(this.#retry(keys, race, attempt, signal), remedy, 'conflict')
   }
 
   async #retry(
@@ -105,7 +106,7 @@ export class UpdateTurns {
     const group = this.#group
     for (let losses = 1; ; losses++) {
       // A member that is leaving gets no lock, but its work may still write while it winds down.
-      const mayLock = losses >= OPTIMISTIC_ATTEMPTS && group.hasLocks && !group.signal.aborted
+      const mayLock = losses >= OPTIMISTIC_ATTEMPTS && group.internals.hasLocks && !group.signal.aborted
       if (await (mayLock ? this.#repeatLocked(keys, attempt, signal) : race())) return
     }
   }
@@ -141,13 +142,13 @@ export class UpdateTurns {
     await (this.#losers.has(key) ? this.#losers.turn(key, signal) : this.#losers.yieldTurn(key, signal))
     const holder = this.#holderOf(key)
     if (holder === undefined) return
-    const { clock } = this.#group
+    const { clock } = this.#group.internals
     const sinceMs = this.#heldSinceMs.get(holder) ?? clock.now()
     this.#heldSinceMs.set(holder, sinceMs)
     if (clock.now() < sinceMs + STARVING_MS) return
     while (this.#holderOf(key) === holder && clock.now() < sinceMs + STARVING_MS_MAX && !this.#group.signal.aborted) {
       const pause = deferred<void>()
-      this.#group.after(TURN_MS, pause.resolve)
+      this.#group.internals.after(TURN_MS, pause.resolve)
       // No timer fires after this member has left.
       await abortable(pause.promise, signal).finally(onAbort(this.#group.signal, () => pause.resolve()))
     }

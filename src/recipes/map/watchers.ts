@@ -36,7 +36,7 @@ export class MapWatchers {
 
   constructor(group: Group) {
     this.#group = group
-    this.#queue = new SlicedQueue(group.budget)
+    this.#queue = new SlicedQueue(group.internals.budget)
   }
 
   add<V>(entries: MapEntries, options: WatchOptions): MapWatcher<V> {
@@ -46,7 +46,7 @@ export class MapWatchers {
     checkFlag('initial', initial)
     checkSignal(signal)
     throwIfAborted(signal)
-    const watcher = new Watcher<V>(this.#group.budget, this.#group.memory.cache, signal, () => {
+    const watcher = new Watcher<V>(this.#group.internals.budget, this.#group.internals.memory.cache, signal, () => {
       this.#all.delete(watcher)
       this.#index.delete(prefix, watcher)
       if (this.#all.size === 0) watchedMapsOf(this.#group).delete(this)

@@ -44,7 +44,7 @@ export class ShardWorker implements Worker {
     const stop = () => this.#stop(signal?.reason)
     const ended = deferred<void>()
     const forgetSignal = onAbort(signal, stop)
-    const forgetLeaving = this.#group.beforeLeaving(() => {
+    const forgetLeaving = this.#group.internals.beforeLeaving(() => {
       stop()
       return ended.promise
     })
@@ -119,7 +119,7 @@ export class ShardWorker implements Worker {
       const remedy =
         `${subject} is still running although its signal has aborted, and the next owner waits for it. ` +
         'Pass the signal to everything that the work awaits'
-      void this.#group.watchTask(settled.promise, remedy)
+      void this.#group.internals.watchTask(settled.promise, remedy)
     })
     try {
       await this.#call.work(shard, lease)

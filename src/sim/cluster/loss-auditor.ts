@@ -4,6 +4,7 @@ import type { Logger } from '../../runtime/logger.js'
 import type { Copy } from '../../services/replica/copy.js'
 import type { ReplicaManager } from '../../services/replica/manager.js'
 import { contains, type Version } from '../../services/replica/version.js'
+import { internalsOf } from '../internals.js'
 import { at, type WorkloadCheckers } from './checker.js'
 
 const LOSS_WARNINGS = ['TUTTI_POSSIBLE_LOSS', 'TUTTI_STATE_LOST', 'TUTTI_STATE_DISCARDED']
@@ -86,7 +87,8 @@ export class LossAuditor {
 
   /** Watches a member of the current release. */
   attach(process: string, group: Group): void {
-    const { replicas, replicate } = group
+    const { replicate } = group
+    const { replicas } = internalsOf(group)
     if (replicas === undefined) return
     const { onMessage } = replicas
     replicas.onMessage = message => {
@@ -114,14 +116,15 @@ export class LossAuditor {
 
   /** @param processes  those that run at the end */
   history(processes: readonly { readonly id: string; readonly group: Group | undefined }[]): LossHistory {
-    const final = processes.flatMap(({ id, group }) =>
-      (group?.replicas ? auditedCopies(group.replicas) : []).map(copy => ({
+    const final = processes.flatMap(({ id, group }) => {
+      const replicas = group && internalsOf(group).replicas
+      return (replicas ? auditedCopies(replicas) : []).map(copy => ({
         process: id,
         state: copy.name,
         version: copy.version!,
         epochsAtMs: this.#epochsAtMs.get(copy) ?? new Map(),
-      })),
-    )
+      }))
+    })
     return { confirmed: [...this.#confirmed.values()], final, reports: this.reports }
   }
 

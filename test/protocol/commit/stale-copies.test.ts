@@ -158,7 +158,7 @@ describe('a transaction that is undecided in a stale copy is lost, and not abort
     const call = orders.a.transaction({ a: 3_000, b: 0 }, { id: 'x' })
     await site.run(100)
     const tool = await site.join('orders', { name: 'tool', voter: false, receive: false })
-    const backup = await openBackup(Readable.from([await site.until(buffer(tool.backupFrom('c')))]), 'file')
+    const backup = await openBackup(Readable.from([await site.until(buffer(tool.internals.backupFrom('c')))]), 'file')
     await site.until(Promise.all([tool.leave(), call]))
     await site.run(100)
     site.kill('abc')

@@ -25,7 +25,7 @@ const joinAsTool = (world: OperatedWorld, options: JoinOptions = {}): Promise<Gr
 
 async function takeBackup(world: OperatedWorld, from: string, options?: JoinOptions): Promise<Buffer> {
   const tool = await joinAsTool(world, options)
-  const bytes = await world.until(buffer(Readable.from(tool.backupFrom(from))))
+  const bytes = await world.until(buffer(Readable.from(tool.internals.backupFrom(from))))
   await world.until(tool.leave())
   return bytes
 }
@@ -191,14 +191,14 @@ test('a tool that stalls or dies takes no vote and holds up no write, and its so
   const [a, b] = await world.startAll('abc', { state: undefined })
   await world.until(a.group.send(new Uint8Array(1_100_000)))
   const tool = await joinAsTool(world)
-  const bytes = tool.backupFrom('c')[Symbol.asyncIterator]()
+  const bytes = tool.internals.backupFrom('c')[Symbol.asyncIterator]()
   await world.until(bytes.next())
   expect(tool.self.voter).toBe(false)
   await world.confirm(a, 'meanwhile')
   world.cutPower('c')
   const rest = buffer(Readable.from({ [Symbol.asyncIterator]: () => bytes }))
   await expect(world.until(rest)).rejects.toThrow('c could not send its log: it has left')
-  const whole = await world.until(buffer(Readable.from(tool.backupFrom('b'))))
+  const whole = await world.until(buffer(Readable.from(tool.internals.backupFrom('b'))))
   expect(await verifyBackup(Readable.from([whole]), 'file')).toMatchObject({ group: 'orders' })
   world.cutPower('tool')
   await world.confirm(b, 'after')

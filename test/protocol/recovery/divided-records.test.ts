@@ -46,7 +46,7 @@ describe('a confirmed message that shares its record with an orphan (R20)', () =
 
   test('is part of a backup', { tags: 'slow' }, async () => {
     const { group } = await world.spawn('tool', GUEST)
-    const chunks = await world.until(Readable.from(group.backupFrom('c')).toArray())
+    const chunks = await world.until(Readable.from(group.internals.backupFrom('c')).toArray())
     const { records } = await openBackup(Readable.from(chunks), 'file')
     const bodies = await Readable.from(records)
       .map(({ body }) => Buffer.from(body))

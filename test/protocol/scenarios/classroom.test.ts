@@ -65,7 +65,7 @@ test('thirty idle members send few bytes of heartbeats, and few packets while th
     await sim.run(500)
     expect(sim.traffic.packets - packets).toBeLessThan(150 * groups.length)
   }
-  for (const { reachesQuorum, view } of groups) expect([reachesQuorum, view.id]).toEqual([true, id])
+  for (const { internals, view } of groups) expect([internals.reachesQuorum, view.id]).toEqual([true, id])
 })
 
 test.each([{}, { votersMax: 5 }])(

@@ -13,7 +13,7 @@ async function lockWorld() {
     group.on('waiting', ({ call, reason, members, remedy }) =>
       waits.push(`${name} ${call} ${reason} [${members}] ${remedy}`),
     )
-    vi.spyOn(group, 'warn').mockImplementation((code, text) => void warnings.push(`${name} ${code} ${text}`))
+    vi.spyOn(group.internals, 'warn').mockImplementation((code, text) => void warnings.push(`${name} ${code} ${text}`))
     await sim.until(lock(group, 'first', () => {}))
   }
   const nest = (group: Group, outer: string, inner: string) =>

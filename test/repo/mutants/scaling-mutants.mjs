@@ -141,8 +141,8 @@ export const scalingMutants = [
   mutant(
     'a claim that was won before a merge counts after it',
     'recipes/run-once',
-    'if (hasWon && group.refreshingStates === undefined && ',
-    'await group.refreshingStates; if (hasWon && winners.state.get(key) === id && ',
+    'if (hasWon && group.internals.refreshingStates === undefined && ',
+    'await group.internals.refreshingStates; if (hasWon && winners.state.get(key) === id && ',
     'recipes/run-once-merge',
   ),
   mutant(

@@ -80,7 +80,7 @@ export const shardMutants = [
   {
     name: "workers: leaves before the leader's work has stopped",
     file: 'src/recipes/leader.ts',
-    find: 'group.watchTask(settled.promise, remedy)',
+    find: 'group.internals.watchTask(settled.promise, remedy)',
     replace: 'Promise.resolve()',
     tests: ['test/recipes/wind-down.test.ts'],
   },

@@ -84,7 +84,13 @@ export const storageMutants = [
     'Math.min(journal.persisted.index, this.#context.deliveredIndex)',
     'journal.persisted.index',
   ),
-  mutant('exports a message before it is durable (R22)', GATED, EXPORT, 'await this.#group!.durability?.confirm()', ''),
+  mutant(
+    'exports a message before it is durable (R22)',
+    GATED,
+    EXPORT,
+    'await this.#group!.internals.durability?.confirm()',
+    '',
+  ),
   mutant(
     'applies the changes that wait when it is excluded (R23)',
     GATED,

@@ -68,7 +68,7 @@ export const topicMutants = [
   {
     name: 'bus: takes a missing lease for an outage',
     file: 'src/integrations/bus/publisher.ts',
-    find: 'channel.group.reachesQuorum',
+    find: 'channel.group.internals.reachesQuorum',
     replace: 'channel.group.hasQuorum',
     tests: ['test/integrations/topic-failures.test.ts'],
   },

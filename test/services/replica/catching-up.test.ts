@@ -162,7 +162,8 @@ describe('after a restart', () => {
     c.state.push('wrong')
     await sim.until(a.send(1))
     await checkpoint()
-    const digests = async () => new Set([...(await sim.until(groups.a.verifyStates())).digests.values()].map(String))
+    const digests = async () =>
+      new Set([...(await sim.until(groups.a.internals.verifyStates())).digests.values()].map(String))
     expect((await digests()).size).toBe(2)
     await restart()
     expect((await digests()).size).toBe(1)

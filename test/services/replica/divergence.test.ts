@@ -131,7 +131,7 @@ describe('copies that differ', { tags: 'slow' }, () => {
     const [a] = await world.startAll(machine)
     await world.sim.until(a.send(1, { id: 'x' }))
     await world.sim.run(100)
-    const verify = async () => verificationReport(await world.sim.until(world.groups.b.verifyStates()), false)
+    const verify = async () => verificationReport(await world.sim.until(world.groups.b.internals.verifyStates()), false)
     return { ...world, a, verify }
   }
 

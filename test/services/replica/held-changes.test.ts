@@ -28,7 +28,7 @@ test('a digest or a snapshot over several turns has no change that follows its r
   const { sim, a, groups, join } = await running()
   const d = await join('d')
   await sim.run(100)
-  const [verified, opened] = [groups.a.verifyStates(), d.replicate('shop', ACCOUNTS)]
+  const [verified, opened] = [groups.a.internals.verifyStates(), d.replicate('shop', ACCOUNTS)]
   const sent = [a.send(0), a.send(0)]
   for (let i = 0; i < 48; i++) sim.at(sim.nowMs + i / 20, () => sent.push(a.send(0)))
   await sim.run(1_000)

@@ -112,7 +112,7 @@ async function play(seed: number, options): Promise<void> {
     const checkpoint = () => options.log && random.pick(groups).checkpoint({ data: '', index: 0 })
     const [{ state }] = await Promise.all([joiner.replicate('large', LARGE), checkpoint()])
     expect(state[0]).toBe(state.at(-1))
-    await Promise.all([joiner.leave(), groups[1].verifyStates(), checkpoint()])
+    await Promise.all([joiner.leave(), groups[1].internals.verifyStates(), checkpoint()])
     isOver = true
   }
   await world.until(

@@ -1,0 +1,139 @@
+import type { AsyncScope } from '../base/async-scope.js'
+import type { ClockPort } from '../base/ports.js'
+import type { MemberReport } from '../base/types.js'
+import type { MemberContext, Reporter } from '../runtime/context.js'
+import type { TurnBudget } from '../runtime/turn-budget.js'
+import type { AwaitedCall } from '../runtime/unread/loop-calls.js'
+import type { ReadAhead } from '../runtime/unread/read-ahead.js'
+import type { Durability } from '../services/durability.js'
+import type { MemoryBudget } from '../services/memory/budget.js'
+import type { StateCallOptions, Verification } from '../services/replica/administration.js'
+import type { ReplicaManager } from '../services/replica/manager.js'
+import type { CommitService } from '../services/transactions/service.js'
+import { mayConfirm } from '../wire/minority.js'
+import { type ModeServices, trusted } from './mode.js'
+import type { WindDown } from './wind-down.js'
+
+/**
+ * What tutti's own recipes, integrations and commands need of a member beyond the public API.
+ *
+ * The simulator also runs members of other releases, and recognizes their abilities by some of these names. See
+ * src/sim/abilities.ts before you rename one.
+ */
+export class GroupInternals {
+  /** Whether the installed view has `partition: 'continue'`, regardless of this member's option. The group sets it. */
+  continuesApart = false
+  /** Called whenever this member has to give up its locks for lack of a quorum. The lock recipe sets it. */
+  onLapse = (): void => {}
+  readonly #context: MemberContext
+  readonly #services: ModeServices
+  readonly #readAhead: ReadAhead
+  readonly #windDown: WindDown
+
+  constructor(context: MemberContext, services: ModeServices, readAhead: ReadAhead, windDown: WindDown) {
+    this.#context = context
+    this.#services = services
+    this.#readAhead = readAhead
+    this.#windDown = windDown
+  }
+
+  get clock(): Pick<ClockPort, 'now' | 'timeOfDay'> {
+    return this.#context.clock
+  }
+
+  /** See `Driver.after`. */
+  after(ms: number, fire: () => void): void {
+    this.#context.driver.after(ms, fire)
+  }
+
+  /** The context of all listeners. */
+  get scope(): AsyncScope {
+    return this.#context.driver.scope
+  }
+
+  get budget(): TurnBudget {
+    return this.#context.budget
+  }
+
+  get memory(): MemoryBudget {
+    return this.#services.replicas.memory
+  }
+
+  /** See `ReadAhead.during`. */
+  readAheadDuring(call: AwaitedCall): () => void {
+    return this.#readAhead.during(call)
+  }
+
+  /** `stop` is called when this member leaves or closes. See `WindDown`. */
+  beforeLeaving(stop: () => Promise<void>): () => void {
+    return this.#windDown.add(stop)
+  }
+
+  get reporter(): Pick<Reporter, 'waiting' | 'listenerFailed'> {
+    return this.#context.reporter
+  }
+
+  /** Gives a warning to the logger, or prints it. */
+  warn(code: string, text: string): void {
+    this.#context.reporter.warn(code, text)
+  }
+
+  /** Reports `remedy` if the result of the application's callback takes long. */
+  watchTask<T>(result: Promise<T>, remedy: string, reason: 'callback' | 'conflict' = 'callback'): Promise<T> {
+    return this.#context.tasks.watch(result, remedy, reason)
+  }
+
+  /** False in a Byzantine group. */
+  get hasLocks(): boolean {
+    return this.#services.trusting !== undefined
+  }
+
+  /**
+   * Whether messages and changes get through, as far as this member knows. Unlike `Group.hasQuorum` it needs no lease,
+   * so it gives no right to act alone.
+   */
+  get reachesQuorum(): boolean {
+    return this.#context.reachesQuorum
+  }
+
+  /** Whether the view is a quorum of `servers`, so that safe sends need not wait for more members. */
+  get mayConfirm(): boolean {
+    const view = this.#context.latestView
+    return view !== null && mayConfirm(view)
+  }
+
+  /** See `ReplicaManager.refreshing`. */
+  get refreshingStates(): Promise<void> | undefined {
+    return this.#services.trusting?.replicas.refreshing
+  }
+
+  /** For `tutti/transactions`. */
+  get commitService(): CommitService {
+    return trusted(this.#services, 'transactions()').commits
+  }
+
+  /** For exports: undefined unless a crash can undo a message that the logs do not have yet. */
+  get durability(): Pick<Durability, 'confirm'> | undefined {
+    return this.#context.engine.isLogged ? this.#services.trusting?.durability : undefined
+  }
+
+  /** For metrics: what `Group.survey` returns, without a packet. */
+  get ownReport(): MemberReport {
+    return this.#context.engine.surveys.report(this.clock.now())
+  }
+
+  /** For `tutti state --verify`. */
+  async verifyStates(options: StateCallOptions = {}): Promise<Verification> {
+    return trusted(this.#services, 'states').replicas.administration.verify(options)
+  }
+
+  /** For `tutti backup`: yields a backup of the named member's log. */
+  backupFrom(name: string): AsyncIterable<Uint8Array> {
+    return trusted(this.#services, 'backups').backups.fetch(name)
+  }
+
+  /** For the simulator's checkers: undefined in a Byzantine group. */
+  get replicas(): ReplicaManager | undefined {
+    return this.#services.trusting?.replicas
+  }
+}
