@@ -57,14 +57,16 @@ export class Download {
   /** The limit doubles when a sole provider was too slow, because the link may be the cause. */
   #turnMsMax = TURN_MS_MAX
   #turnEndMs: number | undefined
-  /** A packet has arrived since the last timeout. Even a duplicate shows that the answer may wait in a queue. */
-  #isHearing = false
   /** The current request, in units. */
   #requested: number
   #requestEnd: number
   #received = 0
   #receivedAtTimeout = 0
-  #isAnswered: boolean
+  /**
+   * The answer to the current request. It is `arriving` if a packet has come since the last timeout: even a duplicate
+   * shows that the rest may wait in a queue. Once it has `ended`, the next request is due without a timeout.
+   */
+  #answer: 'awaited' | 'arriving' | 'ended'
 
   /** @param pushedBytes  how much the provider sends without a request */
   constructor(id: ContentId, provider: number, pushedBytes: number) {
@@ -77,7 +79,7 @@ export class Download {
     this.#missing = Math.ceil(id.length / UNIT_BYTES)
     this.#arrived = new Uint8Array(this.#missing)
     this.#requested = this.#requestEnd = this.#pushEnd = Math.ceil(pushedBytes / UNIT_BYTES)
-    this.#isAnswered = pushedBytes === 0
+    this.#answer = pushedBytes === 0 ? 'ended' : 'awaited'
   }
 
   get isComplete(): boolean {
@@ -94,7 +96,7 @@ export class Download {
     const endByte = unit * UNIT_BYTES + body.length
     const fits = endByte === this.id.length || (endByte < this.id.length && body.length % UNIT_BYTES === 0)
     if ((this.#accepted & (1 << from)) === 0 || unit < 0 || !fits) return false
-    this.#isHearing = true
+    if (this.#answer === 'awaited') this.#answer = 'arriving'
     const arrived = this.#arrived
     const end = Math.ceil(endByte / UNIT_BYTES)
     let fresh = 0
@@ -109,7 +111,7 @@ export class Download {
     this.#missing -= fresh
     this.#received += fresh
     if (end >= this.#pushEnd) this.#pushEnd = 0
-    if (end >= this.#requestEnd && this.#isServed) this.#isAnswered = true
+    if (end >= this.#requestEnd && this.#isServed) this.#answer = 'ended'
     return true
   }
 
@@ -120,7 +122,7 @@ export class Download {
     this.#isSole = true
     this.#misses = SOLE_MISSES_MAX
     this.#received = this.#receivedAtTimeout = 0
-    this.#isAnswered = false
+    this.#answer = 'arriving'
     this.#discard()
     return null
   }
@@ -130,12 +132,12 @@ export class Download {
     if (!this.isWanted) return null
     this.#turnEndMs ??= nowMs + this.#turnMs
     let isInterrupted = false
-    if (!this.#isAnswered) {
+    if (this.#answer !== 'ended') {
       if (!this.timer.poll(true, nowMs)) return null
       const isStreaming = this.#received - this.#receivedAtTimeout >= STREAMING_UNITS
-      isInterrupted = this.#isHearing
+      isInterrupted = this.#answer === 'arriving'
       this.#receivedAtTimeout = this.#received
-      this.#isHearing = false
+      this.#answer = 'awaited'
       if (isStreaming || (isInterrupted && nowMs < this.#turnEndMs)) {
         this.timer.onSent(nowMs)
         return null
@@ -188,7 +190,7 @@ export class Download {
     const arrived = this.#arrived
     const ranges: number[] = []
     this.#requested = this.#received = this.#receivedAtTimeout = 0
-    this.#isAnswered = this.#isHearing = false
+    this.#answer = 'awaited'
     let unit = arrived.indexOf(0, this.#hashedBytes / UNIT_BYTES)
     this.#hashUpTo(unit * UNIT_BYTES)
     while (unit >= 0 && this.#requested < unitsMax && ranges.length < 2 * FETCH_RANGES_MAX) {

@@ -32,9 +32,14 @@ export class MemberStatus {
   #nowMs = 0
   #updateAtMs = 0
   #leader: Member | undefined
-  #hadQuorum = false
-  #isComplete = false
-  #hadLocks = false
+  /**
+   * What this member had at the last evaluation. Each state includes the ones before it:
+   *
+   * - `locks`: it may keep its locks, which can outlast its lease.
+   * - `lease`: it has a lease from a quorum.
+   * - `settled`: it knows the leader, or no member can lead.
+   */
+  #state: 'none' | 'locks' | 'lease' | 'settled' = 'none'
   #pledgedUntilMs = Number.NEGATIVE_INFINITY
   /** When to re-evaluate, because the lease may have ended or a leader may have emerged. */
   deadlineMs = Number.POSITIVE_INFINITY
@@ -123,7 +128,7 @@ export class MemberStatus {
 
   /** Whether the last evaluation found a quorum in the current view, and a leader if there can be one. */
   get isSettled(): boolean {
-    return this.#isComplete && this.#view === this.#views.current?.view
+    return this.#state === 'settled' && this.#view === this.#views.current?.view
   }
 
   /** Records that the engine ran, without re-evaluating leader and quorum. */
@@ -145,23 +150,24 @@ export class MemberStatus {
     const hasLocks = nowMs < untilMs
     this.deadlineMs = hasLocks ? untilMs : Number.POSITIVE_INFINITY
     this.#updateAtMs = Math.min(nowMs + UPDATE_MS, this.deadlineMs)
-    this.#isComplete = hasQuorum && (leader !== undefined || !watch!.leadership.hasCandidate)
+    const isSettled = hasQuorum && (leader !== undefined || !watch!.leadership.hasCandidate)
     // Time alone can bring a leader or a lease, and the turns of an idle member are too far apart to notice that.
-    const isAwaiting = !this.#isComplete && this.#receivesQuorum(nowMs) && view!.members.length > 1
+    const isAwaiting = !isSettled && this.#receivesQuorum(nowMs) && view!.members.length > 1
     if (isAwaiting) this.deadlineMs = this.#updateAtMs
     const events: EngineEvent[] = []
-    if (this.#hadLocks && !hasLocks) events.push({ type: 'lease-expired' })
-    if (hasQuorum !== this.#hadQuorum) events.push({ type: 'quorum', hasQuorum })
+    if (this.#state !== 'none' && !hasLocks) events.push({ type: 'lease-expired' })
+    const hadQuorum = this.#state === 'lease' || this.#state === 'settled'
+    if (hasQuorum !== hadQuorum) events.push({ type: 'quorum', hasQuorum })
     if (leader?.incarnation !== this.#leader?.incarnation) events.push({ type: 'leader', leader })
     this.#leader = leader
-    this.#hadQuorum = hasQuorum
-    this.#hadLocks = hasLocks
+    if (hasQuorum) this.#state = isSettled ? 'settled' : 'lease'
+    else this.#state = hasLocks ? 'locks' : 'none'
     return events
   }
 
   /** Until when this member keeps its locks without a lease. */
   #locksEndMs(nowMs: number): number {
-    if (!this.#hadLocks || !this.#receivesQuorum(nowMs)) return Number.NEGATIVE_INFINITY
+    if (this.#state === 'none' || !this.#receivesQuorum(nowMs)) return Number.NEGATIVE_INFINITY
     const { leadership, failureTimeoutMsMin } = this.#membership.watch!
     const leaseEndMs = leadership.echoedEndMs(nowMs)
     const creditMs = stallCreditMs(leaseEndMs, this.#membership.pauses, failureTimeoutMsMin)

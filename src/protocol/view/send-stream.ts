@@ -31,6 +31,16 @@ export const PENDING = 2
 
 const NOBODY: readonly number[] = []
 
+/**
+ * How far a view has closed at this member. A view passes through these phases in order. Its stream to the group holds
+ * the phase, because the other parts of the view all know that stream. A direct stream outlasts views, and stays open.
+ *
+ * - `open`: the member sends and delivers.
+ * - `wedged`: a view change has begun. The member sends no new packet, and delivers nothing until it knows the cut.
+ * - `closed`: the member has delivered up to the cut. It keeps the packets for members that still need them.
+ */
+type ViewPhase = 'open' | 'wedged' | 'closed'
+
 export interface SendStreamOptions {
   readonly frame: PackerFrame
   readonly firstSeq: number
@@ -91,14 +101,13 @@ export class SendStream {
   lastSafe: number
   /** Safe messages wait only for a majority of the seats. */
   commitsByMajority = false
-  /** The view is closing: nothing more is sent in it. */
-  isWedged = false
   /** The member has no quorum, so it accepts nothing: it could not tell whether the message will ever be delivered. */
   isPaused = false
   /** Every receiver reads switches, so messages of different channels can share a packet. */
   writesSwitches = false
   /** Every receiver parks the messages that stay unread. */
   expectsParking = false
+  #phase: ViewPhase = 'open'
   #pending: Pending | null = null
   readonly #lanes: LaneGate
   /** Class of the last message in the open packet. */
@@ -129,6 +138,15 @@ export class SendStream {
     this.#outbox = outbox
     this.#effects = effects
     this.#stamp = stamp
+  }
+
+  get phase(): ViewPhase {
+    return this.#phase
+  }
+
+  /** Nothing more is sent in this view. That stays true once the view is closed. */
+  get isWedged(): boolean {
+    return this.#phase !== 'open'
   }
 
   /** The message that is not completely packed. If the view closes first, the next view sends it as a whole. */
@@ -374,9 +392,15 @@ export class SendStream {
   }
 
   wedge(): void {
+    if (this.isWedged) return
     this.closePacket()
     this.emit()
-    this.isWedged = true
+    this.#phase = 'wedged'
+  }
+
+  onViewClosed(): void {
+    invariant(this.isWedged, 'a view is wedged before it closes')
+    this.#phase = 'closed'
   }
 
   /**

@@ -71,16 +71,12 @@ export class ViewStreams {
   readonly out: SendStream
   readonly incoming: ReceiveStreams
   readonly delivery: OrderedDelivery
-  /** This member sends and delivers nothing more in this view until it is closed. */
-  isWedged = false
   /** Messages of total order wait until this member has heard from a quorum. */
   #isTotalHeld = false
   /** So much has arrived that the turn should end before more is read. */
   isTurnDue = false
   /** Packets are missing that no member can resend, so this member cannot stay. */
   isBroken = false
-  /** Delivered up to the cut. The packets stay for members that still need them. */
-  isOver = false
   /** Whether only in-sequence packets that needed no ordering or report have arrived since the last `endTurn`. */
   #isExpected = false
   readonly #tailProbe = new TailProbe()
@@ -186,7 +182,7 @@ export class ViewStreams {
       throttle,
       windowOf: rank => this.#windowOf(rank),
       hasShortStrides,
-      mayHold: () => hasParity && !throttle.congestion?.isAppLimited && !this.out.isFlowHeld && !this.isWedged,
+      mayHold: () => hasParity && !throttle.congestion?.isAppLimited && !this.out.isFlowHeld && !this.out.isWedged,
       nack: (to, gaps) => control(to, { nack: { gaps } }),
     })
     const { recovery, rank, out, delivery, contacts } = this
@@ -232,6 +228,11 @@ export class ViewStreams {
     this.#lags = majority && new LagMeter(parts, nowMs)
   }
 
+  /** This member has delivered the view up to the cut. */
+  get isOver(): boolean {
+    return this.out.phase === 'closed'
+  }
+
   get roundTrip(): RoundTrip {
     return this.recovery.roundTrip
   }
@@ -244,7 +245,7 @@ export class ViewStreams {
   get deadlineMs(): number {
     const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
     const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs, this.slow.deadlineMs)
-    if (this.isWedged) return atMs
+    if (this.out.isWedged) return atMs
     const majorityAtMs = Math.min(this.#commits?.deadlineMs ?? atMs, this.#lags?.deadlineMs ?? atMs)
     return Math.min(atMs, majorityAtMs, this.out.deadlineMs, this.delivery.delayedAck.deadlineMs)
   }
@@ -282,7 +283,7 @@ export class ViewStreams {
     if (train.flags & ARRIVAL_REQUEST && isNew) this.#environment.bulkStreams.markActive(streamOfRank(rank), nowMs)
     this.#feedback.onActivity(rank)
     if (incoming.isBroken) this.isBroken = true
-    if (this.isWedged) return
+    if (this.out.isWedged) return
     incoming.handOver(incoming.window.received, this.delivery)
     if (incoming.isTurnDue) this.isTurnDue = true
   }
@@ -329,7 +330,7 @@ export class ViewStreams {
   /** The membership has run. @param isWaking  this member has stalled, and has not heard from a quorum since */
   onMembership(hasQuorum: boolean, isWaking: boolean): void {
     this.out.onQuorum(hasQuorum)
-    if (this.isWedged) this.out.throttle.onViewClosing()
+    if (this.out.isWedged) this.out.throttle.onViewClosing()
     this.#isTotalHeld = isWaking
   }
 
@@ -366,7 +367,7 @@ export class ViewStreams {
 
   /** Whether these streams rule out the engine's short path. */
   get needsFullTurn(): boolean {
-    return this.isBroken || this.isWedged || this.slow.isCounting
+    return this.isBroken || this.out.isWedged || this.slow.isCounting
   }
 
   /** Ends a turn in which `endTurn` would only send a lone FIFO packet, or do nothing. Otherwise returns false. */
@@ -410,7 +411,7 @@ export class ViewStreams {
     const isReportEarly = this.#environment.outbox.deliveries.length > 0
     if (!isReportEarly) this.#answerRequests()
     if (out.beginTurn(nowMs)) this.#onPacked()
-    if (!this.isWedged) {
+    if (!this.out.isWedged) {
       // A member that consumes its own packets may open its own window for the rest of a large message. If it is alone,
       // no report would do that later.
       for (let last = Number.NaN; last !== out.window.last; ) {
@@ -512,10 +513,7 @@ export class ViewStreams {
   }
 
   wedge(): number[] {
-    if (!this.isWedged) {
-      this.out.wedge()
-      this.isWedged = true
-    }
+    this.out.wedge()
     return this.view.members.map((_, rank) => this.#received(rank))
   }
 
@@ -539,7 +537,7 @@ export class ViewStreams {
     if (this.delivery.isBeyond(cut)) return false
     for (const incoming of this.incoming.all) incoming.handOver(cut[incoming.rank], this.delivery)
     this.delivery.close()
-    this.isOver = true
+    this.out.onViewClosed()
     return true
   }
 

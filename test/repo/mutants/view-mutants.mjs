@@ -3,7 +3,7 @@ export const viewMutants = [
   {
     name: 'delivers messages after its promise',
     file: 'src/protocol/view/view-streams.ts',
-    find: 'if (this.isWedged) return\n    incoming.handOver',
+    find: 'if (this.out.isWedged) return\n    incoming.handOver',
     replace: 'incoming.handOver',
     tests: [
       'test/protocol/scenarios/decision.test.ts',
