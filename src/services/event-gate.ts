@@ -1,4 +1,34 @@
+/**
+ * The gate stands between the driver and the dispatcher, and holds events back for two reasons:
+ *
+ * 1. In a group with logs, the engine delivers a change before it is durable, that is, on the disks of a quorum. If a
+ *    copy applied the change at once, a crash could undo a value that the application has read, or a lock that it has
+ *    got. So each ordered message of the replicated states waits until it is durable (R22).
+ * 2. A snapshot or digest of a custom state, here called a read, can take several turns. The state must not change
+ *    meanwhile. This applies with or without logs.
+ *
+ * The following must always hold:
+ *
+ * - Events leave in the order in which they came. Once one event waits, later ones wait behind it. Otherwise a listener
+ *   would get a message, and not find the change that its sender made before it.
+ * - Whatever opens the gate does not wait at it. Requests to sync, their answers, and the transfers of logs and
+ *   checkpoints are exempt from that order, because the quorum may need a joiner's disk. The pause notices of other
+ *   members are exempt too, because they must take effect before the failure timeout.
+ * - Only `end` drops events, and only from the first change that is not known to be durable.
+ * - Flow control bounds what waits. A held multicast keeps its sender's window closed. During a read, multicasts count
+ *   as read up to `heldBytesMax`, so that a snapshot does not stop the group. Held direct messages get parked, because
+ *   they would otherwise block the exempt ones in the same stream.
+ *
+ * The order of the steps matters in three places. `Durability` sees each batch before the gate holds any of it, because
+ * the quorum of a view that still waits may have to confirm the change in front of that view. Events pass in runs, with
+ * a check for a read after each run, because any message of the states can begin one. And `end` reports the gap before
+ * it passes the remaining events, so that no copy takes them for a continuation of its changes.
+ *
+ * docs/internals/recovery.md describes the protocol under "The gate", and defines rule R22.
+ */
+
 import { type DeliveredEvent, Delivery, isView, type StateEvent } from '../base/delivery.js'
+import { invariant } from '../base/errors.js'
 import type { MemberContext } from '../runtime/context.js'
 import { Fifo } from '../runtime/fifo.js'
 import { channelTag } from '../wire/channel-tags.js'
@@ -23,37 +53,33 @@ const EXEMPT = new Set([DURABILITY_CHANNEL, LOG_CHANNEL, CHECKPOINTS_CHANNEL].ma
 export interface GateOutlet {
   /**
    * Takes the events that have passed, and can keep the array.
-   * @param next  the multicasts that follow them
-   * @param decided  the same events, with dropped changes
+   * @param next  the delivery after them, if it is a multicast. Safe sends in its first packet are not settled yet
+   * @param decided  `batch` together with the dropped messages, whose sends must be settled too
    */
   pass(batch: Event[], hasView: boolean, next?: Delivery, decided?: Event[]): void
-  /** The same for messages of the replicated states. If one of them begins a snapshot, returns those after it. */
+  /** Like `pass`, for messages of the replicated states. If one of them begins a read, returns the ones after it. */
   passToStates(batch: Delivery[], next: Delivery | undefined): Delivery[]
-  /** The replicated states will not get the changes before the next events. */
+  /** Changes have been dropped, so the copies must catch up before they apply any later one. */
   onGap(): void
-  /** Whether changes are among the messages of that channel. It would have a gap too. */
+  /**
+   * Whether that channel also shows changes as messages, as a topic bus does with retained values. If changes are
+   * dropped, its later messages are dropped too. Its readers would otherwise get a sequence with holes.
+   */
   isRelayed(channel: number): boolean
 }
 
-/**
- * The one place where ordered events wait, so that views, messages and changes keep their order. All of them wait while
- * a custom state is being read. In a group with logs, each message of the replicated states also waits until it is
- * durable, so nothing that a copy shows can be undone. See docs/internals/recovery.md#the-gate.
- *
- * Held multicasts keep their senders' windows closed, which bounds them. During a read they count as read, up to
- * `heldBytesMax`. Held direct messages get parked, because exempt ones share their streams.
- */
+/** The one place where ordered events wait, so that views, messages and changes keep their order. */
 export class EventGate {
   readonly #context: MemberContext
   readonly #durability: Durability
   readonly #states: States
   readonly #outlet: GateOutlet
   readonly #held = new Fifo<Event>()
-  /** The direct messages among them. */
+  /** The direct messages in `#held`, in the same order. */
   readonly #told = new Fifo<Delivery>()
-  /** The multicasts among them that do not count as read. */
+  /** The multicasts in `#held` that do not count as read, in the same order. */
   readonly #unread = new Fifo<Delivery>()
-  /** The view of the latest event. */
+  /** The view of the latest event that has arrived, whether it has passed or not. */
   #view: AgreedView | undefined
 
   constructor(context: MemberContext, durability: Durability, states: States, outlet: GateOutlet) {
@@ -71,28 +97,25 @@ export class EventGate {
   /** Takes the deliveries of a turn. */
   push(batch: Event[], hasView: boolean): void {
     const { reads, pace } = this.#states
-    const isLogged = this.#context.engine.isLogged || (this.#held.size > 0 && this.#isInEffect)
+    // Held changes still need `Durability` if the engine has moved on to a group without logs.
+    const isLogged = this.#context.engine.isLogged || (this.#held.size > 0 && this.#waitsForDisks)
     const isOpen = this.#held.size === 0 && !reads.isActive
     if (isLogged) this.#durability.delivered(batch)
     if (isOpen && !hasView && !batch.some(isOfStates)) return this.#outlet.pass(batch, false)
-    let ready = 0
-    let expected: number | undefined
-    for (const [at, event] of batch.entries()) {
-      if (event.type === 'view') this.#view = event.agreed
-      expected = this.#lastIndexOf(event) ?? expected
-      if (isOpen && at === ready && (!isLogged || this.#isDurable(event))) ready++
-    }
-    if (isLogged && expected !== undefined && this.#isInEffect) this.#durability.expect(expected)
+    const durable = isLogged ? this.#noteLogged(batch) : this.#noteUnlogged(batch)
+    const ready = isOpen ? durable : 0
     const exempt: Event[] = []
     for (const event of this.#passUpTo(batch, ready)) {
       if (this.#isExempt(event)) exempt.push(event)
       else this.#hold(event)
     }
+    // Even an empty batch makes the outlet park the held direct messages, and resume the sends that wait.
     if (this.#held.size + exempt.length > 0 || ready === 0) this.#outlet.pass(exempt, hasView)
     this.#countAsRead()
     if (!hasView || this.#held.size === 0) return
+    // A pause notice ends with its view. The states cannot renew it, because the new view waits here.
     if (reads.isActive) pace.pauses.onView()
-    // Only a restart can follow such a view.
+    // A view without a majority of the seats has no quorum, so the held changes cannot become durable in it.
     if (lacksSeats(this.#view!)) this.end()
     else this.release()
   }
@@ -102,7 +125,7 @@ export class EventGate {
     const { budget, driver, unread } = this.#context
     while (this.#isNextDurable && !this.#states.reads.isActive) {
       const first = this.#held.first!
-      // No window has bounded what counts as read, so that may take many turns.
+      // Messages that count as read can far exceed a window. They pass one by one, within the turn's budget.
       const steps = first instanceof Delivery && unread.countsAsRead(first) ? stepsOf({ length: first.bytes }) : 0
       this.#passHeld(steps > 0 ? 1 : Infinity)
       if (steps > 0 && budget.spend(steps)) return void budget.renewed().then(() => driver.requestRelease())
@@ -111,8 +134,9 @@ export class EventGate {
   }
 
   /**
-   * This member has lost its view. It applies the changes that wait only for a read. It cannot learn whether the others
-   * become durable, so it drops them, and passes the remaining events on. Its copies catch up if it returns.
+   * This member has lost its view. It finishes the reads, and applies the changes that waited only for them. It cannot
+   * learn whether the other changes become durable, so it drops them, and passes the remaining events on. Its copies
+   * catch up if it returns.
    */
   end(): void {
     while (this.#isNextDurable) {
@@ -120,6 +144,7 @@ export class EventGate {
       this.#passHeld(Infinity)
     }
     if (this.#held.size === 0) return
+    invariant(this.#waitsForDisks, 'the gate drops changes only where they wait for the disks')
     const decided = this.#held.peek()
     const passed: Event[] = []
     while (this.#held.size > 0) {
@@ -128,12 +153,36 @@ export class EventGate {
       if (isDropped) this.#context.unread.consume(event as Delivery)
       else passed.push(event)
     }
+    invariant(this.#told.size + this.#unread.size === 0, 'an empty gate tracks no message')
     this.#outlet.onGap()
     this.#outlet.pass(passed, passed.some(isView), undefined, decided)
   }
 
+  /**
+   * Follows the views of the batch, and tells `Durability` to expect its changes. Returns the number of events before
+   * the first change that is not durable. Each change is judged by the view in which it was delivered.
+   */
+  #noteLogged(batch: readonly Event[]): number {
+    let durable = 0
+    let expected: number | undefined
+    for (const [at, event] of batch.entries()) {
+      if (event.type === 'view') this.#view = event.agreed
+      expected = this.#lastIndexOf(event) ?? expected
+      if (at === durable && this.#isDurable(event)) durable++
+    }
+    if (expected !== undefined && this.#waitsForDisks) this.#durability.expect(expected)
+    return durable
+  }
+
+  /** Follows the views of the batch. Returns the number of all its events, because none waits for a disk. */
+  #noteUnlogged(batch: readonly Event[]): number {
+    for (const event of batch) if (event.type === 'view') this.#view = event.agreed
+    return batch.length
+  }
+
   /** Passes on the first `count` events, unless one of them begins a read. Returns all that are left. */
   #passUpTo(events: Event[], count: number): Event[] {
+    invariant(count === 0 || this.#held.size === 0, 'only exempt events overtake held ones')
     let end = 0
     while (end < count && !this.#states.reads.isActive) {
       const start = end++
@@ -144,6 +193,7 @@ export class EventGate {
     return events.slice(end)
   }
 
+  /** Passes on one run of held events. If a read begins within it, the rest returns to the front of the queue. */
   #passHeld(countMax: number): void {
     const run = [this.#shift()]
     while (run.length < countMax && this.#isNextDurable && isAlike(this.#held.first!, run[0])) run.push(this.#shift())
@@ -153,7 +203,7 @@ export class EventGate {
     for (const event of left) this.#hold(event)
   }
 
-  /** Returns the events that have come back. */
+  /** Passes on one run. Returns the messages that the states have not taken because a read has begun. */
   #passAlike(run: Event[], following: Event | undefined): Delivery[] {
     const next = following?.type === 'messages' ? following : undefined
     if (isOfStates(run[0])) return this.#outlet.passToStates(run as Delivery[], next)
@@ -161,6 +211,7 @@ export class EventGate {
     return []
   }
 
+  /** During a read, reopens the senders' windows for the held multicasts. */
   #countAsRead(): void {
     const { unread, options } = this.#context
     while (this.#states.reads.isActive && this.#unread.size > 0 && unread.countedBytes < options.heldBytesMax)
@@ -171,15 +222,15 @@ export class EventGate {
     return this.#held.size > 0 && this.#isDurable(this.#held.first!)
   }
 
-  /** Before 0.5: members apply a change on delivery, and only its sender waits for the disks. */
-  get #isInEffect(): boolean {
+  /** Beside a member older than 0.5, all apply a change on delivery, and only its sender waits for the disks. */
+  get #waitsForDisks(): boolean {
     return this.#view?.logged === true && hasFeature(this.#view, STORAGE)
   }
 
-  /** Undefined unless the event has to be durable. */
+  /** The index that must be durable before the event passes, or undefined if it needs no disk. */
   #lastIndexOf(event: Event): number | undefined {
     if (event.type !== 'messages' || event.channel !== GATED || event.index === undefined) return undefined
-    return this.#isInEffect ? event.index + event.count - 1 : undefined
+    return this.#waitsForDisks ? event.index + event.count - 1 : undefined
   }
 
   #isDurable(event: Event): boolean {
@@ -187,7 +238,7 @@ export class EventGate {
     return index === undefined || index <= this.#durability.index
   }
 
-  /** At a member with a log, a state event begins the transfer of the log. */
+  /** Whether the event may overtake held ones. A state event may if it begins the transfer of this member's log. */
   #isExempt(event: Event): boolean {
     if (event.type === 'messages')
       return (
@@ -214,5 +265,8 @@ export class EventGate {
 
 const isOfStates = (event: Event): boolean => event instanceof Delivery && event.channel === GATED
 
-/** Within a batch, listeners and states take turns. So changes and other events go into different ones. */
+/**
+ * Whether two events may pass in one run. The dispatcher gives a batch first to the group's listeners, then to the
+ * services, then to the channels. So changes and other events keep their order only in separate batches.
+ */
 const isAlike = (a: Event, b: Event): boolean => isOfStates(a) === isOfStates(b)

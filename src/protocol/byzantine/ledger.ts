@@ -1,3 +1,32 @@
+/**
+ * The ledger is a member's copy of the decided history: one batch at each height. Members that lag, restart or join
+ * fetch that history from the others, but nobody can keep all of it, and no single member can be trusted to sum it up.
+ * So all members make checkpoints at the same heights, and k + 1 equal digests prove one (B13). A ledger keeps the last
+ * two checkpoints and the batches since the older one. Members finish a checkpoint at different times, and can still
+ * vouch for the older one meanwhile.
+ *
+ * A position sums up the history to a height: the last batch, each member's last claim, and the changes of members.
+ * Such a change, a succession, ends an epoch. The opening is the position at which the next epoch begins. Unlike a
+ * checkpoint it needs nothing from the application, so a newcomer can vote from there before it has the state (B35).
+ *
+ * The following must always hold:
+ *
+ * - A position depends only on the decided batches and the group's settings. It is part of each checkpoint, so any
+ *   local influence would give honest members different digests. The same goes for the height at which one is due.
+ * - The entries have consecutive heights, and end at `position`.
+ * - `roster` lists the members that decide the next height.
+ * - There are at most two checkpoints, and the ledger has every batch after each of them.
+ *
+ * The ledger verifies no signature. Its callers check a decision or a checkpoint before they add it.
+ *
+ * The order of the steps in `append` matters. The old roster has decided the last batch of an epoch, so the claims of
+ * that batch are recorded under the old ranks. Only then does the succession renumber the members. The entry is stored
+ * last, so that its position, and the checkpoint that is made from it, belong to the new epoch. The application fills
+ * that checkpoint later, and further batches may be appended before `addCheckpoint` gets it.
+ *
+ * docs/internals/byzantine.md defines the terms, and the numbered rules such as B13.
+ */
+
 import { invariant } from '../../base/errors.js'
 import { readU32 } from '../../wire/header.js'
 import { type ChannelRun, readBlock } from './block.js'
@@ -13,7 +42,10 @@ import { type PacketContent, Rope } from './rope.js'
 import { digestOf, epochOf, type Roster } from './roster.js'
 import { batchDigest } from './statements.js'
 
-/** What a batch weighs besides its blocks. It bounds the number of certificates that a joiner verifies. */
+/**
+ * A checkpoint is due when the batches since the last one weigh `checkpointBytes`. Each batch weighs this much besides
+ * its blocks, so that small batches bring a checkpoint too. That bounds the certificates that a joiner must verify.
+ */
 const HEIGHT_BYTES = 16_384
 /** The primary changes this often, which bounds the harm of one that is slow on purpose. */
 const TERM_HEIGHTS = 1_024
@@ -39,11 +71,11 @@ export interface ParsedEntry extends LedgerEntry {
   readonly runs: readonly (readonly ChannelRun[] | null)[]
 }
 
-/** The size of the position, the position, and the state of the services and the application. */
+/** Its bytes are the length of the encoded position, that position, and the state of services and application. */
 export interface LedgerCheckpoint extends CheckpointId {
   readonly bytes: Rope
   readonly position: CheckpointPosition
-  /** Reading it copies the bytes of a checkpoint that this member has made. */
+  /** The bytes after the position. A checkpoint that this member has made is in chunks, so each access copies them. */
   readonly state: Uint8Array
 }
 
@@ -84,6 +116,7 @@ export const isJustRestored = ({ height, epoch, successions }: CheckpointPositio
 
 /** The decided history that a member keeps for others: two checkpoints, and the batches since the older one. */
 export class Ledger {
+  /** The position after the last decided batch. */
   position: CheckpointPosition
   /** The position before the first batch. */
   readonly origin: CheckpointPosition
@@ -91,18 +124,26 @@ export class Ledger {
   checkpoints: LedgerCheckpoint[] = []
   /** The total weight of the entries. */
   weight = 0
-  /** The roster of the first epoch. A member that has joined later has its own list here. */
+  /** The roster of the first epoch. A member that has joined in a later one has the list from its options here. */
   readonly founders: Roster
   /** The roster of the next height. */
   roster: Roster
   /** The roster of the previous epoch, if this ledger has passed through it. */
   previous: Roster | undefined
-  /** The first position of this epoch, for as long as the ledger has all batches since. The first epoch has none. */
+  /**
+   * The opening of this epoch, which this member offers to newcomers. They need every batch after it, so it is dropped
+   * together with the first of those batches. The first epoch has no opening.
+   */
   opening: LedgerCheckpoint | undefined
-  /** The entries begin at an opening, so they are of no use to the application until a checkpoint is added. */
+  /**
+   * The ledger has skipped to an opening, and has got no checkpoint since. The member can vote, but cannot join yet:
+   * its application has no state to which it could apply the batches.
+   */
   lacksState = false
   #entries: LedgerEntry[] = []
+  /** The blocks of the entries, by digest. */
   readonly #blocks = new Map<string, Uint8Array>()
+  /** The height of the latest checkpoint, even if it could not be made. Only later ones are accepted. */
   #lastCheckpoint = 0
 
   constructor(roster: Roster) {
@@ -122,7 +163,7 @@ export class Ledger {
     return this.height - this.#entries.length
   }
 
-  /** The primary of round 0. */
+  /** The rank of the primary in round 0: the author of the last batch, or the next member when a term ends. */
   get primary(): number {
     return (this.position.author + (this.height % TERM_HEIGHTS === 0 ? 1 : 0)) % this.roster.size
   }
@@ -131,7 +172,7 @@ export class Ledger {
     return this.#entries[height - this.oldest]
   }
 
-  /** The digest of the roster that decides that height. */
+  /** The digest of the roster that decides that height, or '' if this member must not supply the decision. */
   rosterAt(height: number): string {
     if (height > this.roster.epoch.base) return this.roster.digest
     const { successions } = this.position
@@ -162,6 +203,7 @@ export class Ledger {
     return entries.reduce((sum, { decision }) => sum + weightOf(decision.batch) - HEIGHT_BYTES, 0)
   }
 
+  /** The block, checkpoint or opening with that digest, for a member that fetches it. */
   content(digest: string): PacketContent | undefined {
     return this.#blocks.get(digest) ?? [...this.checkpoints, this.opening].find(each => each?.digest === digest)?.bytes
   }
@@ -200,15 +242,18 @@ export class Ledger {
   }
 
   /**
-   * Adds the checkpoint of a height; null if it could not be made. Forgets what precedes the previous one either way.
-   * Returns false if there is a newer one already.
+   * Adds the checkpoint of a height, and forgets the history before the previous checkpoint. Returns false, and does
+   * nothing, if that height or a later one has had its checkpoint.
+   * @param checkpoint  null if it could not be made. The history is trimmed anyway, so that it stays bounded
    */
   addCheckpoint(height: number, checkpoint: LedgerCheckpoint | null): boolean {
+    invariant(checkpoint === null || checkpoint.height === height, 'a checkpoint is added at its own height')
     const previous = this.#lastCheckpoint
     if (height <= previous) return false
     this.#lastCheckpoint = height
     this.#trim(previous)
     if (checkpoint !== null) this.checkpoints.push(checkpoint)
+    invariant(this.checkpoints.length <= 2, 'a ledger keeps at most two checkpoints')
     this.lacksState &&= checkpoint === null
     return true
   }
@@ -224,6 +269,7 @@ export class Ledger {
     const { height } = position
     const epoch = epochOf(position)
     this.#trim(height)
+    // The checkpoint of this very height must still be accepted.
     this.#lastCheckpoint = height - 1
     this.checkpoints = []
     this.lacksState = true
@@ -234,7 +280,7 @@ export class Ledger {
     this.roster = this.rosterAfter(position)
   }
 
-  /** B24: the batch ends the epoch, and forces a checkpoint. */
+  /** Enters the next epoch after the last batch of this one. A weight of 0 makes a checkpoint due (B24). */
   #succeed(succession: Succession): void {
     const { position, roster: previous } = this
     const epoch = { number: previous.epoch.number + 1, id: position.digest, base: position.height }
@@ -242,6 +288,7 @@ export class Ledger {
     const roster = previous.with(succession.members, epoch, restoration?.group)
     const members = this.membersAfter(position)
     const stays = (name: string): boolean => restoration === undefined && roster.keeps(previous, name)
+    // By new rank: the member's old rank, or -1 for a newcomer. After a restore, all members are newcomers.
     const ranks = roster.names.map(name => (stays(name) ? previous.names.indexOf(name) : -1))
     this.previous = restoration === undefined ? previous : undefined
     this.roster = roster
@@ -261,6 +308,7 @@ export class Ledger {
     this.opening = openingAt(this.position)
   }
 
+  /** Forgets the batches up to that height, and the checkpoints and the opening that would need them. */
   #trim(height: number): void {
     const kept = this.#entries.filter(({ position }) => position.height > height)
     this.checkpoints = this.checkpoints.filter(checkpoint => checkpoint.height >= height)
