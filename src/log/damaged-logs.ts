@@ -1,3 +1,5 @@
+// Rule R26 is defined in docs/internals/recovery.md.
+
 import type { DamagedLogFate, DamagedLogHandler } from '../base/ports.js'
 import { type Disk, type InRoom, isFullError } from './disk.js'
 import { remainsOf } from './remains.js'

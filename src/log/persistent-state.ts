@@ -1,3 +1,5 @@
+// Rule R20 is defined in docs/internals/recovery.md.
+
 import { invariant } from '../base/errors.js'
 import type { LogEntry, LogRecord, LogRemains } from '../base/ports.js'
 import { toHex } from '../wire/bytes.js'

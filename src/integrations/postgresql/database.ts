@@ -1,3 +1,5 @@
+// Rules such as T8 are defined in docs/internals/commit.md.
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg, { type ClientBase, type PoolClient } from 'pg'
 import { HeuristicError, type Participant, type Transaction } from 'tutti/transactions'

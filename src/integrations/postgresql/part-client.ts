@@ -1,3 +1,5 @@
+// Rule T16 is defined in docs/internals/commit.md.
+
 import type { ClientBase } from 'pg'
 import { isolationIn, transactionControlIn } from './statements.js'
 

@@ -1,3 +1,5 @@
+// Rules such as B17 are defined in docs/internals/byzantine.md.
+
 // A process without a record of its votes passes two gates. First it stands by until no other process runs its key,
 // because two of them would contradict each other. Then it stays silent until it cannot repeat a vote (B17).
 

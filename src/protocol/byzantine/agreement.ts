@@ -1,3 +1,5 @@
+// Rules such as B24 are defined in docs/internals/byzantine.md.
+
 import type { SignaturePort } from '../../base/ports.js'
 import type { Approvals } from './approvals.js'
 import { newBackoff } from './backoff.js'

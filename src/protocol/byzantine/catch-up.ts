@@ -1,3 +1,5 @@
+// Rules such as B12 are defined in docs/internals/byzantine.md.
+
 import { newBackoff } from './backoff.js'
 import type { ByzantineStatus, Certified, CheckpointId } from './messages.js'
 import { type ByzantinePeer, nextAfter } from './peers.js'

@@ -1,3 +1,5 @@
+// Rules such as B13 are defined in docs/internals/byzantine.md.
+
 // No certificate covers the state in a checkpoint, but the signed statuses of k + 1 members do (B13). A member keeps
 // them in its log, so that a backup can be checked when the other members are gone.
 import type { LedgerCheckpoint } from './ledger.js'

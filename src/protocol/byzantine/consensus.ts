@@ -1,3 +1,5 @@
+// Rules such as B4 are defined in docs/internals/byzantine.md.
+
 // PBFT for one height. The primary proposes a batch; 2k + 1 prepares lock it; 2k + 1 commits decide it. If a round
 // fails, the next primary collects 2k + 1 round changes and must propose the latest lock among them.
 import { invariant } from '../../base/errors.js'

@@ -1,3 +1,5 @@
+// Rule B27 is defined in docs/internals/byzantine.md.
+
 import { attempt, TuttiError } from '../../base/errors.js'
 import type { LogPort, LogRemains } from '../../base/ports.js'
 import { withoutRemedy } from '../../log/disk.js'

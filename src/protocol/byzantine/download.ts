@@ -1,3 +1,5 @@
+// Rule B13 is defined in docs/internals/byzantine.md.
+
 import { createHash, type Hash } from 'node:crypto'
 import { newBackoff } from './backoff.js'
 import { allocate } from './block.js'

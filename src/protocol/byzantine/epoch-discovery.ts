@@ -1,3 +1,5 @@
+// Rules such as B26 are defined in docs/internals/byzantine.md.
+
 import { certifiedCheckpoints } from './catch-up.js'
 import type { ByzantineStatus, SignedStatus, Succession } from './messages.js'
 import { statusText } from './peers.js'

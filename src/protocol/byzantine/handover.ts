@@ -1,3 +1,5 @@
+// Rules such as B17 are defined in docs/internals/byzantine.md.
+
 // The change from one epoch to the next, as one member sees it:
 //
 //   approvals ─▶ 2k + 1 ─▶ last batch ─┬─▶ a member that stays makes a checkpoint, and votes in the next epoch

@@ -1,3 +1,5 @@
+// Rules such as B29 are defined in docs/internals/byzantine.md.
+
 import { createHash } from 'node:crypto'
 import { TuttiError } from '../../base/errors.js'
 import type { DamagedLogOutcome, LogEntry, LogHandler, LogPort } from '../../base/ports.js'

@@ -1,3 +1,5 @@
+// Rules such as B1 are defined in docs/internals/byzantine.md.
+
 import { hash } from 'node:crypto'
 import { TuttiError } from '../../base/errors.js'
 import type { PublicKeys, SignaturePort } from '../../base/ports.js'

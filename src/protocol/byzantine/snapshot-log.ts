@@ -1,3 +1,5 @@
+// Rule B33 is defined in docs/internals/byzantine.md.
+
 import { allocate } from './block.js'
 import type { LedgerCheckpoint } from './ledger.js'
 import type { SnapshotPart } from './messages.js'

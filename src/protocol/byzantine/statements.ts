@@ -1,3 +1,5 @@
+// Rules such as B7 are defined in docs/internals/byzantine.md.
+
 // Everything that a member signs is one line of text, so a proof can be read, and checked with any ECDSA tool.
 import type { SignaturePort } from '../../base/ports.js'
 import type { FaultProof } from '../../base/types.js'

@@ -1,3 +1,5 @@
+// Rules such as B22 are defined in docs/internals/byzantine.md.
+
 // A succession names the members of the next epoch. With the approvals of 2k + 1 members of the current one, it can be
 // the content of a batch, which ends the epoch.
 import { optionError, TuttiError } from '../../base/errors.js'

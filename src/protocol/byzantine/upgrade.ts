@@ -1,3 +1,5 @@
+// Rule B21 is defined in docs/internals/byzantine.md.
+
 import { PURPOSE } from './equivocation.js'
 import { type ByzantineStatus, SIGNATURE_BYTES } from './messages.js'
 import type { Roster } from './roster.js'

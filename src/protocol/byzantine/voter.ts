@@ -1,3 +1,5 @@
+// Rules such as B2 are defined in docs/internals/byzantine.md.
+
 // The rules that decide what a member may vote for, as pure functions of its record. Each returns the next record, or
 // null if the step is forbidden. A vote exists only as `votesIn(record)`, which the caller sends once the record is
 // on disk (B10).

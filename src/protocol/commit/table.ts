@@ -1,3 +1,5 @@
+// Rules such as T3 are defined in docs/internals/commit.md.
+
 import { invariant } from '../../base/errors.js'
 import { evictOldest } from '../../base/recent.js'
 import { type Decision, departureOf, type Outcome, outcomeOf, type Protocol } from './decision.js'

@@ -1,3 +1,5 @@
+// Rules such as P1 are defined in docs/internals/commit.md.
+
 import { departureOf } from './decision.js'
 import { type CommitStep, TwoPhaseCommit } from './two-phase.js'
 

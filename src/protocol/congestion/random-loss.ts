@@ -1,3 +1,5 @@
+// Schedule C23 is described in docs/internals/schedules.md.
+
 /** The highest loss rate that counts as random. */
 const RANDOM_MAX = 0.3
 /** The most that is added to the estimated rate for its error. */

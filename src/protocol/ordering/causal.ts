@@ -1,3 +1,5 @@
+// Schedule C8 is described in docs/internals/schedules.md.
+
 import { invariant } from '../../base/errors.js'
 import { later } from '../../wire/seqno.js'
 import type { OrderClass, OrderingEffects } from './order-class.js'

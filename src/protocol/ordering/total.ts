@@ -1,3 +1,5 @@
+// Schedules such as C8 are described in docs/internals/schedules.md.
+
 import { distance, later } from '../../wire/seqno.js'
 import type { OrderClass, OrderingEffects } from './order-class.js'
 import { PacketQueue } from './packet-queue.js'

@@ -6,7 +6,7 @@ import { invariant } from '../../base/errors.js'
  *
  * The number is round * 2^16 + rank. Numbers of different proposers therefore differ, and compare by round and then by
  * rank: the pair of an integer and a priest in "The Part-Time Parliament", 2.2. The proposer must never use a round
- * twice (B1).
+ * twice (condition B1 of that paper).
  */
 export type Ballot = number
 

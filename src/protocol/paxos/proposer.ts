@@ -46,7 +46,8 @@ export class Proposer<V> {
   }
 
   /**
-   * The value that must be proposed because it may have been chosen: that of the latest vote among the promises (P2c).
+   * The value that must be proposed because it may have been chosen: that of the latest vote among the promises
+   * ("Paxos Made Simple", P2c).
    * Null: the proposer is free to choose. The value is final only once a quorum has promised.
    */
   get bound(): V | null {

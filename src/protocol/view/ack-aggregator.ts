@@ -1,3 +1,5 @@
+// Schedule C1 is described in docs/internals/schedules.md.
+
 import type { tutti } from '../../wire/generated/control.js'
 import { distance, earlier, later, serial } from '../../wire/seqno.js'
 import type { FeedbackOptions } from './feedback.js'

@@ -1,3 +1,5 @@
+// Schedule C1 is described in docs/internals/schedules.md.
+
 import type { tutti } from '../../wire/generated/control.js'
 import { echoOf, shortBeatOf } from '../../wire/short-beat.js'
 import { STATUS_MS } from '../../wire/timing.js'

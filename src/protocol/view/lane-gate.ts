@@ -1,3 +1,5 @@
+// Schedule C16 is described in docs/internals/schedules.md.
+
 import { distance } from '../../wire/seqno.js'
 import type { FlowControl } from '../multicast/flow-control.js'
 import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../multicast/lane.js'

@@ -1,3 +1,5 @@
+// Schedule C9 is described in docs/internals/schedules.md.
+
 import { Delivery, type Safe, type ViewNumbers } from '../../base/delivery.js'
 import { invariant } from '../../base/errors.js'
 import type { Slab } from '../../base/slab.js'

@@ -1,3 +1,5 @@
+// Schedule C19 is described in docs/internals/schedules.md.
+
 import { type Checker, liveness } from './checker.js'
 import type { History } from './history.js'
 import {

@@ -1,3 +1,5 @@
+// Schedule C4 is described in docs/internals/schedules.md.
+
 import { type Checker, liveness } from './checker.js'
 import { type Life, namesOf, type Stay } from './life.js'
 import { isQuorum } from './quorum.js'

@@ -1,3 +1,5 @@
+// Rule M4 is defined in docs/internals/majority.md.
+
 import { hasFeature, STORAGE } from '../../../wire/features.js'
 import { distance } from '../../../wire/seqno.js'
 import { STATUS_MS } from '../../../wire/timing.js'

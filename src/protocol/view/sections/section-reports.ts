@@ -1,3 +1,5 @@
+// Schedule C1 is described in docs/internals/schedules.md.
+
 import type { Control } from '../../../wire/control-codec.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { distance, earlier, serial } from '../../../wire/seqno.js'

@@ -1,3 +1,5 @@
+// Rule B17 is defined in docs/internals/byzantine.md.
+
 import { FOUNDING_HEIGHTS } from '../../../protocol/byzantine/equivocation.js'
 import type { ByzantineFrame } from '../../../protocol/byzantine/messages.js'
 import type { Violation } from '../../checkers/index.js'
