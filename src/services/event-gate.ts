@@ -109,7 +109,7 @@ export class EventGate {
       if (this.#isExempt(event)) exempt.push(event)
       else this.#hold(event)
     }
-    // Even an empty batch makes the outlet park the held direct messages, and resume the sends that wait.
+    // Even an empty batch lets `Parking` notice the held direct messages, and resumes the sends that wait.
     if (this.#held.size + exempt.length > 0 || ready === 0) this.#outlet.pass(exempt, hasView)
     this.#countAsRead()
     if (!hasView || this.#held.size === 0) return
