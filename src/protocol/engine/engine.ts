@@ -31,6 +31,7 @@ import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
 import { highestBallot } from '../membership/restart/restart-rules.js'
 import { Sightings } from '../membership/sightings.js'
+import { NO_STATES } from '../membership/state-port.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { environmentOf } from '../view/environment.js'
 import type { EventLoopMonitor } from '../view/event-loop-monitor.js'
@@ -60,13 +61,14 @@ const CAUGHT_UP_MS = 250
 export { SAFE_CLASS } from '../../wire/order.js'
 export type { DiskHealth } from '../membership/failure/disk-reports.js'
 export type { LoggedKnowledge } from '../membership/restart/restart-rules.js'
+export type { StatePort } from '../membership/state-port.js'
 export { PENDING, REFUSED, TAKEN } from '../view/send-stream.js'
 export type { Blocker } from './member-status.js'
 
 /**
  * One incarnation of a member, as a function of its inputs. Datagrams, messages of the application, time and random
  * bits are inputs; datagrams, deliveries and events leave through `outbox`. The engine uses no socket, timer or disk.
- * This file has the control flow only.
+ * It asks about the replicated states through the `StatePort`. This file has the control flow only.
  */
 export class Engine {
   readonly outbox = new Outbox()
@@ -166,11 +168,7 @@ export class Engine {
           },
         },
         expect: config.expect ?? 1,
-        mayVote: config.mayVote ?? (() => true),
-        patienceMs: config.patienceMs ?? (() => 0),
-        hasChanges: config.hasChanges ?? (() => false),
-        logNeedsAny: config.logNeedsAny ?? (() => false),
-        writeIndex: config.writeIndex ?? (() => 0),
+        ...(config.states ?? NO_STATES),
         lineage: before?.lineage ?? null,
         ...this.#history,
         disk: config.disk ?? SOUND_DISK,
@@ -216,6 +214,11 @@ export class Engine {
   /** Code that runs for each message avoids this getter: on Node.js 20, a private one calls into V8's runtime. */
   get #current(): ViewStreams | null {
     return this.#views.current
+  }
+
+  /** See `MemberEngine`, which shows a part of this class only through this property. */
+  get crashTolerant(): this {
+    return this
   }
 
   get deadlineMs(): number {
@@ -498,6 +501,11 @@ export class Engine {
     return this.#sends.read(nowMs)
   }
 
+  /** Only a Byzantine group reports its health. */
+  health(): null {
+    return null
+  }
+
   /** See `ViewStreams.lagsMs`. */
   lagsMs(nowMs: number): number[] | undefined {
     return this.#current?.lagsMs(nowMs)
@@ -519,7 +527,7 @@ export class Engine {
     this.#membership.installed?.onStateReceived(nowMs)
   }
 
-  /** The answers of `mayVote` may have changed. */
+  /** The answers of `StatePort.mayVote` may have changed. */
   reviewVotes(nowMs: number): void {
     this.#membership.installed?.reviewVotes(nowMs)
   }
