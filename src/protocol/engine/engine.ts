@@ -31,6 +31,7 @@ import { Tokens } from '../membership/leases/tokens.js'
 import { Membership } from '../membership/membership.js'
 import { highestBallot } from '../membership/restart/restart-rules.js'
 import { Sightings } from '../membership/sightings.js'
+import { NO_STATES } from '../membership/state-port.js'
 import { APPLICATION, type Lane } from '../multicast/lane.js'
 import { environmentOf } from '../view/environment.js'
 import type { EventLoopMonitor } from '../view/event-loop-monitor.js'
@@ -60,13 +61,14 @@ const CAUGHT_UP_MS = 250
 export { SAFE_CLASS } from '../../wire/order.js'
 export type { DiskHealth } from '../membership/failure/disk-reports.js'
 export type { LoggedKnowledge } from '../membership/restart/restart-rules.js'
+export type { StatePort } from '../membership/state-port.js'
 export { PENDING, REFUSED, TAKEN } from '../view/send-stream.js'
 export type { Blocker } from './member-status.js'
 
 /**
  * One incarnation of a member, as a function of its inputs. Datagrams, messages of the application, time and random
  * bits are inputs; datagrams, deliveries and events leave through `outbox`. The engine uses no socket, timer or disk.
- * This file has the control flow only.
+ * It asks about the replicated states through the `StatePort`. This file has the control flow only.
  */
 export class Engine {
   readonly outbox = new Outbox()
@@ -166,11 +168,7 @@ export class Engine {
           },
         },
         expect: config.expect ?? 1,
-        mayVote: config.mayVote ?? (() => true),
-        patienceMs: config.patienceMs ?? (() => 0),
-        hasChanges: config.hasChanges ?? (() => false),
-        logNeedsAny: config.logNeedsAny ?? (() => false),
-        writeIndex: config.writeIndex ?? (() => 0),
+        ...(config.states ?? NO_STATES),
         lineage: before?.lineage ?? null,
         ...this.#history,
         disk: config.disk ?? SOUND_DISK,
@@ -216,6 +214,11 @@ export class Engine {
   /** Code that runs for each message avoids this getter: on Node.js 20, a private one calls into V8's runtime. */
   get #current(): ViewStreams | null {
     return this.#views.current
+  }
+
+  /** See `MemberEngine`, which shows a part of this class only through this property. */
+  get crashTolerant(): this {
+    return this
   }
 
   get deadlineMs(): number {
@@ -320,7 +323,7 @@ export class Engine {
 
   /** The host of a member reports that no process listens at `endpoint`. */
   refused(endpoint: Endpoint, nowMs: number): void {
-    if (!this.#isClosed) this.#membership.watch?.onPortClosed(endpoint, nowMs)
+    if (!this.#isClosed) this.#membership.installed?.onPortClosed(endpoint, nowMs)
   }
 
   /** Others reach this member at `endpoint` from now on. */
@@ -338,12 +341,12 @@ export class Engine {
     this.#packetBytesMax = Math.max(this.#packetBytesMax, packetBytes)
     this.#isResized = true
     this.#sender.resize(packetBytes)
-    this.#membership.watch?.onResized(nowMs)
+    this.#membership.installed?.onResized(nowMs)
   }
 
   /** The host was suspended, and the clock stood still meanwhile. */
   resumed(nowMs: number): void {
-    this.#membership.watch?.onResumed(nowMs)
+    this.#membership.installed?.onResumed(nowMs)
   }
 
   /** Founds a new lineage with this member alone, unless the group has excluded it in this turn. */
@@ -426,7 +429,7 @@ export class Engine {
     if (this.#isClosed || this.#membership.isListening) return
     this.#bulkStreams.endTurn()
     const current = this.#current
-    current?.onMembership(this.#membership.hasQuorum, this.#membership.watch?.isWaking ?? false)
+    current?.onMembership(this.#membership.hasQuorum, this.#membership.installed?.isWaking ?? false)
     current?.endTurn(nowMs)
     for (const stream of this.#direct.all) {
       stream.endTurn(nowMs, this.#departure.hasBegun)
@@ -442,7 +445,7 @@ export class Engine {
   }
 
   get #isSettled(): boolean {
-    return !this.#departure.hasBegun && this.status.isSettled && this.#membership.watch?.isSteady === true
+    return !this.#departure.hasBegun && this.status.isSettled && this.#membership.installed?.isSteady === true
   }
 
   /**
@@ -499,6 +502,11 @@ export class Engine {
     return this.#sends.read(nowMs)
   }
 
+  /** Only a Byzantine group reports its health. */
+  health(): null {
+    return null
+  }
+
   /** See `ViewStreams.lagsMs`. */
   lagsMs(nowMs: number): number[] | undefined {
     return this.#current?.lagsMs(nowMs)
@@ -517,12 +525,12 @@ export class Engine {
   /** The application has received the group's state, so this member may vote. */
   stateReceived(nowMs: number): void {
     this.self.state = 'held'
-    this.#membership.watch?.onStateReceived(nowMs)
+    this.#membership.installed?.onStateReceived(nowMs)
   }
 
-  /** The answers of `mayVote` may have changed. */
+  /** The answers of `StatePort.mayVote` may have changed. */
   reviewVotes(nowMs: number): void {
-    this.#membership.watch?.reviewVotes(nowMs)
+    this.#membership.installed?.reviewVotes(nowMs)
   }
 
   /** Tells all members that this one has the current view on disk, and the messages up to `index`. */
@@ -530,9 +538,9 @@ export class Engine {
     this.#current!.announceStored(index)
   }
 
-  /** See `ViewChangeCoordinator`. */
+  /** See `InstalledView`. */
   handOverJoiners(nowMs: number): void {
-    this.#membership.watch?.handOverJoiners(nowMs)
+    this.#membership.installed?.handOverJoiners(nowMs)
   }
 
   /** Probes an endpoint outside the view. If its port is closed, the network reports that. */
@@ -565,7 +573,7 @@ export class Engine {
     const isLagging =
       !this.#parked.isEmpty || this.#eventLoop.isBlocked || this.#nowMs < this.#unparkedAtMs + CAUGHT_UP_MS
     const reason = reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs)
-    this.#views.exclude(cut, this.#membership.watch?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason, isStale)
+    this.#views.exclude(cut, this.#membership.installed?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason, isStale)
   }
 
   /** The state for the next incarnation, after the group has excluded this one. */

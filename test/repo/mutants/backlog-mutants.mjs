@@ -39,21 +39,21 @@ export const backlogMutants = [
   },
   {
     name: 'backlog: lets a report overtake writes that then count',
-    file: 'src/services/replica/directory-locator.ts',
-    find: 'if (!position.view.logged) this.#states.takeBackWrites()',
+    file: 'src/services/replica/elected-source.ts',
+    find: 'this.#states.writes.takeBack()',
     replace: '',
     tests,
   },
   {
     name: 'backlog: repeats the release of a lock before the writes of its holder',
     file: 'src/services/replica/write-queue.ts',
-    find: 'this.#copy.traits.trailsOtherWrites && this.#states.hasUnsentWrites',
+    find: 'this.#copy.traits.trailsOtherWrites && this.#states.writes.hasUnsent',
     replace: 'false',
     tests,
   },
   {
     name: 'backlog: closes a state before its writes',
-    file: 'src/services/replica/directory-locator.ts',
+    file: 'src/services/replica/directory-round.ts',
     find: "notice[0] === 'close'",
     replace: 'false',
     tests,
@@ -75,8 +75,8 @@ export const backlogMutants = [
   {
     name: 'backlog: lets a call wait for ever behind the messages of former members',
     file: 'src/runtime/unread/read-ahead.ts',
-    find: 'return engine.parked.of(type, sender)',
-    replace: 'return engine.parked.of(type, sender) - engine.parked.excess',
+    find: 'return engine.crashTolerant.parked.of(type, sender)',
+    replace: 'return engine.crashTolerant.parked.of(type, sender) - engine.crashTolerant.parked.excess',
     tests,
   },
 ]

@@ -17,7 +17,7 @@ export const contractMutants = [
   {
     name: 'contract: a minority confirms what was in flight',
     file: 'src/protocol/membership/membership.ts',
-    find: '!isConfirming(watch.view, decision)',
+    find: '!isConfirming(installed.view, decision)',
     replace: 'false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },
@@ -44,15 +44,15 @@ export const contractMutants = [
   },
   {
     name: 'contract: survivors believe another host',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
-    find: 'areSurvivors && this.quorumLoss.mayBeMisled',
+    file: 'src/protocol/membership/installed-view.ts',
+    find: 'this.quorumLoss.mayBeMisled',
     replace: 'false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },
   {
     name: 'contract: a presumption believes another host',
     file: 'src/protocol/membership/membership.ts',
-    find: 'watch.quorumLoss.mayBeMisled',
+    find: 'installed.quorumLoss.mayBeMisled',
     replace: 'false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },

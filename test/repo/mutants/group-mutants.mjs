@@ -3,7 +3,7 @@ export const groupMutants = [
   {
     name: 'accepts a control packet of its view from any endpoint',
     file: 'src/protocol/engine/router.ts',
-    find: 'if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return',
+    find: 'if (!isMember && !membership.installed?.acceptsFromOutsider(body.decide)) return',
     replace: 'if (!isMember && rank < 0) return',
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
@@ -24,7 +24,7 @@ export const groupMutants = [
   {
     name: 'accepts no decision from a joiner',
     file: 'src/protocol/engine/router.ts',
-    find: 'if (!isMember && !membership.watch?.acceptsFromOutsider(body.decide)) return',
+    find: 'if (!isMember && !membership.installed?.acceptsFromOutsider(body.decide)) return',
     replace: 'if (!isMember) return',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
   },
@@ -38,8 +38,8 @@ export const groupMutants = [
   {
     name: 'waits forever for packets that no member can resend',
     file: 'src/protocol/membership/membership.ts',
-    find: 'if (this.watch?.streams.isBroken) return',
-    replace: 'if (this.watch?.streams.isBroken && nowMs < 0) return',
+    find: 'if (this.installed?.streams.isBroken) return',
+    replace: 'if (this.installed?.streams.isBroken && nowMs < 0) return',
     tests: ['test/protocol/scenarios/forgeries.test.ts'],
   },
   {
@@ -66,8 +66,8 @@ export const groupMutants = [
   {
     name: 'leads at once after a further change of the view',
     file: 'src/protocol/membership/leases/leadership.ts',
-    find: 'remaining.includes(this.#leader) || isDeposed ? untilMs : leadersMs',
-    replace: 'remaining.includes(this.#leader) || isDeposed ? untilMs : nowMs',
+    find: 'excluded.includes(this.#leader) || isDeposed ? untilMs : leadersMs',
+    replace: 'excluded.includes(this.#leader) || isDeposed ? untilMs : nowMs',
     tests: ['test/protocol/membership/leader.test.ts'],
   },
   {
@@ -87,7 +87,7 @@ export const groupMutants = [
   {
     name: 'delivers total order at once after a pause',
     file: 'src/protocol/engine/engine.ts',
-    find: 'this.#membership.watch?.isWaking ?? false',
+    find: 'this.#membership.installed?.isWaking ?? false',
     replace: 'false',
     tests: ['test/protocol/membership/leader.test.ts'],
   },
@@ -241,7 +241,7 @@ export const groupMutants = [
   {
     name: 'joiners: leaves at once although it has admitted a joiner that needs its replicated states',
     file: 'src/protocol/membership/membership.ts',
-    find: 'this.#hasLateJoiners || ',
+    find: 'leaving.hasLateJoiners || ',
     replace: '',
     tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
   },

@@ -28,15 +28,15 @@ export const scalingMutants = [
   ),
   mutant(
     'a server pledges before the view is on disk',
-    'protocol/membership/view-change-coordinator',
+    'protocol/membership/installed-view',
     'act => effects.persistVote(0, null, act)',
     'act => act()',
     PLEDGES,
   ),
   mutant(
     'a holder relies on pledges after its vote',
-    'protocol/membership/view-change-coordinator',
-    ' || this.#agreement.vote !== undefined',
+    'protocol/membership/leases/leases',
+    ' || this.#context.ballot.vote !== undefined',
     '',
     PLEDGES,
   ),
@@ -77,7 +77,7 @@ export const scalingMutants = [
   ),
   mutant(
     'a stalled holder relies on a timeout that the next view may lower',
-    'protocol/membership/view-change-coordinator',
+    'protocol/membership/installed-view',
     'if (!this.#agreement.isClosing) return failureTimeoutMs',
     'if (true) return failureTimeoutMs',
     MOVES,
@@ -133,7 +133,7 @@ export const scalingMutants = [
   ),
   mutant(
     'locks do not wait for the lease of a host with the only table',
-    'services/replica/directory-locator',
+    'services/replica/elected-source',
     'areLong(awaited, HANDOVER_MS)',
     'areLong(awaited, 0 * HANDOVER_MS)',
     'recipes/absent-lock-table',
@@ -141,8 +141,8 @@ export const scalingMutants = [
   mutant(
     'a claim that was won before a merge counts after it',
     'recipes/run-once',
-    'if (hasWon && group.refreshingStates === undefined && ',
-    'await group.refreshingStates; if (hasWon && winners.state.get(key) === id && ',
+    'if (hasWon && group.internals.refreshingStates === undefined && ',
+    'await group.internals.refreshingStates; if (hasWon && winners.state.get(key) === id && ',
     'recipes/run-once-merge',
   ),
   mutant(

@@ -34,7 +34,7 @@ export const staleMutants = [
   ],
   [
     'an elected copy aborts what is undecided',
-    'src/services/replica/directory-locator.ts',
+    'src/services/replica/elected-source.ts',
     'if (isStale || loss !== undefined) copy',
     'if (loss !== undefined) copy',
     COPIES,
@@ -104,7 +104,7 @@ export const staleMutants = [
   ],
   [
     'survivors forget their ancestors',
-    `${MEMBERSHIP}/agreement/next-view.ts`,
+    `${MEMBERSHIP}/agreement/new-lineage.ts`,
     'ancestors: ancestorsFrom(next)',
     'ancestors: undefined',
     STATE,

@@ -3,7 +3,7 @@ export const viewMutants = [
   {
     name: 'delivers messages after its promise',
     file: 'src/protocol/view/view-streams.ts',
-    find: 'if (this.isWedged) return\n    incoming.handOver',
+    find: 'if (this.out.isWedged) return\n    incoming.handOver',
     replace: 'incoming.handOver',
     tests: [
       'test/protocol/scenarios/decision.test.ts',
@@ -229,8 +229,8 @@ export const viewMutants = [
   {
     name: 'suspects others for the time of its own pause',
     file: 'src/protocol/membership/membership.ts',
-    find: 'if (pauseMs > 0) this.watch?.onPause',
-    replace: 'if (pauseMs < 0) this.watch?.slept',
+    find: 'if (pauseMs > 0) this.installed?.onPause',
+    replace: 'if (pauseMs < 0) this.installed?.onPause',
     tests: ['test/group/lineages.test.ts'],
   },
   {
@@ -243,7 +243,7 @@ export const viewMutants = [
   {
     name: 'gives up its lineage alone though a quorum could decide that',
     file: 'src/protocol/membership/discovery/beacons.ts',
-    find: 'return watch.hasQuorum ? { into',
+    find: 'return installed.hasQuorum ? { into',
     replace: 'return false ? { into',
     tests: ['test/group/membership.test.ts'],
   },
@@ -291,7 +291,7 @@ export const viewMutants = [
   },
   {
     name: 'sets its timer for a change that another member must begin',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
+    file: 'src/protocol/membership/installed-view.ts',
     find: 'if (!isCoordinator) return Number.POSITIVE_INFINITY',
     replace: 'if (!isCoordinator) return this.#changes.dueAtMs(nowMs)',
     tests: [
@@ -319,7 +319,7 @@ export const viewMutants = [
   },
   {
     name: 'claims a quorum though it has received nothing since its pause',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
+    file: 'src/protocol/membership/installed-view.ts',
     find: ' && this.detector.isHeardSincePause(rank))',
     replace: ')',
     tests: ['test/group/membership.test.ts'],
@@ -354,7 +354,7 @@ export const viewMutants = [
   },
   {
     name: 'gives every joiner a vote at once',
-    file: 'src/protocol/membership/agreement/next-view.ts',
+    file: 'src/protocol/membership/agreement/voting-by-members.ts',
     find: '2 * able.filter(({ voter }) => voter).length || members.length',
     replace: 'members.length',
     tests: ['test/protocol/scenarios/restarts.test.ts'],
@@ -396,7 +396,7 @@ export const viewMutants = [
   },
   {
     name: 'never announces its features',
-    file: 'src/protocol/membership/view-change-coordinator.ts',
+    file: 'src/protocol/membership/installed-view.ts',
     find: 'if (this.#announcements.due(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)',
     replace: 'this.#announcements.due(nowMs)',
     tests: ['test/protocol/scenarios/features.test.ts'],
@@ -411,7 +411,7 @@ export const viewMutants = [
   {
     name: 'treats a provisional lineage as established',
     file: 'src/protocol/membership/discovery/beacons.ts',
-    find: 'watch.view.expect > 0 &&',
+    find: 'installed.view.expect > 0 &&',
     replace: 'false &&',
     tests: ['test/protocol/membership/precedence.test.ts'],
   },
@@ -522,7 +522,7 @@ export const viewMutants = [
   },
   {
     name: 'gives a vote without asking mayVote',
-    file: 'src/protocol/membership/agreement/next-view.ts',
+    file: 'src/protocol/membership/agreement/voting-by-members.ts',
     find: 'voter || mayVote(incarnation)',
     replace: 'true',
     tests: ['test/protocol/scenarios/roles.test.ts'],
