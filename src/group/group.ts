@@ -305,8 +305,8 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   /**
-   * Opens this member's copy of a state that members change in total order. Resolves when this member has received the
-   * state from the others that replicate it, or has created the initial state because there are none.
+   * Opens this member's copy of a state that members change in total order. Resolves when this member has the state. It
+   * comes from another member that replicates it, or else from the log, or else from `initial`.
    */
   replicate<State, Change, Result = AnyResult>(
     name: string,

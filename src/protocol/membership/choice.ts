@@ -95,12 +95,12 @@ export interface Searcher {
  */
 const mustFoundToKeepState: Condition<Searcher> = (s, seen, nowMs) => {
   const hasListened = nowMs >= s.fromMs + OWN_LINEAGE_MS && !seen.has('own pause', nowMs)
-  if (!hasListened || seen.has('senior group', nowMs) || seen.has('better heir', nowMs)) return false
+  if (!hasListened || seen.has('prevailing group', nowMs) || seen.has('better heir', nowMs)) return false
   const isNewcomerUnanswered =
     seen.has('newcomer', nowMs) &&
     seen.hasLasted('newcomer', NEWCOMER_MS, nowMs) &&
     nowMs >= seen.untilMs('group', OWN_LINEAGE_MS)
-  return isNewcomerUnanswered || seen.has('junior group', nowMs)
+  return isNewcomerUnanswered || seen.has('yielding group', nowMs)
 }
 
 /**
@@ -138,7 +138,8 @@ interface Invited {
 }
 
 const invitedFromMs = (seen: Sightings): number => seen.last('invitation')?.sinceMs ?? 0
-const mayLoseState = (s: Invited, seen: Sightings): boolean => s.isHeir && seen.last('senior group')?.lineage !== s.into
+const mayLoseState = (s: Invited, seen: Sightings): boolean =>
+  s.isHeir && seen.last('prevailing group')?.lineage !== s.into
 
 /**
  * Whether a member without a view accepts an invitation. All vetoes precede the first rule that joins: the member must
@@ -153,11 +154,11 @@ export const JOINING = [
   // 4. They confirm writes, which the merge with the group discards.
   ['wait', 'just excluded', s => s.rejoinAtMs !== undefined && s.rejoinAtMs + OWN_LINEAGE_MS],
   ['wait', 'own lineage', (s, seen) => s.rejoinAtMs !== undefined && seen.untilMs('own quorum')],
-  // An invitation does not show whether newcomers have sent it, and joining those would discard this member's state.
+  // An invitation does not show whether newcomers have sent it, and joining those could discard this member's state.
   // So it waits for a beacon of that group, but not for ever: with `peers`, none may arrive.
   ['wait', 'heir', (s, seen) => mayLoseState(s, seen) && invitedFromMs(seen) + PRESENT_MS],
-  // The beacon has shown newcomers. They give way once this member or a better heir has founded the group.
-  ['wait', 'junior group', (s, seen) => mayLoseState(s, seen) && seen.untilMs('junior group')],
+  // The beacon has shown a group that will give way once this member or a better heir has founded its own.
+  ['wait', 'yielding group', (s, seen) => mayLoseState(s, seen) && seen.untilMs('yielding group')],
   ['join', 'no other invitation', (s, seen) => (seen.last('accepted invitation')?.lineage ?? s.into) === s.into],
   // Two groups that do not reach each other may both invite it. One would then wait for a member that never comes.
   ['wait', 'invited elsewhere', (_, seen) => (seen.last('accepted invitation')?.sinceMs ?? 0) + INVITATION_MS],

@@ -17,8 +17,8 @@ const VALID_MS = {
   'better founder': 1_000, // a group, a log or a joiner with precedence; also this member's own damaged log
   'own pause': SEARCH_MS,
   newcomer: 1_000, // a process without a past requests to join, and would replace this heir's `state`
-  'junior group': PRESENT_MS, // it would give way to one that this heir founds
-  'senior group': PRESENT_MS, // it would not
+  'yielding group': PRESENT_MS, // it would give way to one that this heir founds
+  'prevailing group': PRESENT_MS, // it would not
   'better heir': PRESENT_MS, // another excluded member of this heir's lineage has a better copy
   invitation: ANSWER_MS,
   'accepted invitation': FOREVER,

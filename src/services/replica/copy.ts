@@ -235,7 +235,7 @@ export class Copy {
    * For a copy that is not current: whether it is a custom state that has just been opened. The application may have
    * been deployed with another `apply` since the log was written. A replay could then differ from the holders' copies.
    */
-  get hasNewCode(): boolean {
+  get mayHaveNewCode(): boolean {
     return this.machine instanceof CustomMachine && this.#suspendedAt === undefined
   }
 
@@ -255,7 +255,9 @@ export class Copy {
    */
   get mayCatchUp(): boolean {
     if (!this.mayBeLarge || this.#interruption.needsHolder || this.#log === undefined) return false
-    return this.#suspendedAt === undefined ? this.#log.isContinued && !this.hasNewCode : this.#resumableAt !== undefined
+    return this.#suspendedAt === undefined
+      ? this.#log.isContinued && !this.mayHaveNewCode
+      : this.#resumableAt !== undefined
   }
 
   /** The place after which the log's changes continue this data. `#replay` checks that the log has that place. */
@@ -453,7 +455,7 @@ export class Copy {
     this.#context.reporter.possibleLoss(`${problem}. Any changes that the group committed without this member are lost`)
   }
 
-  /** Loads a state without a holder from this member's log. @param upTo  index at which the backlog begins */
+  /** Reads this member's log, because nobody holds the state. @param upTo  index at which the backlog begins */
   loadFromLog(upTo: number): void {
     const log = this.#log
     invariant(log !== undefined && this.#position.view.logged, "a copy replays only its group's log")

@@ -19,7 +19,7 @@
 //
 // - If c and d have not changed the state, b's history wins in either lineage. The copy of b is elected, and c and d
 //   fetch it. The dead may have confirmed changes without b, so b warns with TUTTI_POSSIBLE_LOSS (`Copy.isStale`). To
-//   make this the usual case, a founder that has heard b keeps all states closed for a moment (former-members.ts).
+//   make this the usual case, a founder that has heard b lets nobody open a state for a moment (former-members.ts).
 // - If they have changed it, there are two histories, and these are never combined. The history of the lineage that
 //   continues wins (membership/quorum/precedence.ts). The other side fetches it, and reports its copies as discarded.
 

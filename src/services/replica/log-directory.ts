@@ -26,7 +26,7 @@ export class LogDirectory extends Directory {
   }
 
   /** Whether another voter is loading the state, or has sought it first and so reads it from its log. */
-  isReplayedFor(name: string, seeker: string): boolean {
+  awaitsOtherVoter(name: string, seeker: string): boolean {
     const statuses = [...this.byName.get(name)!.statuses]
     const own = statuses.findIndex(([incarnation]) => incarnation === seeker)
     return statuses.some(

@@ -64,7 +64,7 @@ export class LogSource implements StateSource {
     if (holders.length > 0 && !copy.mayCatchUp) return round.announceFetch(copy, holders)
     if (round.roleOf(copy) !== 'seeking') return round.announceStatus(copy)
     if (log === undefined) return
-    if (copy.hasNewCode && round.directory!.isReplayedFor(copy.name, round.self)) return
+    if (copy.mayHaveNewCode && round.directory!.awaitsOtherVoter(copy.name, round.self)) return
     copy.beginBacklog(UNCHANGED)
     if (holders.length > 0) copy.catchUp(position.index)
     else copy.loadFromLog(position.index)

@@ -60,12 +60,12 @@ enumerate('founding', FOUNDING, rules => {
     demand(!founds(s.past === 'new' ? 299 : 9_999), 'it listens first', s)
     demand(!founds(20_100, sighted('own pause', 20_000)), 'it listens again after a pause', s)
     if (s.past === 'excluded' && s.mayFound && s.log === 'nothing') {
-      const seen = sighted('junior group')
+      const seen = sighted('yielding group')
       demand(!founds(600, seen) && founds(700, seen), 'an heir listens, and then founds beside newcomers', s)
-      const other = sighted('junior group')
+      const other = sighted('yielding group')
       other.note('better heir', 0)
       demand(!founds(700, other), 'but not beside a better heir', s)
-      seen.note('senior group', 0)
+      seen.note('prevailing group', 0)
       demand(!founds(700, seen), 'but not beside its own group', s)
     }
     if (!founds(20_000)) continue
@@ -88,7 +88,7 @@ enumerate('founding', FOUNDING, rules => {
 })
 
 enumerate('an invitation', JOINING, rules => {
-  const kinds = [undefined, 'group', 'own quorum', 'accepted invitation', 'senior group'] as const
+  const kinds = [undefined, 'group', 'own quorum', 'accepted invitation', 'prevailing group'] as const
   for (const s of all({
     into: ['x', 'y'],
     hasDiskFailed: BOTH,
@@ -102,13 +102,13 @@ enumerate('an invitation', JOINING, rules => {
     const isDeaf = s.deafUntilMs > 0 && s.kind !== 'group'
     const mayReturn = s.rejoinAtMs === 0 || (s.rejoinAtMs !== undefined && s.kind === 'own quorum')
     const isTaken = s.kind === 'accepted invitation' && s.into !== 'x'
-    const mayBeWiped = s.isHeir && !(s.kind === 'senior group' && s.into === 'x')
+    const mayBeWiped = s.isHeir && !(s.kind === 'prevailing group' && s.into === 'x')
     demand(
       joins(600) !== (s.hasDiskFailed || isDeaf || mayReturn || isTaken || mayBeWiped),
       'it joins unless it has a reason',
       s,
     )
-    const seen = sighted('junior group', 59_000, s.into)
+    const seen = sighted('yielding group', 59_000, s.into)
     if (s.isHeir) demand(choose(rules, s, seen, 60_000).act === 'wait', 'an heir never joins known newcomers', s)
   }
 })

@@ -122,8 +122,8 @@ export const contractMutants = [
   {
     name: "contract: an heir joins a newcomer's group",
     file: 'src/protocol/membership/discovery/discovery.ts',
-    find: "isJunior ? 'junior group'",
-    replace: "false ? 'junior group'",
+    find: "isJunior ? 'yielding group'",
+    replace: "false ? 'yielding group'",
     tests: ['test/protocol/scenarios/newcomers.test.ts'],
   },
   {

@@ -126,7 +126,7 @@ export const staleMutants = [
   [
     'an heir joins known newcomers',
     `${MEMBERSHIP}/choice.ts`,
-    "mayLoseState(s, seen) && seen.untilMs('junior group')",
+    "mayLoseState(s, seen) && seen.untilMs('yielding group')",
     'false',
     STATE,
   ],

@@ -18,7 +18,7 @@ import { isBlank, missing, originIn } from '../restart/restart-rules.js'
 import type { Sighting, Sightings } from '../sightings.js'
 import { joinRequest } from './admission.js'
 import { claimIn } from './beacons.js'
-import { isBetterHeir, wouldYield } from './heir.js'
+import { isBetterHeir, yieldsToHeir } from './heir.js'
 import { type JoinBlocker, joinBlockerOf, REACHED } from './join-blockers.js'
 import { WitnessFounding } from './witness-founding.js'
 
@@ -49,7 +49,8 @@ const PLEDGED =
  * Looks for a group, or founds one. It repeats its request to join, with randomized exponential back-off, until a view
  * includes this member. A sign of an established group or of other joiners delays founding.
  *
- * Invariant: of joiners that can reach each other, only the one with the lowest incarnation founds a group.
+ * Invariant: of new processes that can reach each other, only the one with the lowest incarnation founds a group. An
+ * heir may found one before it or beside it (heir.ts).
  */
 export class Discovery {
   /** The view that continues the group of this member's log, once it is chosen. */
@@ -103,7 +104,7 @@ export class Discovery {
     this.#deadlineMs = fromMs
     const { self, persisted, decisions, profile } = options
     const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
-    const log = (persisted?.index ?? 0) > 0 ? 'messages' : this.#hasHistory ? 'views' : 'nothing'
+    const log = (persisted?.index ?? 0) > 0 ? 'messages' : this.#hasEstablishedLog ? 'views' : 'nothing'
     if (profile.role === 'witness' && self.hasLog && profile.servers !== undefined)
       this.#witnesses = new WitnessFounding(self.incarnation, profile.servers)
     const mayFound = profile.role === undefined || this.#witnesses !== undefined
@@ -138,7 +139,7 @@ export class Discovery {
   }
 
   /** Whether this member's log is that of an established group, even one without messages. */
-  get #hasHistory(): boolean {
+  get #hasEstablishedLog(): boolean {
     return this.#options.persisted?.last !== undefined && !this.hasBlankLog
   }
 
@@ -200,7 +201,7 @@ export class Discovery {
     // Members without logs may have started first. Only a beacon shows whether this member has to fit their group.
     const coordinator = this.#seen.last('coordinator')?.from
     const isHeeded = coordinator !== undefined && isSame(coordinator, from)
-    if (refuse.code === 'ERR_TUTTI_OPTION' && !isHeeded && (this.#hasHistory || this.#origin !== undefined))
+    if (refuse.code === 'ERR_TUTTI_OPTION' && !isHeeded && (this.#hasEstablishedLog || this.#origin !== undefined))
       return false
     this.#seen.note('refusal', nowMs)
     return this.#lineage === null || this.#options.decisions.lastMembers.some(({ endpoint }) => isSame(endpoint, from))
@@ -236,14 +237,14 @@ export class Discovery {
   onBeacon(beacon: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
     const { lineage, origin, canDecide, forks, substance } = beacon
     // Members without logs that still wait for their group join this one's as soon as it has restarted.
-    if (this.#hasHistory && forks === PROVISIONAL_FORKS && !substance?.logged)
+    if (this.#hasEstablishedLog && forks === PROVISIONAL_FORKS && !substance?.logged)
       return this.#seen.note('group without logs', nowMs)
     const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
     if (this.#origin !== undefined && this.#origin !== theirs) return
     if (canDecide && lineage && toHex(lineage) === this.#lineage) this.#seen.note('own quorum', nowMs)
     if (this.heirOf !== undefined && lineage?.length === LINEAGE_BYTES) {
-      const isJunior = wouldYield(claimIn(beacon), this.heirOf, this.#options)
-      this.#seen.note(isJunior ? 'junior group' : 'senior group', nowMs, { lineage: toHex(lineage) })
+      const isYielding = yieldsToHeir(claimIn(beacon), this.heirOf, this.#options)
+      this.#seen.note(isYielding ? 'yielding group' : 'prevailing group', nowMs, { lineage: toHex(lineage) })
     }
     this.#onGroupFound(canDecide === true, nowMs)
     this.#seen.note('coordinator', nowMs, { from })

@@ -20,18 +20,19 @@ import { isYounger, type LineageClaim, PROVISIONAL_FORKS, precedes } from '../qu
  *   long enough. They join it, and receive its state. An heir with only replicated states just repeats its request to
  *   join. The newcomer with the lowest incarnation then founds a group, but for a short time lets nobody open a state
  *   without the heir (services/replica/former-members.ts). One of the next two cases follows.
- * - Their group would lose a merge against the heir alone (`wouldYield`), and is a 'junior group'. The heir ignores its
- *   invitations, and founds a lineage beside it. The newcomers end their lineage, join the heir, and receive its state.
- * - Their group would win, and is a 'senior group'. The heir joins it. Their snapshot replaces the heir's `state`. The
- *   heir offers its replicated states to their directory (services/replica/directory.ts), and they survive unless the
- *   newcomers have changed them too.
+ * - Their group would lose a merge against the heir alone, and is a 'yielding group'. The heir ignores its invitations,
+ *   and founds a lineage beside it. The newcomers end their lineage, join the heir, and receive its state.
+ * - Their group would win, and is a 'prevailing group'. The heir joins it. Their snapshot replaces the heir's `state`.
+ *   The heir offers its replicated states (services/replica/elected-directory.ts). Each of them survives unless the
+ *   newcomers have changed that state too.
  *
  * The heir is older, so it wins a tie against one newcomer. But it counts as one member, so *two* newcomers win once
- * they have as much history as the heir: a message, or a change of a replicated state if the heir has such changes.
- * And if `servers` or `expect` asks for two members, their group is established, whereas the heir's would be
- * provisional. They then win even without any history.
+ * they have as much history as the heir. If the heir has changed a replicated state, they need such a change too.
+ * Otherwise any message will do, even one that tutti sends when they open a map. With `servers: 3` or `expect: 2`,
+ * their group is established, whereas the heir's would be provisional. They then win even without any history.
  *
- * An heir that founds a group warns that its copy may be stale (staleness.ts).
+ * An heir that founds a group warns that its copy may be stale (membership.ts). An heir that joins the newcomers warns
+ * when its copy is elected, replaced or discarded.
  */
 
 /** The first view of the heir of `last`. It inherits no weight, so the old group wins if it still runs elsewhere. */
@@ -41,7 +42,7 @@ export function heirView(last: AgreedView, options: MembershipOptions): AgreedVi
 }
 
 /** Whether `theirs` is a new group that would give way to the one that the heir of `last` can found. */
-export function wouldYield(theirs: LineageClaim, last: AgreedView, options: MembershipOptions): boolean {
+export function yieldsToHeir(theirs: LineageClaim, last: AgreedView, options: MembershipOptions): boolean {
   const { lineage, origin, expect } = heirView(last, options)
   const { CHANGES, MESSAGES } = tutti.Substance.History
   const hasChanges = options.hasChanges()

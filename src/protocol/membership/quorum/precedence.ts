@@ -19,7 +19,7 @@ import { type AgreedView, headcount } from '../../../wire/view-codec.js'
  * 4. Has changed a replicated state, and meets a `quorumMin` above 1. This precedes weight, because a majority has
  *    confirmed those changes, however large the other lineage once was.
  * 5. Has more weight (`weightOf`). This precedes the current size, so that a lone survivor wins against several
- *    servers that have restarted empty.
+ *    servers that have restarted empty. Weight does not count if one lineage has forked from the other.
  * 6. Has forked less often, that is, continued without a quorum. The primary side of a partition stays primary.
  * 7. Has more history: changes of a replicated state, then any messages, then none.
  * 8. Has more voters and followers.
