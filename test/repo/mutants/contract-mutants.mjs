@@ -122,7 +122,7 @@ export const contractMutants = [
   {
     name: "contract: an heir joins a newcomer's group",
     file: 'src/protocol/membership/discovery/discovery.ts',
-    find: "isJunior ? 'yielding group'",
+    find: "isYielding ? 'yielding group'",
     replace: "false ? 'yielding group'",
     tests: ['test/protocol/scenarios/newcomers.test.ts'],
   },
