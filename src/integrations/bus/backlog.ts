@@ -21,10 +21,22 @@ export interface Publication {
 export const dataOf = ({ value, start, end }: Publication, isInPlace = false): unknown =>
   new ValueReader(value, isInPlace ? 'view' : 'buffer', start, end).readAll()
 
+const lengthOf = ({ value, start = 0, end = value.length }: Publication): number => end - start
+
+/** The memory that an unread message takes besides its value. */
+const MESSAGE_BYTES = 256
+
+export const bytesOf = (publication: Publication): number => lengthOf(publication) + MESSAGE_BYTES
+
+/** The limit for the unread messages of a reader that has not chosen one. */
+export const UNREAD_BYTES_MAX = 64 * 1_048_576
+
 /** The unread messages of a subscription. */
 export class SubscriptionBacklog {
   readonly #overflow: Overflow
   readonly #highWaterMark: number
+  readonly #loadPerByte: number
+  #bytes = 0
   readonly #queue = new Fifo<Publication>()
   /**
    * With 'latest', the newest message of each queued topic, from an overflow until the reader has caught up. It keeps
@@ -32,13 +44,19 @@ export class SubscriptionBacklog {
    */
   #newest: Map<string, Publication> | undefined
 
-  constructor(overflow: Overflow, highWaterMark: number) {
+  constructor(overflow: Overflow, highWaterMark: number, bytesMax: number | undefined) {
     this.#overflow = overflow
     this.#highWaterMark = highWaterMark
+    this.#loadPerByte = bytesMax === undefined ? 0 : highWaterMark / bytesMax
   }
 
   get size(): number {
     return this.#queue.size
+  }
+
+  /** The number of messages, or more if they are large: it reaches `highWaterMark` at `bytesMax` at the latest. */
+  get load(): number {
+    return Math.max(this.#queue.size, this.#bytes * this.#loadPerByte)
   }
 
   get first(): Publication | undefined {
@@ -50,23 +68,25 @@ export class SubscriptionBacklog {
   push(publication: Publication): number {
     const queue = this.#queue
     const { size } = queue
+    if (this.load >= this.#highWaterMark && this.#newest === undefined) this.#makeRoom()
+    this.#bytes += lengthOf(publication)
     if (this.#newest !== undefined) this.#conflate(publication)
     else queue.push(publication)
-    if (queue.size > this.#highWaterMark && this.#newest === undefined) this.#overflowed()
     return size + 1 - queue.size
   }
 
   shift(): Publication | undefined {
-    const first = this.#queue.shift()
-    if (this.#newest === undefined) return first
-    const newest = this.#newest.get(first!.topic)
-    this.#newest.delete(first!.topic)
-    if (this.#newest.size === 0) this.#newest = undefined
-    return newest
+    const { first } = this
+    if (first === undefined) return undefined
+    this.#queue.shift()
+    this.#bytes -= lengthOf(first)
+    this.#newest?.delete(first.topic)
+    if (this.#newest?.size === 0) this.#newest = undefined
+    return first
   }
 
-  #overflowed(): void {
-    if (this.#overflow === 'drop-oldest') this.#queue.shift()
+  #makeRoom(): void {
+    if (this.#overflow === 'drop-oldest') while (this.load >= this.#highWaterMark) this.shift()
     if (this.#overflow !== 'latest') return
     this.#newest = new Map()
     for (const publication of this.#queue.takeAll()) this.#conflate(publication)
@@ -76,7 +96,9 @@ export class SubscriptionBacklog {
     // Copy the value. Otherwise a quiet topic would keep alive the whole buffer that it shares with other messages.
     const { value, start, end, ...rest } = publication
     const own = { value: new Uint8Array(value.subarray(start, end)), ...rest }
-    if (!this.#newest!.has(own.topic)) this.#queue.push(own)
+    const replaced = this.#newest!.get(own.topic)
+    if (replaced === undefined) this.#queue.push(own)
+    else this.#bytes -= lengthOf(replaced)
     this.#newest!.set(own.topic, own)
   }
 }

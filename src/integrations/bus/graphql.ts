@@ -1,7 +1,9 @@
 import { EventEmitter, on } from 'node:events'
 import { types } from 'node:util'
+import { TuttiError } from 'tutti'
 import type { ReportFailure } from '../reporter.js'
-import type { AdaptedBus } from './types.js'
+import { UNREAD_BYTES_MAX } from './backlog.js'
+import type { AdaptedBus, SizedSubscriber } from './types.js'
 
 /** The methods of a `PubSubEngine` of `graphql-subscriptions`. */
 export interface PubSub {
@@ -12,7 +14,9 @@ export interface PubSub {
   asyncIterableIterator<T>(triggers: string | readonly string[]): AsyncIterableIterator<T>
 }
 
-export function pubSub(bus: AdaptedBus, report: ReportFailure): PubSub {
+type Listen = (topic: string, subscriber: SizedSubscriber) => () => void
+
+export function pubSub(bus: AdaptedBus, listen: Listen, report: ReportFailure): PubSub {
   const subscriptions = new Map<number, () => void>()
   let lastId = 0
   const publish = async (trigger: string, payload: unknown) => bus.publish(trigger, withJsonForms(payload))
@@ -31,7 +35,7 @@ export function pubSub(bus: AdaptedBus, report: ReportFailure): PubSub {
       subscriptions.get(id)?.()
       subscriptions.delete(id)
     },
-    asyncIterableIterator: triggers => iterate(bus, [triggers].flat()),
+    asyncIterableIterator: triggers => iterate(listen, [triggers].flat()),
   }
 }
 
@@ -51,20 +55,38 @@ function withJsonForms(value: unknown, parents: readonly object[] = []): unknown
 
 /**
  * Iterates over the messages of several topics, starting with this call. Messages are buffered until `next` is called.
+ * If too many are unread, the iterator throws after them, because one slow client must not slow the publishers down.
  */
-function iterate<T>(bus: AdaptedBus, topics: readonly string[]): AsyncIterableIterator<T> {
+function iterate<T>(listen: Listen, topics: readonly string[]): AsyncIterableIterator<T> {
   const emitter = new EventEmitter()
   const messages = on(emitter, 'message')
-  const subscriptions = topics.map(topic => bus.subscribe(topic, data => emitter.emit('message', data)))
+  let unreadBytes = 0
+  const receive = (data: unknown, bytes: number): void => {
+    if (unreadBytes < UNREAD_BYTES_MAX) {
+      unreadBytes += bytes
+      emitter.emit('message', data, bytes)
+    } else if (subscriptions.length > 0) {
+      unsubscribeAll()
+      const problem = `this subscription has ended, because ${UNREAD_BYTES_MAX / 1_048_576} MiB of its payloads were unread`
+      emitter.emit('error', new TuttiError('ERR_TUTTI_OVERFLOW', `${problem}. Subscribe again`))
+    }
+  }
+  const subscriptions = topics.map(topic => listen(topic, receive))
+  const unsubscribeAll = (): void => {
+    for (const unsubscribe of subscriptions.splice(0)) unsubscribe()
+  }
   const end = async (): Promise<IteratorResult<T>> => {
-    for (const unsubscribe of subscriptions) unsubscribe()
+    unsubscribeAll()
     await messages.return?.()
     return { value: undefined, done: true }
   }
   return {
     async next() {
       const { value, done } = await messages.next()
-      return done ? { value: undefined, done } : { value: value[0], done: false }
+      if (done) return { value: undefined, done }
+      const [data, bytes] = value
+      unreadBytes -= bytes
+      return { value: data, done: false }
     },
     return: end,
     async throw(error) {

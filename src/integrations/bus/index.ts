@@ -26,6 +26,7 @@ import type {
   ClearOptions,
   MessageOf,
   PublishOptions,
+  SizedSubscriber,
   SubscribeOptions,
   Subscriber,
   Subscription,
@@ -109,8 +110,9 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
 
   /**
    * Publishes a message, and resolves when every member (with `confirm: 'majority'`, a majority of the servers) has it.
-   * Without a quorum it resolves at once, and the message is sent when the quorum returns; pass `queue: false` to wait
-   * instead. With `safe: false` it resolves as soon as the message has been sent, which requires a quorum.
+   * Without a quorum it resolves as soon as the message fits into the queue of 64 MiB, which is sent when the quorum
+   * returns; pass `queue: false` to wait instead. With `safe: false` it resolves as soon as the message has been sent,
+   * which requires a quorum.
    * @param options  a function is shorthand for the option `lost`
    */
   publish<Topic extends keyof Topics & string>(
@@ -160,12 +162,8 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
   ): (() => void) | Subscription<unknown> {
     if (typeof how !== 'function') return this.#subscribe(pattern, how)
     warnOfUnknownOptions('bus.subscribe with a callback', ignored, NO_OPTIONS)
-    if (hasWildcard(pattern)) this.#warnOfWildcard(pattern)
     // With the wrapper, subscribing the same function twice gives two subscriptions.
-    return this.#routes.addSubscriber(
-      pattern,
-      bound(data => how(data as never)),
-    )
+    return this.#listen(pattern, data => how(data as never))
   }
 
   /** Returns an adapter for `cacheable`: `new Cacheable({ sync: { qified: bus.cacheable() } })`. */
@@ -180,7 +178,7 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
 
   /** Returns a replacement for the `PubSub` of `graphql-subscriptions`. */
   graphql(): PubSub {
-    return pubSub(this as AdaptedBus, this.#report)
+    return pubSub(this as AdaptedBus, (topic, subscriber) => this.#listen(topic, subscriber), this.#report)
   }
 
   /** Ends all subscriptions. Messages that were published are still sent, and the member stays in the group. */
@@ -230,6 +228,11 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
       const offered = delivery.safe ? undefined : this.#publisher.offer(writer.view(), delivery)
       return offered ?? this.#publisher.send({ content: writer.sharedBytes(), delivery, queue, lost }, signal)
     })
+  }
+
+  #listen(topic: string, subscriber: SizedSubscriber): () => void {
+    if (hasWildcard(topic)) this.#warnOfWildcard(topic)
+    return this.#routes.addSubscriber(topic, bound(subscriber))
   }
 
   #subscribe(pattern: string, options: SubscribeOptions): Subscription {

@@ -5,6 +5,7 @@ import { Fifo } from '../../runtime/fifo.js'
 import type { RetainedValue, TopicChange } from '../../services/machines/topics.js'
 import { watchOutages } from '../outages.js'
 import { isLost, type ReportFailure } from '../reporter.js'
+import { QUEUE_BYTES_MAX, QueueRoom } from './queue-room.js'
 import type { Receiver } from './receiver.js'
 
 /** How a message is sent. */
@@ -43,6 +44,9 @@ export class TopicPublisher {
   readonly #lastChanges = new Map<string, Outgoing>()
   /** Functions that resolve the pending calls of safe messages early, when the quorum is lost. */
   readonly #waiting = new Set<() => void>()
+  readonly #room = new QueueRoom()
+  /** Ends the report to `waiting` that the room is full. */
+  #fullReport: Deferred<void> | undefined
   /** The calls of `send` whose messages have not settled. */
   #calls = 0
   /** Undefined while the member is joining. */
@@ -84,8 +88,8 @@ export class TopicPublisher {
   }
 
   /**
-   * Settles when the message does. For a safe message with `queue` it also resolves if the quorum is lost, and any
-   * later error is reported to the group.
+   * Settles when the message does. For a safe message with `queue` it also resolves if the quorum is lost and the
+   * queue has room for it. Any later error is reported to the group.
    */
   send(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<void> {
     this.#watchConflicts(outgoing)
@@ -109,22 +113,31 @@ export class TopicPublisher {
         fail(aborted(signal!))
         withdrawal!.abort()
       })
+      const onGranted = (): void => {
+        if (isOver) return
+        const channel = this.#receiver?.channel
+        if (channel === undefined || channel.group.reachesQuorum) return void this.#waiting.add(end)
+        // A member that has closed is about to reject the message.
+        if (channel.messaging.context.lifecycle.isClosed) return
+        // Resolve in the next turn. Otherwise a loop of calls would starve the event loop, and the quorum would never
+        // return.
+        isOver = true
+        detach()
+        void channel.messaging.context.nextTurn().then(resolve)
+      }
+      const claim = outgoing.delivery.safe && outgoing.queue ? { bytes: sizeOf(outgoing), onGranted } : undefined
       const settle = (error?: unknown): void => {
         this.#calls--
         if (!isOver) (error === undefined ? end : fail)(error)
         else if (error !== undefined && !withdrawal?.signal.aborted)
           this.#report('a message of the bus was not published', error)
+        if (claim !== undefined) this.#room.release(claim)
+        this.#reportIfFull()
         this.flush()
       }
       sent.then(() => settle(), settle)
-      if (!outgoing.delivery.safe || !outgoing.queue) return
-      const channel = this.#receiver?.channel
-      if (channel === undefined || channel.group.reachesQuorum) return void this.#waiting.add(end)
-      // Resolve in the next turn. Otherwise a loop of calls would starve the event loop, and the quorum would never
-      // return.
-      isOver = true
-      detach()
-      void channel.messaging.context.nextTurn().then(resolve)
+      if (claim !== undefined) this.#room.claim(claim)
+      this.#reportIfFull()
     })
   }
 
@@ -164,6 +177,21 @@ export class TopicPublisher {
 
   #endWaits(): void {
     for (const end of this.#waiting) end()
+    this.#reportIfFull()
+  }
+
+  #reportIfFull(): void {
+    const channel = this.#receiver?.channel
+    if (!this.#room.isFull || channel === undefined || channel.group.reachesQuorum) {
+      this.#fullReport?.resolve()
+      this.#fullReport = undefined
+    } else if (this.#fullReport === undefined) {
+      this.#fullReport = deferred()
+      const remedy =
+        `this member has no quorum, and the queue of the bus ${channel.name} is full ` +
+        `(${QUEUE_BYTES_MAX / 1_048_576} MiB), so \`publish\` waits. Start or reconnect the other members`
+      void channel.messaging.context.tasks.watch(this.#fullReport.promise, remedy, 'no-quorum')
+    }
   }
 
   /** @throws TuttiError if the message is refused at once */
@@ -245,5 +273,8 @@ export class TopicPublisher {
     })
   }
 }
+
+const sizeOf = ({ content }: Outgoing): number =>
+  content instanceof Uint8Array ? content.length : content[1].length + (content[2]?.length ?? 0)
 
 const awaitsQuorum = ({ delivery, queue }: Outgoing): boolean => delivery.safe && !queue

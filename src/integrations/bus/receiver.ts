@@ -15,7 +15,7 @@ import {
   TOPICS_PREFIX,
   type TopicChange,
 } from '../../services/machines/topics.js'
-import { dataOf, type Publication } from './backlog.js'
+import { bytesOf, dataOf, type Publication } from './backlog.js'
 import { RetainedConflicts } from './conflicts.js'
 import { LoopRequests } from './loop-requests.js'
 import { RetainedIndex } from './retained-index.js'
@@ -173,7 +173,7 @@ export class Receiver {
     const { outlet } = this.channel
     for (const subscriber of subscribers) {
       try {
-        const result = subscriber(data) as PromiseLike<unknown> | undefined
+        const result = subscriber(data, bytesOf(publication)) as PromiseLike<unknown> | undefined
         if (typeof result?.then === 'function') result.then(undefined, error => outlet.failed(error))
       } catch (error) {
         outlet.failed(error)

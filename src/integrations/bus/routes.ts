@@ -3,7 +3,7 @@ import { PatternTree } from '../../base/pattern-tree.js'
 import { unpackFirst } from '../../services/msgpack/index.js'
 import { TOPIC_PATTERNS } from './patterns.js'
 import type { TopicSubscription } from './subscription.js'
-import type { Subscriber } from './types.js'
+import type { SizedSubscriber } from './types.js'
 
 /** MessagePack's codes for an array of two, and for strings whose length is in the code or in the next byte. */
 const PAIR = 0x92
@@ -18,7 +18,7 @@ const NONE: readonly never[] = []
 /** Where the messages of one topic go. */
 export interface Route {
   readonly topic: unknown
-  readonly subscribers: readonly Subscriber[]
+  readonly subscribers: readonly SizedSubscriber[]
   readonly subscriptions: readonly TopicSubscription[]
 }
 
@@ -37,7 +37,7 @@ export interface PackedRoute extends Route {
  * anything.
  */
 export class Routes {
-  readonly #subscribers = new Map<unknown, Set<Subscriber>>()
+  readonly #subscribers = new Map<unknown, Set<SizedSubscriber>>()
   readonly #patterns = new PatternTree<TopicSubscription>(TOPIC_PATTERNS)
   readonly #byTopic = new Map<unknown, Route>()
   readonly #byHash = new Map<number, PackedRoute>()
@@ -48,7 +48,7 @@ export class Routes {
   }
 
   /** Returns a function that removes the subscriber. */
-  addSubscriber(topic: unknown, subscriber: Subscriber): () => void {
+  addSubscriber(topic: unknown, subscriber: SizedSubscriber): () => void {
     const subscribers = this.#subscribers.get(topic) ?? new Set()
     this.#subscribers.set(topic, subscribers.add(subscriber))
     this.#forget()

@@ -2,7 +2,7 @@ import type { Channel } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { Fifo } from '../../runtime/fifo.js'
-import { dataOf, type Publication, SubscriptionBacklog } from './backlog.js'
+import { bytesOf, dataOf, type Publication, SubscriptionBacklog, UNREAD_BYTES_MAX } from './backlog.js'
 import { nextMoment } from './moments.js'
 import type { Overflow, SubscribeOptions, Subscription, TopicMessage } from './types.js'
 
@@ -12,8 +12,6 @@ const DONE: Result = Object.freeze({ done: true, value: undefined })
 const HIGH_WATER_MARK = 1_000
 /** A reader that has used up the budget of every turn for this long does not keep up. One turn may be bad luck. */
 const LAG_MS = 50
-/** The memory that an unread message takes besides its value. */
-const MESSAGE_BYTES = 256
 
 /** What a subscription starts with, and continues with after a gap. */
 export interface RetainedStart {
@@ -48,6 +46,7 @@ export class TopicSubscription implements Subscription {
   tookAt = 0
   readonly #overflow: Overflow
   readonly #highWaterMark: number
+  readonly #bytesMax: number | undefined
   readonly #missed: (() => void) | undefined
   readonly #feed: Feed
   readonly #detach: () => void
@@ -70,7 +69,7 @@ export class TopicSubscription implements Subscription {
   /** Since when the reader has had to rest in every turn. */
   #restsSinceMs: number | undefined
   /** The bounds in place of `highWaterMark`, from a call of `readAhead` until the reader has caught up. */
-  #ahead: { size: number; bytesLeft: number } | undefined
+  #ahead: { load: number; bytesLeft: number } | undefined
   /** The moments of `subscribe`, until a message has come, and of the last call of `next` that had to wait. */
   #beganAt = nextMoment()
   #askedAt = 0
@@ -85,6 +84,7 @@ export class TopicSubscription implements Subscription {
     this.pattern = pattern
     this.#overflow = overflow
     this.#highWaterMark = highWaterMark
+    this.#bytesMax = options.highWaterMark === undefined ? UNREAD_BYTES_MAX : undefined
     this.#missed = missed && bound(missed)
     this.#feed = feed
     this.#earlier = this.#newBacklog()
@@ -165,8 +165,8 @@ export class TopicSubscription implements Subscription {
     const ahead = this.#ahead
     if (ahead !== undefined) ahead.bytesLeft -= bytesOf(publication)
     if (this.#readers.size > 0) this.#serve()
-    if (this.#isFull || this.#size() < this.#highWaterMark) return false
-    if (ahead !== undefined && this.#size() < ahead.size && ahead.bytesLeft > 0) return false
+    if (this.#isFull || this.#load() < this.#highWaterMark) return false
+    if (ahead !== undefined && this.#load() < ahead.load && ahead.bytesLeft > 0) return false
     this.#isFull = this.slowsPublishers || this.#catchUps > this.#laggedAt
     return this.#isFull
   }
@@ -185,7 +185,7 @@ export class TopicSubscription implements Subscription {
   readAhead(bytesMax: number): boolean {
     const bytesLeft = this.#ahead?.bytesLeft ?? bytesMax
     if (bytesLeft <= 0) return false
-    this.#ahead = { size: 2 * this.#size(), bytesLeft }
+    this.#ahead = { load: 2 * this.#load(), bytesLeft }
     this.#isFull = false
     this.#feed.progressed(this, true)
     return true
@@ -232,12 +232,12 @@ export class TopicSubscription implements Subscription {
   }
 
   /** Not a getter: on Node.js 20, a private one calls into V8's runtime. */
-  #size(): number {
-    return this.#earlier.size + this.#backlog.size
+  #load(): number {
+    return this.#earlier.load + this.#backlog.load
   }
 
   #hasUnread(): boolean {
-    return this.#size() > 0 || this.#retainedRead < (this.#retained?.found.length ?? 0)
+    return this.#load() > 0 || this.#retainedRead < (this.#retained?.found.length ?? 0)
   }
 
   get #isOverloaded(): boolean {
@@ -271,7 +271,7 @@ export class TopicSubscription implements Subscription {
   }
 
   #newBacklog(): SubscriptionBacklog {
-    return new SubscriptionBacklog(this.#overflow, this.#highWaterMark)
+    return new SubscriptionBacklog(this.#overflow, this.#highWaterMark, this.#bytesMax)
   }
 
   #serve(): void {
@@ -313,7 +313,7 @@ export class TopicSubscription implements Subscription {
     const publication = backlog.shift()
     if (this.#ahead === undefined || publication === undefined) return publication
     this.#ahead.bytesLeft += bytesOf(publication)
-    if (this.#size() <= this.#highWaterMark / 2) this.#ahead = undefined
+    if (this.#load() <= this.#highWaterMark / 2) this.#ahead = undefined
     return publication
   }
 
@@ -338,10 +338,8 @@ export class TopicSubscription implements Subscription {
   #reportProgress(): void {
     if (!this.#isFull) return
     // A subscription that drops messages has room only once its reader has caught up, which `watchLag` relies on.
-    const hasRoom = this.slowsPublishers ? this.#size() <= this.#highWaterMark / 2 : this.isAwaited && !this.#isResting
+    const hasRoom = this.slowsPublishers ? this.#load() <= this.#highWaterMark / 2 : this.isAwaited && !this.#isResting
     this.#isFull = !hasRoom
     this.#feed.progressed(this, hasRoom)
   }
 }
-
-const bytesOf = ({ value, start = 0, end = value.length }: Publication): number => end - start + MESSAGE_BYTES

@@ -19,9 +19,9 @@ export interface PublishOptions {
    */
   readonly safe?: boolean | undefined
   /**
-   * What a safe message does without a quorum. If true, the call resolves at once, and the message waits in memory. If
-   * false, the call waits until every member (with `confirm: 'majority'`, a majority of the servers) has the message.
-   * Default: the option of the bus.
+   * What a safe message does without a quorum. If true, the message waits in memory, and the call resolves as soon as
+   * the message fits into the queue of 64 MiB. If false, the call waits until every member (with `confirm: 'majority'`,
+   * a majority of the servers) has the message. Default: the option of the bus.
    */
   readonly queue?: boolean | undefined
   /**
@@ -39,7 +39,7 @@ export type ClearOptions = Pick<PublishOptions, 'queue' | 'signal'>
 export type Overflow = 'wait' | 'drop-oldest' | 'latest'
 
 export interface SubscribeOptions {
-  /** How many messages may be unread before `overflow` applies. Default: 1,000. */
+  /** How many messages may be unread before `overflow` applies. Default: 1,000, or fewer if they take 64 MiB. */
   readonly highWaterMark?: number | undefined
   /**
    * What happens at `highWaterMark`: 'wait' (default) slows the publishers down, 'drop-oldest' drops the oldest
@@ -95,6 +95,9 @@ type CanMatch<Topic extends string, Pattern extends string> = string extends Top
         : TokenMatches<Topic, Pattern>
 
 type TokenMatches<Token, Wanted> = Wanted extends '*' | Token ? true : Token extends Wanted ? true : false
+
+/** A `Subscriber` that also learns how much memory the message takes. */
+export type SizedSubscriber = (data: unknown, bytes: number) => unknown
 
 /** The part of `TopicBus` on which the adapters build. */
 export interface AdaptedBus {

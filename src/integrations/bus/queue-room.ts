@@ -1,0 +1,40 @@
+export const QUEUE_BYTES_MAX = 64 * 1_048_576
+
+export interface Claim {
+  readonly bytes: number
+  readonly onGranted: () => void
+}
+
+/** The room for the messages whose calls may resolve before they are sent. It is granted in the order of the claims. */
+export class QueueRoom {
+  readonly #waiting = new Set<Claim>()
+  #grantedBytes = 0
+
+  get isFull(): boolean {
+    return this.#waiting.size > 0
+  }
+
+  claim(claim: Claim): void {
+    if (this.isFull || !this.#fits(claim)) this.#waiting.add(claim)
+    else this.#grant(claim)
+  }
+
+  /** Ends a claim, whether it was granted or not. */
+  release(claim: Claim): void {
+    if (!this.#waiting.delete(claim)) this.#grantedBytes -= claim.bytes
+    for (const next of this.#waiting) {
+      if (!this.#fits(next)) return
+      this.#waiting.delete(next)
+      this.#grant(next)
+    }
+  }
+
+  #fits({ bytes }: Claim): boolean {
+    return this.#grantedBytes === 0 || this.#grantedBytes + bytes <= QUEUE_BYTES_MAX
+  }
+
+  #grant({ bytes, onGranted }: Claim): void {
+    this.#grantedBytes += bytes
+    onGranted()
+  }
+}
