@@ -100,6 +100,23 @@ describe.each(Object.entries(USES))('%s', { tags: 'slow' }, (_, use) => {
   })
 })
 
+test('a window of a rate limit keeps its end through a power cut', { tags: 'slow' }, async () => {
+  const world = new ServedWorld()
+  await world.serve()
+  const [store, other] = [
+    new TuttiStore((await world.client('x')).group),
+    new TuttiStore((await world.client('w')).group),
+  ]
+  const { resetTime } = store.increment('ann')
+  await until(world, () => other.get('ann') !== undefined)
+  for (const name of 'xw') world.crash(name)
+  world.cutPower('a', 'b', 'c')
+  await world.serve()
+  const later = new TuttiStore((await world.client('y')).group)
+  await world.run(1_000)
+  expect([-1, 0].map(ms => later.get('ann', resetTime.getTime() + ms)?.totalHits)).toEqual([1, undefined])
+})
+
 test('a server drops the windows of a rate limit after the length that the changes state', () => {
   let nowMs = 0
   const machine = adapterFactoryOf('rate limit login')({ now: () => nowMs, timeOfDay: () => nowMs })

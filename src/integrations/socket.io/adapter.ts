@@ -62,7 +62,7 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
     this.name = nsp.name
     this.#nsp = nsp
     this.#cluster = cluster
-    this.#outbox = new SocketOutbox(nsp)
+    this.#outbox = new SocketOutbox(nsp, cluster.report)
     const { connectionStateRecovery } = nsp.server.opts
     if (connectionStateRecovery) this.#sessions = new Sessions(nsp, cluster, connectionStateRecovery)
     cluster.add(this)
@@ -260,8 +260,9 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
       if (recipients.length > 0) this.#write(recipients, decodeCommand(bytes) as Broadcast, id)
     }
     const isKept = !to.flags.volatile && id === undefined
-    if (isLocal) this.#outbox.follow(sockets, write)
-    else this.#cluster.sendEncoded(bytes, isKept, this.#outbox.hold(sockets, isKept ? to : undefined, write))
+    if (isLocal) this.#outbox.follow(sockets, bytes.length, write)
+    else
+      this.#cluster.sendEncoded(bytes, isKept, this.#outbox.hold(sockets, isKept ? to : undefined, bytes.length, write))
     for (const socket of sockets) socket.notifyOutgoingListeners(packet)
   }
 

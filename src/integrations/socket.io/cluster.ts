@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks'
-import { setTimeout } from 'node:timers/promises'
 import { type Channel, type Group, type Replica, type ReplicaOptions, TuttiError } from 'tutti'
+import { deferred } from '../../base/async.js'
 import { SOCKET_IO_PREFIX } from '../../services/machines/adapters.js'
 import {
   type ClusterCommand,
@@ -15,6 +15,7 @@ import type { CommandHistory } from '../../services/machines/socket.io/history.j
 import { historyMachine } from '../../services/machines/socket.io/machine.js'
 import { watchOutages } from '../outages.js'
 import { isLost } from '../reporter.js'
+import { watchForStall } from '../stall.js'
 import { FifoRoute } from './fifo-route.js'
 import { type Answered, ServerRequests } from './requests.js'
 import { CommandQueue, type EncodedCommand } from './send-queue.js'
@@ -42,6 +43,8 @@ export interface ServerClusterOptions {
   readonly isSafe: boolean
   /** How long servers keep commands and lost sessions. */
   readonly keepMs: number
+  /** How often this server confirms that its clients are still connected. Undefined if they cannot recover. */
+  readonly heartbeatMs: number | undefined
 }
 
 export interface Received {
@@ -52,7 +55,7 @@ export interface Received {
   readonly isOwn: boolean
 }
 
-/** How long closing waits for the other servers. */
+/** How long closing waits while none of this server's commands gets through. */
 const CLOSE_MS = 2_000
 /** The minimum time between two reports of the same error. */
 const REPORT_MS = 60_000
@@ -127,6 +130,10 @@ export class ServerCluster {
     return this.#token
   }
 
+  get timeOfDay(): number {
+    return this.#group?.clock.timeOfDay() ?? Date.now()
+  }
+
   /** The incarnations of the servers. Await `ready` first. */
   get servers(): string[] {
     if (this.#isAlone || this.#history === undefined) return [this.#self]
@@ -142,10 +149,11 @@ export class ServerCluster {
    * @param drained  resolves when the namespace's clients no longer need the events of other servers
    */
   async remove(namespace: NamespaceAdapter, drained: Promise<void>): Promise<void> {
-    const late = setTimeout(CLOSE_MS, undefined, { ref: false })
-    await Promise.race([drained, late])
+    const stalled = deferred<void>()
+    const watch = watchForStall(() => this.#queue.settled + (this.#fifo?.sent ?? 0), CLOSE_MS, stalled.resolve)
+    await Promise.race([drained, stalled.promise])
     if (this.#namespaces.get(namespace.name) === namespace) this.#namespaces.delete(namespace.name)
-    if (this.#namespaces.size > 0) return
+    if (this.#namespaces.size > 0) return clearInterval(watch)
     const leave = async (replica: Replica<CommandHistory, EncodedCommand>) => {
       if (this.#fifo !== undefined) await this.#fifo.close()
       await new Promise<void>(resolve => this.#queue.add(encodeCommand({ type: 'close', nsp: '' }), false, resolve))
@@ -157,7 +165,7 @@ export class ServerCluster {
       this.#requests.keep(() => false)
     }
     const left = this.#opened.then(leave, () => {})
-    await Promise.race([left, late])
+    await Promise.race([left, stalled.promise]).finally(() => clearInterval(watch))
   }
 
   /**
@@ -269,7 +277,23 @@ export class ServerCluster {
     })
     this.#replica = replica
     this.#history = replica.state
+    this.#scheduleHeartbeat()
     return replica
+  }
+
+  /** A heartbeat waits for the previous one, so that they do not pile up during an outage. */
+  readonly #scheduleHeartbeat = (): void => {
+    const { heartbeatMs } = this.#options
+    if (!heartbeatMs) return
+    this.#group!.after(heartbeatMs, () => {
+      if (this.#namespaces.size === 0) return
+      if (this.#history!.hasClients(this.#self)) this.send(this.#announcement(), false, this.#scheduleHeartbeat)
+      else this.#scheduleHeartbeat()
+    })
+  }
+
+  #announcement(): ClusterCommand {
+    return { type: 'open', nsp: '', keepMs: this.#options.keepMs, timeOfDay: this.timeOfDay }
   }
 
   /**
@@ -312,7 +336,7 @@ export class ServerCluster {
   /** Announces this server to the others, and resends the commands that may have been lost. */
   async #announce(replica: Replica<CommandHistory, EncodedCommand>): Promise<void> {
     try {
-      await replica.send([null, false, encodeCommand({ type: 'open', nsp: '', keepMs: this.#options.keepMs })])
+      await replica.send([null, false, encodeCommand(this.#announcement())])
     } catch (error) {
       if (isLost(error)) return this.#announce(replica)
       throw error

@@ -23,6 +23,11 @@ export class FifoRoute {
     this.#queue = new CommandQueue(([id, , bytes]) => this.#submit(id, bytes), listener.report)
   }
 
+  /** The number of commands that have left the queue. */
+  get sent(): number {
+    return this.#queue.settled
+  }
+
   open(group: Group, name: string): void {
     this.#channel = group.channel(`socket.io/${name}`)
     this.#channel.on('message', message => {

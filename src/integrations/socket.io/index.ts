@@ -3,7 +3,7 @@ import { type Group, TuttiError } from 'tutti'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { TuttiAdapter } from './adapter.js'
 import { ServerCluster } from './cluster.js'
-import type { SocketNamespace } from './sessions.js'
+import type { Recovery, SocketNamespace } from './sessions.js'
 
 /** Options of `createAdapter`. */
 export interface AdapterOptions {
@@ -32,6 +32,10 @@ const ABSENCE_MS = 10_000
  * Socket.IO, plus a margin.
  */
 const UNNOTICED_MS = 60_000
+
+/** The sessions of a crashed server expire early by at most this time. */
+const heartbeatMsOf = ({ maxDisconnectionDuration }: Recovery): number =>
+  Math.max(100, Math.min(maxDisconnectionDuration / 10, 60_000))
 
 /**
  * Connects a Socket.IO server to the other servers in the group: `new Server(http, { adapter:
@@ -62,7 +66,15 @@ export function createAdapter(group: Group | Promise<Group>, options: AdapterOpt
     const keepMs = recovery ? recovery.maxDisconnectionDuration + UNNOTICED_MS : ABSENCE_MS
     if (cluster === undefined || server !== namespace.server) {
       server = namespace.server
-      cluster = new ServerCluster(joining, { name, order, whenBlocked, isSafe: recovery !== undefined, keepMs })
+      const heartbeatMs = recovery ? heartbeatMsOf(recovery) : undefined
+      cluster = new ServerCluster(joining, {
+        name,
+        order,
+        whenBlocked,
+        isSafe: recovery !== undefined,
+        keepMs,
+        heartbeatMs,
+      })
     }
     return new TuttiAdapter(namespace, cluster)
   }

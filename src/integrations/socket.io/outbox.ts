@@ -7,7 +7,9 @@
 //
 // Socket.IO offers adapters no hook for acknowledgements and disconnects, so the outbox wraps `socket.packet` and
 // `socket.conn.close` of each recipient.
+import { TuttiError } from 'tutti'
 import { matches, type Target } from '../../services/machines/socket.io/command.js'
+import { BACKLOG_BYTES_MAX, OVERHEAD_BYTES } from './send-queue.js'
 import type { Socket, SocketNamespace } from './sessions.js'
 
 /** The packet type that confirms a connection. */
@@ -22,6 +24,8 @@ interface Held {
   readonly to: Target | undefined
   readonly write: (recipients: readonly Socket[]) => void
   readonly followers: (() => void)[]
+  /** The memory that is free again once the event is written. */
+  bytes: number
   isOrdered: boolean
   next?: Held | undefined
 }
@@ -29,6 +33,7 @@ interface Held {
 /** Keeps the packets of each socket of a namespace in the order of the application's calls. */
 export class SocketOutbox {
   readonly #nsp: SocketNamespace
+  readonly #report: (error: TuttiError) => void
   readonly #wrapped = new WeakSet<Socket>()
   /** The last held event of each socket that has one. */
   readonly #lastOf = new Map<Socket, Held>()
@@ -36,18 +41,21 @@ export class SocketOutbox {
   readonly #closing = new Map<Socket, readonly string[]>()
   #first: Held | undefined
   #last: Held | undefined
+  #bytes = 0
 
-  constructor(nsp: SocketNamespace) {
+  constructor(nsp: SocketNamespace, report: (error: TuttiError) => void) {
     this.#nsp = nsp
+    this.#report = report
   }
 
   /** Holds an event until the returned function has been called, and all earlier events have been written. */
-  hold(recipients: readonly Socket[], to: Target | undefined, write: Held['write']): () => void {
-    const held: Held = { recipients: [], to, write, followers: [], isOrdered: false }
+  hold(recipients: readonly Socket[], to: Target | undefined, bytes: number, write: Held['write']): () => void {
+    const held: Held = { recipients: [], to, write, followers: [], bytes: 0, isOrdered: false }
     for (const socket of recipients) this.#address(held, socket)
     if (this.#last === undefined) this.#first = held
     else this.#last.next = held
     this.#last = held
+    this.#count(bytes)
     return () => {
       held.isOrdered = true
       while (this.#first?.isOrdered) this.#writeFirst(this.#first)
@@ -55,7 +63,7 @@ export class SocketOutbox {
   }
 
   /** Writes to each socket as soon as the events that are held for it now have been written. */
-  follow(sockets: readonly Socket[], write: Held['write']): void {
+  follow(sockets: readonly Socket[], bytes: number, write: Held['write']): void {
     const batches = new Map<Held | undefined, Socket[]>()
     for (const socket of sockets) {
       const held = this.#lastOf.get(socket)
@@ -66,6 +74,8 @@ export class SocketOutbox {
       if (held === undefined) write(batch)
       else held.followers.push(() => write(batch))
     }
+    batches.delete(undefined)
+    if (batches.size > 0) this.#count(bytes)
   }
 
   /** Resolves when the events that are held now have been written. */
@@ -101,6 +111,19 @@ export class SocketOutbox {
     return [...this.#closing].flatMap(([socket, rooms]) => (matches(to, rooms) ? [socket] : []))
   }
 
+  /** Counts a packet that has begun to wait. It is written with the last held event at the latest. */
+  #count(bytes: number): void {
+    if (this.#last === undefined) return
+    this.#last.bytes += bytes + OVERHEAD_BYTES
+    this.#bytes += bytes + OVERHEAD_BYTES
+    if (this.#bytes <= BACKLOG_BYTES_MAX) return
+    this.flush()
+    const why =
+      "256 MiB of Socket.IO events were waiting for their order, so this server's clients have received them without " +
+      'it. Check whether the group is blocked, for example with `tutti top`'
+    this.#report(new TuttiError('ERR_TUTTI_OVERFLOW', why))
+  }
+
   #address(held: Held, socket: Socket): void {
     if (!this.#wrapped.has(socket)) this.#wrap(socket)
     held.recipients.push(socket)
@@ -109,6 +132,7 @@ export class SocketOutbox {
 
   #writeFirst(held: Held): void {
     this.#first = held.next
+    this.#bytes -= held.bytes
     if (held.next === undefined) this.#last = undefined
     held.write(held.recipients)
     for (const follower of held.followers) follower()
@@ -130,13 +154,18 @@ export class SocketOutbox {
         .encode({ ...packet, nsp: this.#nsp.name })
         .map(part => (part instanceof Uint8Array ? Buffer.from(part) : part))
       held.followers.push(() => socket.client.writeToEngine(parts, { ...flags, compress: flags.compress !== false }))
+      this.#count(parts.reduce((sum: number, part) => sum + lengthOf(part), 0))
     }
     const waits = waitsOf(socket.conn)
-    const wait: Wait = done => this.follow([socket], done)
+    const wait: Wait = done => this.follow([socket], 0, done)
     waits.add(wait)
     socket.once('disconnect', () => wait(() => waits.delete(wait)))
   }
 }
+
+/** A part of an encoded packet is text or binary data. */
+const lengthOf = (part: unknown): number =>
+  typeof part === 'string' ? part.length : ((part as Partial<ArrayBuffer>).byteLength ?? 0)
 
 /** Calls back when the events that are held for a socket have been written. */
 type Wait = (done: () => void) => void

@@ -20,14 +20,17 @@ interface Outgoing {
  * cannot wait.
  */
 const WINDOW = 1_024
-const BACKLOG_BYTES_MAX = 256 * 1024 * 1024
+const WINDOW_BYTES = 16 * 1024 * 1024
+export const BACKLOG_BYTES_MAX = 256 * 1024 * 1024
 /** The approximate memory that a waiting command takes in addition to its bytes. */
-const OVERHEAD_BYTES = 512
+export const OVERHEAD_BYTES = 512
 
 /**
  * Holds the commands of this server from the call until they are delivered back in the total order. It starts paused.
  */
 export class CommandQueue {
+  /** The number of commands that have been completed. */
+  settled = 0
   readonly #submit: (change: EncodedCommand) => Promise<void>
   readonly #report: (error: unknown) => void
   readonly #idPrefix = randomBytes(6).toString('base64')
@@ -35,6 +38,7 @@ export class CommandQueue {
   #backlog = new Fifo<Outgoing>()
   #orphans: Outgoing[] = []
   #backlogBytes = 0
+  #inFlightBytes = 0
   #lastNumber = 0
   #isPaused = true
 
@@ -68,6 +72,8 @@ export class CommandQueue {
     const outgoing = this.#inFlight.get(id)
     if (outgoing === undefined) return
     this.#inFlight.delete(id)
+    this.#inFlightBytes -= outgoing.bytes.length
+    this.settled++
     outgoing.done?.()
     // Do not send from within a delivery of the group.
     if (this.#backlogBytes > 0) queueMicrotask(() => this.#pump())
@@ -98,15 +104,23 @@ export class CommandQueue {
       this.#backlogBytes += outgoing.bytes.length + OVERHEAD_BYTES
     }
     this.#inFlight.clear()
+    this.#inFlightBytes = 0
     this.#isPaused = false
     this.#pump()
   }
 
   #pump(): void {
-    while (!this.#isPaused && this.#inFlight.size < WINDOW && this.#backlogBytes > 0) {
+    while (
+      !this.#isPaused &&
+      this.#inFlight.size < WINDOW &&
+      this.#inFlightBytes < WINDOW_BYTES &&
+      this.#backlogBytes > 0
+    ) {
       const outgoing = this.#backlog.shift()!
       const { id, isRepeated, bytes } = outgoing
       this.#backlogBytes -= bytes.length + OVERHEAD_BYTES
+      // An orphan may still have been in flight, and is then in the backlog twice.
+      if (!this.#inFlight.has(id)) this.#inFlightBytes += bytes.length
       this.#inFlight.set(id, outgoing)
       this.#submit([id, isRepeated, bytes]).catch(error => {
         this.settle(id)

@@ -134,7 +134,7 @@ export class Sessions {
         resolve()
       })
     })
-    const session = this.#cluster.history?.session(name, pid, performance.now() - this.#maxMs)
+    const session = this.#cluster.history?.session(name, pid, this.#maxMs, performance.now(), this.#cluster.timeOfDay)
     const missed = /^\d+$/.test(offset) ? this.#cluster.history?.after(Number(offset)) : undefined
     if (session === undefined || missed === undefined) throw new Error('the session or its events are lost')
     const missedPackets = missed.flatMap(entry => eventsFor(session.rooms, name, entry))
@@ -154,7 +154,8 @@ export class Sessions {
 
   #share({ sid, pid, rooms, data }: ClientSession, isConnected: boolean): void {
     const session = { sid, pid, rooms: namesOf(rooms), data: shareable(data, 'socket.data', this.#cluster.report) }
-    this.#cluster.send({ type: 'save', nsp: this.#nsp.name, session, isConnected }, false)
+    const { timeOfDay } = this.#cluster
+    this.#cluster.send({ type: 'save', nsp: this.#nsp.name, session, isConnected, timeOfDay }, false)
   }
 }
 

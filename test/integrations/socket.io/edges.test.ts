@@ -1,5 +1,6 @@
 // What the differential test cannot see: calls that race, faults, and data that cannot travel.
 import { createHash } from 'node:crypto'
+import { setTimeout } from 'node:timers/promises'
 import { Server } from 'socket.io'
 import type { JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
@@ -20,12 +21,14 @@ async function open({
   seed = 1,
   partition,
   quorumMin,
+  bytesPerSecondMax,
   ...options
-}: AdapterOptions & Pick<JoinOptions, 'partition' | 'quorumMin'> & { seed?: number } = {}) {
+}: AdapterOptions & Pick<JoinOptions, 'partition' | 'quorumMin' | 'bytesPerSecondMax'> & { seed?: number } = {}) {
   const sim = new Simulation({ seed })
   const groups = await membersOf(sim, ['a', 'b', 'c'], {
     partition,
     quorumMin,
+    bytesPerSecondMax,
     waiting() {},
     limits: { waitingSendsMax: 1_500 },
   })
@@ -74,6 +77,30 @@ test('a client that reaches a closing server keeps its session', { tags: 'slow' 
     await settle(sim)
   }
   expect(clients[0].log).toEqual(['closed', ['missed'], 'recovered'])
+})
+
+test('a server that is cut off holds a bounded number of bytes, and says so', { tags: 'slow' }, async () => {
+  const { sim, servers, clients, errors } = await open()
+  sim.partition(['a', 'b'], ['c'])
+  servers[2].emit('held')
+  const data = Buffer.alloc(15 * 1_048_576)
+  for (let i = 0; i < 17; i++) servers[2].to('nobody').emit('large', data)
+  expect([clients[2].log, errors]).toEqual([[], []])
+  for (let i = 0; i < 4; i++) servers[2].to('nobody').emit('large', data)
+  expect(clients[2].log).toEqual([['held']])
+  expect(errors).toEqual([expect.stringContaining('waiting for their order'), expect.stringContaining('a backlog')])
+})
+
+test('a server closes only when its backlog has arrived, however slowly', { tags: 'slow' }, async () => {
+  const { sim, servers, clients } = await open({ bytesPerSecondMax: 100_000 })
+  for (let i = 0; i < 300; i++) servers[2].emit('x', 'x'.repeat(1_000))
+  let arrived: number | undefined
+  void servers[2].close().then(() => {
+    arrived = clients[0].log.length
+  })
+  // The limit of `close` is in real time, so the simulation must not be faster.
+  while (arrived === undefined) await Promise.all([sim.run(100), setTimeout(100)])
+  expect(arrived).toBe(300)
 })
 
 test('a client recovers after ten quiet minutes', { tags: 'slow' }, async () => {

@@ -32,6 +32,8 @@ export type ClusterCommand = {
   readonly nsp: string
   /** Marks a copy in the total order. Servers with `order: 'fifo'` ignore it, because they receive the original. */
   readonly isCopy?: boolean | undefined
+  /** With 'save' and 'open': the sender's time of day at the call. Absent before 0.7. */
+  readonly timeOfDay?: number | undefined
 } & (
   | {
       readonly type: 'broadcast'
@@ -50,7 +52,10 @@ export type ClusterCommand = {
   /** The session's client is reconnecting, so its old connection is lost. */
   | { readonly type: 'restore'; readonly pid: string; readonly request: number }
   | { readonly type: 'forget'; readonly pid: string }
-  /** The sender enters or leaves the cluster. `keepMs` is its setting, for the dedicated servers. */
+  /**
+   * The sender enters or leaves the cluster. `keepMs` is its setting, for the dedicated servers. A server repeats
+   * 'open' as its heartbeat.
+   */
   | { readonly type: 'open' | 'close'; readonly keepMs?: number | undefined }
 )
 
@@ -73,10 +78,10 @@ const COMMANDS: Readonly<Record<ClusterCommand['type'], Check>> = {
   disconnect: objectOf({ to: isTarget, close: flag }),
   fetch: objectOf({ to: isTarget, request: number }),
   emit: objectOf({ data: Array.isArray, request: optional(number) }),
-  save: objectOf({ session: isSession, isConnected: flag }),
+  save: objectOf({ session: isSession, isConnected: flag, timeOfDay: optional(number) }),
   restore: objectOf({ pid: text, request: number }),
   forget: objectOf({ pid: text }),
-  open: objectOf({ keepMs: optional(number) }),
+  open: objectOf({ keepMs: optional(number), timeOfDay: optional(number) }),
   close: isObject,
 }
 

@@ -17,6 +17,11 @@ interface SavedSession {
   readonly server: string
   /** When this server learned of the connection, or of its loss. */
   readonly atMs: number
+  /**
+   * For a lost session: the last time of day at which its client is known to have been connected. Unlike `atMs`, it
+   * survives a replay, and counts downtime. Undefined if a member before 0.7 has sent or recorded the loss.
+   */
+  readonly lastSeen?: number | undefined
 }
 
 /**
@@ -39,6 +44,8 @@ export class CommandHistory {
   /** Sessions by pid. Those in `#lost` are in the order in which they lost their connection. */
   readonly #connected = new Map<string, SavedSession>()
   readonly #lost = new Map<string, SavedSession>()
+  /** The last time of day that each server has stated. If the server crashes, its clients count as lost since then. */
+  #timesOfDay = new Map<string, number>()
 
   /** @param keepMs  how long commands, and sessions without a connection, are kept. Default: as announced */
   constructor(keepMs?: number) {
@@ -63,7 +70,8 @@ export class CommandHistory {
    * @param from  the incarnation of the sender
    */
   change(command: ClusterCommand, from: string, nowMs: number): void {
-    const { type, nsp } = command
+    const { type, nsp, timeOfDay } = command
+    if (typeof timeOfDay === 'number') this.#timesOfDay.set(from, timeOfDay)
     if (type === 'open') {
       const othersMs = this.servers.size > 0 ? (this.#announcedKeepMs ?? KEEP_MS_DEFAULT) : 0
       this.#announcedKeepMs = Math.max(othersMs, command.keepMs ?? KEEP_MS_DEFAULT)
@@ -72,8 +80,9 @@ export class CommandHistory {
     else if (type === 'save') {
       const { session, isConnected } = command
       this.#forget(session.pid)
-      const sessions = isConnected ? this.#connected : this.#lost
-      sessions.set(session.pid, { nsp, session, server: from, atMs: nowMs })
+      const saved = { nsp, session, server: from, atMs: nowMs }
+      if (isConnected) this.#connected.set(session.pid, saved)
+      else this.#lost.set(session.pid, { ...saved, lastSeen: timeOfDay })
     } else if (type === 'restore') this.#disconnect(command.pid, nowMs)
     else if (type === 'forget') this.#forget(command.pid)
   }
@@ -85,12 +94,21 @@ export class CommandHistory {
   keep(isMember: (incarnation: string) => boolean, nowMs: number): void {
     for (const server of this.servers) if (!isMember(server)) this.servers.delete(server)
     for (const [pid, { server }] of this.#connected) if (!isMember(server)) this.#disconnect(pid, nowMs)
+    for (const server of this.#timesOfDay.keys()) if (!isMember(server)) this.#timesOfDay.delete(server)
   }
 
-  /** Returns the session of a client that lost its connection at `sinceMs` or later. */
-  session(nsp: string, pid: string, sinceMs: number): ClientSession | undefined {
+  /** Whether a session's client is connected to the server with that incarnation. */
+  hasClients(incarnation: string): boolean {
+    for (const { server } of this.#connected.values()) if (server === incarnation) return true
+    return false
+  }
+
+  /** Returns the session of a client that lost its connection at most `ageMsMax` ago, by both clocks. */
+  session(nsp: string, pid: string, ageMsMax: number, nowMs: number, timeOfDay: number): ClientSession | undefined {
     const saved = this.#lost.get(pid)
-    return saved?.nsp === nsp && saved.atMs >= sinceMs ? saved.session : undefined
+    if (saved?.nsp !== nsp) return undefined
+    const { atMs, lastSeen = timeOfDay, session } = saved
+    return Math.max(nowMs - atMs, timeOfDay - lastSeen) <= ageMsMax ? session : undefined
   }
 
   /** Returns the entries after the one with this token, or undefined if some of them have been dropped. */
@@ -135,6 +153,7 @@ export class CommandHistory {
       connected,
       lost,
       keepMs: this.#announcedKeepMs,
+      timesOfDay: [...this.#timesOfDay],
     }
     const entries = [...this.#entries]
     return (function* () {
@@ -158,6 +177,7 @@ export class CommandHistory {
     const history = new CommandHistory(keepMs)
     const [state, ...rows] = decodeValues(bytes) as [State, ...Row[]]
     history.#announcedKeepMs = state.keepMs
+    history.#timesOfDay = new Map(state.timesOfDay)
     for (const [id, from, token, ageMs, bytes] of rows)
       history.add(new HistoryEntry(id, from, token, bytes, nowMs - ageMs))
     if (history.#before === '') history.#before = state.before
@@ -173,7 +193,7 @@ export class CommandHistory {
     const saved = this.#connected.get(pid)
     if (saved === undefined) return
     this.#connected.delete(pid)
-    this.#lost.set(pid, { ...saved, atMs: nowMs })
+    this.#lost.set(pid, { ...saved, atMs: nowMs, lastSeen: this.#timesOfDay.get(saved.server) })
   }
 
   #forget(pid: string): void {
@@ -207,11 +227,13 @@ export class CommandHistory {
   }
 }
 
-/** The first value of a snapshot. Times are ages. */
+/** The first value of a snapshot. Each `atMs` is an age. */
 interface State {
   readonly before: string
   readonly cut: number
   readonly keepMs?: number | undefined
+  /** Absent before 0.7. */
+  readonly timesOfDay?: readonly (readonly [server: string, timeOfDay: number])[]
   readonly servers: readonly string[]
   readonly connected: readonly SavedSession[]
   readonly lost: readonly SavedSession[]
