@@ -221,6 +221,7 @@ const LAYERS = {
       'services/transactions/operator',
       'services/machines',
       'integrations/bus/patterns',
+      'integrations/stall',
       'log/segment',
       'wire/instruction',
       'wire/approval',

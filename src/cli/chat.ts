@@ -1,4 +1,5 @@
 import { createInterface, type Interface } from 'node:readline'
+import { PassThrough } from 'node:stream'
 import { Command } from 'commander'
 import {
   type DepartureReason,
@@ -14,8 +15,10 @@ import {
   type Waiting,
 } from 'tutti'
 import { abortable } from '../base/async.js'
+import { watchForStall } from '../integrations/stall.js'
 import { ChatPrompt } from './chat-prompt.js'
 import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags } from './member-options.js'
+import { sendStallMsOf } from './send-stall.js'
 import { NAME_STYLES, printable, type Style, styler } from './terminal.js'
 
 interface ChatFlags extends MemberFlags {
@@ -83,6 +86,9 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
     const abort = () => stop.abort(WANTED)
     process.on('SIGINT', abort).on('SIGTERM', abort).on('SIGHUP', abort)
     process.stdout.on('error', error => stop.abort(error))
+    // Standard output joins its backlog into one write, which would hide the progress of a slow reader.
+    const output = new PassThrough()
+    output.pipe(process.stdout)
     let secretsDiffer = false
     process.on('warning', warning => {
       secretsDiffer ||= (warning as NodeJS.ErrnoException).code === 'TUTTI_SECRET_MISMATCH'
@@ -104,7 +110,7 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
       throw stop.signal.aborted ? stop.signal.reason : error
     }
     try {
-      const chat = new Chat(group, stop, order)
+      const chat = new Chat(group, output, stop, order)
       await chat.run()
       if (secretsDiffer && !chat.hadCompany)
         throw new TuttiError('ERR_TUTTI_LEFT', 'nobody received the input, because the secrets of the members differ')
@@ -113,8 +119,9 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
         process.stderr.write(`nobody received ${lines}, because no other member was in the group\n`)
       }
     } finally {
-      // Output that is never read would keep the process alive forever.
-      setTimeout(() => process.exit(), READ_MS_MAX).unref()
+      // Output that is never read would keep the process alive forever. After a signal, a slow reader must not either.
+      const progress = () => (stop.signal.aborted ? 0 : output.writableLength)
+      watchForStall(progress, READ_MS_MAX, () => process.exit())
     }
   })
 }
@@ -125,10 +132,12 @@ let print = (text: string): void => void process.stdout.write(`${text}\n`)
 const report = ({ remedy }: Waiting): void => print(style('dim', `waiting: ${printable(remedy)}`))
 /** The abort reason when the user chooses to leave and nothing has failed. */
 const WANTED = Symbol('wanted')
-/** How long each remaining line may wait for flow control once the input has ended. */
-const SEND_MS_MAX = 3_500
-/** How long the process waits for the reader of its output after this member has left. */
+/** How long the remaining lines may make no progress once the input has ended, at least. */
+const STALL_MS_MIN = 3_500
+/** How long the process waits for a reader that reads nothing, after this member has left. */
 const READ_MS_MAX = 2_000
+/** With this much unread output, the member leaves messages unread, so that flow control slows their senders. */
+const UNREAD_BYTES_MAX = 64 * 1_048_576
 
 class Chat {
   /** Whether any view has had another member. */
@@ -136,19 +145,22 @@ class Chat {
   /** The number of its own lines that were delivered in a view without others. */
   unheardLines = 0
   readonly #group: Group
+  readonly #output: PassThrough
   /** Aborted when this member has to leave. */
   readonly #stop: AbortController
   readonly #lines: Interface
   readonly #prompt: ChatPrompt
   #isClosed = false
-  #sendTimer: NodeJS.Timeout | undefined
+  #sentLines = 0
+  #sendWatch: NodeJS.Timeout | undefined
   readonly #isTerminal = process.stdout.isTTY === true && process.stdin.isTTY === true
   /** In total order, the user's own lines appear at their place in that order, so that all screens match. */
   readonly #showsOwnLines: boolean
 
-  constructor(group: Group, stop: AbortController, order: Order | undefined) {
+  constructor(group: Group, output: PassThrough, stop: AbortController, order: Order | undefined) {
     this.#showsOwnLines = !this.#isTerminal || order === 'total'
     this.#group = group
+    this.#output = output
     this.#stop = stop
     this.#lines = createInterface({ input: process.stdin, output: this.#isTerminal ? process.stdout : undefined })
     this.#prompt = new ChatPrompt(this.#lines)
@@ -176,18 +188,19 @@ class Chat {
     this.#lines.once('SIGINT', () => this.#stop.abort(WANTED))
     this.#lines.once('close', () => {
       this.#isClosed = true
-      // Lines that were already entered are still sent. The timer restarts for each of them.
-      const reason = `flow control delayed a line for ${SEND_MS_MAX / 1000} s`
+      // Lines that were already entered are still sent.
+      const stallMs = sendStallMsOf(group, STALL_MS_MIN)
+      const reason = `flow control delayed a line for ${stallMs / 1000} s`
       const giveUp = () => this.#stop.abort(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
-      this.#sendTimer = setTimeout(giveUp, SEND_MS_MAX).unref()
+      this.#sendWatch = watchForStall(() => this.#sentLines + group.progress, stallMs, giveUp)
     })
     if (this.#isTerminal) this.#watchTyping()
     let isAllSent = false
     try {
       isAllSent = await this.#sendLines(signal)
     } finally {
-      clearTimeout(this.#sendTimer)
       this.#lines.close()
+      clearInterval(this.#sendWatch)
       await group.off('left', fail).leave()
     }
     if (this.#isTerminal) process.stdout.write('\n')
@@ -206,7 +219,7 @@ class Chat {
       if (this.#isMessage(text)) await this.#send(this.#unescaped(line), signal)
       else if (!this.#isTerminal) this.#obey(text)
       if (signal.aborted) return false
-      this.#sendTimer?.refresh()
+      this.#sentLines++
     }
     return !signal.aborted
   }
@@ -245,6 +258,7 @@ class Chat {
     if (message.from.incarnation === this.#group.self.incarnation && !this.#showsOwnLines) return
     const place = this.#isTerminal && message.index !== undefined ? style('dim', `#${message.index} `) : ''
     this.#print(`${place}${this.#coloured(message.from)} ${printable(message.text())}`)
+    if (this.#output.writableLength > UNREAD_BYTES_MAX) this.#output.once('drain', this.#group.events.pause())
   }
 
   /** Continues without the missing members. */
@@ -287,7 +301,7 @@ class Chat {
   /** Prints above the line that is being typed. */
   #print(text: string): void {
     // Drawing the prompt would reopen a closed interface.
-    if (!this.#isTerminal || this.#isClosed) process.stdout.write(`${text}\n`)
+    if (!this.#isTerminal || this.#isClosed) this.#output.write(`${text}\n`)
     else this.#prompt.printAbove(text)
   }
 

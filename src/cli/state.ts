@@ -4,6 +4,7 @@ import { type Group, type Health, type Member, type MemberReport, type StateInfo
 import { ReplicatedMap } from 'tutti/map'
 import { commonHealth } from '../base/health.js'
 import { hasQuorum, type SeatInfo, seatsIn } from '../base/reports.js'
+import { watchForStall } from '../integrations/stall.js'
 import { describe, type PendingTransaction } from '../protocol/commit/entry.js'
 import { LOCK_MACHINE, LOCK_STATE, type LockQueues, spellingsOf } from '../services/machines/lock.js'
 import { MAP_PREFIX } from '../services/machines/map.js'
@@ -59,7 +60,7 @@ export function stateCommand(): Command {
     '--verify': 'compare the copies of all maps and state machines; exit with 1 if they differ',
   })
     .option('--bus <name>', 'with --topics: name of the bus (default: bus)')
-    .option('--timeout <seconds>', 'give up after this time', positiveNumber, 30)
+    .option('--timeout <seconds>', 'give up after this time without progress', positiveNumber, 30)
     .addHelpText(
       'after',
       `
@@ -88,7 +89,14 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
   if (map !== undefined && flags.verify)
     throw new TuttiError('ERR_TUTTI_OPTION', 'pass either a map to print, or --verify')
   checkRetainedFlags(flags, map)
-  const signal = AbortSignal.timeout(Math.min(Math.ceil(flags.timeout * 1_000), 2 ** 31 - 1))
+  let visitor: Group | undefined
+  const stop = new AbortController()
+  const { signal } = stop
+  watchForStall(
+    () => visitor?.progress ?? 0,
+    flags.timeout * 1_000,
+    () => stop.abort(),
+  )
   const timedOut = (error: unknown): never => {
     throw signal.aborted
       ? new TuttiError('ERR_TUTTI_ABORTED', `no result from the group ${name} within ${flags.timeout} s`)
@@ -107,6 +115,7 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
   if (isOverview && reports.length > 0 && !reports.some(hasQuorum))
     return showStranded(name, reports, flags.json === true)
   const group = await visit(name, flags, signal).catch(timedOut)
+  visitor = group
   // A slow reader of the output must not keep this member in the group.
   const lines = await query(group, map, flags, seatsIn(reports), signal)
     .catch(timedOut)

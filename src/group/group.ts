@@ -530,6 +530,17 @@ export class Group extends Messenger<GroupEvents> {
     this.#sealed.rekey(checkKeyring(this.name, secret, options.plaintext))
   }
 
+  /** @internal For commands: changes while waiting sends advance, or a state arrives. Other traffic does not count. */
+  get progress(): number {
+    const sent = this.#sends.isWaiting ? this.#sends.progress + this.#sends.awaitedBytes : 0
+    return sent + this.#transfer.receivedBytes + (this.#services.trusting?.replicas.receivedParts ?? 0)
+  }
+
+  /** @internal For commands: the group's setting, which may differ from this member's option. */
+  get failureTimeoutMs(): number {
+    return (this.#context.latestView ?? this.#context.options.rules).failureTimeoutMs
+  }
+
   stats(): Stats {
     return { ...this.#driver.stats(), sealed: this.#sealed?.isSealed ?? false }
   }

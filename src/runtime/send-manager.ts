@@ -145,6 +145,15 @@ export class SendManager {
     return sum
   }
 
+  /** What the readers for which sends wait have yet to read. It falls long before their windows open again. */
+  get awaitedBytes(): number {
+    let sum = 0
+    for (const [to, queue] of this.#queues) {
+      if (queue.isWaiting) sum += this.#context.engine.unreadBytesAt?.(to === TO_GROUP ? null : to) ?? 0
+    }
+    return sum
+  }
+
   /** Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. */
   pump(): void {
     for (const queue of this.#queues.values()) queue.pump()

@@ -8,8 +8,11 @@ interface CallFlags {
   readonly answer?: boolean
 }
 
-/** The maximum number of events that the program has not responded to. Beyond it, the oldest one fails. */
+/** Bounds on the events that the program has not responded to. Beyond them, the oldest one fails. */
 const OPEN_MAX = 65_536
+const OPEN_BYTES_MAX = 256 * 1_048_576
+/** Flow control does not slow requests down, so they fail while the program has this much output to read. */
+const UNREAD_BYTES_MAX = 256 * 1_048_576
 
 /** The commands `ask` and `call`. With `--reply` and `--answer`, the program also serves them. */
 export const callsExtension: PipeExtension<CallFlags> = {
@@ -32,6 +35,8 @@ export const callsExtension: PipeExtension<CallFlags> = {
     const calls = new Prompts(pipe, 'call', '--answer')
     if (flags.reply) {
       group.on('request', request => {
+        if (pipe.unreadBytes() >= UNREAD_BYTES_MAX)
+          return void request.fail(new Error('the program does not read its events'))
         requests.prompt(request).then(
           data => request.reply(data),
           error => request.fail(error),
@@ -57,12 +62,19 @@ export const callsExtension: PipeExtension<CallFlags> = {
   },
 }
 
+interface Prompt {
+  readonly bytes: number
+  resolve(data: Uint8Array | string): void
+  reject(error: Error): void
+}
+
 /** The events of one kind that wait for a response of the program. */
 class Prompts {
   readonly #pipe: Pipe
   readonly #event: string
   readonly #flag: string
-  readonly #open = new Map<unknown, { resolve(data: Uint8Array | string): void; reject(error: Error): void }>()
+  readonly #open = new Map<unknown, Prompt>()
+  #openBytes = 0
   #last = 0
 
   constructor(pipe: Pipe, event: string, flag: string) {
@@ -72,11 +84,12 @@ class Prompts {
   }
 
   prompt({ from: { name, incarnation }, data }: Request | CallRequest, index?: number): Promise<Uint8Array | string> {
-    if (this.#open.size >= OPEN_MAX)
+    while (this.#open.size >= OPEN_MAX || this.#openBytes >= OPEN_BYTES_MAX)
       this.respond({ request: this.#open.keys().next().value, error: 'the program has not responded' })
     return new Promise((resolve, reject) => {
       const request = ++this.#last
-      this.#open.set(request, { resolve, reject })
+      this.#open.set(request, { bytes: data.length, resolve, reject })
+      this.#openBytes += data.length
       this.#pipe.eventNow(this.#event, { request, from: name, incarnation, index, data: dataField(data) })
     })
   }
@@ -89,6 +102,7 @@ class Prompts {
     if (error === undefined) open.resolve(dataOf(fields))
     else open.reject(new Error(stringOf(fields, 'error')))
     this.#open.delete(request)
+    this.#openBytes -= open.bytes
   }
 }
 

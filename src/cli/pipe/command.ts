@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Command, InvalidArgumentError } from 'commander'
 import pino from 'pino'
-import { type JoinOptions, type LogOptions, type Order, TuttiError, type Waiting } from 'tutti'
+import { type JoinOptions, type LogOptions, type Order, TuttiError } from 'tutti'
 import { warnOfAmbiguity } from '../../base/input/warnings.js'
 import { wrapped } from '../columns.js'
 import { report } from '../exit.js'
@@ -68,7 +68,7 @@ async function runPipe(group: string, flags: PipeFlags): Promise<never> {
   const output = new EventOutput(process.stdout)
   const member = new PipeMember(output, flags)
   try {
-    const options = pipeOptionsOf(flags, output)
+    const options = pipeOptionsOf(flags)
     // The members of a Byzantine group take their checkpoints together, so the command `checkpoint` does not apply.
     const isManual = options.byzantine === undefined
     const state = flags.state || (flags.log && isManual) ? new PipeState(output, isManual) : undefined
@@ -105,7 +105,7 @@ function unwritten(error: NodeJS.ErrnoException): TuttiError {
   return new TuttiError('ERR_TUTTI_LEFT', `this member stops, because it cannot write to standard output: ${reason}`)
 }
 
-function pipeOptionsOf(flags: PipeFlags, output: EventOutput): JoinOptions {
+function pipeOptionsOf(flags: PipeFlags): JoinOptions {
   const { meta, order, expect, partition, faults, seed, log: dir, sync, logTimeoutMs: timeoutMs } = flags
   if (sync !== undefined && dir === undefined) throw new TuttiError('ERR_TUTTI_OPTION', '--sync needs --log')
   if (timeoutMs !== undefined && dir === undefined)
@@ -113,7 +113,6 @@ function pipeOptionsOf(flags: PipeFlags, output: EventOutput): JoinOptions {
   // `join` checks the values.
   const log = dir === undefined ? undefined : ({ dir, sync, timeoutMs } as LogOptions)
   const logger = pino({ level: 'warn' }, pino.destination({ fd: 2, sync: true }))
-  const waiting = (event: Waiting) => output.event('waiting', event)
-  const options = { ...joinOptionsOf(flags), meta, order, expect, partition, faults, seed, log, logger, waiting }
+  const options = { ...joinOptionsOf(flags), meta, order, expect, partition, faults, seed, log, logger }
   return Object.assign(options, ...EXTENSIONS.map(extension => extension.joinOptions?.(flags)))
 }

@@ -86,6 +86,10 @@ export class EventOutput {
     return this.#error !== null || this.#stream.writableNeedDrain
   }
 
+  get unreadBytes(): number {
+    return this.#stream.writableLength
+  }
+
   /** Resolves when the reader has caught up; rejects if the output is closed. */
   async drained(): Promise<void> {
     if (this.#error !== null) throw this.#error

@@ -16,6 +16,8 @@ export interface Pipe {
   eventNow(name: string, fields?: object): void
   /** Resolves when the program has read enough for further events. Rejects if the output is closed. */
   drained(): Promise<void>
+  /** The size of the events that the program has not read. */
+  unreadBytes(): number
   /** Aborts when the program has asked to leave, so that no response can be expected of it any more. */
   readonly leaving: AbortSignal
 }

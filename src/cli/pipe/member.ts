@@ -1,7 +1,9 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
-import { type Group, type JoinOptions, join, TuttiError } from 'tutti'
+import { type Group, type JoinOptions, join, TuttiError, type Waiting } from 'tutti'
 import { deferred } from '../../base/async.js'
+import { watchForStall } from '../../integrations/stall.js'
+import { sendStallMsOf } from '../send-stall.js'
 import { EarlyInput } from './early-input.js'
 import type { EventOutput } from './event-output.js'
 import { EXTENSIONS } from './extensions.js'
@@ -11,15 +13,14 @@ import type { PipeState } from './state.js'
 
 /** Room for the largest message in base64, or with some of its characters escaped. */
 const LINE_BYTES_MAX = 33_554_432
-/** How long the process may live after a request to leave. */
+/** How long the process may live after a signal. */
 const LEAVE_MS_MAX = 5_000
-/**
- * How long the remaining messages may wait for flow control after a request to leave. The rest of LEAVE_MS_MAX is for
- * leaving gracefully.
- */
+/** How long the remaining messages may wait after a signal. The rest of LEAVE_MS_MAX is for leaving gracefully. */
 const SEND_MS_MAX = 2_000
 /** How long a failed member waits until the group lets it leave. */
 const FAILED_LEAVE_MS_MAX = 500
+/** When a member fails, so that it ends within LEAVE_MS_MAX. */
+const FAIL_MS = LEAVE_MS_MAX - FAILED_LEAVE_MS_MAX
 /** How long a failed member waits for a reader that reads nothing. A slow reader has LEAVE_MS_MAX. */
 const STANDSTILL_MS = 2_000
 
@@ -34,10 +35,10 @@ export class PipeMember {
   readonly #early = new EarlyInput()
   readonly #stopJoining = new AbortController()
   #session: PipeSession | null = null
+  readonly #met = deferred<Group>()
+  #lastWait: Waiting | undefined
   #isLeaving = false
   #isWaitingForReader = false
-  #sendTimer: NodeJS.Timeout | undefined
-  #leaveTimer: NodeJS.Timeout | undefined
   readonly #failed = deferred<never>()
 
   /** @param flags  the command-line flags, for the extensions */
@@ -69,8 +70,6 @@ export class PipeMember {
     } finally {
       unsubscribe('tutti:view', meet)
       unsubscribe('tutti:excluded', this.#excluded)
-      clearTimeout(this.#sendTimer)
-      clearTimeout(this.#leaveTimer)
       this.#input.destroy()
     }
     this.#early.refuse(
@@ -101,8 +100,12 @@ export class PipeMember {
   }
 
   async #live(name: string, options: JoinOptions): Promise<void> {
+    const waiting = (wait: Waiting): void => {
+      this.#lastWait = wait
+      this.#output.event('waiting', wait)
+    }
     try {
-      const group = await join(name, { ...options, signal: this.#stopJoining.signal })
+      const group = await join(name, { ...options, waiting, signal: this.#stopJoining.signal })
       this.#session!.extend(pipe => EXTENSIONS.map(extension => extension.open({ ...pipe, group }, this.#flags)))
     } catch (error) {
       // A request to leave cancels joining, and the member has then left.
@@ -116,6 +119,7 @@ export class PipeMember {
   #meet(group: Group, state: PipeState | undefined): void {
     if (this.#session !== null) return
     this.#session = new PipeSession(group, this.#output, state, () => this.#readOn())
+    this.#met.resolve(group)
     this.#early.handTo(this.#session)
     if (this.#isLeaving) this.#session.leave()
     this.#readOn()
@@ -167,24 +171,51 @@ export class PipeMember {
   readonly #stop = (): void => {
     this.#leave()
     if (this.#session === null) this.#stopJoining.abort()
+    setTimeout(() => this.#giveUp(SEND_MS_MAX), SEND_MS_MAX)
+    setTimeout(() => this.#timeOut(`leave the group gracefully within ${FAIL_MS / 1000} s after the signal`), FAIL_MS)
   }
 
   #leave(): void {
     if (this.#isLeaving) return
     this.#isLeaving = true
-    const limitMs = LEAVE_MS_MAX - FAILED_LEAVE_MS_MAX
-    this.#sendTimer = setTimeout(() => this.#giveUp(), SEND_MS_MAX)
-    this.#leaveTimer = setTimeout(() => {
-      const step = this.#session === null ? 'join the group' : 'leave the group gracefully'
-      const message = `this member could not ${step} within ${limitMs / 1000} s after the request to leave`
-      this.#failed.reject(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message))
-    }, limitMs)
     this.#session?.leave()
+    void this.#watchLeaving()
   }
 
-  #giveUp(): void {
+  /** Lets each step of leaving take its time, for as long as it makes progress. */
+  async #watchLeaving(): Promise<void> {
+    // A view change may wait for another member's large message. If a member is stuck, the reason changes.
+    const joining = watchForStall(
+      () => (this.#lastWait?.reason === 'view-change' ? performance.now() : 0),
+      FAIL_MS,
+      () => this.#timeOut(`join the group within ${FAIL_MS / 1000} s after the request to leave`),
+    )
+    const group = await this.#met.promise
+    clearInterval(joining)
+
+    const session = this.#session!
+    const stallMs = sendStallMsOf(group, SEND_MS_MAX)
+    const watch = watchForStall(
+      () => session.results + group.progress,
+      stallMs,
+      () => this.#giveUp(stallMs),
+    )
+    await session.departs
+    clearInterval(watch)
+
+    // `group.leave` has its own time limit, and `run` reports its error.
+    await session.hasLeft.catch(() => {})
+    const unread = () => this.#timeOut('write its last events, because standard output is not read')
+    watchForStall(() => this.#output.n, FAIL_MS, unread).ref()
+  }
+
+  #timeOut(step: string): void {
+    this.#failed.reject(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', `this member could not ${step}`))
+  }
+
+  #giveUp(waitedMs: number): void {
     const cause = this.#session?.hasBegun ? 'flow control delayed the message' : 'this member had no view yet'
-    const message = `not sent before this member left: ${cause} for ${SEND_MS_MAX / 1000} s`
+    const message = `not sent before this member left: ${cause} for ${waitedMs / 1000} s`
     this.#session?.giveUp(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message))
   }
 }

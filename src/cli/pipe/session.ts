@@ -68,6 +68,11 @@ export class PipeSession {
   shortfall: TuttiError | null = null
   readonly #leaving = new AbortController()
   #extensions: ExtensionHost | undefined
+  /** The number of messages and operations that have their result. */
+  results = 0
+  readonly #departure = deferred<void>()
+  /** Resolves when no command holds this member back any longer, and it has asked the group to let it leave. */
+  readonly departs = this.#departure.promise
   readonly #left = deferred<unknown>()
   /** Resolves when this member has left gracefully; rejects if it could not. */
   readonly hasLeft = this.#left.promise as Promise<void>
@@ -127,7 +132,8 @@ export class PipeSession {
     const eventNow = (name: string, fields?: object): void => this.#output.event(name, fields)
     const event = (name: string, fields?: object): void => this.#asides.add(() => eventNow(name, fields))
     const drained = (): Promise<void> => this.#output.drained()
-    this.#extensions = new ExtensionHost({ event, eventNow, drained, leaving: this.#leaving.signal }, open)
+    const unreadBytes = (): number => this.#output.unreadBytes
+    this.#extensions = new ExtensionHost({ event, eventNow, drained, unreadBytes, leaving: this.#leaving.signal }, open)
   }
 
   /** Writes the group's events, from the first view until this member has left. Rejects if the output is closed. */
@@ -197,7 +203,7 @@ export class PipeSession {
       else this.#unsent(command, reason)
     }
     this.#leaving.abort()
-    this.#left.resolve(this.#group.leave())
+    this.#depart()
   }
 
   /** Writes an error for each message whose result is still open, because this process ends before it is known. */
@@ -246,7 +252,10 @@ export class PipeSession {
       this.#queueBytes -= sizeOf(command)
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
       else if (command.op === 'extension')
-        this.#extensions!.run(command, this.#cancellation.signal).then(() => this.#leaveIfDrained())
+        this.#extensions!.run(command, this.#cancellation.signal).then(() => {
+          this.results++
+          this.#leaveIfDrained()
+        })
       else this.#transmit(command)
     }
     if (this.#queueAt > 0) {
@@ -297,6 +306,7 @@ export class PipeSession {
   }
 
   #settle(command: Transmission): void {
+    this.results++
     this.#outstanding.delete(command)
     this.#outstandingBytes -= sizeOf(command)
     this.#pump()
@@ -332,6 +342,11 @@ export class PipeSession {
   #leaveIfDrained(): void {
     if (!this.isLeaving || this.#queueAt < this.#queue.length || this.#outstanding.size > 0) return
     if (this.#extensions?.running.size) return
+    this.#depart()
+  }
+
+  #depart(): void {
+    this.#departure.resolve()
     this.#left.resolve(this.#group.leave())
   }
 

@@ -395,6 +395,12 @@ export class Engine {
     return to === null ? this.#views.current?.progress : this.#direct.progress(to)
   }
 
+  /** How much of this member's messages the member with that incarnation, or the group's slowest, has yet to read. */
+  unreadBytesAt(to: string | null): number {
+    if (to === this.self.incarnation) return 0
+    return (to === null ? this.#views.current : this.#direct.to(to))?.out.unreadBytes ?? 0
+  }
+
   /** Why messages to the member with that incarnation wait for the window. */
   waitReasonOf(to: string): WaitReason {
     const stream = to === this.self.incarnation ? undefined : this.#direct.to(to)

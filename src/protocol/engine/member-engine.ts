@@ -33,6 +33,7 @@ type ViewChanges =
   | 'carriedOver'
   | 'formerMembers'
   | 'waitReasonOf'
+  | 'unreadBytesAt'
   | 'slowTold'
   | 'parked'
   | 'park'

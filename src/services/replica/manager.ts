@@ -67,6 +67,8 @@ export class ReplicaManager implements Service, StateRegistry {
   readonly sender: SnapshotSender
   readonly loads: Loads
   readonly pace: Pace
+  /** The number of parts of snapshots that have arrived. */
+  receivedParts = 0
   readonly reads: StateReads
   readonly log: ReplicaLog | undefined
   readonly directory: DirectoryLocator
@@ -318,6 +320,7 @@ export class ReplicaManager implements Service, StateRegistry {
     const message = TO_ONE.read(data)
     if (message === null) return this.channel.countMalformed()
     const [kind, name, id] = message
+    if (kind === 'part') this.receivedParts++
     if (kind === 'answer') return this.#search.onAnswer(from.incarnation, name, id, message[3])
     if (kind === 'fetch') return this.#search.onFetch(from.incarnation, name, id)
     const borrowed = this.#borrowed.incoming.get(id)
