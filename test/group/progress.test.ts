@@ -5,14 +5,12 @@ test('a slow reader counts as progress before the window opens, and a stuck one 
   tags: 'slow',
 }, async () => {
   const sim = newWorld()
-  const [sender, reader] = await membersOf(sim, ['a', 'b'], { waiting() {} })
+  const [sender, reader] = await membersOf(sim, ['a', 'b'], { waiting() {}, limits: { windowBytesMax: 1_048_576 } })
   sender.on('message', () => {})
   const events = reader[Symbol.asyncIterator]()
   await sim.until(events.next())
   let sent = 0
-  for (let i = 0; i < 1_300; i++) void sender.send(new Uint8Array(10_000)).then(() => sent++)
-  // The window grows to its full size.
-  for (let i = 0; i < 600; i++) await sim.until(events.next())
+  for (let i = 0; i < 150; i++) void sender.send(new Uint8Array(10_000)).then(() => sent++)
   await sim.run(1_000)
   const [sentBefore, progress] = [sent, sender.progress]
   await reader.send('other traffic', { order: 'total' })

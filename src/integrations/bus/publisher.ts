@@ -113,12 +113,12 @@ export class TopicPublisher {
         fail(aborted(signal!))
         withdrawal!.abort()
       })
-      const onGranted = (): void => {
+      const onGranted = (hasWaited: boolean): void => {
         if (isOver) return
         const channel = this.#receiver?.channel
         if (channel === undefined || channel.group.reachesQuorum) return void this.#waiting.add(end)
-        // A member that has closed is about to reject the message.
-        if (channel.messaging.context.lifecycle.isClosed) return
+        // The room is free only because the member has closed, and is about to reject this message too.
+        if (hasWaited && channel.messaging.context.lifecycle.isClosed) return
         // Resolve in the next turn. Otherwise a loop of calls would starve the event loop, and the quorum would never
         // return.
         isOver = true

@@ -1,8 +1,8 @@
 export const QUEUE_BYTES_MAX = 64 * 1_048_576
 
-export interface Claim {
+interface Claim {
   readonly bytes: number
-  readonly onGranted: () => void
+  readonly onGranted: (hasWaited: boolean) => void
 }
 
 /** The room for the messages whose calls may resolve before they are sent. It is granted in the order of the claims. */
@@ -16,7 +16,7 @@ export class QueueRoom {
 
   claim(claim: Claim): void {
     if (this.isFull || !this.#fits(claim)) this.#waiting.add(claim)
-    else this.#grant(claim)
+    else this.#grant(claim, false)
   }
 
   /** Ends a claim, whether it was granted or not. */
@@ -25,7 +25,7 @@ export class QueueRoom {
     for (const next of this.#waiting) {
       if (!this.#fits(next)) return
       this.#waiting.delete(next)
-      this.#grant(next)
+      this.#grant(next, true)
     }
   }
 
@@ -33,8 +33,8 @@ export class QueueRoom {
     return this.#grantedBytes === 0 || this.#grantedBytes + bytes <= QUEUE_BYTES_MAX
   }
 
-  #grant({ bytes, onGranted }: Claim): void {
+  #grant({ bytes, onGranted }: Claim, hasWaited: boolean): void {
     this.#grantedBytes += bytes
-    onGranted()
+    onGranted(hasWaited)
   }
 }

@@ -68,14 +68,14 @@ export const topicMutants = [
   {
     name: 'bus: takes a missing lease for an outage',
     file: 'src/integrations/bus/publisher.ts',
-    find: 'channel.group.reachesQuorum',
-    replace: 'channel.group.hasQuorum',
+    find: 'channel.group.reachesQuorum) return',
+    replace: 'channel.group.hasQuorum) return',
     tests: ['test/integrations/topic-failures.test.ts'],
   },
   {
     name: 'bus: queues in spite of queue: false',
     file: 'src/integrations/bus/publisher.ts',
-    find: ' || !outgoing.queue',
+    find: ' && outgoing.queue',
     replace: '',
     tests: ['test/integrations/topic-failures.test.ts'],
   },
