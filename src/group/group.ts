@@ -202,7 +202,7 @@ export class Group extends Messenger<GroupEvents> {
       stream: (tag, stream) => this.#messenger(tag)?.outlet.emitStream(stream) ?? false,
       logFailed: error => this.#close(error),
     })
-    this.internals = new GroupInternals(context, this.#services, readAhead, this.#windDown)
+    this.internals = new GroupInternals(context, this.#services, sends, readAhead, this.#windDown)
     this.#transfer = this.#services.transfer
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, registry, this.#transfer)
     const { trusting } = this.#services

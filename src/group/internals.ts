@@ -2,6 +2,7 @@ import type { AsyncScope } from '../base/async-scope.js'
 import type { ClockPort } from '../base/ports.js'
 import type { MemberReport } from '../base/types.js'
 import type { MemberContext, Reporter } from '../runtime/context.js'
+import type { SendManager } from '../runtime/send-manager.js'
 import type { TurnBudget } from '../runtime/turn-budget.js'
 import type { AwaitedCall } from '../runtime/unread/loop-calls.js'
 import type { ReadAhead } from '../runtime/unread/read-ahead.js'
@@ -27,12 +28,20 @@ export class GroupInternals {
   onLapse = (): void => {}
   readonly #context: MemberContext
   readonly #services: ModeServices
+  readonly #sends: SendManager
   readonly #readAhead: ReadAhead
   readonly #windDown: WindDown
 
-  constructor(context: MemberContext, services: ModeServices, readAhead: ReadAhead, windDown: WindDown) {
+  constructor(
+    context: MemberContext,
+    services: ModeServices,
+    sends: SendManager,
+    readAhead: ReadAhead,
+    windDown: WindDown,
+  ) {
     this.#context = context
     this.#services = services
+    this.#sends = sends
     this.#readAhead = readAhead
     this.#windDown = windDown
   }
@@ -120,6 +129,17 @@ export class GroupInternals {
   /** For metrics: what `Group.survey` returns, without a packet. */
   get ownReport(): MemberReport {
     return this.#context.engine.surveys.report(this.clock.now())
+  }
+
+  /** For commands: changes while waiting sends advance, or a state arrives. Other traffic does not count. */
+  get progress(): number {
+    const sent = this.#sends.isWaiting ? this.#sends.progress + this.#sends.awaitedBytes : 0
+    return sent + this.#services.transfer.receivedBytes + (this.#services.trusting?.replicas.receivedParts ?? 0)
+  }
+
+  /** For commands: the group's setting, which may differ from this member's option. */
+  get failureTimeoutMs(): number {
+    return (this.#context.latestView ?? this.#context.options.rules).failureTimeoutMs
   }
 
   /** For `tutti state --verify`. */

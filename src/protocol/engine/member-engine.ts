@@ -20,7 +20,7 @@ type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'resize'
 type ShortTurns = 'wasProbe' | 'endQuietTurn' | 'endShortTurn' | 'shortDeadlineMs'
 type FailureDetection = 'refused' | 'resumed' | 'probe'
 type ViewChanges = 'handOverJoiners' | 'reform' | 'stateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers'
-type Streams = 'announceStored' | 'lagsMs' | 'waitReasonOf' | 'slowTold'
+type Streams = 'announceStored' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold'
 type Parking = 'parked' | 'park' | 'unpark'
 
 /** What the runtime and the services use of `Engine`, and a Byzantine engine lacks as a whole. */

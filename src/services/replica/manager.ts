@@ -68,6 +68,8 @@ export class ReplicaManager implements Service, StateRegistry {
   readonly writes: WriteQueues
   readonly loads: Loads
   readonly pace: Pace
+  /** The number of parts of snapshots that have arrived. */
+  receivedParts = 0
   readonly reads: StateReads
   readonly log: ReplicaLog | undefined
   readonly directory: DirectoryLocator
@@ -279,6 +281,7 @@ export class ReplicaManager implements Service, StateRegistry {
     const message = TO_ONE.read(data)
     if (message === null) return this.channel.countMalformed()
     const [kind, name, id] = message
+    if (kind === 'part') this.receivedParts++
     if (kind === 'answer') return this.#search.onAnswer(from.incarnation, name, id, message[3])
     if (kind === 'fetch') {
       if (!lendSnapshot(this, from.incarnation, name, id)) this.#search.postponeFetch(from.incarnation, name, id)
