@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { FileCount, type IncomingFile } from '../../src/cli/files/file-count.js'
 
-const incomingOf = (sender: string, content: string): IncomingFile => ({ id: `${sender} ${content}`, content, sender })
+const incomingOf = (sender: string, id: string): IncomingFile => ({ id, sender })
 const [a, b, aOfBob] = [incomingOf('alice', 'a'), incomingOf('alice', 'b'), incomingOf('bob', 'a')]
 
 const STORED = { isStored: true, isInterrupted: false }
@@ -24,7 +24,7 @@ test('a file that has failed counts, and none is admitted beyond the count', () 
 })
 
 test('a file counts once, however often it is sent', () => {
-  expect(countOf(2, [a, INTERRUPTED], [a, STORED], [a, STORED])).toMatchObject({ stored: 1, awaited: undefined })
+  expect(countOf(2, [a, INTERRUPTED], [a, STORED], [aOfBob, STORED])).toMatchObject({ stored: 1, awaited: undefined })
 })
 
 test('the sender of an interrupted file is awaited, and another one may take its place', () => {

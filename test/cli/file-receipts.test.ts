@@ -115,6 +115,48 @@ test('neither a refused file nor an unreadable one is sent again', () => {
   expect(receipts.shortfalls.map(({ reason }) => reason)).toEqual(['ENOSPC', 'the sender could not read it'])
 })
 
+test('a dropped receiver gets no more files until it is restarted', () => {
+  const receipts = receiptsOf(bob, carol)
+  receipts.dropped(carol, 'it hangs')
+  expect([drain(receipts, bob, carol), receipts.awaited]).toEqual([['a', 'b'], []])
+  expect(receipts.shortfalls).toEqual([{ receiver: 'carol', files: ['a', 'b'], reason: 'it hangs' }])
+  receipts.viewed([bob, carolAgain], [])
+  receipts.identified(carolAgain, [])
+  expect([drain(receipts, bob, carolAgain), receipts.missed(2)]).toEqual([['a', 'b'], []])
+})
+
+test('a receiver that does not say who it is gets every file after the timeout', () => {
+  const receipts = withoutCarol()
+  receipts.viewed([bob, carolAgain], [])
+  receipts.passed(999)
+  expect(receipts.next).toBeUndefined()
+  receipts.passed(1)
+  expect(drain(receipts, bob, carolAgain)).toEqual(['a', 'b'])
+})
+
+test('the work for a late receiver grows in proportion to the number of files', () => {
+  const looksFor = (length: number): number => {
+    let looks = 0
+    const counting = {
+      ...bob,
+      get incarnation() {
+        looks++
+        return bob.incarnation
+      },
+    }
+    const receipts = new Receipts(
+      Array.from({ length }, (_, i) => String(i)),
+      1_000,
+    )
+    for (const members of [[counting], [counting, carol]]) {
+      receipts.viewed(members, [])
+      expect(drain(receipts, ...members)).toHaveLength(length)
+    }
+    return looks
+  }
+  expect(looksFor(2_000)).toBeLessThan(11 * looksFor(200))
+})
+
 test('a witness and a passing tool need no files', () => {
   const [witness, tool] = [memberOf('witness'), { ...memberOf('tool'), voter: false }]
   const receipts = receiptsOf(bob, tool)

@@ -9,14 +9,17 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { deferred } from '../../src/base/async.js'
+import { DiskWatchdog } from '../../src/cli/files/disk-watchdog.js'
 import { type FileMeta, fileMetaOf } from '../../src/cli/files/file-meta.js'
 import { localNameOf } from '../../src/cli/files/file-name.js'
 import { FileStore } from '../../src/cli/files/file-store.js'
-import { progressLine } from '../../src/cli/files/progress.js'
+import { progressLine, TransferProgress, UNREAD_BYTES_MAX } from '../../src/cli/files/progress.js'
 
 describe('a name from the network', () => {
   test.each(['', '.', '..', '../x', '/etc/passwd', 'a/b', 'a/'])('%j is refused', name => {
@@ -49,7 +52,11 @@ test.each([{}, { name: 7 }, { name: 'a', size: -1 }, { name: 'a', sha256: 'abc' 
 
 describe('a store', () => {
   let dir: string
+  let disk: DiskWatchdog
+  let answers: boolean[]
   beforeEach(() => {
+    disk = new DiskWatchdog()
+    answers = []
     dir = mkdtempSync(join(tmpdir(), 'tutti-store-'))
     return () => rmSync(dir, { recursive: true })
   })
@@ -61,7 +68,14 @@ describe('a store', () => {
   })
   const store = async (text: string | Readable, meta: FileMeta, overwrites = false) => {
     const source = typeof text === 'string' ? Readable.from([Buffer.from(text)]) : text
-    return (await FileStore.open(dir, overwrites)).store(source, meta, () => {})
+    const answer = (isNeeded: boolean) => answers.push(isNeeded)
+    return (await FileStore.open(dir, overwrites, disk)).store({
+      source,
+      meta,
+      timeoutMs: 60_000,
+      answer,
+      progress() {},
+    })
   }
   const contents = () => Object.fromEntries(readdirSync(dir).map(name => [name, readFileSync(join(dir, name), 'utf8')]))
 
@@ -101,6 +115,53 @@ describe('a store', () => {
     expect(contents()).toEqual({ 'a.txt': 'new' })
   })
 
+  test.each([false, true])('needs no bytes of a file that it has (overwrite: %s)', async overwrites => {
+    await store('old', metaOf('old'))
+    const { path, isNew } = await store('', { ...metaOf('old'), mode: 0o700 }, overwrites)
+    expect([isNew, answers, contents()]).toEqual([false, [true, false], { 'a.txt': 'old' }])
+    expect((statSync(path).mode & 0o777) === 0o700).toBe(overwrites)
+  })
+
+  /** Returns the methods of all open files, to be replaced. The watchdog's time passes only when the test says so. */
+  async function fakeDisk(): Promise<FileHandle> {
+    const file = await open(dir)
+    await file.close()
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] })
+    onTestFinished(() => void vi.useRealTimers().restoreAllMocks())
+    return Object.getPrototypeOf(file)
+  }
+
+  test('fails files while its disk hangs, and cleans up when the disk returns', async () => {
+    const [hangs, returns] = [deferred<void>(), deferred<void>()]
+    vi.spyOn(await fakeDisk(), 'sync').mockImplementationOnce(() => {
+      hangs.resolve()
+      return returns.promise
+    })
+    const storing = store('old', metaOf('old'))
+    await hangs.promise
+    vi.advanceTimersByTime(60_000)
+    await expect(storing).rejects.toThrow('its disk has not answered for 60 s')
+    await expect(store('new', metaOf('new'))).rejects.toThrow('its disk has not answered')
+    returns.resolve()
+    await expect.poll(() => readdirSync(dir)).toEqual([])
+    expect(await store('new', metaOf('new'))).toMatchObject({ isNew: true })
+  })
+
+  test('waits for a slow disk behind a large cache, for longer than the timeout', async () => {
+    const methods = await fakeDisk()
+    let syncedBytes = 0
+    for (const method of ['sync', 'datasync'] as const)
+      vi.spyOn(methods, method).mockImplementation(async function (this: FileHandle) {
+        const bytes = Math.max(0, (await this.stat()).size - syncedBytes)
+        syncedBytes += bytes
+        // 10 kB/s
+        vi.advanceTimersByTime(bytes / 10)
+      })
+    const text = 'x'.repeat(2_000_000)
+    expect(await store(text, metaOf(text))).toMatchObject({ isNew: true })
+    expect(syncedBytes).toBe(text.length)
+  })
+
   test('does not replace a file that appears during the transfer', async () => {
     const source = new PassThrough()
     const storing = store(source, metaOf('new'))
@@ -135,6 +196,18 @@ describe('a store', () => {
     const { path } = await store('#!/bin/sh', { name: 'run', mode: 0o4500 })
     expect(statSync(path).mode & 0o7777).toBe(0o700)
   })
+})
+
+test('output that nobody reads is bounded, with one notice', () => {
+  const [stdout, stderr] = [new PassThrough(), new PassThrough()]
+  onTestFinished(() => void vi.restoreAllMocks())
+  vi.spyOn(process, 'stdout', 'get').mockReturnValue(stdout as never)
+  vi.spyOn(process, 'stderr', 'get').mockReturnValue(stderr as never)
+  stdout.write(Buffer.alloc(UNREAD_BYTES_MAX - 1))
+  const progress = new TransferProgress()
+  for (const line of 'abc') progress.result(line)
+  expect(stdout.writableLength).toBe(UNREAD_BYTES_MAX + 1)
+  expect(String(stderr.read())).toBe('tutti: lines are left out, because the output is not being read\n')
 })
 
 test('a line of progress has the share, the rate and the remaining time', () => {

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { type Group, join as joinGroup } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
+import { buildRelease, hasRelease, V0_3, V0_6 } from '../compat/release.js'
 import { ownGroup } from './pipe-process.js'
 import { runHere } from './run-here.js'
 
@@ -203,6 +203,82 @@ describe('with several processes', { tags: 'slow' }, () => {
     expect(await send('a.iso').code).toBe(0)
     expect(contentOf('bob', 'a.iso').equals(content)).toBe(true)
     expect(await bob.kill('SIGTERM')).toBe(0)
+  })
+
+  test('a command that is run again completes the count of its receivers', async () => {
+    const names = Array.from({ length: 50 }, (_, i) => `small-${i}`)
+    for (const name of names) fileOf(name, 100)
+    fileOf('last', 8_000_000)
+    const counting = ['--count', '51', '--timeout', '600']
+    const receivers = [receive('bob', ...counting), receive('carol', ...counting, '--overwrite')]
+    const args = [...names, 'last', '--receivers', '2']
+    const alice = send(...args, ...SLOWLY)
+    await alice.says('small-49:')
+    await begun(receivers[0], 'bob')
+    await alice.kill('SIGINT')
+    await receivers[0].says('for alice to return')
+    expect(await new Tutti('send', args).code).toBe(0)
+    for (const receiver of receivers)
+      expect([await receiver.code, receiver.stdout.match(/already here/g)?.length]).toEqual([0, 50])
+    for (const folder of ['bob', 'carol']) expect(filesIn(folder)).toEqual([...names, 'last'].sort())
+  })
+
+  test('a file that every receiver has is only confirmed', async () => {
+    const content = fileOf('a.iso', 20_000_000)
+    for (const folder of ['bob', 'carol']) {
+      mkdirSync(join(dir, folder))
+      writeFileSync(join(dir, folder, 'a.iso'), content)
+    }
+    const receivers = [receive('bob'), receive('carol', '--overwrite')]
+    // At this rate, the bytes would take half an hour.
+    expect(await send('a.iso', '--receivers', '2', '--bytes-per-second-max', '10kB').code).toBe(0)
+    for (const receiver of receivers) await receiver.says('already here')
+  })
+
+  /** At SIGUSR2, the only thread for file operations blocks, as on a lost NFS mount. */
+  function withHangingDisk(): string[] {
+    spawnSync('mkfifo', [join(dir, 'fifo')])
+    const hang = "process.on('SIGUSR2', () => { require('fs').open('fifo', () => {}); console.log('hangs') })"
+    writeFileSync(join(dir, 'hang.cjs'), hang)
+    return ['env', 'UV_THREADPOOL_SIZE=1', 'NODE_OPTIONS=--require ./hang.cjs']
+  }
+
+  test('a receiver with a hung disk is named, and the others get the files', async () => {
+    const content = fileOf('a.iso', 6_000_000)
+    fileOf('last', 1)
+    receive('bob')
+    const stuck = new Tutti('receive', ['stuck', '--name', 'stuck'], withHangingDisk())
+    await stuck.says('waits for files')
+    void stuck.kill('SIGUSR2')
+    await stuck.says('hangs')
+    const alice = send('a.iso', 'last', '--receivers', '2', '--timeout', '5')
+    expect(await alice.code).toBe(1)
+    expect(alice.stderr).toContain('stuck has not confirmed a.iso, last: its disk has not answered for 5 s')
+    expect([filesIn('bob'), contentOf('bob', 'a.iso').equals(content)]).toEqual([['a.iso', 'last'], true])
+  })
+
+  test('a sender with a hung disk does not hold up its receiver', async () => {
+    fileOf('a.iso', 30_000_000)
+    const bob = receive('bob', '--count', '1', '--timeout', '0.1')
+    const alice = new Tutti('send', ['a.iso', '--timeout', '3', '--bytes-per-second-max', '2MB'], withHangingDisk())
+    await begun(bob, 'bob')
+    void alice.kill('SIGUSR2')
+    expect(await bob.code).toBe(1)
+    expect(bob.stderr).toContain('has aborted its stream: its disk has not answered for 3 s')
+    await alice.says('can exit only when its disk answers')
+  })
+
+  test.runIf(hasRelease(V0_6))('senders and receivers of 0.6 work beside current ones', async () => {
+    const main = join(buildRelease(V0_6), 'dist/src/cli/main.js')
+    const [a, b] = [fileOf('a', 600_000), fileOf('b', 600_000)]
+    mkdirSync(join(dir, 'bob'))
+    writeFileSync(join(dir, 'bob', 'a'), a)
+    await new Tutti('receive', ['old', '--name', 'old'], [], main).says('waits for files')
+    const bob = receive('bob', '--count', '2', '--overwrite')
+    expect(await send('a', '--receivers', '2').code).toBe(0)
+    expect(contentOf('old', 'a').equals(a)).toBe(true)
+    const old = new Tutti('send', ['a', 'b', '--receivers', '2'], [], main)
+    expect([await old.code, await bob.code, contentOf('bob', 'b').equals(b)]).toEqual([0, 0, true])
   })
 
   test('an interrupted receiver leaves nothing behind, and its sender fails', async () => {

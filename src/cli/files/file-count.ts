@@ -1,9 +1,7 @@
 /** A file on its way to this receiver. */
 export interface IncomingFile {
-  /** The same in each attempt of one sender. */
+  /** The same in each attempt, whoever sends the file. */
   readonly id: string
-  /** Name and checksum, which are the same whoever sends the file. Undefined without a checksum. */
-  readonly content: string | undefined
   /** The name of the member that sends it. */
   readonly sender: string
 }
@@ -14,52 +12,47 @@ export interface AttemptResult {
   readonly isInterrupted: boolean
 }
 
-interface Counted extends IncomingFile {
-  state: 'running' | 'ended' | 'interrupted'
-  isStored: boolean
-}
-
-/** The files that count for `tutti receive --count`. Each counts once, however many attempts it takes. */
+/** The files that count for `tutti receive --count`. Each counts once, however many attempts and senders it takes. */
 export class FileCount {
   readonly #max: number
-  /** By id. */
-  readonly #files = new Map<string, Counted>()
+  /** The ids of the files that take up the count. An interrupted file makes room, unless it is stored. */
+  readonly #counted = new Set<string>()
+  readonly #stored = new Set<string>()
+  /** The ids of the files whose last attempt has ended with an answer to its sender. */
+  readonly #answered = new Set<string>()
+  /** By id: the other files, with their last sender and the number of running attempts. */
+  readonly #open = new Map<string, { readonly sender: string; attempts: number }>()
 
   constructor(max: number) {
     this.#max = max
   }
 
-  /**
-   * Returns whether to receive the file. An interrupted one makes room, for a sender that was restarted. Beyond the
-   * count, a second sender of a counted file is served too.
-   */
-  admit(incoming: IncomingFile): boolean {
-    const { id, content } = incoming
-    const others = this.#all.filter(file => file.id !== id && (file.isStored || file.state !== 'interrupted'))
-    if (others.length >= this.#max) return content !== undefined && others.some(file => file.content === content)
-    this.#files.set(id, { ...incoming, state: 'running', isStored: this.#files.get(id)?.isStored ?? false })
+  /** Returns whether to receive the file. */
+  admit({ id, sender }: IncomingFile): boolean {
+    if (!this.#counted.has(id) && this.#counted.size >= this.#max) return false
+    this.#counted.add(id)
+    this.#answered.delete(id)
+    this.#open.set(id, { sender, attempts: (this.#open.get(id)?.attempts ?? 0) + 1 })
     return true
   }
 
-  ended({ id, content }: IncomingFile, { isStored, isInterrupted }: AttemptResult): void {
-    const counted = this.#files.get(id)
-    if (counted !== undefined) counted.state = isInterrupted ? 'interrupted' : 'ended'
-    const file = counted ?? this.#all.find(file => file.content === content)
-    if (file !== undefined) file.isStored ||= isStored
+  ended({ id }: IncomingFile, { isStored, isInterrupted }: AttemptResult): void {
+    if (isStored) this.#stored.add(id)
+    if (--this.#open.get(id)!.attempts > 0) return
+    if (!isInterrupted) {
+      this.#open.delete(id)
+      this.#answered.add(id)
+    } else if (!this.#stored.has(id)) this.#counted.delete(id)
   }
 
   get stored(): number {
-    return this.#all.filter(({ isStored }) => isStored).length
+    return this.#stored.size
   }
 
   /** The senders that may complete the count with another attempt. Undefined while it lacks files that are to come. */
   get awaited(): string[] | undefined {
-    if (this.#files.size < this.#max) return undefined
-    const open = this.#all.filter(({ state }) => state !== 'ended')
-    return this.#files.size - open.length >= this.#max ? [] : [...new Set(open.map(({ sender }) => sender))]
-  }
-
-  get #all(): Counted[] {
-    return [...this.#files.values()]
+    if (this.#answered.size >= this.#max) return []
+    if (this.#answered.size + this.#open.size < this.#max) return undefined
+    return [...new Set([...this.#open.values()].map(({ sender }) => sender))]
   }
 }

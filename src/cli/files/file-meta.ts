@@ -1,5 +1,3 @@
-import { createHash } from 'node:crypto'
-import { createReadStream } from 'node:fs'
 import type { StreamMeta } from 'tutti'
 
 /** The metadata of a stream that carries a file. A program that sends to `tutti receive` may omit all but the name. */
@@ -25,6 +23,19 @@ export function repeatMetaOf({ transfer, skip }: StreamMeta): RepeatMeta | undef
   return typeof transfer === 'string' && Array.isArray(skip) ? { transfer, skip } : undefined
 }
 
+/** What `tutti send` adds, so that no receiver gets bytes that it has, or holds the others up. */
+export type OfferMeta = {
+  /** Counts the streams of one command. A receiver's answer quotes it. */
+  readonly offer: number
+  /** A receiver gives the file up when its disk has hung for this time. */
+  readonly timeoutMs: number
+}
+
+/** Undefined for the stream of a program, or of a release up to 0.6. */
+export function offerMetaOf({ offer, timeoutMs }: StreamMeta): OfferMeta | undefined {
+  return typeof offer === 'number' && typeof timeoutMs === 'number' && timeoutMs > 0 ? { offer, timeoutMs } : undefined
+}
+
 /** @throws Error if the meta does not describe a file */
 export function fileMetaOf({ name, size, sha256, mode }: StreamMeta): FileMeta {
   if (typeof name !== 'string') throw new Error('the stream has no file name in meta.name')
@@ -36,31 +47,4 @@ export function fileMetaOf({ name, size, sha256, mode }: StreamMeta): FileMeta {
 function countOf(field: string, value: unknown): number | undefined {
   if (value === undefined || (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0)) return value
   throw new Error(`meta.${field} must be a whole number`)
-}
-
-/** Fewer and larger reads than Node's default take less CPU time. */
-export const FILE_CHUNK_BYTES = 262_144
-
-export interface Digest {
-  readonly size: number
-  readonly sha256: string
-}
-
-/**
- * Computes the size and checksum of a file.
- * @param progress  called with the number of bytes read so far
- */
-export async function digestOf(
-  path: string,
-  signal?: AbortSignal,
-  progress?: (bytes: number) => void,
-): Promise<Digest> {
-  const hash = createHash('sha256')
-  let size = 0
-  for await (const chunk of createReadStream(path, { signal, highWaterMark: FILE_CHUNK_BYTES })) {
-    hash.update(chunk)
-    size += chunk.length
-    progress?.(size)
-  }
-  return { size, sha256: hash.digest('hex') }
 }

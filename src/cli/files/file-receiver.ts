@@ -3,10 +3,10 @@ import type { Group, GroupReadStream, TuttiError } from 'tutti'
 import { onAbort } from '../../base/async.js'
 import { rateText } from '../rates.js'
 import type { FileCount, IncomingFile } from './file-count.js'
-import { fileMetaOf, repeatMetaOf } from './file-meta.js'
+import { fileMetaOf, offerMetaOf, repeatMetaOf } from './file-meta.js'
 import type { FileStore, StoredFile } from './file-store.js'
 import type { TransferProgress } from './progress.js'
-import { answerWithIncarnations, isSender, sayGoodbye, TICK_MS } from './roles.js'
+import { answerOffer, answerWithIncarnations, isSender, sayGoodbye, TICK_MS, TIMEOUT_SECONDS } from './roles.js'
 
 export interface ReceiverOptions {
   readonly store: FileStore
@@ -30,8 +30,6 @@ export class FileReceiver {
   readonly #options: ReceiverOptions
   readonly #progress: TransferProgress
   readonly #transfers = new Set<Promise<void>>()
-  /** With a count: the names of the members that have left on purpose, and so send nothing again. */
-  readonly #departed = new Set<string>()
   /** For how long the senders of interrupted files have been away. */
   #waitedMs = 0
   #finish = (_: Ending): void => {}
@@ -42,16 +40,13 @@ export class FileReceiver {
     this.#progress = options.progress
   }
 
-  /** Resolves when this member has left and no temporary file remains. */
+  /** Resolves when this member has left and no temporary file remains, except on a hung disk. */
   async run(interrupted: AbortSignal): Promise<Ending> {
     const group = this.#group
     const { count, incarnations } = this.#options
     answerWithIncarnations(group, incarnations)
     group.on('stream', stream => this.#begin(stream))
-    group.on('view', (_, { joined, departures }) => {
-      for (const { member, reason } of departures) if (count && reason === 'graceful') this.#departed.add(member.name)
-      for (const { name } of joined) this.#departed.delete(name)
-    })
+    group.on('view', () => {})
     group.on('error', ({ message }) => this.#progress.notice(message))
     const ticks = count && setInterval(() => this.#finishIfCounted(TICK_MS), TICK_MS)
     const detach = onAbort(interrupted, () => this.#finish('asked'))
@@ -77,8 +72,7 @@ export class FileReceiver {
     if (repeat?.skip.includes(self.incarnation)) return void stream.destroy()
     const name = typeof meta.name === 'string' ? meta.name : 'a stream'
     const incoming: IncomingFile = {
-      id: `${repeat?.transfer ?? randomUUID()} ${name}`,
-      content: typeof meta.sha256 === 'string' ? `${meta.sha256} ${name}` : undefined,
+      id: `${typeof meta.sha256 === 'string' ? meta.sha256.toLowerCase() : randomUUID()} ${name}`,
       sender: from.name,
     }
     // The stream may fail before the store reads it. The store still gets the error when it does.
@@ -113,21 +107,32 @@ export class FileReceiver {
 
   #finishIfCounted(passedMs: number): void {
     const { count, timeoutMs } = this.#options
-    const awaited = count?.awaited?.filter(name => !this.#departed.has(name))
+    const awaited = count?.awaited
     if (awaited === undefined || this.#transfers.size > 0) return
     if (awaited.length === 0 || this.#waitedMs >= timeoutMs) return this.#finish('asked')
-    if (passedMs === 0)
-      this.#progress.notice(`waiting: up to ${timeoutMs / 1_000} s for ${awaited.join(', ')} to return`)
     const { reachesQuorum, view } = this.#group
-    const isBack = reachesQuorum && view.members.some(({ name }) => awaited.includes(name))
+    // A command that is run again has another name, unless it was given one.
+    const isBack = reachesQuorum && view.members.some(isSender)
     this.#waitedMs = isBack ? 0 : this.#waitedMs + passedMs
+    if (this.#waitedMs === TICK_MS)
+      this.#progress.notice(`waiting: up to ${timeoutMs / 1_000} s for ${awaited.join(', ')} to return`)
   }
 
-  async #receive(stream: GroupReadStream): Promise<StoredFile> {
-    const meta = fileMetaOf(stream.meta)
+  async #receive(source: GroupReadStream): Promise<StoredFile> {
+    const meta = fileMetaOf(source.meta)
+    const offered = isSender(source.from) ? offerMetaOf(source.meta) : undefined
     let bytes = 0
-    const storing = this.#options.store.store(stream, meta, sofar => {
-      bytes = sofar
+    const storing = this.#options.store.store({
+      source,
+      meta,
+      timeoutMs: offered?.timeoutMs ?? 1_000 * TIMEOUT_SECONDS,
+      answer: isNeeded => {
+        // An answer is lost only if the two members part, which fails the stream too.
+        if (offered) answerOffer(this.#group, source.from, offered.offer, isNeeded).catch(() => {})
+      },
+      progress: sofar => {
+        bytes = sofar
+      },
     })
     return this.#progress.during({ label: meta.name, size: meta.size, bytes: () => bytes }, storing)
   }

@@ -1,24 +1,28 @@
 import { randomUUID } from 'node:crypto'
 import { type FileHandle, open } from 'node:fs/promises'
-import { finished, pipeline } from 'node:stream/promises'
+import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Departure, type Group, type GroupWriteStream, type StreamReceiver, TuttiError, type View } from 'tutti'
-import { onAbort } from '../../base/async.js'
+import { abortable, onAbort } from '../../base/async.js'
 import { table } from '../columns.js'
 import { rateText } from '../rates.js'
 import type { Checksums } from './checksums.js'
-import { type Digest, FILE_CHUNK_BYTES, type FileMeta, type RepeatMeta } from './file-meta.js'
+import type { DiskWatchdog } from './disk-watchdog.js'
+import type { FileMeta, OfferMeta, RepeatMeta } from './file-meta.js'
+import { chunksOf, type Digest } from './file-reader.js'
+import { Offer } from './offer.js'
 import type { TransferProgress } from './progress.js'
 import { Receipts } from './receipts.js'
-import { incarnationsOf, isSender, onGoodbye, TICK_MS } from './roles.js'
+import { incarnationsOf, isSender, onAnswer, onGoodbye, TICK_MS } from './roles.js'
 import type { SourceFile } from './source-files.js'
 
 export interface SenderOptions {
   readonly sources: readonly SourceFile[]
   readonly checksums: Checksums
+  readonly disk: DiskWatchdog
   readonly progress: TransferProgress
   readonly receiversMin: number
-  /** How long to wait for a receiver that is out of reach. */
+  /** How long to wait for a receiver that is out of reach, and for a hung disk. */
   readonly timeoutMs: number
   readonly signal: AbortSignal
 }
@@ -38,6 +42,9 @@ export class FileSender {
   readonly #progress: TransferProgress
   readonly #receipts: Receipts
   readonly #id = randomUUID()
+  /** The running stream, whose number is `#offers`. */
+  #offer: Offer | undefined
+  #offers = 0
   #unwatch = (): void => {}
 
   constructor(group: Group, options: SenderOptions) {
@@ -58,12 +65,22 @@ export class FileSender {
     // An exclusion can abort the signal before the last view's event.
     this.#group.on('excluded', () => this.#receipts.viewed([], []))
     onGoodbye(this.#group, receiver => this.#receipts.quit(receiver))
-    const ticks = setInterval(() => this.#receipts.passed(TICK_MS), TICK_MS)
+    onAnswer(this.#group, (receiver, offer, isNeeded) => {
+      if (offer === this.#offers) this.#offer?.onAnswer(receiver, isNeeded)
+    })
+    const ticks = setInterval(() => this.#onTick(), TICK_MS)
     await this.#sendAll().finally(() => clearInterval(ticks))
     for (const { receiver, files, reason } of this.#receipts.shortfalls)
       this.#progress.notice(`${receiver} has not confirmed ${files.join(', ')}: ${reason}`)
     const missed = this.#receipts.missed(this.#options.receiversMin)
     if (missed.length > 0) throw new TuttiError('ERR_TUTTI_STREAM', `not every receiver has ${missed.join(', ')}`)
+  }
+
+  #onTick(): void {
+    this.#receipts.passed(TICK_MS)
+    this.#offer?.onTick(names =>
+      this.#progress.notice(`waiting: for ${names.join(', ')} to check for a copy of the file`),
+    )
   }
 
   #viewed({ members }: View, departures: readonly Departure[]): void {
@@ -94,34 +111,55 @@ export class FileSender {
   }
 
   async #attempt(source: SourceFile): Promise<void> {
-    let file: FileHandle | undefined
+    const { checksums, disk, timeoutMs } = this.#options
     try {
-      const digest = await this.#options.checksums.of(source)
+      const digest = await checksums.of(source, timeoutMs)
       // Receivers never hear of a file that has vanished.
-      file = await open(source.path)
-      await this.#send(source, file, digest)
+      const file = await this.#onDisk(() => disk.watch(open(source.path)))
+      try {
+        await this.#send(source, file, digest)
+      } finally {
+        // On a hung disk, this ends only after the last read.
+        disk.watch(file.close()).catch(({ message }) => this.#progress.notice(`${source.path}: ${message}`))
+      }
     } catch (error) {
       this.#options.signal.throwIfAborted()
       if (error instanceof TuttiError) throw error
       this.#receipts.unreadable(source.name)
       this.#progress.notice(`${source.path} cannot be read: ${(error as Error).message}`)
-    } finally {
-      await file?.close()
+    }
+  }
+
+  /** Stops waiting for `work` at an interruption, or if this member's disk hangs. */
+  #onDisk<T>(work: () => Promise<T>): Promise<T> {
+    const { disk, timeoutMs, signal } = this.#options
+    return abortable(disk.guard(timeoutMs, work), signal)
+  }
+
+  async *#read(file: FileHandle, size: number): AsyncGenerator<Buffer> {
+    const chunks = chunksOf(this.#options.disk, file, size)
+    for (;;) {
+      const { done, value } = await this.#onDisk(() => chunks.next())
+      if (done) return
+      yield value
     }
   }
 
   async #send({ name, mode }: SourceFile, file: FileHandle, { size, sha256 }: Digest): Promise<void> {
-    const { signal } = this.#options
+    const { signal, timeoutMs } = this.#options
     signal.throwIfAborted()
     const startMs = performance.now()
     const skip = this.#receipts.skippers(name)
-    const meta = { name, size, sha256, mode, transfer: this.#id, skip } satisfies FileMeta & RepeatMeta
-    const stream = this.#group.createWriteStream(meta)
+    const meta = { name, size, sha256, mode, transfer: this.#id, skip, offer: ++this.#offers, timeoutMs }
+    const stream = this.#group.createWriteStream(meta satisfies FileMeta & RepeatMeta & OfferMeta)
+    const offer = new Offer(this.#group, stream, skip, timeoutMs)
+    this.#offer = offer
+    // A program may ignore `skip`.
+    for (const [member, reason] of this.#receipts.stuck) offer.drop(member, reason)
     // Unlike the option `signal`, this gives the receivers the reason.
     const detach = onAbort(signal, () => stream.destroy(signal.reason))
     // Of a growing file, such as a log, send only the part that the checksum covers.
-    const range = { end: size - 1, highWaterMark: FILE_CHUNK_BYTES }
-    const sending = size === 0 ? finished(stream.end()) : pipeline(file.createReadStream(range), stream)
+    const sending = pipeline(offer.whileNeeded(this.#read(file, size)), stream)
     try {
       await this.#progress.during({ label: name, size, bytes: () => slowestOf(stream) }, sending)
       const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
@@ -132,6 +170,8 @@ export class FileSender {
       this.#progress.notice('all receivers have exited, or this member has lost contact with them')
     } finally {
       detach()
+      this.#offer = undefined
+      for (const [member, reason] of offer.dropped) this.#receipts.dropped(member, reason)
       const answers = stream.receivers.filter(({ member }) => !isSender(member) && !skip.includes(member.incarnation))
       this.#receipts.sent(name, answers)
       this.#report(answers)

@@ -1,12 +1,15 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { constants, createWriteStream } from 'node:fs'
-import { access, link, lstat, mkdir, open, rename, rm, writeFile } from 'node:fs/promises'
+import { constants, type Stats } from 'node:fs'
+import { access, chmod, link, lstat, mkdir, open, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { TuttiError } from 'tutti'
-import { type Digest, digestOf, type FileMeta } from './file-meta.js'
+import type { DiskWatchdog } from './disk-watchdog.js'
+import type { FileMeta } from './file-meta.js'
 import { localNameOf } from './file-name.js'
+import { type Digest, digestOf } from './file-reader.js'
+import { FileWriter, WRITE_BYTES } from './file-writer.js'
 
 export interface StoredFile extends Digest {
   readonly path: string
@@ -14,12 +17,27 @@ export interface StoredFile extends Digest {
   readonly isNew: boolean
 }
 
+/** One attempt to receive a file. */
+export interface Arrival {
+  readonly source: Readable
+  readonly meta: FileMeta
+  /** The attempt fails when the disk has hung for this time. */
+  readonly timeoutMs: number
+  /** Called once it is known whether the bytes are needed. If they are not, the source may end early. */
+  answer(isNeeded: boolean): void
+  /** Called with the number of bytes received or compared so far. */
+  progress(bytes: number): void
+}
+
 /** The directory of `tutti receive`. A file gets its name there only when it is whole, verified and on disk. */
 export class FileStore {
   readonly #dir: string
   readonly #overwrites: boolean
+  readonly #disk: DiskWatchdog
+  /** Node.js reads it by changing it for a moment, so that happens before any file is created. */
+  readonly #umask = process.umask()
 
-  static async open(dir: string, overwrites: boolean): Promise<FileStore> {
+  static async open(dir: string, overwrites: boolean, disk: DiskWatchdog): Promise<FileStore> {
     try {
       await mkdir(dir, { recursive: true })
       await access(dir, constants.W_OK | constants.X_OK)
@@ -27,50 +45,89 @@ export class FileStore {
       const problem = `${dir} must be a directory that this user can write to`
       throw new TuttiError('ERR_TUTTI_OPTION', `${problem}: ${(cause as Error).message}`, { cause })
     }
-    return new FileStore(dir, overwrites)
+    return new FileStore(dir, overwrites, disk)
   }
 
-  private constructor(dir: string, overwrites: boolean) {
+  private constructor(dir: string, overwrites: boolean, disk: DiskWatchdog) {
     this.#dir = dir
     this.#overwrites = overwrites
+    this.#disk = disk
   }
 
-  /** @param progress  called with the number of bytes received so far */
-  async store(source: Readable, meta: FileMeta, progress: (bytes: number) => void): Promise<StoredFile> {
-    const path = join(this.#dir, localNameOf(meta.name))
-    const existing = await lstat(path).catch(error => (error.code === 'ENOENT' ? undefined : Promise.reject(error)))
-    if (existing?.isDirectory()) throw new Error('a directory has its name')
-    if (existing !== undefined && !this.#overwrites) return confirm(source, meta, path, progress)
+  store(arrival: Arrival): Promise<StoredFile> {
+    return this.#disk.guard(arrival.timeoutMs, async expired => {
+      const path = join(this.#dir, localNameOf(arrival.meta.name))
+      const existing = await this.#disk
+        .watch(lstat(path))
+        .catch(error => (error.code === 'ENOENT' ? undefined : Promise.reject(error)))
+      if (existing?.isDirectory()) throw new Error('a directory has its name')
+      const confirmed = existing && (await this.#confirm(arrival, path, existing))
+      return confirmed ?? this.#create(arrival, path, expired)
+    })
+  }
+
+  /** Succeeds if the existing file is the announced one. Resolves with undefined if it is to be replaced. */
+  async #confirm(arrival: Arrival, path: string, existing: Stats): Promise<StoredFile | undefined> {
+    const { source, meta } = arrival
+    const { size, sha256 } = meta
+    if (size === undefined || sha256 === undefined) return this.#overwrites ? undefined : Promise.reject(taken())
+    const comparing = this.#compare(arrival, path, { size, sha256 })
+    if (this.#overwrites) {
+      const mode = modeOf(meta) & ~this.#umask
+      try {
+        await comparing
+        if ((existing.mode & 0o7777) !== mode) await this.#disk.watch(chmod(path, mode))
+      } catch {
+        // The file differs, or this user may not read it or change its permissions.
+        return undefined
+      }
+    }
+    // Without `overwrites` the bytes are of no use either way, so the other receivers need not wait for the comparison.
+    await Promise.all([comparing.then(() => arrival.answer(false)), finished(source.resume())])
+    return { size, sha256, path, isNew: false }
+  }
+
+  async #create(arrival: Arrival, path: string, expired: AbortSignal): Promise<StoredFile> {
+    const disk = this.#disk
+    arrival.answer(true)
     const part = join(this.#dir, `.tutti-${randomBytes(8).toString('hex')}.part`)
     try {
-      const digest = await write(source, meta, part, progress)
-      if (this.#overwrites) await rename(part, path)
-      const isNew = this.#overwrites || (await nameUnlessTaken(part, path))
+      const file = await disk.watch(open(part, 'wx', modeOf(arrival.meta)))
+      const writer = new FileWriter(disk, file, arrival.timeoutMs)
+      const digest = await write(arrival, writer).finally(() => disk.watch(file.close()))
+      // A file that was reported as failed must not replace a newer one when the disk returns.
+      expired.throwIfAborted()
+      if (this.#overwrites) await disk.watch(rename(part, path))
+      const isNew = this.#overwrites || (await disk.watch(nameUnlessTaken(part, path)))
       // Another sender of the same file may have been quicker.
-      if (!isNew) await compare(path, digest)
-      await syncDirectory(this.#dir)
+      if (!isNew) await this.#compare(arrival, path, digest)
+      await disk.watch(syncDirectory(this.#dir))
       return { ...digest, path, isNew }
     } finally {
-      await rm(part, { force: true })
+      await disk.watch(rm(part, { force: true }))
     }
+  }
+
+  /** @throws Error unless `path` is a regular file with that digest */
+  async #compare({ source, progress }: Arrival, path: string, { size, sha256 }: Digest): Promise<void> {
+    const existing = await this.#disk.watch(lstat(path))
+    if (!existing.isFile() || existing.size !== size) throw taken()
+    const own = await digestOf(this.#disk, path, bytes => {
+      if (source.readableAborted) throw source.errored ?? new Error('its stream is closed')
+      progress(bytes)
+    })
+    if (own.sha256 !== sha256) throw taken()
   }
 }
 
-const WRITE_BYTES = 524_288
-
 const taken = (): Error => new Error('another file has its name: remove that file, or receive with --overwrite')
 
-async function write(
-  source: Readable,
-  meta: FileMeta,
-  path: string,
-  progress: (bytes: number) => void,
-): Promise<Digest> {
+/** The umask applies too. The owner can always read and replace the file. */
+const modeOf = ({ mode = 0o666 }: FileMeta): number => (mode & 0o777) | 0o600
+
+async function write({ source, meta, progress }: Arrival, file: FileWriter): Promise<Digest> {
   const hash = createHash('sha256')
   let size = 0
-  // The umask applies too. The owner can always read and replace the file.
-  const mode = ((meta.mode ?? 0o666) & 0o777) | 0o600
-  const file = createWriteStream(path, { flags: 'wx', mode, flush: true, highWaterMark: 2 * WRITE_BYTES })
   // A write for each chunk would wake a thread, which costs more than receiving the chunk.
   let corkedBytes = 0
   source.pipe(file)
@@ -92,33 +149,6 @@ async function write(
   if (size !== (meta.size ?? size) || sha256 !== (meta.sha256 ?? sha256))
     throw new Error('its size or SHA-256 differs from the announced one, perhaps because it changed while it was sent')
   return { size, sha256 }
-}
-
-/** Succeeds if the file at `path` is the announced one, so that a transfer can be repeated for those who lack it. */
-async function confirm(
-  source: Readable,
-  { size, sha256 }: FileMeta,
-  path: string,
-  progress: (bytes: number) => void,
-): Promise<StoredFile> {
-  if (size === undefined || sha256 === undefined) throw taken()
-  const over = new AbortController()
-  const comparing = compare(path, { size, sha256 }, over.signal)
-  let bytes = 0
-  source.on('data', ({ length }: Buffer) => {
-    bytes += length
-    progress(bytes)
-  })
-  await Promise.all([comparing, finished(source)]).finally(() => over.abort())
-  return { size, sha256, path, isNew: false }
-}
-
-/** @throws Error unless `path` is a regular file with that digest */
-async function compare(path: string, { size, sha256 }: Digest, signal?: AbortSignal): Promise<void> {
-  const existing = await lstat(path)
-  if (!existing.isFile() || existing.size !== size) throw taken()
-  const own = await digestOf(path, signal)
-  if (own.sha256 !== sha256) throw taken()
 }
 
 /** Returns false if the name is taken. Unlike `rename`, a link never replaces a file that has appeared meanwhile. */

@@ -17,12 +17,16 @@ const LOG_MS = 5_000
 const LABEL_CHARS_MAX = 24
 const BAR_CHARS = 10
 const LINES_MAX = 10
+/** Beyond this much unread output, lines are left out. Waiting for the reader would hold up the other members. */
+export const UNREAD_BYTES_MAX = 16_777_216
 
 /** The output of a transfer command: progress and problems on standard error, results on standard output. */
 export class TransferProgress {
   /** The running tasks, with their start times. */
   readonly #tasks = new Map<Task, number>()
   readonly #block = process.stderr.isTTY && process.env.TERM !== 'dumb' ? new LiveBlock(process.stderr) : undefined
+  /** The outputs whose last line was left out. */
+  readonly #overrun = new Set<NodeJS.WriteStream>()
   #timer: NodeJS.Timeout | undefined
 
   constructor() {
@@ -54,9 +58,15 @@ export class TransferProgress {
     this.#write(process.stderr, `tutti: ${line}`)
   }
 
-  #write(stream: NodeJS.WritableStream, line: string): void {
+  #write(stream: NodeJS.WriteStream, line: string): void {
     this.#block?.draw([])
-    stream.write(`${printable(line)}\n`)
+    if (stream.writableLength < UNREAD_BYTES_MAX) {
+      this.#overrun.delete(stream)
+      stream.write(`${printable(line)}\n`)
+    } else if (!this.#overrun.has(stream)) {
+      this.#overrun.add(stream)
+      process.stderr.write('tutti: lines are left out, because the output is not being read\n')
+    }
   }
 
   #show(): void {
@@ -64,7 +74,7 @@ export class TransferProgress {
       .slice(0, LINES_MAX)
       .map(([task, startMs]) => progressLine(task, performance.now() - startMs))
     if (this.#block) this.#block.draw(lines)
-    else process.stderr.write(`${lines.join('\n')}\n`)
+    else for (const line of lines) this.#write(process.stderr, line)
   }
 }
 

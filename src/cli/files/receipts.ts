@@ -17,7 +17,10 @@ class Recipient {
   isPresent = true
   /** It has left on purpose, or is about to. Any other absent receiver may return. */
   hasQuit = false
+  /** For how long it has been absent, or has not been identified. */
   missingMs = 0
+  /** Why the sender has stopped waiting for this incarnation, which gets no more files. */
+  stuckReason: string | undefined
   /** The incarnations of its current process. Another process with its name may have another directory. */
   incarnations: ReadonlySet<string>
   /** False while it has returned, and has not yet said which incarnations it has had. */
@@ -43,7 +46,7 @@ class Recipient {
 
   /** A refusal is final, because its cause, such as a full disk, would fail the next attempt too. */
   hasRefused(file: string): boolean {
-    return this.answerTo(file)?.state === 'failed'
+    return this.answerTo(file)?.state === 'failed' || (this.stuckReason !== undefined && !this.has(file))
   }
 
   lacks(file: string): boolean {
@@ -61,16 +64,21 @@ export class Receipts {
   readonly #unreadable = new Set<string>()
   /** The files that no receiver has answered for. */
   readonly #fresh: Set<string>
+  readonly #files: readonly string[]
+  /** Where `next` continues in `#files`. An earlier file can become due only when the receivers change. */
+  #cursors = { fresh: 0, repeat: 0 }
 
   /** @param timeoutMs  how long a missing receiver is awaited */
   constructor(files: readonly string[], timeoutMs: number) {
     this.#attempts = new Map(files.map(file => [file, 0]))
+    this.#files = files
     this.#fresh = new Set(files)
     this.#timeoutMs = timeoutMs
   }
 
   /** Takes note of a view. Returns the receivers that are back under a new incarnation, and await `identified`. */
   viewed(members: readonly Member[], departures: readonly Departure[]): Member[] {
+    this.#rewind()
     const names = new Set(members.map(({ name }) => name))
     for (const [name, receiver] of this.#receivers) {
       if (names.has(name) || !receiver.isPresent) continue
@@ -90,6 +98,7 @@ export class Receipts {
     if (receiver?.member.incarnation !== incarnation) return
     receiver.incarnations = new Set([incarnation, ...incarnations])
     receiver.isIdentified = true
+    this.#rewind()
   }
 
   quit({ name, incarnation }: Member): void {
@@ -97,8 +106,25 @@ export class Receipts {
     if (receiver?.member.incarnation === incarnation) receiver.hasQuit = true
   }
 
+  dropped({ name, incarnation }: Member, reason: string): void {
+    const receiver = this.#receivers.get(name)
+    if (receiver?.member.incarnation === incarnation) receiver.stuckReason = reason
+  }
+
+  /** The present receivers that were dropped, each with the reason. */
+  get stuck(): [Member, string][] {
+    return this.#all.flatMap(({ member, isPresent, stuckReason }) =>
+      isPresent && stuckReason ? [[member, stuckReason]] : [],
+    )
+  }
+
   passed(ms: number): void {
-    for (const receiver of this.#receivers.values()) if (!receiver.isPresent) receiver.missingMs += ms
+    for (const receiver of this.#receivers.values()) {
+      if (receiver.isPresent && receiver.isIdentified) continue
+      receiver.missingMs += ms
+      // One that does not say who it is counts as a new process.
+      if (receiver.isPresent && receiver.missingMs >= this.#timeoutMs) this.identified(receiver.member, [])
+    }
   }
 
   /** Takes note of an attempt. @param answers  those of the members that were not told to skip it */
@@ -125,8 +151,11 @@ export class Receipts {
    */
   get next(): string | undefined {
     const ready = this.#all.filter(({ isPresent, isIdentified, hasQuit }) => isPresent && isIdentified && !hasQuit)
-    for (const files of [this.#fresh, this.#attempts.keys()])
-      for (const file of files) if (ready.some(receiver => this.#isDue(file, receiver))) return file
+    const isDue = (file: string): boolean => ready.some(receiver => this.#isDue(file, receiver))
+    const [files, at] = [this.#files, this.#cursors]
+    for (; at.fresh < files.length; at.fresh++)
+      if (this.#fresh.has(files[at.fresh]) && isDue(files[at.fresh])) return files[at.fresh]
+    for (; at.repeat < files.length; at.repeat++) if (isDue(files[at.repeat])) return files[at.repeat]
     return undefined
   }
 
@@ -172,8 +201,8 @@ export class Receipts {
     return [...this.#receivers.values()]
   }
 
-  get #files(): string[] {
-    return [...this.#attempts.keys()]
+  #rewind(): void {
+    this.#cursors = { fresh: 0, repeat: 0 }
   }
 
   /** Returns whether the member is a known receiver with a new incarnation. */
@@ -190,6 +219,8 @@ export class Receipts {
     receiver.isIdentified = false
     receiver.hasQuit = false
     receiver.isBystander = false
+    receiver.missingMs = 0
+    receiver.stuckReason = undefined
     return true
   }
 
@@ -199,7 +230,7 @@ export class Receipts {
   }
 
   #reasonOf(file: string, receiver: Recipient): string {
-    const refusal = receiver.answerTo(file)?.reason
+    const refusal = receiver.answerTo(file)?.reason ?? receiver.stuckReason
     if (refusal !== undefined) return refusal
     if (this.#unreadable.has(file)) return 'the sender could not read it'
     if (receiver.hasQuit) return 'it has left'

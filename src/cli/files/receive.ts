@@ -2,11 +2,13 @@ import { Command } from 'commander'
 import { type JoinOptions, join, TuttiError } from 'tutti'
 import { FAILED } from '../exit.js'
 import { addMemberOptions, joinOptionsOf, type MemberFlags, positiveNumber, wholeNumber } from '../member-options.js'
+import { DiskWatchdog } from './disk-watchdog.js'
 import { FileCount } from './file-count.js'
 import { type Ending, FileReceiver } from './file-receiver.js'
 import { FileStore } from './file-store.js'
 import { interruption } from './interruption.js'
 import { TransferProgress } from './progress.js'
+import { RECEIVER, TIMEOUT_SECONDS } from './roles.js'
 
 interface ReceiveFlags extends MemberFlags {
   readonly overwrite?: boolean
@@ -28,7 +30,7 @@ export function receiveCommand(): Command {
     .argument('<dir>', 'directory for the files; it is created if necessary')
     .option('--overwrite', 'replace files of the same name')
     .option('--count <n>', 'exit after this many files (default: run until Ctrl-C or SIGTERM)', wholeNumber)
-    .option('--timeout <seconds>', timeout, positiveNumber, 30)
+    .option('--timeout <seconds>', timeout, positiveNumber, TIMEOUT_SECONDS)
     .option('--failure-timeout-ms <ms>', stall, wholeNumber, FAILURE_TIMEOUT_MS)
     .option('--partition <choice>', 'which sides of a partition continue: majority, or all with continue', 'continue')
     .addHelpText(
@@ -46,7 +48,8 @@ async function runReceive(name: string, dir: string, flags: ReceiveFlags): Promi
   const { partition, failureTimeoutMs, overwrite = false } = flags
   if (flags.count === 0) throw new TuttiError('ERR_TUTTI_OPTION', '--count must be at least 1')
   const count = flags.count === undefined ? undefined : new FileCount(flags.count)
-  const store = await FileStore.open(dir, overwrite)
+  const disk = new DiskWatchdog()
+  const store = await FileStore.open(dir, overwrite, disk)
   const progress = new TransferProgress()
   const interrupted = interruption()
   const receiving = { store, progress, count, timeoutMs: 1_000 * flags.timeout, incarnations: [] }
@@ -54,6 +57,7 @@ async function runReceive(name: string, dir: string, flags: ReceiveFlags): Promi
     ...joinOptionsOf(flags),
     partition,
     failureTimeoutMs,
+    meta: RECEIVER,
     receive: false,
     signal: interrupted,
     waiting: ({ remedy }) => progress.notice(`waiting: ${remedy}`),
@@ -69,6 +73,7 @@ async function runReceive(name: string, dir: string, flags: ReceiveFlags): Promi
     // The member has already reported why.
     if (ending === 'failed') process.exitCode = FAILED
   } while (ending === 'stranded')
+  disk.noticeIfHung(line => progress.notice(line))
   if (count !== undefined && count.stored < flags.count!)
     throw new TuttiError('ERR_TUTTI_STREAM', `${count.stored} of ${flags.count} files have arrived`)
 }

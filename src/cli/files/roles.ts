@@ -6,10 +6,18 @@ import type { Group, Member } from 'tutti'
 export const SENDER = { tutti: 'send' }
 export const isSender = ({ meta }: Member): boolean => meta?.tutti === SENDER.tutti
 
+/** The metadata of the members of `tutti receive`. Releases up to 0.6 lack it, so it is the feature flag of offers. */
+export const RECEIVER = { tutti: 'receive' }
+export const answersOffers = ({ meta }: Member): boolean => meta?.tutti === RECEIVER.tutti
+
+/** The default of `--timeout`. */
+export const TIMEOUT_SECONDS = 30
+
 /** Timeouts count ticks. They do not run while this process stalls, so they do not blame the others for that. */
 export const TICK_MS = 100
 
 const CHANNEL = 'tutti receive'
+const OFFERS_CHANNEL = 'tutti send'
 
 /**
  * Lets senders tell this process, when it returns from an exclusion, from a new one with the same name.
@@ -39,6 +47,18 @@ export function sayGoodbye(group: Group): void {
       .channel(CHANNEL)
       .tell(sender, '')
       .catch(() => {})
+}
+
+/** Tells the sender whether this receiver needs the bytes of a stream. */
+export async function answerOffer(group: Group, sender: Member, offer: number, isNeeded: boolean): Promise<void> {
+  await group.channel(OFFERS_CHANNEL).tell(sender, `${offer} ${isNeeded ? 'send' : 'skip'}`)
+}
+
+export function onAnswer(group: Group, listener: (receiver: Member, offer: number, isNeeded: boolean) => void): void {
+  group.channel(OFFERS_CHANNEL).on('told', message => {
+    const [offer, answer] = message.text().split(' ')
+    listener(message.from, Number(offer), answer !== 'skip')
+  })
 }
 
 export function onGoodbye(group: Group, listener: (receiver: Member) => void): void {

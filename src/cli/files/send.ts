@@ -10,10 +10,11 @@ import {
 } from '../member-options.js'
 import { bytesPerSecond } from '../rates.js'
 import { Checksums } from './checksums.js'
+import { DiskWatchdog } from './disk-watchdog.js'
 import { FileSender } from './file-sender.js'
 import { interruption } from './interruption.js'
 import { TransferProgress } from './progress.js'
-import { isSender, SENDER } from './roles.js'
+import { isSender, SENDER, TIMEOUT_SECONDS } from './roles.js'
 import { sourcesOf } from './source-files.js'
 
 interface SendFlags extends MemberFlags {
@@ -22,12 +23,13 @@ interface SendFlags extends MemberFlags {
 }
 
 export function sendCommand(): Command {
+  const timeout = 'give up on a receiver that is out of reach, or on a disk that hangs, for this time'
   const command = new Command('send')
     .description('send files to all members that run `tutti receive`')
     .argument('<group>', 'name of the group')
     .argument('<files...>', 'files to send, one after the other')
     .option('--receivers <n>', 'wait for this many receivers, and fail if fewer get a file', wholeNumber, 1)
-    .option('--timeout <seconds>', 'give up on a receiver that is out of reach for this time', positiveNumber, 30)
+    .option('--timeout <seconds>', timeout, positiveNumber, TIMEOUT_SECONDS)
     .option('--name <name>', "this member's name (default: host name and a random number)")
     .option('--bytes-per-second-max <rate>', 'maximum rate, such as 5MB or 40Mbit (default: no cap)', bytesPerSecond)
     .addHelpText(
@@ -54,18 +56,20 @@ async function runSend(name: string, paths: string[], flags: SendFlags): Promise
   const stop = new AbortController()
   const { signal } = stop
   onAbort(interrupted, () => stop.abort(interrupted.reason))
-  const checksums = new Checksums(sources, progress, signal)
+  const disk = new DiskWatchdog()
+  const checksums = new Checksums(sources, disk, progress, signal)
   let group: Group | undefined
   try {
     group = await joinAsSender(name, flags, progress, signal)
     await awaitReceivers(group, flags.receivers, progress, signal)
     const limits = { receiversMin: flags.receivers, timeoutMs: 1_000 * flags.timeout }
-    await new FileSender(group, { sources, checksums, progress, signal, ...limits }).run()
+    await new FileSender(group, { sources, checksums, disk, progress, signal, ...limits }).run()
   } catch (error) {
     throw interrupted.reason ?? error
   } finally {
     stop.abort()
     await group?.leave().catch(({ message }) => progress.notice(message))
+    disk.noticeIfHung(line => progress.notice(line))
   }
 }
 

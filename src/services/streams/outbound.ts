@@ -168,6 +168,7 @@ export class OutboundStreams {
       tag,
       windowBytes: this.#view ? this.#channel.windowBytesIn(this.#view.agreed) : context.options.windowBytesMax,
       chunkBytesMax: this.#channel.payloadBytesMax - ENVELOPE_BYTES_MAX,
+      failureTimeoutMs: () => this.#view!.agreed.failureTimeoutMs,
       send: part => this.#send(part),
       nextTurn: context.nextTurn,
       waits: () => {
@@ -175,6 +176,7 @@ export class OutboundStreams {
         if (outbound !== undefined) outbound.waitsSince = context.engine.progress(null)
         context.waits.begin()
       },
+      hasArrived: () => this.#hasArrived(this.#open.get(id)?.waitsSince),
       closed: () => {
         this.#open.get(id)?.closed.abort()
         this.#open.delete(id)

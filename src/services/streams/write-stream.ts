@@ -26,11 +26,14 @@ export interface WriterLink {
   readonly windowBytes: number
   /** Largest chunk that fits into a message. */
   readonly chunkBytesMax: number
+  failureTimeoutMs(): number
   /** Resolves when the message is on its way. */
   send(part: StreamPart): Promise<unknown>
   nextTurn(): Promise<void>
   /** The writer begins to wait for its receivers. */
   waits(): void
+  /** Whether all members hold what the writer had sent when it began to wait. */
+  hasArrived(): boolean
   closed(): void
 }
 
@@ -39,6 +42,8 @@ export interface WriterLink {
  */
 export class GroupWriteStream extends Writable {
   readonly meta: StreamMeta
+  /** @internal Called when `receivers` may have changed. */
+  onReceivers = (): void => {}
   readonly #link: WriterLink
   readonly #detach: () => void
   /** Null until this member has delivered the beginning of the stream, whose view has the receivers. */
@@ -78,6 +83,21 @@ export class GroupWriteStream extends Writable {
   /** @internal The receivers for which the writer waits now. */
   get awaited(): StreamReceiver[] {
     return this.#awaited === null ? [] : (this.#receivers?.behind(this.#awaited.bytes) ?? [])
+  }
+
+  /** @internal Like `awaited`, but empty while the network causes the wait. */
+  get laggards(): StreamReceiver[] {
+    return this.#awaited !== null && this.#link.hasArrived() ? this.awaited : []
+  }
+
+  /** @internal The group's failure timeout, once the stream has started. */
+  get failureTimeoutMs(): number {
+    return this.#link.failureTimeoutMs()
+  }
+
+  /** @internal Stops waiting for a receiver, which counts as 'failed'. Its reader fails once it is a window behind. */
+  drop(receiver: Member, reason: string): void {
+    this.reported(receiver, ['failed', this.#link.id, reason])
   }
 
   /** @internal */
@@ -170,6 +190,7 @@ export class GroupWriteStream extends Writable {
   }
 
   #resumeIfRead(): void {
+    this.onReceivers()
     if (this.#awaited === null || this.#receivers?.isAnyBehind(this.#awaited.bytes) !== false) return
     this.#awaited.resume()
     this.#awaited = null

@@ -35,8 +35,11 @@ export const streamMutants = [
   ofFiles('a name may be a path', 'file-name', "name.includes('/') || ", ''),
   ofFiles('a wrong checksum passes', 'file-store', ' || sha256 !== (meta.sha256 ?? sha256)', ''),
   ofFiles('a file that appears is replaced', 'file-store', 'link(part, path).catch', 'rename(part, path).catch'),
+  ofFiles('a file that has timed out is named', 'file-store', 'expired.throwIfAborted()', ''),
+  ofFiles('a slow disk counts as hung', 'disk-watchdog', 'this.#silentMs = 0', ''),
+  ofFiles('a program gets an empty file', 'offer', '!answersOffers(member) || ', '', 'file-offer'),
   ofFiles('another file of the same size counts', 'file-store', 'own.sha256 !== sha256', 'own.size !== size'),
-  ofFiles('any file that appears counts', 'file-store', 'if (!isNew) await compare(path, digest)', ''),
+  ofFiles('any file that appears counts', 'file-store', 'if (!isNew) await this.#compare(arrival, path, digest)', ''),
   ofFiles(
     'enough receivers hide one that lacks a file',
     'receipts',
@@ -54,8 +57,8 @@ export const streamMutants = [
   ofFiles(
     'a repeated file counts twice',
     'file-count',
-    'this.#files.set(id, {',
-    'this.#files.set(id + this.#files.size, {',
+    'this.#stored.add(id)',
+    'this.#stored.add(id + this.#stored.size)',
     'file-count',
   ),
 ]
