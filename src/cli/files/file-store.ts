@@ -18,7 +18,7 @@ export interface StoredFile extends Digest {
 }
 
 /** One attempt to receive a file. */
-export interface Arrival {
+export interface FileArrival {
   readonly source: Readable
   readonly meta: FileMeta
   /** The attempt fails when the disk has hung for this time. */
@@ -54,7 +54,7 @@ export class FileStore {
     this.#disk = disk
   }
 
-  store(arrival: Arrival): Promise<StoredFile> {
+  store(arrival: FileArrival): Promise<StoredFile> {
     return this.#disk.guard(arrival.timeoutMs, async expired => {
       const path = join(this.#dir, localNameOf(arrival.meta.name))
       const existing = await this.#disk
@@ -67,7 +67,7 @@ export class FileStore {
   }
 
   /** Succeeds if the existing file is the announced one. Resolves with undefined if it is to be replaced. */
-  async #confirm(arrival: Arrival, path: string, existing: Stats): Promise<StoredFile | undefined> {
+  async #confirm(arrival: FileArrival, path: string, existing: Stats): Promise<StoredFile | undefined> {
     const { source, meta } = arrival
     const { size, sha256 } = meta
     if (size === undefined || sha256 === undefined) return this.#overwrites ? undefined : Promise.reject(taken())
@@ -87,7 +87,7 @@ export class FileStore {
     return { size, sha256, path, isNew: false }
   }
 
-  async #create(arrival: Arrival, path: string, expired: AbortSignal): Promise<StoredFile> {
+  async #create(arrival: FileArrival, path: string, expired: AbortSignal): Promise<StoredFile> {
     const disk = this.#disk
     arrival.answer(true)
     const part = join(this.#dir, `.tutti-${randomBytes(8).toString('hex')}.part`)
@@ -109,7 +109,7 @@ export class FileStore {
   }
 
   /** @throws Error unless `path` is a regular file with that digest */
-  async #compare({ source, progress }: Arrival, path: string, { size, sha256 }: Digest): Promise<void> {
+  async #compare({ source, progress }: FileArrival, path: string, { size, sha256 }: Digest): Promise<void> {
     const existing = await this.#disk.watch(lstat(path))
     if (!existing.isFile() || existing.size !== size) throw taken()
     const own = await digestOf(this.#disk, path, bytes => {
@@ -125,7 +125,7 @@ const taken = (): Error => new Error('another file has its name: remove that fil
 /** The umask applies too. The owner can always read and replace the file. */
 const modeOf = ({ mode = 0o666 }: FileMeta): number => (mode & 0o777) | 0o600
 
-async function write({ source, meta, progress }: Arrival, file: FileWriter): Promise<Digest> {
+async function write({ source, meta, progress }: FileArrival, file: FileWriter): Promise<Digest> {
   const hash = createHash('sha256')
   let size = 0
   // A write for each chunk would wake a thread, which costs more than receiving the chunk.
