@@ -175,6 +175,7 @@ export class OutboundStreams {
         if (outbound !== undefined) outbound.waitsSince = context.engine.progress(null)
         context.waits.begin()
       },
+      hasArrived: () => this.#hasArrived(this.#open.get(id)?.waitsSince),
       closed: () => {
         this.#open.get(id)?.closed.abort()
         this.#open.delete(id)
