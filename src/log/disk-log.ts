@@ -228,7 +228,7 @@ class DiskLog implements LogPort {
     await this.#writer.syncTo(this.last)
     const { room, damagedLogs } = this.#writer
     const inRoom: InRoom = isNeeded ? write => room.fit(write, isNeeded) : damagedLogs.fit
-    await saveCheckpoint(this.#disk, this.#identity, upTo, chunks, inRoom)
+    await saveCheckpoint(this.#disk, this.#files.identity, upTo, chunks, inRoom)
     this.#checkpoints = [...new Set([...this.#checkpoints, upTo])].sort((a, b) => a - b)
   }
 

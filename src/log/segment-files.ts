@@ -52,6 +52,11 @@ export class SegmentFiles {
     return this.#full.length > 0
   }
 
+  /** Has the version for the next file. */
+  get identity(): LogIdentity {
+    return this.#identity
+  }
+
   /** The next block begins a new segment. Only whole files are deleted, so segments should end near checkpoints. */
   endSegment(): void {
     this.#isEnding = this.segments.at(-1)!.bytes >= SEGMENT_BYTES_MIN
