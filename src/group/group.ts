@@ -433,6 +433,11 @@ export class Group extends Messenger<GroupEvents> {
     return this.#ports.clock
   }
 
+  /** @internal For integrations: a new object whenever this member's unbroken sequence of views has ended. */
+  get stint(): object {
+    return this.#context.stint
+  }
+
   /** @internal For recipes: see `Driver.after`. */
   after(ms: number, fire: () => void): void {
     this.#driver.after(ms, fire)

@@ -13,6 +13,9 @@ const LocalEmitter = mqemitter as unknown as new (options: Options) => MQEmitter
 /** The matcher of `mqemitter` throws if a topic has more levels. */
 const TOPIC_LEVELS_MAX = 100
 
+/** About what a waiting message takes besides its bytes. So a bound on bytes also bounds the number of messages. */
+const OVERHEAD_BYTES = 1_024
+
 /** Distinguishes the messages of this process, which may have several emitters. */
 let lastId = 0
 
@@ -39,7 +42,10 @@ export class MQEmitterTutti extends LocalEmitter {
     this.#report = reporter(group)
     this.persistence = new Persistence(group, name, this.#report)
     const open = (joined: Group): Channel =>
-      joined.channel(name).on('message', message => this.#deliver(message, message.from.name === joined.self.name))
+      joined
+        .channel(name)
+        .on('view', (_, change) => this.persistence.catchUp?.onView(change))
+        .on('message', message => this.#deliver(message, message.from.name === joined.self.name))
     // If the group has already joined, add the listener synchronously, so that no message is missed.
     this.#channel = 'then' in group ? group.then(open) : Promise.resolve(open(group))
     this.#channel.catch(process.emitWarning)
@@ -58,7 +64,16 @@ export class MQEmitterTutti extends LocalEmitter {
     this.#callbacks.set(id, bound(done))
     // If the message has been delivered, `#deliver` has already taken the callback.
     const settle = (error?: Error): void => this.#take(id)?.(error)
-    this.#send([id, message]).then(() => settle(), settle)
+    let bytes: Uint8Array
+    try {
+      this.#checkTopic(message)
+      bytes = pack([id, message])
+    } catch (error) {
+      return queueMicrotask(() => settle(error as Error))
+    }
+    const sent = this.#send(bytes).then(() => settle(), settle)
+    const { broker, backpressure } = this.persistence
+    if (broker !== undefined) backpressure.add(sent, bytes.length + OVERHEAD_BYTES, broker.clients[message.clientId])
   }
 
   /** Closes this emitter. The member stays in the group. */
@@ -71,9 +86,7 @@ export class MQEmitterTutti extends LocalEmitter {
     )
   }
 
-  async #send(content: [id: number, message: Message]): Promise<void> {
-    this.#checkTopic(content[1])
-    const bytes = pack(content)
+  async #send(bytes: Uint8Array): Promise<void> {
     await this.persistence.stored
     const channel = await this.#channel
     await channel.send(bytes, { order: 'total', safe: true })
@@ -82,7 +95,14 @@ export class MQEmitterTutti extends LocalEmitter {
   #deliver({ data }: Delivered, isOwn: boolean): void {
     const [id, message] = read(data)
     if (message === undefined) return
-    let waiting = isOwn ? this.#take(id) : undefined
+    const done = isOwn ? this.#take(id) : undefined
+    const { catchUp } = this.persistence
+    if (catchUp === undefined) this.#callListeners(message, done)
+    else catchUp.onMessage(data.length + OVERHEAD_BYTES, () => this.#callListeners(message, done))
+  }
+
+  #callListeners(message: Message, onHandled: Callback | undefined): void {
+    let waiting = onHandled
     const done: Callback = error => {
       const callback = waiting
       waiting = undefined

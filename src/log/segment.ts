@@ -27,7 +27,9 @@ export const MACHINES_LOG_VERSION = 5
 export const FRAMES_LOG_VERSION = 6
 /** Earlier releases would skip the start of level 3 in a Byzantine group, and misread the snapshots after it. */
 export const GRAPHS_LOG_VERSION = 7
-export const LOG_VERSION_MAX = GRAPHS_LOG_VERSION
+/** Earlier releases cannot read a compact snapshot of the MQTT brokers' state. */
+export const QUEUES_LOG_VERSION = 8
+export const LOG_VERSION_MAX = QUEUES_LOG_VERSION
 const CRC_AT = FILE_HEADER_BYTES - 4
 const NAME_AT = 18
 const SEGMENT = 0x7475746c

@@ -138,6 +138,9 @@ export const CLIENTS = 1 << 11
  */
 export const ANCESTRY = 2 ** 32
 
+/** A snapshot of the MQTT brokers' state has each message once, however many sessions wait for it. */
+export const COMPACT_QUEUES = 2 ** 33
+
 /** The fields in which profiles and views carry a set of features. */
 interface FeatureWords {
   readonly features?: number | null | undefined
@@ -198,4 +201,5 @@ export const FEATURES = unionOf(
   CLIENTS,
   MAP_ENTRIES,
   ANCESTRY,
+  COMPACT_QUEUES,
 )

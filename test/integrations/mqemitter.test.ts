@@ -7,32 +7,12 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 import { leaveAll, localMembers } from './local-members.js'
+import { Context } from './node-test.js'
 
 allowWarnings('ERR_TUTTI_OPTION')
 
 /** The published tests for every implementation of the interface. */
 const abstractTests = createRequire(import.meta.url)('mqemitter/abstractTest.js')
-
-/** The context of a test in `node:test`, with the methods that the tests of `mqemitter` use. */
-class Context {
-  #count = 0
-  #planned: number | undefined
-  readonly assert = new Proxy(assert, {
-    get: (target, name: keyof typeof assert) => {
-      this.#count++
-      return target[name]
-    },
-  })
-  readonly fail = assert.fail
-
-  plan(count: number): void {
-    this.#planned = count
-  }
-
-  end(): void {
-    if (this.#planned !== undefined) expect(this.#count, 'number of assertions').toBe(this.#planned)
-  }
-}
 
 describe('the tests of mqemitter', () => {
   let group: Group

@@ -177,8 +177,11 @@ export const METRICS: readonly Metric[] = [
   ),
   gauge('awaited_disks', 'max', 'Failed disks for which the group waits', group => group.stats().awaitedDisks.length),
   gauge('memory_used_ratio', 'max', 'Live memory as a share of its limit', ({ ownReport }) => ownReport.memory?.share),
-  gauge('state_bytes', 'max', "Memory of this member's copy of a map, or of retained values", ({ memory }) =>
-    Array.from(memory.states.sizes, ([state, { bytes }]) => ({ labels: { state }, value: bytes })),
+  gauge(
+    'state_bytes',
+    'max',
+    "Memory of this member's copy of a map, of retained values, or of MQTT sessions",
+    ({ memory }) => Array.from(memory.states.sizes, ([state, { bytes }]) => ({ labels: { state }, value: bytes })),
   ),
   gauge('memory_level', 'max', "1 while this member's memory nears its quota, or has reached it", ({ ownReport }) =>
     stateSet('level', ['high', 'full'], ownReport.memory?.level ?? null),

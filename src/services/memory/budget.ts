@@ -2,6 +2,7 @@ import { TuttiError } from '../../base/errors.js'
 import type { MemoryPort, MemoryReading } from '../../base/ports.js'
 import type { MemoryUse } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
+import { MQTT_PREFIX } from '../machines/adapters.js'
 import { StateSize } from '../machines/state-size.js'
 import { MemoryGauge, type MemoryPool } from './gauge.js'
 import { CACHE_BYTES_DEFAULT, ValueCache } from './value-cache.js'
@@ -56,6 +57,17 @@ export interface BudgetedStates {
 export function refusal(state: string, members: readonly string[]): TuttiError {
   const problem = `the memory of ${members.join(', ')} is nearly full (limits.memoryShareMax)`
   return new TuttiError('ERR_TUTTI_MEMORY', `the ${state} cannot grow, because ${problem}. ${REMEDY}`)
+}
+
+/** Empty unless the largest state is that of MQTT brokers, which the quota does not limit. */
+function adviceOnQueues(sizes: BudgetedStates['sizes']): string {
+  const [largest] = [...sizes].sort(([, a], [, b]) => b.bytes - a.bytes)
+  if (!largest?.[0].startsWith(MQTT_PREFIX)) return ''
+  const [name, { bytes }] = largest
+  return (
+    `. The replicated state ${name} takes ${(bytes / 1e6).toFixed(1)} MB, and no quota limits its queues. ` +
+    'To delete the queue of an absent MQTT client, connect with its client ID and a clean session'
+  )
 }
 
 /** Judges whether a member's states fit into its memory, and gives the cache what is left. */
@@ -198,7 +210,7 @@ export class MemoryBudget {
     this.#hasWarned = true
     this.#context.reporter.warn(
       'TUTTI_MEMORY',
-      `this member uses ${percent(share)} of its memory. ${outlook}. ${REMEDY}`,
+      `this member uses ${percent(share)} of its memory. ${outlook}. ${REMEDY}${adviceOnQueues(this.states.sizes)}`,
     )
   }
 }

@@ -26,7 +26,8 @@ export interface StateInfo {
   /** Names of the holders outside the group without which the state cannot continue. */
   readonly awaited: readonly string[]
   /**
-   * The memory of a map or of retained values with entries: at this member, or else at a holder as of the last view.
+   * The memory of a map, of retained values or of the MQTT brokers' state, unless it is empty: at this member, or else
+   * at a holder as of the last view.
    */
   readonly bytes?: number
 }

@@ -4,13 +4,14 @@
 import type { Member } from '../../base/types.js'
 import type { ReplicaSnapshot } from '../../log/checkpoint-state.js'
 import { publishedMembers } from '../../protocol/view/published.js'
+import { COMPACT_QUEUES, hasFeature } from '../../wire/features.js'
 import { packState } from '../msgpack/index.js'
 import { PartReader } from '../msgpack/part-reader.js'
 import { malformed, Truncated } from '../msgpack/reader.js'
 import { SLICE_BYTES } from '../msgpack/slices.js'
 import { STATE, Writer } from '../msgpack/writer.js'
 import type { EncodedChange, LoggedEvent } from './machine.js'
-import { CARRIED, hasMark, MARK_BYTES } from './snapshot.js'
+import { CARRIED, CARRIED_COMPACT, featuresNeededBy, hasMark, MARK_BYTES } from './snapshot.js'
 
 type Chunks = ReplicaSnapshot['chunks']
 
@@ -72,8 +73,8 @@ export class StateCarrier {
   }
 
   async *#chunks(): AsyncGenerator<Uint8Array> {
-    const { isCarried, chunks } = await unmarked(this.#base?.chunks ?? [])
-    yield new Uint8Array(CARRIED)
+    const { isCarried, features, chunks } = await unmarked(this.#base?.chunks ?? [])
+    yield new Uint8Array(hasFeature({ features }, COMPACT_QUEUES) ? CARRIED_COMPACT : CARRIED)
     if (this.#base !== undefined && !isCarried) yield packState(['snapshot', this.#base.index] satisfies Item)
     for await (const chunk of chunks) yield isCarried ? chunk : packState(['part', chunk] satisfies Item)
     yield* this.#parts
@@ -115,7 +116,7 @@ async function* itemsIn(chunks: Chunks): AsyncGenerator<Item, undefined> {
 }
 
 /** Removes the mark of a carried state, if there is one. */
-async function unmarked(chunks: Chunks): Promise<{ isCarried: boolean; chunks: Chunks }> {
+async function unmarked(chunks: Chunks): Promise<{ isCarried: boolean; features: number; chunks: Chunks }> {
   const rest = chained([], chunks)
   const first: Uint8Array[] = []
   for (let length = 0; length < MARK_BYTES; length += first.at(-1)!.length) {
@@ -123,8 +124,13 @@ async function unmarked(chunks: Chunks): Promise<{ isCarried: boolean; chunks: C
     if (done) break
     first.push(value)
   }
-  const isCarried = hasMark(Buffer.concat(first, MARK_BYTES), CARRIED)
-  return { isCarried, chunks: chained(isCarried ? [Buffer.concat(first).subarray(MARK_BYTES)] : first, rest) }
+  const head = Buffer.concat(first, MARK_BYTES)
+  const isCarried = hasMark(head, CARRIED) || hasMark(head, CARRIED_COMPACT)
+  return {
+    isCarried,
+    features: featuresNeededBy(head),
+    chunks: chained(isCarried ? [Buffer.concat(first).subarray(MARK_BYTES)] : first, rest),
+  }
 }
 
 async function* chained(first: Chunks, second: Chunks): AsyncGenerator<Uint8Array> {

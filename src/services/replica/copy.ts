@@ -2,7 +2,7 @@ import { invariant, messageOf, stateError, type TuttiError } from '../../base/er
 import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { hasFeature, LARGE_STATES, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
+import { COMPACT_QUEUES, hasFeature, LARGE_STATES, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { StateSize } from '../machines/state-size.js'
 import type { MemoryBudget } from '../memory/budget.js'
@@ -263,7 +263,9 @@ export class Copy {
     const encode = hasFeature(this.#position.view, SHARED_STATE) ? packState : pack
     const tree = keepsGraph && encode === packState ? undefined : { readers: 'members before tutti 0.4', encode }
     const partBytesMax = hasFeature(readers, LARGE_STATES) ? wholeBytesMax(this.#host.channel, name) : undefined
-    return { name, index: data.index, ...(yield* snapshotOf(machine, data, { tree, partBytesMax })) }
+    // A reader may put the snapshot into its checkpoint, which any member of the view can come to need.
+    const mayCompact = hasFeature(readers, COMPACT_QUEUES) && hasFeature(this.#position.view, COMPACT_QUEUES)
+    return { name, index: data.index, ...(yield* snapshotOf(machine, data, { tree, partBytesMax, mayCompact })) }
   }
 
   /** Applies a change that is not void, or adds it to the backlog. @param version  the version after the change */

@@ -14,7 +14,7 @@ import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksSeats, lacksVoters } from '../../wire/view-codec.js'
 import { SearchLocator } from '../compat/search-locator.js'
 import type { Durability } from '../durability.js'
-import { adapterFactoryOf } from '../machines/adapters.js'
+import { adapterFactoryOf, MQTT_PREFIX } from '../machines/adapters.js'
 import { LOCK_STATE, type LockQueues } from '../machines/lock.js'
 import { MemoryBudget } from '../memory/budget.js'
 import type { MemoryQuota } from '../memory/quota.js'
@@ -349,8 +349,9 @@ export class ReplicaManager implements Service, StateRegistry {
     this.log?.invalidate()
     for (const { copy, writes } of this.#open.values()) {
       // In the next view, a custom change would come before the copy is current, and so have no result. A retained
-      // value may be obsolete there.
-      if (copy.machine instanceof CustomMachine || this.taps.has(copy.name)) writes.takeBack()
+      // value may be obsolete there, and a change of an MQTT broker must stay behind the lost ones that it repeats.
+      if (copy.machine instanceof CustomMachine || this.taps.has(copy.name) || copy.name.startsWith(MQTT_PREFIX))
+        writes.takeBack()
       copy.suspend()
       // A copy that was still loading does not suspend its writes.
       writes.suspend()

@@ -3,6 +3,7 @@ import { checkSignal } from '../../base/async.js'
 import { optionError, type TuttiError } from '../../base/errors.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { checkName } from '../../runtime/options.js'
+import { adapterFactoryOf } from '../machines/adapters.js'
 import { builtInMachine } from './built-in.js'
 import { APPROXIMATE, type StateMachine } from './options.js'
 
@@ -42,5 +43,6 @@ export function warnOfUnknownReplicaOptions(name: string, options: unknown): voi
 }
 
 export function warnOfUnknownChangeOptions(name: string, options: unknown): void {
-  if (builtInMachine(name) === undefined) warnOfUnknownOptions('replica.send', options, CHANGE_OPTIONS)
+  if ((builtInMachine(name) ?? adapterFactoryOf(name)) === undefined)
+    warnOfUnknownOptions('replica.send', options, CHANGE_OPTIONS)
 }

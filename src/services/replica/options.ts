@@ -77,6 +77,11 @@ export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
   enterView?(state: State, members: readonly Member[]): boolean
   /** @internal Drops what has expired. Called now and then at a member that only keeps the state. */
   prune?(state: State): void
+  /**
+   * @internal Replaces `snapshot` for readers with the feature COMPACT_QUEUES, unless it returns undefined. `decoder`
+   *   reads both.
+   */
+  compactSnapshot?(state: State): Iterable<Uint8Array> | undefined
   /** @internal Default: `unpackState`. */
   decodeChange?(bytes: Uint8Array): Change
   /** @internal The state keeps its size. Its `decoder` then takes an outdated copy, and shares what has not changed. */

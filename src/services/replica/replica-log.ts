@@ -12,12 +12,12 @@ import {
   savedReplicas,
 } from '../../log/checkpoint-state.js'
 import type { PersistentState } from '../../log/persistent-state.js'
-import { FRAMES_LOG_VERSION, MACHINES_LOG_VERSION, SEATS_LOG_VERSION } from '../../log/segment.js'
+import { FRAMES_LOG_VERSION, MACHINES_LOG_VERSION, QUEUES_LOG_VERSION, SEATS_LOG_VERSION } from '../../log/segment.js'
 import { publishedMembers } from '../../protocol/view/published.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Journal } from '../../runtime/journal.js'
 import { channelTag } from '../../wire/channel-tags.js'
-import { hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'
+import { COMPACT_QUEUES, commonFeatures, hasFeature, LARGE_STATES, MACHINES, unionOf } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { unpackState } from '../msgpack/index.js'
 import { builtInMachine } from './built-in.js'
@@ -80,7 +80,7 @@ export class ReplicaLog {
    * opened the state, must read its log to know. Until it has, the result is undefined.
    */
   needsAny(features: number): boolean | undefined {
-    if ((this.features & features) !== 0) return true
+    if (commonFeatures(this.features, features) !== 0) return true
     if (this.#context.clock.now() < this.#searched.atMs + SEARCH_VALID_MS) return false
     if (!this.#isSearching) void this.#search()
     return undefined
@@ -105,7 +105,7 @@ export class ReplicaLog {
   /** A replay needs these features. The log's format rises with the next record. */
   require(features: number): void {
     if (features === 0) return
-    this.features |= features
+    this.features = unionOf(this.features, features)
     this.raiseFormat(features)
   }
 
@@ -113,6 +113,7 @@ export class ReplicaLog {
   raiseFormat(features: number): void {
     const older = (features & MACHINES) === 0 ? SEATS_LOG_VERSION : MACHINES_LOG_VERSION
     this.#journal.port.raiseVersion?.((features & LARGE_STATES) === 0 ? older : FRAMES_LOG_VERSION)
+    if (hasFeature({ features }, COMPACT_QUEUES)) this.#journal.port.raiseVersion?.(QUEUES_LOG_VERSION)
   }
 
   /** The member has lost its view, so its log may be truncated and continued from that of another member. */

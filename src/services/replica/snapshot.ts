@@ -6,7 +6,7 @@
 // Transfers and logs split the bytes anywhere. So if `restore` would get other parts, each one follows its length u48.
 
 import { readU48, writeU48 } from '../../log/block.js'
-import { FEATURES, hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'
+import { COMPACT_QUEUES, FEATURES, hasFeature, LARGE_STATES, MACHINES, unionOf } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { bytesOfPart, CHUNK_BYTES_MAX, isWhole } from '../chunks.js'
 import { GraphDecoder } from '../msgpack/graph-reader.js'
@@ -24,6 +24,10 @@ const EXTENDED = markOf(5)
 const FRAMED = markOf(6)
 /** See carried-state.ts. */
 export const CARRIED: Buffer = markOf(7)
+/** Precedes the result of `compactSnapshot`. */
+const COMPACT = markOf(8)
+/** Replaces `CARRIED` if the carried snapshot is compact. */
+export const CARRIED_COMPACT: Buffer = markOf(9)
 export const MARK_BYTES: number = EXTENDED.length
 const U48_BYTES = 6
 const FORGOTTEN_AT = MARK_BYTES + 1
@@ -43,6 +47,8 @@ export interface SnapshotDialect {
   readonly tree?: TreeEncoding | undefined
   /** The size of the largest part that reaches them whole. Undefined if they cannot read frames. */
   readonly partBytesMax?: number | undefined
+  /** Whether they can read the result of `compactSnapshot`. */
+  readonly mayCompact?: boolean
 }
 
 /** How to encode a state for readers that know only trees. */
@@ -56,6 +62,7 @@ export const hasMark = (head: Uint8Array, mark: Buffer): boolean => mark.equals(
 
 /** The features that a reader needs. @param head  the first bytes of a snapshot */
 export function featuresNeededBy(head: Uint8Array): number {
+  if (hasMark(head, COMPACT) || hasMark(head, CARRIED_COMPACT)) return unionOf(MACHINES, LARGE_STATES, COMPACT_QUEUES)
   if (hasMark(head, FRAMED) || hasMark(head, CARRIED)) return MACHINES | LARGE_STATES
   return hasMark(head, EXTENDED) ? MACHINES : 0
 }
@@ -64,8 +71,11 @@ export function featuresNeededBy(head: Uint8Array): number {
 export function* snapshotOf(
   machine: Machine,
   { state, results }: StateContent,
-  { tree, partBytesMax }: SnapshotDialect = {},
+  { tree, partBytesMax, mayCompact }: SnapshotDialect = {},
 ): Slices<StateSnapshot> {
+  const compact = mayCompact ? machine.compactSnapshot?.(state) : undefined
+  if (compact !== undefined)
+    return { chunks: joined([new Uint8Array(COMPACT)], compact), features: featuresNeededBy(COMPACT) }
   const { parts, isGraph = false } = yield* encodeState(machine, state, tree)
   const isFramed =
     partBytesMax !== undefined &&
@@ -179,7 +189,7 @@ export class ContentDecoder implements SnapshotDecoder<StateContent> {
 
   constructor(machine: Machine) {
     this.#machine = machine
-    if (!(machine instanceof CustomMachine)) this.#begin(decoderOf(machine))
+    if (!(machine instanceof CustomMachine || machine.compactSnapshot)) this.#begin(decoderOf(machine))
   }
 
   write(part: Uint8Array): void {
@@ -197,6 +207,7 @@ export class ContentDecoder implements SnapshotDecoder<StateContent> {
 
   /** Yields the number of bytes that it takes next. */
   *#readPreamble(): Generator<number, undefined> {
+    if (hasMark(Buffer.concat(this.#parts, MARK_BYTES), COMPACT)) this.#take(MARK_BYTES)
     if (featuresNeededBy(Buffer.concat(this.#parts, MARK_BYTES)) === 0) return this.#begin(decoderOf(this.#machine))
     yield HEAD_BYTES
     const head = this.#take(HEAD_BYTES)

@@ -1,7 +1,7 @@
 import type { TuttiError } from '../../base/errors.js'
 import { lastState, type ReplicaSnapshot, savedReplicas } from '../../log/checkpoint-state.js'
 import { isDamage } from '../../log/disk.js'
-import { hasFeature, LARGE_STATES, MACHINES } from '../../wire/features.js'
+import { COMPACT_QUEUES, commonFeatures, hasFeature, LARGE_STATES, MACHINES, unionOf } from '../../wire/features.js'
 import type { CollectedStates, SnapshotSource } from '../checkpoint/checkpointer.js'
 import { chunksOf } from '../chunks.js'
 import { atOnce } from '../msgpack/slices.js'
@@ -100,7 +100,7 @@ export class StateCollector implements SnapshotSource {
     const { deliveredIndex } = this.#states.context
     const { name, index, chunks, features } = await copy.snapshot(this.#states.position.view.features)
     // An older member must not join while the checkpoint is written.
-    this.#log.require(features & LARGE_STATES)
+    this.#log.require(commonFeatures(features, unionOf(LARGE_STATES, COMPACT_QUEUES)))
     return { name, index: copy.machine[FOLLOWS] ? Math.max(index, deliveredIndex) : index, chunks }
   }
 

@@ -4,7 +4,7 @@ import type { Endpoint } from '../../../base/types.js'
 import { fromHex, toHex } from '../../../wire/bytes.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
 import { isSame } from '../../../wire/endpoints.js'
-import { LARGE_STATES, MACHINES, MAP_ENTRIES } from '../../../wire/features.js'
+import { COMPACT_QUEUES, commonFeatures, LARGE_STATES, MACHINES, MAP_ENTRIES, unionOf } from '../../../wire/features.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { HEADER_BYTES } from '../../../wire/header.js'
 import { MEMBERS_MAX, VIEW_META_BYTES_MAX } from '../../../wire/limits.js'
@@ -134,7 +134,8 @@ export class Admission {
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
     // The coordinator may run a release that does not search its log, so any member that finds such changes refuses.
-    const lacked = (MAP_ENTRIES | MACHINES | LARGE_STATES) & ~profile.features
+    const logged = unionOf(MAP_ENTRIES, MACHINES, LARGE_STATES, COMPACT_QUEUES)
+    const lacked = logged - commonFeatures(logged, profile.features)
     const wouldSkip = claimed.hasLog && lacked !== 0 && this.#options.logNeedsAny(lacked)
     if (wouldSkip) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', SKIPS_CHANGES)
     // A member without a quorum invites nobody, so that the joiner stays free for a group that has one.

@@ -1,4 +1,6 @@
 import { type PatternSyntax, PatternTree } from '../../../base/pattern-tree.js'
+import { BrokerSize } from './broker-size.js'
+import { isPacket, isUnsent, type MqttPacket, type PacketId, withMessageId } from './packet.js'
 
 export const TOPIC_FILTERS: PatternSyntax = {
   separator: '/',
@@ -9,24 +11,14 @@ export const TOPIC_FILTERS: PatternSyntax = {
   isHidden: (levels, depth) => depth === 0 && levels[0].startsWith('$'),
 }
 
-/** The broker and its counter identify a message. The message ID identifies its delivery to one client. */
-export interface PacketId {
-  readonly cmd?: string | undefined
-  readonly brokerId?: string | undefined
-  readonly brokerCounter?: number | undefined
-  readonly messageId?: number | undefined
-}
-
-export interface MqttPacket extends PacketId {
-  readonly topic: string
-  readonly payload: Buffer | string
-  readonly qos: number
-  readonly retain: boolean
-}
-
 export interface MqttSubscription {
   readonly topic: string
   readonly qos: number
+  /** The options of MQTT 5: retain handling, retain as published, no local, and the identifier. */
+  readonly rh?: number
+  readonly rap?: boolean
+  readonly nl?: boolean
+  readonly subscriptionIdentifier?: number
 }
 
 export interface MqttSubscriber extends MqttSubscription {
@@ -86,17 +78,20 @@ export class BrokerState {
   readonly wills: Map<string, Will>
   /** An index of the subscriptions of all sessions. */
   readonly subscribers: PatternTree<MqttSubscriber>
+  readonly memory: BrokerSize
   /** The sessions that no snapshot shares. Any other one is copied before it changes. */
   #unshared = new WeakSet<Session>()
 
   constructor(
     [sessions, retained, wills]: Tables = [new Map(), new Map(), new Map()],
     subscribers = new PatternTree<MqttSubscriber>(TOPIC_FILTERS),
+    memory = new BrokerSize(),
   ) {
     this.sessions = sessions
     this.retained = retained
     this.wills = wills
     this.subscribers = subscribers
+    this.memory = memory
   }
 
   /** The tables as they are now. Later changes do not affect the result. */
@@ -109,20 +104,33 @@ export class BrokerState {
     switch (change[0]) {
       case 'retain': {
         const [, packet] = change
-        if (packet.payload.length === 0) this.retained.delete(packet.topic)
-        else this.retained.set(packet.topic, packet)
+        const isCleared = packet.payload.length === 0
+        this.memory.countPacket(this.retained.get(packet.topic), -1)
+        if (isCleared) this.retained.delete(packet.topic)
+        else {
+          this.retained.set(packet.topic, packet)
+          this.memory.countPacket(packet, 1)
+        }
         break
       }
       case 'enqueue':
-        for (const clientId of change[1]) this.#session(clientId).outgoing.push(change[2])
+        for (const clientId of change[1]) {
+          this.#session(clientId).outgoing.push(change[2])
+          this.memory.countQueued(change[2], 1)
+        }
         break
       case 'put will':
+        this.memory.countPacket(this.wills.get(change[1])?.packet, -1)
+        this.memory.countPacket(change[2].packet, 1)
         this.wills.set(change[1], change[2])
         break
       case 'delete will': {
         // When a client moves, its old broker deletes the old will after the new broker has stored the new one.
         const [, clientId, brokerId] = change
-        if (brokerId === null || this.wills.get(clientId)?.brokerId === brokerId) this.wills.delete(clientId)
+        const will = this.wills.get(clientId)
+        if (brokerId !== null && will?.brokerId !== brokerId) break
+        this.wills.delete(clientId)
+        this.memory.countPacket(will?.packet, -1)
         break
       }
       case 'barrier':
@@ -138,10 +146,11 @@ export class BrokerState {
     const { subscriptions, outgoing, incoming } = session
     switch (change[0]) {
       case 'subscribe':
-        for (const { topic, qos } of change[2]) {
-          const subscriber = { clientId, topic, qos }
+        for (const { topic, ...options } of change[2]) {
+          const subscriber = { clientId, topic, ...options }
           const old = subscriptions.get(topic)
           if (old) this.subscribers.delete(topic, old)
+          else this.memory.countSubscription(topic, 1)
           subscriptions.set(topic, subscriber)
           this.subscribers.add(topic, subscriber)
         }
@@ -153,12 +162,15 @@ export class BrokerState {
         const packet = change[2]
         const isRelease = packet.cmd === 'pubrel'
         const at = outgoing.findIndex(isRelease ? isPacket(packet) : isUnsent(packet))
-        if (at >= 0) outgoing[at] = isRelease ? packet : { ...outgoing[at], messageId: packet.messageId }
+        if (at < 0) break
+        this.memory.countQueued(outgoing[at], -1)
+        outgoing[at] = isRelease ? packet : withMessageId(outgoing[at], packet.messageId)
+        this.memory.countQueued(outgoing[at], 1)
         break
       }
       case 'acknowledged': {
         const at = outgoing.findIndex(isPacket(change[2]))
-        if (at >= 0) outgoing.splice(at, 1)
+        if (at >= 0) this.memory.countQueued(outgoing.splice(at, 1)[0], -1)
         break
       }
       case 'received':
@@ -169,15 +181,20 @@ export class BrokerState {
         break
       case 'clean':
         this.#unsubscribe(session, [...subscriptions.keys()])
-        this.sessions.delete(clientId)
+        for (const packet of outgoing.splice(0)) this.memory.countQueued(packet, -1)
+        incoming.clear()
     }
-    if (subscriptions.size + outgoing.length + incoming.size === 0) this.sessions.delete(clientId)
+    if (subscriptions.size + outgoing.length + incoming.size > 0) return
+    this.sessions.delete(clientId)
+    this.memory.countSession(-1)
   }
 
   #unsubscribe({ subscriptions }: Session, filters: readonly string[]): void {
     for (const filter of filters) {
       const subscriber = subscriptions.get(filter)
-      if (subscriber) this.subscribers.delete(filter, subscriber)
+      if (subscriber === undefined) continue
+      this.subscribers.delete(filter, subscriber)
+      this.memory.countSubscription(filter, -1)
       subscriptions.delete(filter)
     }
   }
@@ -190,26 +207,9 @@ export class BrokerState {
       outgoing: known?.outgoing.slice() ?? [],
       incoming: new Set(known?.incoming),
     }
+    if (known === undefined) this.memory.countSession(1)
     this.#unshared.add(session)
     this.sessions.set(clientId, session)
     return session
   }
-}
-
-type Predicate = (queued: PacketId) => boolean
-
-/**
- * Matches a queued copy of the message that has not been sent under another message ID. Overlapping subscriptions queue
- * one copy each.
- */
-function isUnsent({ brokerId, brokerCounter, messageId }: PacketId): Predicate {
-  return queued =>
-    queued.brokerCounter === brokerCounter &&
-    queued.brokerId === brokerId &&
-    (queued.messageId ?? messageId) === messageId
-}
-
-/** A packet that the broker withholds from the client has no message ID. */
-export function isPacket(packet: PacketId): Predicate {
-  return packet.messageId === undefined ? isUnsent(packet) : ({ messageId }) => messageId === packet.messageId
 }

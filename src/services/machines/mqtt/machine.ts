@@ -1,5 +1,5 @@
 import { APPROXIMATE, type ReplicaOptions } from '../../replica/options.js'
-import { BrokerDecoder, snapshotBroker } from './broker-snapshot.js'
+import { BrokerDecoder, compactSnapshot, snapshotBroker } from './broker-snapshot.js'
 import { type BrokerChange, BrokerState } from './broker-state.js'
 
 export const BROKER_MACHINE: ReplicaOptions<BrokerState, BrokerChange> = {
@@ -8,5 +8,7 @@ export const BROKER_MACHINE: ReplicaOptions<BrokerState, BrokerChange> = {
   initial: () => new BrokerState(),
   apply: (state, change) => state.apply(change),
   snapshot: snapshotBroker,
+  compactSnapshot,
   decoder: () => new BrokerDecoder(),
+  sizeOf: ({ memory }) => memory,
 }

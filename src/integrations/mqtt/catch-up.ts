@@ -1,0 +1,86 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { type Replica, TuttiError, type ViewChange } from 'tutti'
+import { NOTHING } from '../../base/async.js'
+import type { BrokerChange, BrokerState } from '../../services/machines/mqtt/broker-state.js'
+import type { Broker, ConnectedClient } from './aedes.js'
+
+const HELD_BYTES_MAX = 64 * 2 ** 20
+
+/**
+ * Sends connected clients the queued messages that the emitter has not brought. aedes reads a queue only at CONNECT.
+ * There are two causes:
+ *
+ * - This broker was outside the group when they were emitted.
+ * - Their broker crashed or was excluded between queueing and emitting them.
+ *
+ * The emitter's deliveries are held meanwhile, because aedes drops a message that follows a later one.
+ */
+export class SessionCatchUp {
+  readonly #broker: Broker
+  readonly #replica: Replica<BrokerState, BrokerChange>
+  readonly #sync: () => Promise<void>
+  /** By incarnation: the id of the broker at that member, once it has queued a message. */
+  readonly #brokerIds = new Map<string, string | undefined>()
+  /** For each gap that is being filled: the clients that were connected at its end. */
+  readonly #gaps = new Set<readonly ConnectedClient[]>()
+  readonly #held: (() => void)[] = []
+  #heldBytes = 0
+
+  /** @param sync  resolves when this broker's copy has all changes so far */
+  constructor(broker: Broker, replica: Replica<BrokerState, BrokerChange>, sync: () => Promise<void>) {
+    this.#broker = broker
+    this.#replica = replica
+    this.#sync = sync
+    replica.on('change', (change, { from }) => {
+      if (change[0] === 'enqueue') this.#brokerIds.set(from.incarnation, change[2].brokerId)
+    })
+  }
+
+  /** Takes the views of the emitter's channel, which are ordered with its messages. */
+  onView({ left, stayed }: ViewChange): void {
+    const departed = left.flatMap(({ incarnation }) => this.#brokerIds.get(incarnation) ?? [])
+    for (const { incarnation } of left) this.#brokerIds.delete(incarnation)
+    if (stayed.length === 0) void this.#fill(() => true)
+    else if (departed.length > 0) void this.#fill(brokerId => departed.includes(brokerId))
+  }
+
+  /** Calls `deliver` once the clients have been sent what they have missed. */
+  onMessage(bytes: number, deliver: () => void): void {
+    if (this.#gaps.size === 0) return deliver()
+    if (this.#heldBytes > HELD_BYTES_MAX) {
+      this.#disconnect()
+      return deliver()
+    }
+    this.#held.push(deliver)
+    this.#heldBytes += bytes
+  }
+
+  async #fill(mayHaveMissed: (brokerId: string) => boolean): Promise<void> {
+    const clients = Object.values(this.#broker.clients).filter(({ clean }) => !clean)
+    if (clients.length === 0) return
+    this.#gaps.add(clients)
+    await this.#sync()
+    for (const client of clients.filter(({ closed }) => !closed))
+      for (const packet of this.#replica.state.sessions.get(client.id)?.outgoing ?? [])
+        if (packet.messageId === undefined && mayHaveMissed(packet.brokerId!))
+          client.deliverQoS({ ...packet, retain: false }, NOTHING)
+    // aedes assigns the message IDs in the next turn. Until then, a duplicate would remove a message from its queue.
+    await nextTurn()
+    this.#gaps.delete(clients)
+    if (this.#gaps.size === 0) this.#release()
+  }
+
+  /** The clients get their queues when they connect again. */
+  #disconnect(): void {
+    const problem = 'this broker has missed messages, and cannot catch up. The client has to resume its session'
+    for (const client of [...this.#gaps].flat())
+      if (!client.closed) client.emit('error', new TuttiError('ERR_TUTTI_EXCLUDED', problem))
+    this.#gaps.clear()
+    this.#release()
+  }
+
+  #release(): void {
+    this.#heldBytes = 0
+    for (const deliver of this.#held.splice(0)) deliver()
+  }
+}

@@ -1,0 +1,96 @@
+import type { Group, Replica } from 'tutti'
+import { type Deferred, deferred } from '../../base/async.js'
+import type { BrokerChange, BrokerState } from '../../services/machines/mqtt/broker-state.js'
+import { isLost } from '../reporter.js'
+
+interface Write {
+  change: BrokerChange
+  readonly result: Deferred<void>
+}
+
+/**
+ * Sends a broker's changes in order, and repeats those that an exclusion interrupts. aedes acknowledges a QoS 1 message
+ * before it stores it, so the publisher would not send it again.
+ *
+ * The changes go out in rounds, as in go-back-N. A round breaks off when the member's stint ends or a change is lost.
+ * Once all its attempts have ended, the next round begins with the first change that is left.
+ */
+export class ChangeQueue {
+  readonly #group: Group
+  readonly #replica: Replica<BrokerState, BrokerChange>
+  readonly #writes = new Set<Write>()
+  #attemptCount = 0
+  /** The stint of this round. Undefined after a loss. */
+  #stint: object | undefined
+
+  constructor(group: Group, replica: Replica<BrokerState, BrokerChange>) {
+    this.#group = group
+    this.#replica = replica
+  }
+
+  get pending(): BrokerChange[] {
+    return Array.from(this.#writes, ({ change }) => change)
+  }
+
+  get #isBrokenOff(): boolean {
+    return this.#stint !== this.#group.stint
+  }
+
+  send(change: BrokerChange): Promise<void> {
+    const write = { change, result: deferred<void>() }
+    this.#writes.add(write)
+    if (this.#attemptCount === 0) this.#beginRound()
+    else if (!this.#isBrokenOff) void this.#attempt(write)
+    return write.result.promise
+  }
+
+  /** Resolves when the changes so far have been applied or have failed. */
+  async settled(): Promise<void> {
+    await Promise.allSettled(Array.from(this.#writes, ({ result }) => result.promise))
+  }
+
+  #beginRound(): void {
+    this.#stint = this.#group.stint
+    for (const write of this.#writes) void this.#attempt(write)
+  }
+
+  async #attempt(write: Write): Promise<void> {
+    let isPostponed = false
+    const isObsolete = (): boolean => {
+      isPostponed = this.#isBrokenOff
+      return isPostponed
+    }
+    this.#attemptCount++
+    try {
+      await this.#replica.send(write.change, { isObsolete })
+      if (!isPostponed) this.#remove(write).resolve()
+    } catch (error) {
+      if (isLost(error)) {
+        this.#stint = undefined
+        write.change = remainderOf(write.change, this.#replica.state)
+      } else this.#remove(write).reject(error)
+    }
+    if (--this.#attemptCount === 0) this.#beginRound()
+  }
+
+  #remove(write: Write): Deferred<void> {
+    this.#writes.delete(write)
+    return write.result
+  }
+}
+
+/** What to repeat of a change that the group may have applied. A message must not enter a queue twice. */
+function remainderOf(change: BrokerChange, { sessions }: BrokerState): BrokerChange {
+  if (change[0] !== 'enqueue') return change
+  const [, clientIds, packet] = change
+  const lacksIt = (clientId: string): boolean => {
+    // A queue has the messages of each broker in order.
+    const last = sessions
+      .get(clientId)
+      ?.outgoing.findLast(
+        ({ brokerId, brokerCounter = 0 }) => brokerId === packet.brokerId && brokerCounter <= packet.brokerCounter!,
+      )
+    return last === undefined || last.brokerCounter !== packet.brokerCounter
+  }
+  return ['enqueue', clientIds.filter(lacksIt), packet]
+}
