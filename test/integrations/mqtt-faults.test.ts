@@ -100,8 +100,8 @@ describe.each(['default', 'logs', 'served'] as const)('%s: a subscriber gets eve
 
   test.each(['both ways', 'inwards'])("if the publisher's broker is cut off %s", SLOW, async direction => {
     const [, y, z] = await cluster(form)
-    // They overfill the window.
-    const payloads = numbers(80).map(text => text.padEnd(5_000, '.'))
+    // The first ones are on their way at the exclusion, and the later ones wait for the window.
+    const payloads = numbers(80).map((text, i) => text.padEnd(i < 5 ? 0 : 1_000, '.'))
     if (direction === 'both ways') world.partition(['y'])
     else for (const name of form === 'served' ? 'abcxz' : 'xz') world.cut(name, 'y')
     await publish(y, payloads.slice(0, 50))
