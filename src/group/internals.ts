@@ -111,6 +111,11 @@ export class GroupInternals {
     return view !== null && mayConfirm(view)
   }
 
+  /** A new object whenever this member's unbroken sequence of views has ended. */
+  get stint(): object {
+    return this.#context.stint
+  }
+
   /** See `ReplicaManager.refreshing`. */
   get refreshingStates(): Promise<void> | undefined {
     return this.#services.trusting?.replicas.refreshing

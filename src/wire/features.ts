@@ -138,6 +138,9 @@ export const CLIENTS = 1 << 11
  */
 export const ANCESTRY = 2 ** 32
 
+/** A snapshot of the MQTT brokers' state has each message once, however many sessions wait for it. */
+export const COMPACT_QUEUES = 2 ** 33
+
 /** A joiner understands that it waits for a large message (view/restarted-messages.ts). */
 export const MESSAGE_WAITS = 2 ** 34
 
@@ -201,5 +204,6 @@ export const FEATURES = unionOf(
   CLIENTS,
   MAP_ENTRIES,
   ANCESTRY,
+  COMPACT_QUEUES,
   MESSAGE_WAITS,
 )

@@ -182,8 +182,12 @@ export const METRICS: readonly Metric[] = [
     'Live memory as a share of its limit',
     ({ internals }) => internals.ownReport.memory?.share,
   ),
-  gauge('state_bytes', 'max', "Memory of this member's copy of a map, or of retained values", ({ internals }) =>
-    Array.from(internals.memory.states.sizes, ([state, { bytes }]) => ({ labels: { state }, value: bytes })),
+  gauge(
+    'state_bytes',
+    'max',
+    "Memory of this member's copy of a map, of retained values, or of MQTT sessions",
+    ({ internals }) =>
+      Array.from(internals.memory.states.sizes, ([state, { bytes }]) => ({ labels: { state }, value: bytes })),
   ),
   gauge('memory_level', 'max', "1 while this member's memory nears its quota, or has reached it", ({ internals }) =>
     stateSet('level', ['high', 'full'], internals.ownReport.memory?.level ?? null),
