@@ -131,10 +131,12 @@ export class GroupInternals {
     return this.#context.engine.surveys.report(this.clock.now())
   }
 
-  /** For commands: changes while waiting sends advance, or a state arrives. Other traffic does not count. */
+  /** For commands: changes while waiting sends advance, a stream is read, or a state arrives. Nothing else counts. */
   get progress(): number {
     const sent = this.#sends.isWaiting ? this.#sends.progress + this.#sends.awaitedBytes : 0
-    return sent + this.#services.transfer.receivedBytes + (this.#services.trusting?.replicas.receivedParts ?? 0)
+    const { transfer, trusting } = this.#services
+    const streamed = trusting?.streams.outbound.bytesRead ?? 0
+    return sent + streamed + transfer.receivedBytes + (trusting?.replicas.receivedParts ?? 0)
   }
 
   /** For commands: the group's setting, which may differ from this member's option. */

@@ -1,7 +1,9 @@
 // @module-tag slow
 
+import { Writable } from 'node:stream'
+import { join } from 'tutti'
 import { afterEach, expect, test } from 'vitest'
-import { killAll, ownGroup, PipeProcess } from './pipe-process.js'
+import { killAll, ownGroup, PipeProcess, runTutti } from './pipe-process.js'
 
 afterEach(killAll)
 
@@ -74,4 +76,27 @@ test('a program that does not read holds the writer up, and can discard the stre
   expect(a.of('written').length).toBeLessThan(6)
   b.command({ op: 'discard', stream: 1, error: 'too large' })
   expect(await a.first('finished')).toMatchObject({ receivers: [{ name: 'b', state: 'failed', reason: 'too large' }] })
+})
+
+test.concurrent.for([
+  ['waits for a slow reader', 'finished', 0],
+  ['gives up on a reader that reads nothing', 'error', 1],
+] as const)('after the end of its input, a pipe %s', async ([, event, code], { onTestFinished }) => {
+  const where = ownGroup()
+  const b = await join(where[0], { interface: '127.0.0.1', port: Number(where.at(-1)), failureTimeoutMs: 3_000 })
+  onTestFinished(() => b.leave())
+  b.on('stream', stream => {
+    stream.on('error', () => {})
+    if (event === 'finished')
+      stream.pipe(new Writable({ highWaterMark: 1, write: (_, __, done) => setTimeout(done, 400) }))
+  })
+  // Less than a quarter of the window, after which a reader reports in any case.
+  const data = 'x'.repeat(500_000)
+  const input = [{ op: 'stream' }, { op: 'write', data }, { op: 'end', length: data.length }]
+    .map(command => `${JSON.stringify({ ...command, stream: 's' })}\n`)
+    .join('')
+  expect(await runTutti(['pipe', ...where, '--expect', '2'], { input })).toMatchObject({
+    code,
+    stdout: expect.stringContaining(`"event":"${event}"`),
+  })
 })

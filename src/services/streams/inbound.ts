@@ -74,7 +74,14 @@ export class InboundStreams {
       return report(['failed', id, 'the meta is malformed'])
     }
     const unheard = (error: TuttiError) => this.#context.reporter.alert(error)
-    const stream = new GroupReadStream(from, meta, { id, tag, windowBytes, report, unheard })
+    const stream = new GroupReadStream(from, meta, {
+      id,
+      tag,
+      windowBytes,
+      clock: this.#context.clock,
+      report,
+      unheard,
+    })
     this.#open.set(key, stream)
     if (this.#early === null) this.#offer(stream)
     else this.#early.add(stream)

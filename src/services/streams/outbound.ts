@@ -98,6 +98,13 @@ export class OutboundStreams {
     for (const { stream } of this.#open.values()) if (tag === undefined || stream.tag === tag) stream.destroy(error)
   }
 
+  /** How much the receivers of the open streams have read, in total. */
+  get bytesRead(): number {
+    let sum = 0
+    for (const { stream } of this.#open.values()) for (const { bytesRead } of stream.receivers) sum += bytesRead
+    return sum
+  }
+
   get pending(): Pending | null {
     for (const { stream, phase, waitsSince } of this.#open.values()) {
       if (phase === 'due' && this.#silent.length > 0) {

@@ -1,12 +1,15 @@
 import { Readable } from 'node:stream'
 import { AsyncScope } from '../../base/async-scope.js'
 import { messageOf, optionError, TuttiError } from '../../base/errors.js'
+import type { ClockPort } from '../../base/ports.js'
 import type { Member } from '../../base/types.js'
 import { REPORTS_PER_WINDOW, type StreamReport } from './messages.js'
 import type { StreamMeta } from './meta.js'
 
 /** Unread chunks are joined up to this size, because their objects would take more memory than their bytes. */
 const JOINED_BYTES_MAX = 4_096
+/** A slow reader reports after this time too, so that the sender can tell it from a stuck one. */
+const REPORT_MS = 500
 
 /** @internal What a reader needs of its member. */
 export interface ReaderLink {
@@ -14,6 +17,7 @@ export interface ReaderLink {
   /** The channel's tag, or 0 for the group itself. */
   readonly tag: number
   readonly windowBytes: number
+  readonly clock: ClockPort
   report(report: StreamReport): void
   /** The stream has failed, and has no listener for that. */
   unheard(error: TuttiError): void
@@ -30,6 +34,7 @@ export class GroupReadStream extends Readable {
   #arrivedBytes = 0
   #readBytes = 0
   #reportedBytes = 0
+  #reportedAtMs: number
   #isWhole = false
   #isWanted = false
   /** Number of the promises of `waitUntil` that have not settled. */
@@ -43,6 +48,7 @@ export class GroupReadStream extends Readable {
     this.from = from
     this.meta = meta
     this.#link = link
+    this.#reportedAtMs = link.clock.now()
     new AsyncScope().adopt(this)
     // A listener for 'end' may still call `waitUntil`.
     this.once('end', () => queueMicrotask(() => this.#reportIfDone()))
@@ -136,7 +142,10 @@ export class GroupReadStream extends Readable {
 
   #read(bytes: number): void {
     this.#readBytes += bytes
-    if (this.#readBytes - this.#reportedBytes < this.#link.windowBytes / REPORTS_PER_WINDOW) return
+    const nowMs = this.#link.clock.now()
+    const isLittle = this.#readBytes - this.#reportedBytes < this.#link.windowBytes / REPORTS_PER_WINDOW
+    if (isLittle && nowMs < this.#reportedAtMs + REPORT_MS) return
+    this.#reportedAtMs = nowMs
     this.#reportedBytes = this.#readBytes
     this.#link.report(['read', this.#link.id, this.#readBytes])
   }

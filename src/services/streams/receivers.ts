@@ -9,7 +9,7 @@ export interface StreamReceiver {
    * error. 'failed': it has destroyed its reader with an error. 'left': it left the view while it was reading.
    */
   readonly state: 'reading' | 'done' | 'discarded' | 'failed' | 'left'
-  /** How much it has read, in steps of a quarter of the window. */
+  /** How much it has read, as of its last report. */
   readonly bytesRead: number
   /** With 'failed': the message of its error. */
   readonly reason?: string
