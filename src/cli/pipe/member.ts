@@ -2,6 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { type Group, type JoinOptions, join, TuttiError, type Waiting } from 'tutti'
 import { deferred } from '../../base/async.js'
+import { largeMessageRemedy } from '../../base/large-message.js'
 import { watchForStall } from '../../integrations/stall.js'
 import { sendStallMsOf } from '../send-stall.js'
 import { EarlyInput } from './early-input.js'
@@ -36,7 +37,7 @@ export class PipeMember {
   readonly #stopJoining = new AbortController()
   #session: PipeSession | null = null
   readonly #met = deferred<Group>()
-  #lastWait: Waiting | undefined
+  #awaitsLargeMessage = false
   #isLeaving = false
   #isWaitingForReader = false
   readonly #failed = deferred<never>()
@@ -101,7 +102,7 @@ export class PipeMember {
 
   async #live(name: string, options: JoinOptions): Promise<void> {
     const waiting = (wait: Waiting): void => {
-      this.#lastWait = wait
+      this.#awaitsLargeMessage = wait.remedy.endsWith(largeMessageRemedy(wait.members))
       this.#output.event('waiting', wait)
     }
     try {
@@ -184,9 +185,9 @@ export class PipeMember {
 
   /** Lets each step of leaving take its time, for as long as it makes progress. */
   async #watchLeaving(): Promise<void> {
-    // A view change may wait for another member's large message. If a member is stuck, the reason changes.
+    // The group lets a joiner wait for a large message only while that message makes progress.
     const joining = watchForStall(
-      () => (this.#lastWait?.reason === 'view-change' ? performance.now() : 0),
+      () => (this.#awaitsLargeMessage ? performance.now() : 0),
       FAIL_MS,
       () => this.#timeOut(`join the group within ${FAIL_MS / 1000} s after the request to leave`),
     )

@@ -1,4 +1,5 @@
-import { clause, listed } from '../../../base/prose.js'
+import { largeMessageRemedy } from '../../../base/large-message.js'
+import { listed } from '../../../base/prose.js'
 import { outageRemedy } from '../quorum/quorum-loss.js'
 import type { Sightings } from '../sightings.js'
 
@@ -54,10 +55,6 @@ const brokenLink = (members: readonly string[]): string =>
   `the link between this member and ${listed(members)} is broken. The group does not admit this member, because the ` +
   'broken link would stall it. Check the routes and firewalls of both hosts'
 
-const largeMessage = (senders: readonly string[]): string =>
-  `${clause(senders, 'is', 'are')} sending a large message, which would start over if this member joined now. The ` +
-  'group admits this member once that message has arrived. To avoid such waits, send large data as a stream'
-
 /** @param fromMs  when the member begins to request  @param deafUntilMs  until when it waits for multicast */
 export function joinBlockerOf(seen: Sightings, fromMs: number, deafUntilMs: number, nowMs: number): JoinBlocker {
   const isAnswered = seen.has('invitation', nowMs) || seen.has('wait', nowMs)
@@ -70,7 +67,7 @@ export function joinBlockerOf(seen: Sightings, fromMs: number, deafUntilMs: numb
     const members = names ?? []
     const outage = needed && { needed, silent: members.filter((_, at) => silent?.includes(at)) }
     if (reason === 'members') return { reason, members, remedy: PROVISIONAL }
-    if (reason === LARGE_MESSAGE) return { reason: 'view-change', members, remedy: largeMessage(members) }
+    if (reason === LARGE_MESSAGE) return { reason: 'view-change', members, remedy: largeMessageRemedy(members) }
     if (reason === UNREACHED) return { reason: 'network', members, remedy: brokenLink(members) }
     if (reason === 'no-quorum' && outage) return { reason, members, remedy: outageRemedy(members, outage) }
     if (reason === 'no-quorum' || reason === 'view-change' || reason === 'name') return { reason, members }
