@@ -1,4 +1,4 @@
-import type { Group } from 'tutti'
+import type { Group, Waiting } from 'tutti'
 import { type Export, type Exported, type ExportStream, exportTo } from 'tutti/export'
 import { SeededRandom, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
@@ -65,6 +65,17 @@ function received(group: Group): string[] {
 const openAll = (groups: readonly Group[]): Export[] => groups.map(group => exportTo(group, stream))
 
 describe('an export', () => {
+  test.each(['last', 'append'] as const)('reports once that it waits for a stream whose `%s` hangs', async method => {
+    const [group] = await membersOf(sim, ['a'])
+    const waits: Waiting[] = []
+    group.on('waiting', wait => waits.push(wait))
+    stream[method] = () => new Promise<never>(() => {})
+    exportTo(group, stream)
+    await sim.until(group.send('order', SAFE))
+    await sim.run(6_000)
+    expect(waits).toMatchObject([{ reason: 'callback', remedy: expect.stringContaining('the export to test') }])
+  })
+
   test('has each safe message in total order once, with its sender, and no other message', {
     tags: 'slow',
   }, async () => {

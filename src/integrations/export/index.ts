@@ -230,13 +230,13 @@ export class Export extends EventEmitter<ExportEvents> {
   async #writeSome(): Promise<boolean> {
     if (!this.#isPositioned) {
       this.#isPositioned = true
-      await this.#store(await this.#stream.last())
+      await this.#store(await this.#watch(this.#stream.last()))
     }
     const messages = this.#backlog.first(BATCH_MESSAGES, BATCH_BYTES)
     if (messages.length === 0) return false
     await this.#group!.internals.durability?.confirm()
     if (!this.#isPositioned) return true
-    const appended = await this.#stream.append(messages)
+    const appended = await this.#watch(this.#stream.append(messages))
     if (!Number.isInteger(appended) || appended < 0 || appended > messages.length)
       throw new TuttiError('ERR_TUTTI_OPTION', `append must return the number of appended messages, not ${appended}`)
     if (appended === 0 && ++this.#refusals >= REFUSALS_MAX)
@@ -244,6 +244,12 @@ export class Export extends EventEmitter<ExportEvents> {
     if (appended < messages.length) this.#isPositioned = false
     if (appended > 0) await this.#store(messages[appended - 1].token)
     return true
+  }
+
+  /** Reports through `waiting` if the stream does not answer. */
+  #watch<T>(answer: Promise<T>): Promise<T> {
+    const remedy = `the export to ${this.#stream.name} gets no answer from its stream. Check that server and the connection`
+    return this.#group!.internals.watchTask(Promise.resolve(answer), remedy, 'callback')
   }
 
   /**
