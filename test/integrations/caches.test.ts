@@ -6,6 +6,7 @@ import type { Group } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { deferred } from '../../src/base/async.js'
 import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: Simulation
@@ -68,6 +69,30 @@ describe('cacheable', () => {
     await sync.disconnect()
     await sim.until(sync.publish('cache:set', change))
     expect(log).toHaveLength(3)
+  })
+
+  test('slows the publishers while 64 MiB wait for its store, and loses no change', { tags: 'slow' }, async () => {
+    const group = await sim.join('caches', { name: 'a', waiting: () => {} })
+    const bus = new TopicBus(group)
+    const recovery = deferred<void>()
+    const stored: string[] = []
+    await bus
+      .cacheable()
+      .subscribe('cache:set', { handler: ({ id }) => recovery.promise.then(() => void stored.push(id)) })
+    let received = 0
+    bus.subscribe('cache:set', () => received++)
+    const ids = Array.from({ length: 70 }, (_, i) => String(i))
+    const data = { key: 'x', value: Buffer.alloc(1_048_576) }
+    const publishing = (async () => {
+      for (const id of ids) await bus.publish('cache:set', { id, data })
+    })()
+    await sim.runUntil(() => received >= 64)
+    await sim.run(3_000)
+    expect(received).toBe(64)
+    recovery.resolve()
+    await sim.until(publishing)
+    await sim.run(100)
+    expect(stored).toEqual(ids)
   })
 
   test('has no outdated value after a member was cut off', { tags: 'slow' }, async () => {

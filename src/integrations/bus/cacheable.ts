@@ -1,5 +1,6 @@
 import { hasCode, type ReportFailure } from '../reporter.js'
-import type { AdaptedBus } from './types.js'
+import { UNREAD_BYTES_MAX } from './backlog.js'
+import type { AdaptedBus, SizedSubscriber } from './types.js'
 
 /** A change to a cache: a key was set or deleted. */
 interface Change {
@@ -22,15 +23,42 @@ export interface CacheableSync {
   disconnect(): Promise<void>
 }
 
+/** The receiving side of the bus. Each method returns a function that undoes it. */
+export interface ChangeFeed {
+  listen(topic: string, subscriber: SizedSubscriber): () => void
+  pause(): () => void
+}
+
 const ID = 'tutti'
 
-export function cacheableSync(bus: AdaptedBus, report: ReportFailure): CacheableSync {
+export function cacheableSync(bus: AdaptedBus, feed: ChangeFeed, report: ReportFailure): CacheableSync {
   const subscriptions = new Map<string, (Handler & { end(): void })[]>()
   /**
    * Resolves when the store has applied all changes so far. It gets them one at a time, or a fast change could overtake
    * a slow one.
    */
   let stored = Promise.resolve()
+  let unstoredBytes = 0
+  let resume: (() => void) | undefined
+
+  function store(handler: Handler, change: Change, bytes: number): Promise<void> {
+    const storing = stored.then(() => handler.handler({ ...change, providerId: ID }))
+    const settled = (): void => {
+      unstoredBytes -= bytes
+      if (unstoredBytes < UNREAD_BYTES_MAX) readOn()
+    }
+    stored = storing.then(settled, settled)
+    unstoredBytes += bytes
+    if (unstoredBytes >= UNREAD_BYTES_MAX) resume ??= feed.pause()
+    return storing
+  }
+
+  function readOn(): void {
+    // Resuming delivers changes at once, which may pause the feed again.
+    const resumeNow = resume
+    resume = undefined
+    resumeNow?.()
+  }
 
   async function publish(topic: string, { id, data }: Change): Promise<void> {
     // A cache skips changes that carry its own id. Without the id, it applies its own changes in the total order, as
@@ -67,16 +95,13 @@ export function cacheableSync(bus: AdaptedBus, report: ReportFailure): Cacheable
     subscriptions,
     publish,
     async subscribe(topic, handler) {
-      const end = bus.subscribe<Change>(topic, change => {
-        const storing = stored.then(() => handler.handler({ ...change, providerId: ID }))
-        stored = storing.catch(() => {})
-        return storing
-      })
+      const end = feed.listen(topic, (change, bytes) => store(handler, change as Change, bytes))
       subscriptions.set(topic, [...(subscriptions.get(topic) ?? []), { ...handler, end }])
     },
     unsubscribe,
     async disconnect() {
       for (const topic of subscriptions.keys()) await unsubscribe(topic)
+      readOn()
     },
   }
 }

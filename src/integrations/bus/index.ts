@@ -6,7 +6,7 @@ import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { MESSAGE, withWriter } from '../../services/msgpack/index.js'
 import { type ReportFailure, reporter } from '../reporter.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
-import { type CacheableSync, cacheableSync } from './cacheable.js'
+import { type CacheableSync, type ChangeFeed, cacheableSync } from './cacheable.js'
 import { type PubSub, pubSub } from './graphql.js'
 import {
   checkBusOptions,
@@ -168,7 +168,11 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
 
   /** Returns an adapter for `cacheable`: `new Cacheable({ sync: { qified: bus.cacheable() } })`. */
   cacheable(): CacheableSync {
-    return cacheableSync(this as AdaptedBus, this.#report)
+    const feed: ChangeFeed = {
+      listen: (topic, subscriber) => this.#listen(topic, subscriber),
+      pause: () => this.#receiver!.pause(),
+    }
+    return cacheableSync(this as AdaptedBus, feed, this.#report)
   }
 
   /** Returns an adapter for `bentocache`: `bentostore().useL1Layer(memoryDriver()).useBus(bus.bentocache())`. */

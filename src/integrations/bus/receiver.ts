@@ -62,6 +62,8 @@ export class Receiver {
   readonly #unsearched = new Map<string, Start>()
   #index: RetainedIndex | undefined
   readonly #full = new Set<TopicSubscription>()
+  /** The number of calls of `pause` that are in effect. */
+  #pauses = 0
   #resume: (() => void) | undefined
   #view: View
   #hasMerged = false
@@ -132,6 +134,16 @@ export class Receiver {
     if (this.#full.delete(subscription)) queueMicrotask(() => this.#regulate())
   }
 
+  /** Leaves the channel unread, as for a full subscription. Call the returned function once to resume. */
+  pause(): () => void {
+    this.#pauses++
+    this.#regulate()
+    return () => {
+      this.#pauses--
+      this.#regulate()
+    }
+  }
+
   #receive(message: Message): void {
     if (message === this.#relayed.first?.message) {
       const publication = this.#relayed.shift()!
@@ -193,7 +205,7 @@ export class Receiver {
     const { hasParking } = this.channel.messaging.context
     // Before 0.3: a subscription's retained values wait behind the messages, so pausing for it would deadlock.
     const isFull = hasParking ? this.#full.size > 0 : [...this.#full].some(each => !this.#starting.has(each))
-    const isPaused = isFull || this.#isMissedDue
+    const isPaused = isFull || this.#isMissedDue || (this.#pauses > 0 && !this.#hasLeft)
     const resume = this.#resume
     this.#resume = isPaused ? (resume ?? this.channel.events.pause()) : undefined
     // Otherwise each message would enter the scope by itself.
