@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { type Group, join, type Message } from 'tutti'
 import { expect, onTestFinished, test } from 'vitest'
@@ -80,6 +81,48 @@ test.each([
   const typing = setInterval(() => alice.child.stdin.write('anybody?\n'), 200)
   onTestFinished(() => clearInterval(typing))
   await expect.poll(alice.output).toMatch(expected)
+})
+
+/** Starts a chat whose output nobody reads yet. */
+async function unreadChat() {
+  const where = ownGroup()
+  const bob = (await member('bob', where)).on('message', () => {})
+  const chat = spawn(process.execPath, [MAIN, 'chat', ...where, '--name', 'alice'])
+  onTestFinished(() => void chat.kill('SIGKILL'))
+  await expect.poll(() => bob.view.members).toHaveLength(2)
+  return { bob, chat }
+}
+
+test('chat gives all of its output to a slow reader, also after it has left', async () => {
+  const { bob, chat } = await unreadChat()
+  const lines = Array.from({ length: 300 }, (_, i) => `${i} ${'x'.repeat(10_000)}`)
+  await Promise.all(lines.map(line => bob.send(line, { safe: true })))
+  chat.stdin.end()
+  let output = ''
+  for await (const chunk of chat.stdout) {
+    output += chunk
+    await sleep(chunk.length / 800)
+  }
+  expect(output.match(/^bob: \d+ x{10000}$/gm)?.length).toBe(lines.length)
+})
+
+test('chat slows the senders once 64 MiB of its output are unread', async () => {
+  const { bob, chat } = await unreadChat()
+  const line = Buffer.alloc(1_048_576, 'x')
+  let sent = 0
+  const held = new Promise(resolve => bob.on('waiting', () => sent >= 64 && resolve('held')))
+  const sending = (async () => {
+    for (; sent < 80; sent++) await bob.send(line)
+  })()
+  expect(await Promise.race([held, sending])).toBe('held')
+  let bytes = 0
+  chat.stdout.on('data', chunk => {
+    bytes += chunk.length
+  })
+  await sending
+  await expect.poll(() => bytes).toBeGreaterThan(80 * line.length)
+  chat.stdin.end()
+  expect(await once(chat, 'exit')).toEqual([0, null])
 })
 
 const hasTmux = spawnSync('tmux', ['-V']).status === 0
