@@ -110,15 +110,12 @@ class Demo {
     await this.#join(victim.name)
     await this.#sendFor(part)
 
-    // A member that leaves gives up on a backlog after a few seconds, and a busy machine needs longer.
     await this.#stage.until('the messages so far', () => this.#hasSettled(reference))
     this.#display.event(`${leaver.name} leaves`)
-    const leaving = leaver.leave()
-    await this.#sendFor(part)
-    await leaving
+    await Promise.all([this.#leave(leaver), this.#sendFor(part)])
     await this.#stage.until('all messages', () => this.#hasSettled(reference))
     await this.#takeStats()
-    for (const member of this.#present.reverse()) await member.leave()
+    for (const member of this.#present.reverse()) await this.#leave(member)
     return prove(this.#members, reference)
   }
 
@@ -134,6 +131,10 @@ class Demo {
       // The joiner reads all earlier messages. On a busy machine it catches up only if the others slow down.
       await delay(Math.max(3 * TICK_MS, waitedMs / 8), undefined, { signal: this.#stage.signal })
     }
+  }
+
+  async #leave(member: DemoMember): Promise<void> {
+    await Promise.all([member.leave(), this.#stage.until(`${member.name} to leave`, () => member.hasEnded)])
   }
 
   #start(name: string, expect: number): DemoMember {
