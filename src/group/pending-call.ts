@@ -265,6 +265,11 @@ function remedyFor(
         `the members are changing, and ${clause(members, 'has', 'have')} not agreed to the next view yet. ` +
         'If this lasts, check the network there'
       )
+    case 'large-message':
+      return (
+        `${clause(members, 'is', 'are')} sending a large message, which would start over if this member joined now. ` +
+        'The group admits this member once that message has arrived. To avoid such waits, send large data as a stream'
+      )
     case 'name':
       return (
         `the group still has a member named ${names}, which does not answer. That is normal just after a crash. ` +

@@ -57,7 +57,7 @@ describe('a message that takes longer than the time between two view changes', (
       expect(lengths).toEqual([LARGE.length, 4])
     }
     expect(await world.until(Promise.all(visits))).toEqual(visits.map(() => lineage))
-    expect(world.waits.script1).toMatchObject({ call: 'join', reason: 'view-change', members: [name] })
+    expect(world.waits.script1).toMatchObject({ call: 'join', reason: 'large-message', members: [name] })
     expect(world.waits.script1.remedy).toContain(`${name} is sending a large message`)
   })
 

@@ -2,7 +2,6 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { type Group, type JoinOptions, join, TuttiError, type Waiting } from 'tutti'
 import { deferred } from '../../base/async.js'
-import { largeMessageRemedy } from '../../base/large-message.js'
 import { watchForStall } from '../../integrations/stall.js'
 import { sendStallMsOf } from '../send-stall.js'
 import { EarlyInput } from './early-input.js'
@@ -102,7 +101,7 @@ export class PipeMember {
 
   async #live(name: string, options: JoinOptions): Promise<void> {
     const waiting = (wait: Waiting): void => {
-      this.#awaitsLargeMessage = wait.remedy.endsWith(largeMessageRemedy(wait.members))
+      this.#awaitsLargeMessage = wait.reason === 'large-message'
       this.#output.event('waiting', wait)
     }
     try {

@@ -31,7 +31,7 @@ import { originIn } from '../restart/restart-rules.js'
 import { isProvisional } from './beacons.js'
 import { UNREACHED_MAX } from './exclusions.js'
 import { Invitations } from './invitations.js'
-import { INVITED, LARGE_MESSAGE, REACHED, UNREACHED } from './join-blockers.js'
+import { INVITED, REACHED, UNREACHED } from './join-blockers.js'
 
 /** How long after an invitation a member of another lineage may end that lineage for this one. */
 const INVITED_LINEAGE_MS = 1_500
@@ -185,7 +185,7 @@ export class Admission {
     const senders = installed.streams.restarted.senders(nowMs)
     const isReturning = lineage !== null || namesake >= 0 || join.origin?.length === 8
     if (senders.length > 0 && !isReturning && !isMissingServer(claimed, profile, view)) {
-      const reason = hasFeature(profile, MESSAGE_WAITS) ? LARGE_MESSAGE : 'view-change'
+      const reason = hasFeature(profile, MESSAGE_WAITS) ? 'large-message' : 'view-change'
       return this.#sendWait(incarnation, from, reason, senders)
     }
     if (lineage !== null && lineage !== view.lineage) {

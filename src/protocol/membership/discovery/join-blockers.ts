@@ -1,4 +1,3 @@
-import { largeMessageRemedy } from '../../../base/large-message.js'
 import { listed } from '../../../base/prose.js'
 import { outageRemedy } from '../quorum/quorum-loss.js'
 import type { Sightings } from '../sightings.js'
@@ -7,6 +6,7 @@ import type { Sightings } from '../sightings.js'
  * Why a request to join is not fulfilled yet:
  * - 'no-quorum': the group has lost its quorum, and waits for `members`.
  * - 'view-change': the next view waits for `members`.
+ * - 'large-message': `members` are resending large messages, which the next view would interrupt again.
  * - 'members': the group is provisional, and this member could not vote in it.
  * - 'name': a member of the same name seems to be alive.
  * - 'refused': a process that was not in the last view of this member has refused it.
@@ -21,6 +21,7 @@ import type { Sightings } from '../sightings.js'
 export type JoinBlockerReason =
   | 'no-quorum'
   | 'view-change'
+  | 'large-message'
   | 'members'
   | 'name'
   | 'refused'
@@ -45,8 +46,6 @@ export const INVITED = 'invited'
 /** Reasons in a Wait. REACHED confirms a formerly broken link; UNREACHED says that such confirmations are missing. */
 export const REACHED = 'reached'
 export const UNREACHED = 'unreached'
-/** The reason in a Wait whose members are resending a large message. */
-export const LARGE_MESSAGE = 'large-message'
 const PROVISIONAL =
   'the group is still waiting for its servers (`servers`, `expect` or `quorumMin`). ' +
   'It admits clients only after that. Start the other servers'
@@ -67,10 +66,10 @@ export function joinBlockerOf(seen: Sightings, fromMs: number, deafUntilMs: numb
     const members = names ?? []
     const outage = needed && { needed, silent: members.filter((_, at) => silent?.includes(at)) }
     if (reason === 'members') return { reason, members, remedy: PROVISIONAL }
-    if (reason === LARGE_MESSAGE) return { reason: 'view-change', members, remedy: largeMessageRemedy(members) }
     if (reason === UNREACHED) return { reason: 'network', members, remedy: brokenLink(members) }
     if (reason === 'no-quorum' && outage) return { reason, members, remedy: outageRemedy(members, outage) }
-    if (reason === 'no-quorum' || reason === 'view-change' || reason === 'name') return { reason, members }
+    if (reason === 'no-quorum' || reason === 'view-change' || reason === 'large-message' || reason === 'name')
+      return { reason, members }
     if (reason === INVITED)
       return { reason: seen.has('invitation', nowMs) ? 'view-change' : 'packet-size', members: [] }
   }
