@@ -436,6 +436,16 @@ test.for(EXCEPTIONS)('the exception "%s" applies', exception => {
 })
 
 test.for<[string, Step[], string[]]>([
+  ['dies with it', [], []],
+  ['loses it again', [['a1', copy(), { type: 'discarded', writes: [1] }]], ['no-lost-write']],
+])('a holder that has got a lost write back %s', ([, afterwards, expected]) => {
+  const regained: Step[] = [100, ['a1', copy(), { type: 'discarded', writes: [1] }], 100, ['a1', copy(1)], 100]
+  const end = [...kill('a1', 'b1', 'c1'), start('a2'), ...reads('a2', read([]))]
+  const { violations } = check(MEMORY, [...regained, ...afterwards, ...end])
+  expect(violations.map(({ checker }) => checker)).toEqual(expected)
+})
+
+test.for<[string, Step[], string[]]>([
   ['behind a partition', [network(false)], []],
   ['on a healthy network', [], ['no-lost-write']],
 ])('a map that has won %s is judged although all die before a read', ([, whileApart, expected]) => {

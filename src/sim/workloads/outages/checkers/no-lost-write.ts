@@ -56,11 +56,11 @@ type Confirmed = OutageCall & { readonly outcome: OutageRecord<'return'> }
 
 function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'read'>): OutageException | undefined {
   const holders = holdersOf(history, write)
-  const hasOutlived = (process: string): boolean =>
-    history.stopMs(process) === Infinity ||
-    history
-      .all('copy', process)
-      .some(({ atMs, writes }) => atMs > holders.get(process)! && !writes.includes(write.call))
+  // Only the last copy counts, because a holder can lose the write in one merge and get it back in the next.
+  const hasOutlived = (process: string): boolean => {
+    const last = history.all('copy', process).findLast(({ atMs }) => atMs > holders.get(process)!)
+    return history.stopMs(process) === Infinity || last?.writes.includes(write.call) === false
+  }
   if (![...holders.keys()].some(hasOutlived)) return 'write lost with its last holder'
   if (wasPresumedLost(history, write, read, holders)) return 'write lost after a report of a possible loss'
   const rivals = rivalsOf(history, write, read, holders)
