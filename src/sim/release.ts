@@ -96,7 +96,7 @@ async function importBuild(dir: string): Promise<Build> {
 type Build = Release & {
   readonly Group: typeof Group
   /** Before 0.7, its members are those of `Group`. So both go by the name `group` in `Release.lacks`. */
-  readonly GroupInternals?: typeof GroupInternals
+  readonly GroupInternals?: { readonly prototype: object }
 }
 
 /** @internal What a build has, by the names in `Release.lacks`. */
