@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { buildSync } from 'esbuild'
 import { forget, removeAtEnd } from '../../../bench/harness/namespaces/teardown.js'
 import { buildRelease, RELEASES, ROOT } from '../../compat/release.js'
 
@@ -19,7 +20,13 @@ export class Installation {
     const tarball = statSync(path).isDirectory() ? this.#pack(path) : path
     this.#run('npm', 'install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', tarball)
     cpSync(join(ROOT, 'test/system/drill/programs'), this.folder, { recursive: true })
-    cpSync(join(ROOT, 'build/src/sim/recorder.js'), join(this.folder, 'recorder.mjs'))
+    buildSync({
+      entryPoints: [join(ROOT, 'build/src/sim/recorder.js')],
+      outfile: join(this.folder, 'recorder.mjs'),
+      bundle: true,
+      format: 'esm',
+      platform: 'node',
+    })
     this.#run('chmod', '-R', 'a+rX', '.')
   }
 
