@@ -290,6 +290,8 @@ describe('the size of a message', () => {
     { tags: 'slow' },
     async how => {
       const [a] = await membersOf(sim, ['a'])
+      // Until then, `leave` would wait for late answers to the search for a group.
+      await sim.run(300)
       const lengths: number[] = []
       a.on('message', ({ length }) => lengths.push(length))
       await sim.until(a.send(new Uint8Array(1_000_000), how), 20)

@@ -440,7 +440,7 @@ test.for<[string, Step[], string[]]>([
   ['loses it again', [['a1', copy(), { type: 'discarded', writes: [1] }]], ['no-lost-write']],
 ])('a holder that has got a lost write back %s', ([, afterwards, expected]) => {
   const regained: Step[] = [100, ['a1', copy(), { type: 'discarded', writes: [1] }], 100, ['a1', copy(1)], 100]
-  const end = [...kill('a1', 'b1', 'c1'), start('a2'), ...reads('a2', read([]))]
+  const end = [...kill('a1', 'b1', 'c1'), start('a2'), ...view(1, 'a2', 'Z'), ...reads('a2', read([]))]
   const { violations } = check(MEMORY, [...regained, ...afterwards, ...end])
   expect(violations.map(({ checker }) => checker)).toEqual(expected)
 })
