@@ -36,7 +36,8 @@ export class MergeLosses {
   }
 
   onBatch(batch: readonly (DeliveredEvent | StateEvent)[]): void {
-    for (const event of batch) {
+    for (let i = 0; i < batch.length; i++) {
+      const event = batch[i]
       if (event.type === 'messages') this.#onMessages(event)
       else if (event.type === 'view') this.#onView(event)
       else if (event.type === 'excluded') this.#end('joined')

@@ -109,13 +109,19 @@ export class Dispatcher {
   #toGroup(batch: DeliveredEvent[]): void {
     if (batch.length === 0 || this.#transfer.hold(batch)) return
     this.#readAhead.onQueued(batch, this.#events)
-    this.#events.push(this.#context.options.receive ? batch : this.#discardMulticasts(batch))
+    const kept = this.#context.options.receive ? batch : this.#discardMulticasts(batch)
+    if (kept.length > 0) this.#events.push(kept)
   }
 
   /** Returns the other events. */
   #discardMulticasts(batch: readonly DeliveredEvent[]): DeliveredEvent[] {
-    for (const event of batch) if (event.type === 'messages') this.#context.unread.consume(event)
-    return batch.filter(event => event.type !== 'messages')
+    const others: DeliveredEvent[] = []
+    for (let i = 0; i < batch.length; i++) {
+      const event = batch[i]
+      if (event.type === 'messages') this.#context.unread.consume(event)
+      else others.push(event)
+    }
+    return others
   }
 
   #toChannel(delivery: Delivery): void {

@@ -15,6 +15,7 @@ import { type Lane, PROTOCOL, SERVICE } from '../protocol/multicast/lane.js'
 import { isSame } from '../wire/endpoints.js'
 import { DATA, kindOf, lengthOf } from '../wire/header.js'
 import { isSafeClass } from '../wire/order.js'
+import { Alarms } from './alarms.js'
 import type { DiskMonitor } from './disk-monitor.js'
 import { isBlocking } from './disk-monitor.js'
 import { Journal } from './journal.js'
@@ -23,13 +24,8 @@ import { Journal } from './journal.js'
 const SUSPENDED_MS = 50
 /** For how long after a probe an ICMP "port unreachable" counts as its answer. */
 const PROBE_MS = 2_000
-/** If a timer fires this late, the sockets are read first, so that no member is wrongly suspected. */
-const LATE_MS = 10
 /** How long a turn waits for the port to empty its sockets. Otherwise a sender would write more than it reads. */
 const BACKLOG_MS_MAX = 5
-
-const earlierOf = (one: number | undefined, other: number | undefined): number | undefined =>
-  one === undefined || other === undefined ? undefined : Math.min(one, other)
 
 const isEnd = ({ type }: EngineEvent): boolean => type === 'abandoned'
 
@@ -60,7 +56,7 @@ export interface DriverSink {
  * Connects the engine to its ports. Inputs are collected until the turn of the event loop ends. Then the effects leave
  * in the order that `Outbox` defines. A lone datagram ends its turn at once.
  *
- * A turn whose only inputs were packets, sends and reads may take the engine's short path.
+ * A turn whose only inputs were packets, sends, reads and the timer may take the engine's short path.
  */
 export class Driver {
   /** The context of `join`, in which every turn runs. */
@@ -81,9 +77,11 @@ export class Driver {
   /** Messages have waited for so long that the engine has reported it. */
   #isBlocked = false
   #armedAtMs = Number.POSITIVE_INFINITY
+  /** When a message of the application last caused a turn. */
+  #submittedAtMs = Number.NEGATIVE_INFINITY
   /** The time of day minus the monotonic clock, at the last turn. */
   #offsetMs = Number.POSITIVE_INFINITY
-  #alarms: { readonly atMs: number; readonly fire: () => void }[] = []
+  readonly #alarms = new Alarms()
   readonly #scheduled = new Set<() => void>()
   readonly #probes = new Set<{ readonly endpoint: Endpoint; readonly refused: () => void }>()
   #backlogUntilMs: number | undefined
@@ -169,6 +167,7 @@ export class Driver {
     if (lane === SERVICE || isSafeClass(messageClass) || (lane === PROTOCOL && to === null)) this.#isUrgent = true
     // Full trains leave before the end of the turn, so that receivers can begin to read them.
     if (this.#engine.outbox.mayLeaveEarly) this.#sendDatagrams()
+    if (!this.#isTurnScheduled && !this.#isDelivering) this.#disarmIfNear()
     this.#defer()
     return fate
   }
@@ -249,14 +248,14 @@ export class Driver {
   /** Calls `fire` in `ms`, at the beginning of a turn; never after the ports are closed. */
   after(ms: number, fire: () => void): void {
     const atMs = this.#ports.clock.now() + ms
-    this.#alarms.push({ atMs, fire })
+    this.#alarms.add(atMs, fire)
     if (ms <= 0) this.wake()
     else if (!this.#isClosed) this.#arm(atMs)
   }
 
   /** Undoes `after`, unless the time has come in this turn. */
   cancel(fire: () => void): void {
-    this.#alarms = this.#alarms.filter(alarm => alarm.fire !== fire)
+    this.#alarms.remove(fire)
   }
 
   /** Like `after`, but does nothing if `fire` is scheduled already. */
@@ -328,9 +327,7 @@ export class Driver {
     const nowMs = this.#ports.clock.now()
     this.#engine.receive(bytes, from, nowMs, slab)
     if (counters.droppedPackets > droppedPackets) this.#sink.onDrop?.(bytes, from)
-    if (this.#engine.isTurnDue) this.#endTurn()
-    else if (this.#engine.crashTolerant?.wasProbe) this.#endQuietTurn()
-    else if (isLast && this.#mayEndAtOnce(nowMs)) this.#endTurn(nowMs)
+    if (this.#engine.isTurnDue || (isLast && this.#mayEndAtOnce(nowMs))) this.#endTurn()
     else this.#defer()
   }
 
@@ -339,7 +336,7 @@ export class Driver {
    * after a deadline: that socket may hold a heartbeat.
    */
   #mayEndAtOnce(nowMs: number): boolean {
-    return this.#hasShortPath && !this.#isTurnScheduled && nowMs < this.#armedAtMs
+    return this.#hasShortPath() && !this.#isTurnScheduled && nowMs < this.#armedAtMs
   }
 
   #onRefused(endpoint: Endpoint): void {
@@ -359,7 +356,7 @@ export class Driver {
     this.wake()
   }
 
-  get #hasShortPath(): boolean {
+  #hasShortPath(): boolean {
     return this.#engine.crashTolerant !== undefined
   }
 
@@ -375,35 +372,37 @@ export class Driver {
     this.#ports.clock.defer(this.#turn)
   }
 
-  #endTurn(nowMs = this.#ports.clock.now()): void {
-    if (!this.#isClosed) this.scope.run(() => this.#takeTurn(nowMs))
+  #endTurn(): void {
+    if (!this.#isClosed) this.scope.run(this.#takeTurn)
   }
 
-  #takeTurn(nowMs: number): void {
+  readonly #takeTurn = (): void => {
+    const nowMs = this.#ports.clock.now()
     const { outbox } = this.#engine
     this.#noteSuspension(nowMs)
-    if (this.#alarms.length > 0) this.#fireAlarms(nowMs)
-    let atMs = this.#run(nowMs)
+    if (nowMs >= this.#alarms.deadlineMs) {
+      this.#needsFullTurn = true
+      this.#alarms.fire(nowMs)
+    }
+    this.#run(nowMs)
     if (outbox.deliveries.length > 0 || outbox.events.length > 0 || this.#isReleaseDue) {
       this.#deliver(outbox)
       if (this.#isClosed) return
       // The listeners may have sent messages and consumed others. Both are sent now, not one turn later.
-      atMs = earlierOf(atMs, this.#run(this.#ports.clock.now()))
+      this.#run(this.#ports.clock.now())
       if (!outbox.isEmpty || !this.#engine.outbox.isEmpty) this.#defer()
     }
-    this.#arm(atMs ?? this.#deadlineMs)
+    this.#arm(this.#deadlineMs())
   }
 
-  /** Runs the engine, and sends its datagrams. Returns `shortDeadlineMs` if it took the short path. */
-  #run(nowMs: number): number | undefined {
+  /** Runs the engine, and sends its datagrams. */
+  #run(nowMs: number): void {
     const engine = this.#engine
-    const isShort =
-      !this.#needsFullTurn && nowMs < this.#armedAtMs && engine.crashTolerant?.endShortTurn(nowMs) === true
+    const isShort = !this.#needsFullTurn && engine.crashTolerant?.endShortTurn(nowMs) === true
     this.#needsFullTurn = false
     if (!isShort) engine.endTurn(nowMs)
     if (this.#journal !== undefined) this.#log(this.#journal)
     this.#sendDatagrams()
-    return isShort ? engine.crashTolerant.shortDeadlineMs : undefined
   }
 
   #deliver(outbox: Outbox): void {
@@ -411,7 +410,7 @@ export class Driver {
     const batch = outbox.takeDeliveries()
     if (outbox.isUnconfirmed) this.#sink.onEvent({ type: 'unconfirmed' })
     outbox.onUnconfirmedReported()
-    this.#isDelivering = this.#hasShortPath
+    this.#isDelivering = this.#hasShortPath()
     try {
       if (ends.length > 0) this.#deliverEnds(batch, outbox)
       this.#sink.deliver(batch, hasView && batch.some(isView))
@@ -435,17 +434,6 @@ export class Driver {
     }
   }
 
-  /** Ends a turn with no input but a probe, its answer or the timer. Most turns of an idle member are of this kind. */
-  #endQuietTurn(): void {
-    if (this.#isTurnScheduled || this.#isClosed) return this.wake()
-    const nowMs = this.#ports.clock.now()
-    this.#noteSuspension(nowMs)
-    const atMs = this.#engine.crashTolerant?.endQuietTurn(nowMs) ? this.#deadlineMs : nowMs
-    if (atMs <= nowMs) return this.wake()
-    this.#sendDatagrams()
-    this.#arm(atMs)
-  }
-
   /** Records come before the datagrams that depend on them, and before the deliveries that they contain. */
   #log(journal: Journal): void {
     const { outbox, self } = this.#engine
@@ -466,14 +454,6 @@ export class Driver {
     this.#offsetMs = offsetMs
   }
 
-  #fireAlarms(nowMs: number): void {
-    const due = this.#alarms.filter(({ atMs }) => atMs <= nowMs)
-    if (due.length === 0) return
-    this.#needsFullTurn = true
-    this.#alarms = this.#alarms.filter(({ atMs }) => atMs > nowMs)
-    for (const { fire } of due) fire()
-  }
-
   #handle(event: EngineEvent): void {
     if (event.type === 'reach') return this.#ports.network.reach(event.endpoints, event.packetBytes, event.takesCopies)
     if (event.type === 'blocked' || event.type === 'unblocked') this.#isBlocked = event.type === 'blocked'
@@ -481,26 +461,26 @@ export class Driver {
   }
 
   #sendDatagrams(): void {
-    const { bytes, offsets, lengths, to, probes, repairs, repeatedRepairs } = this.#engine.outbox
-    if (bytes.length + probes.length === 0) return
+    const { datagrams, probes, repairs, repeatedRepairs } = this.#engine.outbox
+    if (datagrams.length + probes.length === 0) return
     const { network } = this.#ports
     if (this.#isUrgent) network.hurry?.()
     this.#isUrgent = false
     if (repairs > 0) network.repaired?.(repairs, repeatedRepairs)
     let packets = 0
-    for (let i = 0; i < bytes.length; i++) {
-      const endpoint = to[i]
+    for (let i = 0; i < datagrams.length; i++) {
+      const { to: endpoint, bytes, offset, length } = datagrams[i]
       // All packets of a train but the last are as long as the first.
-      const packetBytes = lengthOf(bytes[i], offsets[i])
-      packets += Math.ceil(lengths[i] / packetBytes)
-      const isData = kindOf(bytes[i], offsets[i]) === DATA
+      const packetBytes = lengthOf(bytes, offset)
+      packets += Math.ceil(length / packetBytes)
+      const isData = kindOf(bytes, offset) === DATA
       if (isData && endpoint === null) this.#reachNewView()
-      if (endpoint === null) network.multicast(bytes[i], offsets[i], lengths[i], packetBytes, isData)
-      else network.unicast(endpoint, bytes[i], offsets[i], lengths[i], packetBytes)
+      if (endpoint === null) network.multicast(bytes, offset, length, packetBytes, isData)
+      else network.unicast(endpoint, bytes, offset, length, packetBytes)
     }
     if (probes.length > 0) for (const { to, bytes } of probes.splice(0)) network.probe(to, bytes)
     const { counters } = this.#engine
-    counters.datagramsOut += bytes.length
+    counters.datagramsOut += datagrams.length
     counters.packetsOut += packets
     this.#engine.outbox.clearDatagrams()
   }
@@ -511,10 +491,8 @@ export class Driver {
     for (let i = 0; i < events.length; i++) if (events[i].type === 'reach') this.#handle(events.splice(i--, 1)[0])
   }
 
-  get #deadlineMs(): number {
-    let atMs = this.#engine.deadlineMs
-    for (const alarm of this.#alarms) atMs = Math.min(atMs, alarm.atMs)
-    return atMs
+  #deadlineMs(): number {
+    return Math.min(this.#engine.deadlineMs, this.#alarms.deadlineMs)
   }
 
   /** Arms the timer only if it has fired, or was armed for a later time. Most turns leave it alone. */
@@ -524,10 +502,25 @@ export class Driver {
     this.#ports.clock.arm(atMs, this.#onTimer)
   }
 
-  readonly #onTimer = (): void => {
-    const isLate = this.#ports.clock.now() > this.#armedAtMs + LATE_MS
+  /**
+   * Each message of a feed postpones the tail probe, so a timer that fires before the next message probably wakes the
+   * process in vain. This message's turn arms it again. Disarming it in that turn would be too late, because Node.js has
+   * planned the wake-up by then.
+   */
+  #disarmIfNear(): void {
+    const nowMs = this.#ports.clock.now()
+    const intervalMs = nowMs - this.#submittedAtMs
+    this.#submittedAtMs = nowMs
+    if (this.#armedAtMs > nowMs + intervalMs) return
     this.#armedAtMs = Number.POSITIVE_INFINITY
-    if (isLate) this.wake()
-    else this.#endQuietTurn()
+    this.#ports.clock.disarm()
+  }
+
+  /** The turn is deferred until the sockets have been read, so that a late timer causes no wrong suspicion. */
+  readonly #onTimer = (): void => {
+    this.#armedAtMs = Number.POSITIVE_INFINITY
+    const atMs = this.#deadlineMs()
+    if (atMs <= this.#ports.clock.now()) this.#defer()
+    else this.#arm(atMs)
   }
 }

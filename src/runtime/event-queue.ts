@@ -256,6 +256,11 @@ export class EventQueue {
     return this.#head < this.#held.length
   }
 
+  /** Unlike `hasUnread`, this ignores views, which stay unread for ever at a member that only sends. */
+  get hasUnreadMessages(): boolean {
+    return this.hasUnread && this.#held.findLastIndex(isDelivery) >= this.#head
+  }
+
   /**
    * The deliveries that wait: see `unreadAmong`. The rest of a delivery that was read in part is among them, so the
    * caller can move it.
@@ -421,6 +426,8 @@ export class EventQueue {
     this.#head = to
   }
 }
+
+const isDelivery = (event: unknown): boolean => event instanceof Delivery
 
 /** @internal The view as the first one that the application gets: all of its members have joined. */
 export const asFirstView = ({ view, agreed }: ViewEvent, isFounder: boolean): ViewEvent =>

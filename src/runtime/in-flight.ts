@@ -86,7 +86,7 @@ export class InFlight {
       return sent
     }
     this.#plain.push({ sent, seq, order, more: [] })
-    if (this.#plain.length >= this.#pruneAt) this.#keepPlain(({ seq }) => distance(seq, stable) > 0)
+    if (this.#plain.length >= this.#pruneAt) this.#keepPlainAfter(stable)
     return sent
   }
 
@@ -96,7 +96,8 @@ export class InFlight {
    * @param held  the next delivery, if it is held back. The sends in its first packet wait for it
    */
   settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string, held?: Delivery): void {
-    for (const event of batch) {
+    for (let i = 0; i < batch.length; i++) {
+      const event = batch[i]
       if (event.type === 'view') {
         this.#settleAll()
         if (this.#view !== null) this.#closed.add(this.#view.lineage)
@@ -190,7 +191,7 @@ export class InFlight {
     if (this.#delivered.size > 0)
       for (const [order, last] of this.#delivered) if (distance(seq, last) >= PACKETS_MAX) this.#delivered.delete(order)
     if (this.#plain.length > 0 && distance(seq, this.#plain[0].seq) >= PACKETS_MAX)
-      this.#keepPlain(entry => distance(seq, entry.seq) < PACKETS_MAX)
+      this.#keepPlainAfter(plus(seq, -PACKETS_MAX))
   }
 
   #addSafe(entry: SafeEntry): void {
@@ -231,6 +232,10 @@ export class InFlight {
     if (sent.lineage !== view.lineage) return false
     const last = this.#delivered.get(order)
     return last !== undefined && distance(seq, last) <= 0
+  }
+
+  #keepPlainAfter(last: number): void {
+    this.#keepPlain(({ seq }) => distance(seq, last) > 0)
   }
 
   #keepPlain(isKept: (entry: PlainEntry) => boolean): void {

@@ -13,6 +13,8 @@ import { notMember, type PendingSend, SendQueue, type Sent } from './send-queue.
 
 const TO_GROUP = ''
 
+const pump = (queue: SendQueue): void => queue.pump()
+
 export interface SendListener {
   /**
    * A send has to wait: for its window, or until its message is safe.
@@ -156,7 +158,7 @@ export class SendManager {
 
   /** Submits the sends that wait, until the windows close. If none waits any longer, offers can follow. */
   pump(): void {
-    for (const queue of this.#queues.values()) queue.pump()
+    this.#queues.forEach(pump)
     if (this.#isDrainDue && this.toGroup.length === 0) this.#drain()
   }
 

@@ -135,7 +135,7 @@ export class LogHealer {
   }
 
   #review(): void {
-    const { clock, engine, journal, lifecycle } = this.#context
+    const { clock, driver, engine, journal, lifecycle } = this.#context
     if (this.#phase.is === 'renewing' || lifecycle.isLeaving) return
     for (const [seat, { atMs }] of this.#reports) if (clock.now() - atMs > REPORT_VALID_MS) this.#reports.delete(seat)
     const sound = [...this.#reports.values()].map(({ report }) => report).filter(isSound)
@@ -143,7 +143,9 @@ export class LogHealer {
     if (this.#phase.is === 'starting') return isDispensable ? void this.#renew(journal!.persisted) : undefined
     // Only a member of a view can be excluded.
     this.#enter({ is: isDispensable && engine.view !== null ? 'stepping out' : 'serving' })
-    if (sound.length > 0) engine.crashTolerant!.handOverJoiners(clock.now())
+    if (sound.length === 0) return
+    engine.crashTolerant!.handOverJoiners(clock.now())
+    driver.wake()
   }
 
   async #renew(empty: PersistentState): Promise<void> {

@@ -41,7 +41,7 @@ function carve(length: number): Uint8Array {
  * its own.
  */
 export function encodeControl(body: ControlBody, frame: ControlFrame): Uint8Array[] {
-  const bytes = tutti.Control.encode(body).finish()
+  const bytes = tutti.Control.encode(body).finish(true)
   const isOne = HEADER_BYTES + bytes.length <= frame.packetBytes
   const room = isOne ? bytes.length : Math.min(frame.packetBytes, CONTROL_BYTES_MAX) - HEADER_BYTES
   const count = isOne ? 1 : Math.ceil(bytes.length / room)
@@ -49,7 +49,7 @@ export function encodeControl(body: ControlBody, frame: ControlFrame): Uint8Arra
   const number = hash32(bytes)
   const packets: Uint8Array[] = []
   for (let index = 0; index < count; index++) {
-    const part = bytes.subarray(index * room, (index + 1) * room)
+    const part = isOne ? bytes : bytes.subarray(index * room, (index + 1) * room)
     const packet = carve(HEADER_BYTES + part.length)
     const fragment = (index << 16) | count
     writeHeader(packet, 0, CONTROL, frame.groupTag, frame.viewTag, frame.rank, number, fragment, 0, 0, BODY_CHECKED)

@@ -170,7 +170,7 @@ export class PacketWriter {
   }
 
   #reserve(length: number): Uint8Array {
-    if (this.#outbox.bytes.length === 0) {
+    if (this.#outbox.datagrams.length === 0) {
       this.#train = this.#at = 0
       if (this.#trains.length > SPARE_TRAINS_MAX) this.#trains.length = SPARE_TRAINS_MAX
     }

@@ -13,16 +13,18 @@ export interface PendingVote {
   readonly act: () => void
 }
 
-/**
- * The effects of one turn of the engine. The driver carries them out in this order: datagrams, deliveries, events. The
- * arrays are parallel, and used again in the next turn, so that sending allocates nothing.
- */
+/** A packet or a train of packets that waits to be sent. */
+export interface OutgoingDatagram {
+  /** Null is the whole group. */
+  readonly to: Endpoint | null
+  readonly bytes: Uint8Array
+  readonly offset: number
+  readonly length: number
+}
+
+/** The effects of one turn of the engine. The driver carries them out in this order: datagrams, deliveries, events. */
 export class Outbox {
-  readonly bytes: Uint8Array[] = []
-  readonly offsets: number[] = []
-  readonly lengths: number[] = []
-  /** By datagram; null is the whole group. */
-  readonly to: (Endpoint | null)[] = []
+  datagrams: OutgoingDatagram[] = []
   /** How many of this member's own packets the datagrams resend, and how many of those after lost repairs. */
   repairs = 0
   repeatedRepairs = 0
@@ -46,10 +48,7 @@ export class Outbox {
 
   /** Sends a packet or a train of packets. The bytes must not change until the turn ends. */
   send(to: Endpoint | null, bytes: Uint8Array, offset: number, length: number): void {
-    this.bytes.push(bytes)
-    this.offsets.push(offset)
-    this.lengths.push(length)
-    this.to.push(to)
+    this.datagrams.push({ to, bytes, offset, length })
     this.tally.add(to === null, bytes, offset, length)
   }
 
@@ -64,18 +63,13 @@ export class Outbox {
    * because it is valid only together with the other effects of its turn.
    */
   get mayLeaveEarly(): boolean {
-    return this.bytes.length > 0 && !this.#hasFrames
+    return this.datagrams.length > 0 && !this.#hasFrames
   }
 
   clearDatagrams(): void {
     this.#hasFrames = false
     this.repairs = this.repeatedRepairs = 0
-    // Setting the length to 0 would free the arrays' memory, in a call to V8's runtime.
-    while (this.bytes.pop() !== undefined) {
-      this.offsets.pop()
-      this.lengths.pop()
-      this.to.pop()
-    }
+    this.datagrams = []
   }
 
   /** Returns the deliveries so far, and begins a new batch. */
@@ -88,7 +82,7 @@ export class Outbox {
   }
 
   get isEmpty(): boolean {
-    return this.bytes.length + this.probes.length === 0 && this.deliveries.length === 0 && this.events.length === 0
+    return this.datagrams.length + this.probes.length === 0 && this.deliveries.length === 0 && this.events.length === 0
   }
 
   onView(): void {

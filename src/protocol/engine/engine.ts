@@ -93,8 +93,8 @@ export class Engine {
   #packetBytesMax: number
   /** The current streams while the rest of the engine is idle, so that the short path applies; otherwise null. */
   #shortPath: ViewStreams | null = null
-  /** After `endShortTurn`: the earliest deadline that it may have brought forward. */
-  shortDeadlineMs = Number.POSITIVE_INFINITY
+  /** While the short path applies: the earliest deadline of the parts that it leaves out. */
+  #shortUntilMs = Number.NEGATIVE_INFINITY
   #isResized = false
   #isClosed = false
   #nowMs: number
@@ -225,9 +225,17 @@ export class Engine {
     if (this.#isClosed) return Number.POSITIVE_INFINITY
     if (this.#membership.isListening) return this.#membership.deadlineMs
     return Math.min(
-      this.#membership.deadlineMs,
-      this.#current?.deadlineMs ?? Number.POSITIVE_INFINITY,
+      this.#shortPath === null ? this.#fullTurnAtMs : this.#shortUntilMs,
+      this.#membership.detectorDeadlineMs,
+      this.#views.current?.deadlineMs ?? Number.POSITIVE_INFINITY,
       this.#blocks.deadlineMs,
+    )
+  }
+
+  /** The earliest deadline of the parts that run only in a full turn. */
+  get #fullTurnAtMs(): number {
+    return Math.min(
+      this.#membership.deadlineMs,
       this.#departure.deadlineMs(this.#membership.isLeaving),
       this.#direct.deadlineMs,
       this.#sends.deadlineMs,
@@ -426,7 +434,7 @@ export class Engine {
 
   endTurn(nowMs: number): void {
     this.#shortPath = null
-    this.#router.onTurn(true)
+    this.#router.onFullTurn()
     if (this.#isClosed) return
     this.#nowMs = nowMs
     this.#eventLoop.beginTurn(nowMs)
@@ -447,7 +455,9 @@ export class Engine {
     this.#watchBlocks(nowMs)
     this.outbox.events.push(...this.status.update(nowMs))
     this.#sends.endTurn(this.#current, nowMs)
-    if (this.#isSettled && this.#blocks.reported === null && !this.#direct.isHeld) this.#shortPath = this.#current
+    if (!this.#isSettled || this.#blocks.reported !== null || this.#direct.isHeld) return
+    this.#shortPath = this.#current
+    this.#shortUntilMs = this.#fullTurnAtMs
   }
 
   get #isSettled(): boolean {
@@ -455,26 +465,23 @@ export class Engine {
   }
 
   /**
-   * Ends a turn before `deadlineMs` that had no input but `receive`, `submit` and `consume`. If these concern only the
-   * streams of a settled view, nothing else runs, like TCP's header prediction. Otherwise it returns false, and
+   * Ends a turn that had no input but `receive`, `submit`, `consume` and time. If these concern only the streams and the
+   * failure detector of a settled view, nothing else runs, like TCP's header prediction. Otherwise it returns false, and
    * `endTurn` must follow.
+   *
+   * A short turn does not evaluate the lease. A settled member has one, and heartbeats can only extend it. Its end as of
+   * the last evaluation is a deadline for a full turn.
    */
   endShortTurn(nowMs: number): boolean {
     const streams = this.#shortPath
-    if (
-      streams === null ||
-      this.#router.needsFullTurn ||
-      streams.needsFullTurn ||
-      !this.#membership.endShortTurn(nowMs)
-    )
-      return false
+    if (streams === null || nowMs >= this.#shortUntilMs) return false
+    if (this.#router.needsFullTurn || streams.needsFullTurn || !this.#membership.endShortTurn(nowMs)) return false
     this.#nowMs = nowMs
     this.#eventLoop.beginTurn(nowMs)
     this.status.onTurn(nowMs)
     this.#bulkStreams.endTurn()
     if (streams.endExpectedTurn(nowMs)) {
-      if (this.outbox.bytes.length > 0) this.#sends.endTurn(streams, nowMs)
-      this.shortDeadlineMs = streams.probeAtMs
+      if (this.outbox.datagrams.length > 0) this.#sends.endTurn(streams, nowMs)
       return true
     }
     streams.endTurn(nowMs)
@@ -482,25 +489,7 @@ export class Engine {
     streams.out.emitDrain()
     this.#watchBlocks(nowMs)
     this.#sends.endTurn(streams, nowMs)
-    this.shortDeadlineMs = Math.min(streams.deadlineMs, this.#blocks.deadlineMs)
     return true
-  }
-
-  /** Whether the last datagram was nothing but a probe or the answer to one. */
-  get wasProbe(): boolean {
-    return this.#router.wasProbe
-  }
-
-  /**
-   * Ends a turn that had no input but probes, their answers and time. Only the failure detector runs. Returns false if
-   * the rest of the engine may have to react too; `endTurn` must follow then, and also if `deadlineMs` has passed.
-   */
-  endQuietTurn(nowMs: number): boolean {
-    if (this.#isClosed || this.#departure.hasBegun || !this.status.isSettled) return false
-    this.#eventLoop.beginTurn(nowMs)
-    this.status.onTurn(nowMs)
-    this.#router.onTurn(this.#membership.probe(nowMs))
-    return !this.#router.needsFullTurn
   }
 
   /** How this member has sent in the last second. */

@@ -17,14 +17,13 @@ type State =
   | 'isLogged'
 type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'resize' | 'overflowed' | 'leave' | 'endTurn'
 
-type ShortTurns = 'wasProbe' | 'endQuietTurn' | 'endShortTurn' | 'shortDeadlineMs'
 type FailureDetection = 'refused' | 'resumed' | 'probe'
 type ViewChanges = 'handOverJoiners' | 'reform' | 'stateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers'
 type Streams = 'announceStored' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold'
 type Parking = 'parked' | 'park' | 'unpark'
 
 /** What the runtime and the services use of `Engine`, and a Byzantine engine lacks as a whole. */
-export type CrashTolerantPart = Pick<Engine, ShortTurns | FailureDetection | ViewChanges | Streams | Parking>
+export type CrashTolerantPart = Pick<Engine, 'endShortTurn' | FailureDetection | ViewChanges | Streams | Parking>
 
 /** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */
 export interface MemberEngine extends Pick<Engine, State | Inputs> {

@@ -102,7 +102,12 @@ export class MemberStatus {
 
   /** Whether this member and a quorum of its view can reach each other. */
   hasQuorum(nowMs: number): boolean {
-    return this.#receivesQuorum(nowMs) && nowMs < this.#membership.installed!.leases.leadership.leaseEndMs(nowMs)
+    return nowMs < this.#leaseEndMs(nowMs)
+  }
+
+  #leaseEndMs(nowMs: number): number {
+    if (!this.#receivesQuorum(nowMs)) return Number.NEGATIVE_INFINITY
+    return this.#membership.installed!.leases.leadership.leaseEndMs(nowMs)
   }
 
   /** Whether this member hears from a quorum of its view. A process that has just stalled cannot know that. */
@@ -143,11 +148,12 @@ export class MemberStatus {
     if (nowMs < this.#updateAtMs && view === this.#view) return []
     this.#view = view
     const leader = this.leader(nowMs)
-    const hasQuorum = this.hasQuorum(nowMs)
+    const leaseEndMs = this.#leaseEndMs(nowMs)
+    const hasQuorum = nowMs < leaseEndMs
     const { installed } = this.#membership
     if (installed !== null)
       this.#pledgedUntilMs = Math.max(this.#pledgedUntilMs, installed.leases.pledgedUntilMs(nowMs))
-    const untilMs = hasQuorum ? installed!.leases.leadership.leaseEndMs(nowMs) : this.#locksEndMs(nowMs)
+    const untilMs = hasQuorum ? leaseEndMs : this.#locksEndMs(nowMs)
     const hasLocks = nowMs < untilMs
     this.deadlineMs = hasLocks ? untilMs : Number.POSITIVE_INFINITY
     this.#updateAtMs = Math.min(nowMs + UPDATE_MS, this.deadlineMs)

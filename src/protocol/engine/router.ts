@@ -16,6 +16,18 @@ import { PacketParser } from './packet-parser.js'
 import type { Surveys } from './surveys.js'
 import type { Views } from './views.js'
 
+/** The control frames of the current view that a short turn can handle. */
+const ROUTINE_FRAMES = new Set<tutti.Control['body']>([
+  'report',
+  'ack',
+  'lag',
+  'stored',
+  'announce',
+  'beat',
+  'probe',
+  'alive',
+])
+
 /** The parts of an engine to which packets go. */
 export interface Destinations {
   readonly views: Views
@@ -39,16 +51,13 @@ export interface RouterOptions {
 
 /** Passes each packet to the part of the engine that it is for, and drops packets that their senders must not send. */
 export class Router {
-  /** Whether the last datagram was nothing but a probe or the answer to one. */
-  wasProbe = false
-  /** Whether a packet has arrived that concerns more than the current view's streams. */
+  /** Whether a packet has arrived that concerns more than the current view's streams and failure detector. */
   needsFullTurn = false
   readonly #options: RouterOptions
   readonly #to: Destinations
   readonly #parser: PacketParser
   readonly #controls = new ControlReader()
   #nowMs = 0
-  #datagramBytes = 0
 
   constructor(options: RouterOptions, to: Destinations) {
     this.#options = options
@@ -76,14 +85,11 @@ export class Router {
   /** Takes a packet or a train of packets, which lies in `slab`. */
   take(datagram: Uint8Array, slab: Slab, from: Endpoint, nowMs: number): void {
     this.#nowMs = nowMs
-    this.#datagramBytes = datagram.length
-    this.wasProbe = false
     this.#parser.take(datagram, slab, from)
   }
 
-  /** @param isComplete  the turn has left nothing for a full one */
-  onTurn(isComplete: boolean): void {
-    this.needsFullTurn = !isComplete
+  onFullTurn(): void {
+    this.needsFullTurn = false
   }
 
   #isAllowed(bytes: Uint8Array, at: number, from: Endpoint): boolean {
@@ -129,15 +135,12 @@ export class Router {
     const nowMs = this.#nowMs
     const { current } = views
     const isOurs = current !== null && current.view.tag === tag
-    // A status without a stamp is a report to all members. The stamps of heartbeats extend leases.
-    if (!isOurs || !(body.report || body.ack || body.stored || body.announce || (body.beat && !body.beat.stamp)))
-      this.needsFullTurn = true
+    if (!isOurs || !ROUTINE_FRAMES.has(body.body)) this.needsFullTurn = true
     const stream = isOurs ? undefined : direct.of(tag, from)
     if (stream !== undefined) return stream.onControl(tag, body, nowMs)
     if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)
     if (body.surveyed) return surveys.onReport(body.surveyed, from)
     if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)
-    this.wasProbe = (body.body === 'probe' || body.body === 'alive') && lengthOf(bytes, at) === this.#datagramBytes
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
     if (body.moved) {
       if (body.moved.port !== from.port) return countDrop(counters, 'source')

@@ -40,7 +40,8 @@ export class SendMeter {
   /** What holds the sender back now, and the time up to which the steps include that. */
   #limit: SendLimit | null = null
   #countedMs: number
-  #bytesPerSecond = 0
+  /** Until when the steps of the last second can include some time in which the sender was held back. */
+  #heldUntilMs = Number.NEGATIVE_INFINITY
   #limitedBy: SendLimit | null = null
 
   constructor(config: EngineConfig, counters: Counters, tally: DataTally, nowMs: number) {
@@ -70,7 +71,8 @@ export class SendMeter {
 
   read(nowMs: number): Omit<Sending, 'roundTripMs'> {
     this.#advance(nowMs)
-    return { bytesPerSecond: this.#bytesPerSecond, limitedBy: this.#limitedBy }
+    const bytes = this.#steps.slice(1).reduce((sum, step) => sum + step.bytes, 0)
+    return { bytesPerSecond: (1_000 * bytes) / SPAN_MS, limitedBy: this.#limitedBy }
   }
 
   /** Closes the steps that have ended. */
@@ -81,7 +83,7 @@ export class SendMeter {
     for (; nowMs >= this.#stepEndMs; this.#stepEndMs += STEP_MS) {
       this.#countUpTo(this.#stepEndMs)
       const step = this.#steps.pop()!
-      this.#evaluate()
+      this.#limitedBy = this.#stepEndMs < this.#heldUntilMs ? limitOf(this.#heldMs(), this.#limitedBy) : null
       step.bytes = 0
       step.heldMs.fill(0)
       this.#steps.unshift(step)
@@ -89,15 +91,15 @@ export class SendMeter {
   }
 
   #countUpTo(atMs: number): void {
-    if (this.#limit !== null) this.#steps[0].heldMs[LIMITS.indexOf(this.#limit)] += atMs - this.#countedMs
+    if (this.#limit !== null) {
+      this.#steps[0].heldMs[LIMITS.indexOf(this.#limit)] += atMs - this.#countedMs
+      this.#heldUntilMs = atMs + SPAN_MS
+    }
     this.#countedMs = atMs
   }
 
-  #evaluate(): void {
-    const sumOf = (part: (step: Step) => number): number => this.#steps.reduce((sum, step) => sum + part(step), 0)
-    this.#bytesPerSecond = (1_000 * sumOf(step => step.bytes)) / SPAN_MS
-    const heldMs = LIMITS.map((_, limit) => sumOf(step => step.heldMs[limit]))
-    this.#limitedBy = limitOf(heldMs, this.#limitedBy)
+  #heldMs(): number[] {
+    return LIMITS.map((_, limit) => this.#steps.reduce((sum, step) => sum + step.heldMs[limit], 0))
   }
 }
 

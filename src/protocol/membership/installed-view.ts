@@ -94,6 +94,7 @@ export class InstalledView {
   #isWaking = false
   /** This member cannot vote: it waits for the application's state, or keeps no log in a group with logs. */
   #lacksState: boolean
+  readonly #probe = (rank: number): void => this.#effects.probe(rank, rank)
 
   constructor(options: InstalledViewOptions, effects: InstalledViewEffects, nowMs: number) {
     const { view, rank, streams, joiners, counters, profile, agreedAtMs, formerLeases, self } = options
@@ -158,7 +159,7 @@ export class InstalledView {
     )
     this.#changes = new RequestedChanges(view, joiners, options, nowMs)
     const others = [...view.members.keys()].filter(other => other !== rank)
-    this.#rollCall = new RollCall(others, this.detector, other => effects.probe(other, other))
+    this.#rollCall = new RollCall(others, this.detector, this.#probe)
     this.#profile = profile
     this.#changes.onProfile(rank, profile, nowMs)
     if (!this.isFollower) this.#changes.reviewVotes(nowMs)
@@ -173,9 +174,14 @@ export class InstalledView {
     this.#wishes = new ResendTimer(wishAtMs, WISH_MS_MIN, WISH_MS_MAX)
   }
 
+  /** When `probeSilent` or `due` has to run. */
+  get detectorDeadlineMs(): number {
+    return this.#suspicions.deadlineMs
+  }
+
+  /** When `due` has to run. */
   get deadlineMs(): number {
     return Math.min(
-      this.#suspicions.deadlineMs,
       this.#agreement.deadlineMs,
       this.#wishes.atMs,
       this.#announcements.atMs,
@@ -466,7 +472,7 @@ export class InstalledView {
   }
 
   due(nowMs: number): void {
-    this.#suspicions.due(nowMs, rank => this.#effects.probe(rank, rank))
+    this.#suspicions.due(nowMs, this.#probe)
     if (nowMs >= this.#wishes.atMs) this.#sendWish(nowMs)
     if (this.#announcements.due(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)
     if (this.hasQuorum) this.quorumLoss.quorumAtMs = nowMs
@@ -482,11 +488,13 @@ export class InstalledView {
     return !this.#isWaking && !this.#agreement.isClosing && this.#suspicions.isSteady
   }
 
-  /** Probes silent members in the steady state. Returns false if the caller must also call `due`. */
+  /** Probes silent members, if the last turn has left the view steady. Returns false if the caller must also call `due`. */
   probeSilent(nowMs: number): boolean {
-    if (!this.isSteady || this.#rollCall.missing.length > 0) return false
-    this.#suspicions.due(nowMs, rank => this.#effects.probe(rank, rank))
-    if (!this.#suspicions.isSteady) return false
+    if (this.#isWaking || this.#rollCall.missing.length > 0) return false
+    if (this.#suspicions.isDue(nowMs)) {
+      this.#suspicions.due(nowMs, this.#probe)
+      if (!this.#suspicions.isSteady) return false
+    }
     this.quorumLoss.quorumAtMs = nowMs
     return true
   }

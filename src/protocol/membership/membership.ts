@@ -135,6 +135,12 @@ export class Membership {
     return this.#discovery?.otherJoiners(nowMs) ?? 0
   }
 
+  /** When the failure detector has to run, for which a short turn is enough. */
+  get detectorDeadlineMs(): number {
+    return this.#phase.is === 'in view' ? this.#phase.installed.detectorDeadlineMs : Number.POSITIVE_INFINITY
+  }
+
+  /** When anything else has to run. */
   get deadlineMs(): number {
     const phase = this.#phase
     const relayAtMs = this.#relay.deadlineMs
@@ -289,13 +295,9 @@ export class Membership {
     if (at !== undefined) this.#effects.warn({ type: 'overlooked', at, outcome })
   }
 
-  /** Like `probe`, but also returns false if a beacon could be sent in this turn. */
+  /** Runs only the failure detector. Returns false if the caller must also call `due`, for example to send a beacon. */
   endShortTurn(nowMs: number): boolean {
-    return nowMs < this.#beacons.earliestMs && this.probe(nowMs)
-  }
-
-  /** Runs only the failure detector. Returns false if the caller must also call `due`. */
-  probe(nowMs: number): boolean {
+    if (nowMs >= this.#beacons.earliestMs) return false
     this.#notePause(nowMs)
     return this.#phase.is === 'in view' && this.#phase.installed.probeSilent(nowMs)
   }

@@ -32,8 +32,9 @@ export class LowWater {
     this.#marks[rank] = mark
     if (before !== this.min || --this.#atMin > 0) return false
     let min = mark
-    for (const other of this.#marks) if (distance(other, min) < 0) min = other
-    for (const other of this.#marks) if (other === min) this.#atMin++
+    const marks = this.#marks
+    for (let i = 0; i < marks.length; i++) if (distance(marks[i], min) < 0) min = marks[i]
+    for (let i = 0; i < marks.length; i++) if (marks[i] === min) this.#atMin++
     this.min = min
     return true
   }

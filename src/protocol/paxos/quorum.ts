@@ -20,7 +20,7 @@ export const electorateOfVoters = (voters: readonly number[]): Electorate => ({
  */
 export function isQuorum(voters: readonly number[], present: (id: number) => boolean): boolean {
   let halves = 0
-  for (const id of voters) if (present(id)) halves += 2
+  for (let i = 0; i < voters.length; i++) if (present(voters[i])) halves += 2
   // The most senior voter has half a vote more. This decides a tie, and changes nothing if the number of voters is odd.
   if (voters.length > 0 && present(voters[0])) halves++
   return halves > voters.length

@@ -105,9 +105,10 @@ export class Reports implements Feedback {
     const { size } = topology
     if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')
     // A member that is cut off from a sender learns here which packets exist, and which member can resend them.
-    for (const [origin, last] of received.entries()) {
-      exists(origin, serial(last), rank)
-      stability.onReport(rank, origin, serial(last))
+    for (let origin = 0; origin < size; origin++) {
+      const last = serial(received[origin])
+      exists(origin, last, rank)
+      stability.onReport(rank, origin, last)
     }
     const arrivals = { ahead: ahead?.[self], missed: missed?.[self], behind, parked: parked?.[self] }
     const promptAtMs = hostDelay.promptAtMs(waited?.[self], nowMs)
@@ -185,7 +186,7 @@ export class Reports implements Feedback {
     const { contacts, incoming, delivery, bulkStreams } = this.#options
     const received = contacts.endpoints.map((_, rank) => this.#options.received(rank))
     const consumed = received.map((_, rank) => delivery.reader(rank).consumed)
-    const origins = [...received.keys()]
+    const origins = received.map((_, rank) => rank)
     const waited = incoming.waits(origins, nowMs)
     for (const each of incoming.all) each.onReportSent()
     const parked = this.#options.parkedBytesOf(origins)

@@ -31,6 +31,8 @@ export const PENDING = 2
 
 const NOBODY: readonly number[] = []
 
+const isWithin = (packets: number, capacity: number): boolean => packets >= 0 && packets <= capacity
+
 /**
  * How far a view has closed at this member. A view passes through these phases in order. Its stream to the group holds
  * the phase, because the other parts of the view all know that stream. A direct stream outlasts views, and stays open.
@@ -421,8 +423,7 @@ export class SendStream {
     // the window would never open again. A number more than a ring behind is impossible, so such a report is ignored.
     if (distance(received, last) > 0) received = last
     if (distance(consumed, received) > 0) consumed = received
-    const isKept = (seq: number) => distance(last, seq) >= 0 && distance(last, seq) <= capacity
-    if (!isKept(received) || !isKept(consumed)) return false
+    if (!isWithin(distance(last, received), capacity) || !isWithin(distance(last, consumed), capacity)) return false
     const seen = plus(received, Math.min(arrivals?.ahead ?? 0, capacity))
     this.throttle.congestion?.onReport(rank, seen, arrivals, promptAtMs)
     this.received.raise(rank, received)

@@ -74,7 +74,10 @@ export class SlowReaderDetector {
 
   /** Ranks of the members that keep the window closed now, and have done so for longer than the view allows. */
   get excludable(): readonly number[] {
-    if (this.#view.slowMs === 0) return NOBODY
+    return this.#view.slowMs === 0 ? NOBODY : this.#atLimit()
+  }
+
+  #atLimit(): readonly number[] {
     const ranks = this.#others(this.#readers)
     return ranks.length === 0 ? NOBODY : ranks.filter(rank => this.counts.exclusion.isAtLimit(this.#view.members[rank]))
   }

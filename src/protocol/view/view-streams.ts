@@ -80,6 +80,8 @@ export class ViewStreams {
   isBroken = false
   /** Whether only in-sequence packets that needed no ordering or report have arrived since the last `endTurn`. */
   #isExpected = false
+  /** The earliest deadline after the last `endTurn`, except for the tail probe's. An expected turn moves no other one. */
+  #expectedUntilMs = Number.NEGATIVE_INFINITY
   readonly #tailProbe = new TailProbe()
   /** The last packet that the tail probe knows of. */
   #probed: number
@@ -246,8 +248,12 @@ export class ViewStreams {
   }
 
   get deadlineMs(): number {
+    return Math.min(this.#tailProbe.deadlineMs, this.#isExpected ? this.#expectedUntilMs : this.#otherDeadlineMs())
+  }
+
+  #otherDeadlineMs(): number {
     const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
-    const atMs = Math.min(feedbackAtMs, this.#tailProbe.deadlineMs, this.recovery.deadlineMs, this.slow.deadlineMs)
+    const atMs = Math.min(feedbackAtMs, this.recovery.deadlineMs, this.slow.deadlineMs)
     if (this.out.isWedged) return atMs
     const majorityAtMs = Math.min(this.#commits?.deadlineMs ?? atMs, this.#lags?.deadlineMs ?? atMs)
     return Math.min(atMs, majorityAtMs, this.out.deadlineMs, this.delivery.delayedAck.deadlineMs)
@@ -307,7 +313,8 @@ export class ViewStreams {
 
   /** Handles a control frame of the reliable multicast. Returns false if it is of another kind. */
   onControl(rank: number, body: Control, nowMs: number): boolean {
-    const { nack, announce, beat, suspect, ack, lag, stored } = body
+    const { nack, announce, beat, suspect, ack, lag, stored, alive } = body
+    if (alive) return false
     if (stored) {
       this.#onStored(rank, stored.index ?? 0, stored.latest === true, nowMs)
       return true
@@ -378,6 +385,7 @@ export class ViewStreams {
     const { out, delivery } = this
     if (!this.#isExpected || delivery.hasWaiting || out.window.last !== this.#probed || !out.allowsShortPath)
       return false
+    if (nowMs >= this.#expectedUntilMs || nowMs >= this.#tailProbe.deadlineMs) return false
     const streams = this.incoming.all
     for (let i = 0; i < streams.length; i++) if (streams[i].isReportDue) return false
     while (this.#receiving.length > 0) this.#receiving.pop()!.endTurn()
@@ -391,11 +399,6 @@ export class ViewStreams {
     if (consumed !== out.consumed.of(this.rank) || out.window.last !== out.received.of(this.rank))
       this.#acknowledgeOwn()
     return true
-  }
-
-  /** The only deadline that `endExpectedTurn` can bring forward. */
-  get probeAtMs(): number {
-    return this.#tailProbe.deadlineMs
   }
 
   #noteSent(nowMs: number): void {
@@ -442,6 +445,7 @@ export class ViewStreams {
     this.slow.endTurn(nowMs)
     this.#laggards?.endTurn(nowMs)
     this.#isExpected = !this.topology.hasFollowers && this.recovery.deadlineMs === Number.POSITIVE_INFINITY
+    if (this.#isExpected) this.#expectedUntilMs = this.#otherDeadlineMs()
     delivery.endTurn()
   }
 

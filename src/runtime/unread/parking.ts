@@ -33,7 +33,7 @@ export class Parking {
       this.#urgent.clear()
     }
     if (hasView) for (const unread of this.#unread()) this.#parkAll(unread)
-    else if (!this.#isWatching && this.#hasUnread && this.#context.hasParking) this.#watch()
+    else if (!this.#isWatching && this.#hasUnread() && this.#context.hasParking) this.#watch()
   }
 
   /**
@@ -60,8 +60,8 @@ export class Parking {
     if (noticed.size > 0) this.#watch()
   }
 
-  get #hasUnread(): boolean {
-    for (const { hasUnread } of this.#queues.values()) if (hasUnread) return true
+  #hasUnread(): boolean {
+    for (const queue of this.#queues.values()) if (queue.hasUnreadMessages) return true
     return this.#transferred().length > 0
   }
 

@@ -92,7 +92,7 @@ describe('wire format', () => {
     const proposal = council.proposal(2, lock.batch, Array(21).fill(council.change(1, 2)), lock)
     const [outbox, reader] = [new Outbox(), new FrameReader()]
     new PacketWriter(outbox, { group: 'g', packetBytes: 512, checkBodies: false }).frame(null, { proposal })
-    const frames = outbox.offsets.toReversed().map(at => reader.read(outbox.bytes[0], at))
+    const frames = outbox.datagrams.toReversed().map(({ offset }) => reader.read(outbox.datagrams[0].bytes, offset))
     expect(frames.at(-1)?.proposal?.batch.claims).toHaveLength(MEMBERS_MAX)
   })
 
@@ -101,7 +101,7 @@ describe('wire format', () => {
     const writer = new PacketWriter(outbox, { group: 'g', packetBytes: 1_400, checkBodies: false })
     writer.fit(1)
     writer.train(null, { digest: 'f'.repeat(64), bytes: new Uint8Array(5_000), begin: 0, end: 5_000 }, () => true)
-    expect(lengthOf(outbox.bytes[0], 0)).toBe(1_184)
+    expect(lengthOf(outbox.datagrams[0].bytes, 0)).toBe(1_184)
   })
 
   test('a member that garbles its frames stops nobody', { tags: 'slow' }, async () => {

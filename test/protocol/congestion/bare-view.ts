@@ -135,8 +135,8 @@ export class BareView {
       bulkStreams.endTurn()
       streams.endTurn(this.nowMs)
       streams.out.emitDrain()
-      for (const [i, bytes] of outbox.bytes.entries())
-        this.#send(host, outbox.to[i], packetsOf(bytes.slice(outbox.offsets[i], outbox.offsets[i] + outbox.lengths[i])))
+      for (const { to, bytes, offset, length } of outbox.datagrams)
+        this.#send(host, to, packetsOf(bytes.slice(offset, offset + length)))
       outbox.clearDatagrams()
       isOver = outbox.deliveries.length === 0
       for (const delivery of outbox.takeDeliveries()) {

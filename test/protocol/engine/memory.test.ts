@@ -78,10 +78,9 @@ class Subject {
     }
     slab.release()
     engine.endTurn(nowMs)
-    const { bytes, offsets, lengths, to } = engine.outbox
-    const sent = bytes.map((slab, i) => ({
-      to: to[i]?.port ?? null,
-      bytes: slab.slice(offsets[i], offsets[i] + lengths[i]),
+    const sent = engine.outbox.datagrams.map(({ to, bytes, offset, length }) => ({
+      to: to?.port ?? null,
+      bytes: bytes.slice(offset, offset + length),
     }))
     engine.outbox.clearDatagrams()
     engine.outbox.probes.length = 0

@@ -101,7 +101,7 @@ describe('a long turn finds nothing to do after a short one', { tags: 'slow' }, 
   const messages = (options: object) => messageWorkload({ ...options, ...(!SOAK && { seconds: 15, messages: 40 }) })
   const workloads = { ...quick, messages }
   const outputOf = ({ outbox }: Engine) =>
-    [outbox.bytes, outbox.probes, outbox.deliveries, outbox.events].map(({ length }) => length).join()
+    [outbox.datagrams, outbox.probes, outbox.deliveries, outbox.events].map(({ length }) => length).join()
 
   test.each(Object.keys(workloads).flatMap(name => seeds(SOAK ? 100 : 2).map(seed => [name, seed] as const)))(
     'under the faults of the workload %s: seed %i',

@@ -17,10 +17,9 @@ function packetsOf({ streams, environment: { outbox } }, random: SeededRandom): 
   streams.out.closePacket()
   streams.out.emit()
   const packets: Uint8Array[] = []
-  for (const [i, bytes] of outbox.bytes.entries()) {
-    const end = outbox.offsets[i] + outbox.lengths[i]
-    for (let at = outbox.offsets[i]; at < end; at += lengthOf(bytes, at))
-      packets.push(bytes.slice(at, at + lengthOf(bytes, at)))
+  for (const { bytes, offset, length } of outbox.datagrams) {
+    const end = offset + length
+    for (let at = offset; at < end; at += lengthOf(bytes, at)) packets.push(bytes.slice(at, at + lengthOf(bytes, at)))
   }
   return packets.filter(({ length }) => length === PACKET_BYTES)
 }

@@ -51,8 +51,8 @@ function write(
   out.closePacket()
   out.emit()
   // Cuts each train as the kernel does.
-  return outbox.bytes.flatMap((bytes, i) => {
-    const train = bytes.slice(outbox.offsets[i], outbox.offsets[i] + outbox.lengths[i])
+  return outbox.datagrams.flatMap(({ bytes, offset, length }) => {
+    const train = bytes.slice(offset, offset + length)
     const count = Math.ceil(train.length / frame.packetBytes)
     return Array.from({ length: count }, (_, n) => train.slice(n * frame.packetBytes, (n + 1) * frame.packetBytes))
   })

@@ -59,13 +59,12 @@ class Bench {
 
   /** The packets of what was sent, train by train; all but the last of a train must be full. */
   takePackets(): Uint8Array[] {
-    const { bytes, offsets, lengths } = this.outbox
     const packets: Uint8Array[] = []
-    for (const [i, slab] of bytes.entries()) {
-      const end = offsets[i] + lengths[i]
-      const stride = this.out.throttle.isLocal ? wire.lengthOf(slab, offsets[i]) : PACKET_BYTES
-      expect(lengths[i]).toBeLessThanOrEqual(TRAIN_PACKETS_MAX * stride)
-      for (let at = offsets[i]; at < end; at += stride) {
+    for (const { bytes: slab, offset, length } of this.outbox.datagrams) {
+      const end = offset + length
+      const stride = this.out.throttle.isLocal ? wire.lengthOf(slab, offset) : PACKET_BYTES
+      expect(length).toBeLessThanOrEqual(TRAIN_PACKETS_MAX * stride)
+      for (let at = offset; at < end; at += stride) {
         // Where the kernel cuts a packet begins, and ends.
         expect(wire.validateHeader(slab, at, end, 1)).toBe(wire.OK)
         const length = wire.lengthOf(slab, at)

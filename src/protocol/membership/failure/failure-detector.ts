@@ -265,7 +265,7 @@ export class FailureDetector {
 
   /** Evaluates the signs of life, and probes silent members with `probe`. Returns whether the suspects have changed. */
   due(nowMs: number, probe: (rank: number) => void): boolean {
-    if (nowMs < this.deadlineMs && !this.#isDeadlineStale(nowMs)) return false
+    if (!this.isDue(nowMs)) return false
     this.deadlineMs = Number.POSITIVE_INFINITY
     let hasChanged = false
     let unresponsive = 0
@@ -285,9 +285,11 @@ export class FailureDetector {
     return hasChanged
   }
 
-  /** Whether the timer is about to fire for a probe of a neighbour that has sent something meanwhile. */
-  #isDeadlineStale(nowMs: number): boolean {
-    if (nowMs < this.deadlineMs - NEAR_MS || this.#suspects.size > 0 || this.#topology.hasFollowers) return false
+  /** Whether the deadline has come, or is about to come for the probe of a neighbour that has sent something since. */
+  isDue(nowMs: number): boolean {
+    const leftMs = this.deadlineMs - nowMs
+    if (leftMs <= 0) return true
+    if (leftMs > NEAR_MS || this.#suspects.size > 0 || this.#topology.hasFollowers) return false
     const neighbour = this.#neighbour
     return this.#signs.receivedAtMs[neighbour] !== this.#seenAtMs[neighbour]
   }

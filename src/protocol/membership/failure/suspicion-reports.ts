@@ -127,6 +127,12 @@ export class SuspicionReports {
     return isValid
   }
 
+  /** Whether `due` may have something to do in a steady view. A change of the disk's health causes a full turn. */
+  isDue(nowMs: number): boolean {
+    const { topology, tooSlow } = this.#streams
+    return this.#detector.isDue(nowMs) || nowMs >= this.#timer.atMs || topology.hasFollowers || tooSlow.length > 0
+  }
+
   /** @param probe  probes a member */
   due(nowMs: number, probe: (rank: number) => void): void {
     const unreachable = this.#withDeaf(this.#streams.unreachable(nowMs, this.#detector), nowMs)

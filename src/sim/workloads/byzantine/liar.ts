@@ -152,10 +152,10 @@ export class Liar implements NetworkPort {
 
   /** @param to  the receiver, or null for all members */
   send(to: Endpoint | null, frame: ByzantineFrame): void {
-    const { bytes, offsets, lengths } = this.#outbox
     const epoch = this.#roster.epoch.number
     this.#writer.frame(to, epoch === 0 ? frame : { ...frame, epoch })
-    for (const [i, at] of offsets.entries()) this.#transmit(to, bytes[i].subarray(at, at + lengths[i]))
+    for (const { bytes, offset, length } of this.#outbox.datagrams)
+      this.#transmit(to, bytes.subarray(offset, offset + length))
     this.#outbox.clearDatagrams()
   }
 
