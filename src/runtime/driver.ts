@@ -77,7 +77,7 @@ export class Driver {
   /** Messages have waited for so long that the engine has reported it. */
   #isBlocked = false
   #armedAtMs = Number.POSITIVE_INFINITY
-  /** When a message of the application last caused a turn. */
+  /** When `submit` last caused a turn. */
   #submittedAtMs = Number.NEGATIVE_INFINITY
   /** The time of day minus the monotonic clock, at the last turn. */
   #offsetMs = Number.POSITIVE_INFINITY
@@ -504,8 +504,8 @@ export class Driver {
 
   /**
    * Each message of a feed postpones the tail probe, so a timer that fires before the next message probably wakes the
-   * process in vain. This message's turn arms it again. Disarming it in that turn would be too late, because Node.js has
-   * planned the wake-up by then.
+   * process in vain. This message's turn arms it again. Disarming it in that turn would be too late, because Node.js
+   * has planned the wake-up by then.
    */
   #disarmIfNear(): void {
     const nowMs = this.#ports.clock.now()
@@ -516,11 +516,16 @@ export class Driver {
     this.#ports.clock.disarm()
   }
 
-  /** The turn is deferred until the sockets have been read, so that a late timer causes no wrong suspicion. */
+  /**
+   * If the deadline has moved since the timer was armed, no turn is needed. Otherwise the turn waits until the sockets
+   * have been read, so that a late timer causes no wrong suspicion.
+   */
   readonly #onTimer = (): void => {
     this.#armedAtMs = Number.POSITIVE_INFINITY
+    const nowMs = this.#ports.clock.now()
+    this.#noteSuspension(nowMs)
     const atMs = this.#deadlineMs()
-    if (atMs <= this.#ports.clock.now()) this.#defer()
+    if (atMs <= nowMs || this.#needsFullTurn) this.#defer()
     else this.#arm(atMs)
   }
 }

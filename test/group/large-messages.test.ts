@@ -48,17 +48,19 @@ describe('a message that takes longer than the time between two view changes', (
     void world.groups[name].send(LARGE)
     void world.groups[name].send('next')
     const visits = []
+    let firstWait: (typeof world.waits)[string] | undefined
     for (let i = 0; i < 8; i++) {
       await world.run(900)
       visits.push(visit(world, `script${i}`, scriptOptions))
+      firstWait ??= world.waits.script1
     }
     for (const receiver of ['a', 'b', 'c']) {
       const lengths = world.logs[receiver].filter(line => line.startsWith(`${name}: `)).map(line => line.length - 3)
       expect(lengths).toEqual([LARGE.length, 4])
     }
     expect(await world.until(Promise.all(visits))).toEqual(visits.map(() => lineage))
-    expect(world.waits.script1).toMatchObject({ call: 'join', reason: 'large-message', members: [name] })
-    expect(world.waits.script1.remedy).toContain(`${name} is sending a large message`)
+    expect(firstWait).toMatchObject({ call: 'join', reason: 'large-message', members: [name] })
+    expect(firstWait?.remedy).toContain(`${name} is sending a large message`)
   })
 
   it('does not delay the first joiner, or a leaver', async () => {

@@ -7,37 +7,70 @@ function setUp() {
   const engine = {
     outbox: new Outbox(),
     deadlineMs: 100,
-    crashTolerant: { shortDeadlineMs: Number.POSITIVE_INFINITY, endShortTurn: () => true, endQuietTurn: () => false },
-    consume() {},
+    crashTolerant: { endShortTurn: vi.fn(() => true), resumed: vi.fn() },
+    submit() {},
     endTurn: vi.fn(),
   }
   const deferred: (() => void)[] = []
-  let nowMs = 0
   let timer = (): void => {}
   const clock = {
-    now: () => nowMs,
-    timeOfDay: () => nowMs,
+    nowMs: 0,
+    suspendedMs: 0,
+    armedAtMs: undefined as number | undefined,
+    now: () => clock.nowMs,
+    timeOfDay: () => clock.nowMs + clock.suspendedMs,
     defer: (act: () => void) => deferred.push(act),
-    arm(_atMs: number, fire: () => void) {
+    arm(atMs: number, fire: () => void) {
+      clock.armedAtMs = atMs
       timer = fire
     },
+    disarm() {
+      clock.armedAtMs = undefined
+    },
+  }
+  const endTurn = (): void => {
+    for (const act of deferred.splice(0)) act()
   }
   const fireAt = (atMs: number): void => {
-    nowMs = atMs
+    clock.nowMs = atMs
     timer()
-    for (const act of deferred.splice(0)) act()
+    endTurn()
   }
   const driver = new Driver(engine as never, { clock, network: {} } as never, {} as never, 0)
   driver.wake()
   fireAt(0)
-  return { driver, engine, fireAt }
+  return { driver, engine, clock, endTurn, fireAt }
 }
 
-test('a timer that fires while a short turn is deferred makes it a full one', () => {
-  const { driver, engine, fireAt } = setUp()
-  driver.consume({} as never)
+test('the timer causes a turn only if the deadline has not moved', () => {
+  const { engine, clock, fireAt } = setUp()
+  engine.deadlineMs = 150
   fireAt(100)
+  expect(clock.armedAtMs).toBe(150)
+  fireAt(150)
+  expect(engine.crashTolerant.endShortTurn.mock.calls).toEqual([[150]])
+  expect(engine.endTurn.mock.calls).toEqual([[0]])
+})
+
+test('a timer whose deadline has moved still notices a suspension of the host', () => {
+  const { engine, clock, fireAt } = setUp()
+  engine.deadlineMs = 150
+  clock.suspendedMs = 5_000
+  fireAt(100)
+  expect(engine.crashTolerant.resumed.mock.calls).toEqual([[100]])
   expect(engine.endTurn.mock.calls).toEqual([[0], [100]])
+})
+
+test('a feed moves the timer only if it would fire before the next message', () => {
+  const { driver, engine, clock, endTurn } = setUp()
+  const armed = [10, 20, 30, 40, 50].map(nowMs => {
+    clock.nowMs = nowMs
+    driver.submit(new Uint8Array(), null, 0, 0 as never)
+    engine.deadlineMs = nowMs + 25
+    endTurn()
+    return clock.armedAtMs
+  })
+  expect(armed).toEqual([35, 35, 55, 55, 75])
 })
 
 test('a callback is scheduled only once until it has run', () => {

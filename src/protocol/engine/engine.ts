@@ -465,12 +465,12 @@ export class Engine {
   }
 
   /**
-   * Ends a turn that had no input but `receive`, `submit`, `consume` and time. If these concern only the streams and the
-   * failure detector of a settled view, nothing else runs, like TCP's header prediction. Otherwise it returns false, and
-   * `endTurn` must follow.
+   * Ends a turn that had no input but `receive`, `submit`, `consume` and time. If these concern only the streams and
+   * the failure detector of a settled view, nothing else runs, like TCP's header prediction. Otherwise it returns
+   * false, and `endTurn` must follow.
    *
-   * A short turn does not evaluate the lease. A settled member has one, and heartbeats can only extend it. Its end as of
-   * the last evaluation is a deadline for a full turn.
+   * A short turn does not evaluate the lease. A settled member has one, and heartbeats can only extend it. The end that
+   * the last evaluation found is a deadline for a full turn.
    */
   endShortTurn(nowMs: number): boolean {
     const streams = this.#shortPath

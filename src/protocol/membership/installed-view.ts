@@ -488,7 +488,7 @@ export class InstalledView {
     return !this.#isWaking && !this.#agreement.isClosing && this.#suspicions.isSteady
   }
 
-  /** Probes silent members, if the last turn has left the view steady. Returns false if the caller must also call `due`. */
+  /** Probes silent members. The last turn must have left the view steady. Returns false if `due` must follow. */
   probeSilent(nowMs: number): boolean {
     if (this.#isWaking || this.#rollCall.missing.length > 0) return false
     if (this.#suspicions.isDue(nowMs)) {

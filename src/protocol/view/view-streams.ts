@@ -80,7 +80,7 @@ export class ViewStreams {
   isBroken = false
   /** Whether only in-sequence packets that needed no ordering or report have arrived since the last `endTurn`. */
   #isExpected = false
-  /** The earliest deadline after the last `endTurn`, except for the tail probe's. An expected turn moves no other one. */
+  /** `#otherDeadlineMs` after the last `endTurn`. An expected turn moves only the tail probe's deadline. */
   #expectedUntilMs = Number.NEGATIVE_INFINITY
   readonly #tailProbe = new TailProbe()
   /** The last packet that the tail probe knows of. */
@@ -251,6 +251,7 @@ export class ViewStreams {
     return Math.min(this.#tailProbe.deadlineMs, this.#isExpected ? this.#expectedUntilMs : this.#otherDeadlineMs())
   }
 
+  /** The earliest deadline other than the tail probe's. */
   #otherDeadlineMs(): number {
     const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
     const atMs = Math.min(feedbackAtMs, this.recovery.deadlineMs, this.slow.deadlineMs)

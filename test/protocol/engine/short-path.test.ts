@@ -129,7 +129,9 @@ test('a steady feed takes the short path at its sender and its receivers, and ne
   tags: 'slow',
 }, async () => {
   const sim = new Simulation({ seed: 1 })
-  const [a] = await groupsOf(sim, 'abc')
+  await groupsOf(sim, 'bc')
+  // Without a listener, its views stay unread.
+  const a = await sim.join('feed', { name: 'a', receive: false })
   const send = async (messages: number) => {
     for (let i = 0; i < messages; i++) {
       a.offer('tick')
@@ -141,7 +143,7 @@ test('a steady feed takes the short path at its sender and its receivers, and ne
   const long = vi.spyOn(Engine.prototype, 'endTurn')
   const before = a.stats().packetsOut
   await send(100)
-  // Heartbeats and beacons take the long path. Without the short one, each message would take it six times.
-  expect(long.mock.calls.length).toBeLessThan(130)
+  // Only beacons take the long path: at most five in this time, each with two turns at each member.
+  expect(long.mock.calls.length).toBeLessThanOrEqual(30)
   expect(a.stats().packetsOut - before).toBeLessThan(140)
 })

@@ -99,6 +99,7 @@ describe('a causal vector', () => {
     a.send('question', null, causal)
     const { endTurn } = b.engine
     let isAsked = false
+    b.engine.endShortTurn = () => false
     b.engine.endTurn = nowMs => {
       endTurn.call(b.engine, nowMs)
       if (isAsked || !b.engine.outbox.deliveries.some(each => each.type === 'messages' && each.rank === 0)) return

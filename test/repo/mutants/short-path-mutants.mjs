@@ -9,10 +9,11 @@ export const shortPathMutants = [
     ['a report that is due', 'src/protocol/view/view-streams.ts', 'if (streams[i].isReportDue) return false', ';'],
     ['a tail probe', 'src/protocol/view/view-streams.ts', 'this.#isExpected = false\n    if ((ack', 'if ((ack'],
     ['a send in total order', 'src/protocol/view/send-stream.ts', 'return isFifo && ', 'return '],
-    ['a heartbeat', 'src/protocol/engine/engine.ts', 'this.#router.needsFullTurn ||', ''],
+    ['a frame for the membership', 'src/protocol/engine/engine.ts', 'this.#router.needsFullTurn ||', ''],
     ['a message to one member', 'src/protocol/engine/engine.ts', 'if (to !== null) this.#shortPath = null', ''],
-    ['a beacon', 'src/protocol/membership/membership.ts', 'nowMs < this.#beacons.earliestMs && ', ''],
-    ['its own tail probe', 'src/protocol/engine/engine.ts', '= streams.probeAtMs', '= Number.POSITIVE_INFINITY'],
+    ['a beacon', 'src/protocol/membership/membership.ts', 'if (nowMs >= this.#beacons.earliestMs) return false', ''],
+    ['its own tail probe', 'src/protocol/view/view-streams.ts', ' || nowMs >= this.#tailProbe.deadlineMs', ''],
+    ['its own heartbeat', 'src/protocol/view/view-streams.ts', 'nowMs >= this.#expectedUntilMs || ', ''],
   ].map(([what, file, find, replace]) => ({
     name: `short path: overlooks ${what}`,
     file,
@@ -20,13 +21,16 @@ export const shortPathMutants = [
     replace,
     tests: SHORT,
   })),
-  {
-    name: 'short path: overlooks a timer that fires while a turn is deferred',
-    file: 'src/runtime/driver.ts',
-    find: 'this.#isClosed) return this.wake()',
-    replace: 'this.#isClosed) return',
-    tests: ['test/runtime/driver.test.ts'],
-  },
+  ...[
+    ['the end of a lease', ' || nowMs >= this.#shortUntilMs'],
+    ['every deadline of a lease', 'this.status.deadlineMs,'],
+  ].map(([what, find]) => ({
+    name: `short path: overlooks ${what}`,
+    file: 'src/protocol/engine/engine.ts',
+    find,
+    replace: '',
+    tests: ['test/protocol/engine/lease-events.test.ts'],
+  })),
   {
     name: 'short path: predicts a header with a wrong checksum',
     file: 'src/wire/train.ts',

@@ -528,11 +528,11 @@ export const viewMutants = [
     tests: ['test/protocol/scenarios/roles.test.ts'],
   },
   {
-    name: 'overlooks a suspension of its host in a quiet turn',
+    name: 'overlooks a suspension of its host when a timer fires early',
     file: 'src/runtime/driver.ts',
     find: 'this.#noteSuspension(nowMs)\n    const atMs',
     replace: 'const atMs',
-    tests: ['test/group/idle.test.ts'],
+    tests: ['test/runtime/driver.test.ts'],
   },
   {
     name: 'waits for a heartbeat before it reports the next leader',
