@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,6 +9,10 @@ const SHAPE = { members: 4, senders: 4, bytes: 1_000, trains: true }
 const FIFO = { order: 'fifo', safe: false, program: 'message' }
 const SAFE = { order: 'total', safe: true }
 const PRODUCTION = { ...SAFE, unicast: true, majority: true, secret: randomBytes(32).toString('hex') }
+/** The executable of Node.js 20. Without it, the table has no row for that version. */
+const { NODE_20 } = process.env
+
+const versionOf = node => execFileSync(node, ['-p', 'process.versions.node'], { encoding: 'utf8' }).trim()
 
 async function withDirectory(use) {
   const dir = mkdtempSync(`${tmpdir()}/log-`)
@@ -19,16 +24,21 @@ async function withDirectory(use) {
 }
 
 export default {
-  roundSeconds: 47,
+  roundSeconds: NODE_20 ? 51 : 47,
   settings: { seconds: 1.2, warmUpSeconds: 2 },
   smoke: { seconds: 0.3, warmUpSeconds: 0.1 },
   columns: { messagesPerSecond: 'messages/s', cpuMicrosPerMessage: 'CPU per delivery, µs' },
   method: ({ seconds, warmUpSeconds }) => `Each run lasts ${seconds} s after a warm-up of ${warmUpSeconds} s.`,
   async *round(periods) {
-    const run = (way, shape) => runTutti({ ...SHAPE, ...shape }, { ...FIFO, ...way }, periods).then(figuresOf)
+    const run = (way, shape, hosts) =>
+      runTutti({ ...SHAPE, ...shape }, { ...FIFO, ...way }, periods, hosts).then(figuresOf)
     yield ['FIFO, 100 B', await run({}, { bytes: 100 })]
     yield ['FIFO, `batch` listener, 100 B', await run({ program: 'batch' }, { bytes: 100 })]
     yield ['FIFO, 1,000 B', await run({})]
+    if (NODE_20) {
+      const hosts = { interface: '127.0.0.1', launcher: () => [], node: NODE_20 }
+      yield [`FIFO, 1,000 B, on Node.js ${versionOf(NODE_20)}`, await run({}, {}, hosts)]
+    }
     yield ['FIFO, `await send`, 1,000 B', await run({ program: 'awaited' })]
     yield ['FIFO, `batch` listener, 1,000 B', await run({ program: 'batch' })]
     yield ['ceiling, 1,000 B', await runCeiling({ ...SHAPE, ...periods })]
