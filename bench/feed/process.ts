@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { awaitSchedule, type ProcessUsage, usageDuring } from '../harness/usage.js'
 import { machineClock } from '../links/real/schedule.js'
 import { FEED_CLIENTS, type FeedAddress, type FeedSystem } from './clients.js'
@@ -25,10 +26,13 @@ async function main(settings: FeedProcessSettings): Promise<void> {
     latenciesMs[messages++] = machineClock.now() - new DataView(data.buffer, data.byteOffset).getFloat64(0)
   }
   const publish = await FEED_CLIENTS[system](settings, isPublisher ? undefined : listener)
-  const schedule = await awaitSchedule()
+  let schedule = await awaitSchedule()
   if (isPublisher) publishSteadily(publish, settings)
-  const usage = await usageDuring(schedule, () => messages)
-  process.send!({ ...usage, latenciesMs: latenciesMs.slice(messages - usage.messages) } satisfies FeedUsage)
+  for (;;) {
+    const usage = await usageDuring(schedule, () => messages)
+    process.send!({ ...usage, latenciesMs: latenciesMs.slice(messages - usage.messages) } satisfies FeedUsage)
+    schedule = (await once(process, 'message'))[0]
+  }
 }
 
 /** Each message has a turn of the event loop to itself, so that no library can send several at once. */

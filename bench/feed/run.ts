@@ -2,7 +2,8 @@ import { latencyOf, mean } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
 import { freeGroup } from '../harness/ports.js'
 import { inRounds, type Medians, type Rounds } from '../harness/rounds.js'
-import { type Durations, type ProcessUsage, scheduleFromNow, usageDuring } from '../harness/usage.js'
+import { type Durations, type ProcessUsage, scheduleFrom, usageDuring } from '../harness/usage.js'
+import { machineClock } from '../links/real/schedule.js'
 import { BrokerProcess } from './brokers.js'
 import { type FeedSystem, SUBSCRIBERS } from './clients.js'
 import type { FeedProcessSettings, FeedUsage } from './process.js'
@@ -41,11 +42,15 @@ const GROUP_PORTS = 2 + SUBSCRIBERS
 
 /** Measures one publisher and two subscribers on loopback. */
 export function runFeed(cases: readonly FeedCase[], options: FeedOptions): Promise<FeedResult[]> {
-  return inRounds(cases, options, each => measure(each, options))
+  return inRounds(cases, options, async each => (await measureFeed(each, options, [options]))[0])
 }
 
-async function measure({ system, rate }: FeedCase, options: FeedOptions): Promise<FeedCost> {
-  const { bytes, baseline } = options
+/** Measures the same processes in each of the successive `windows`. Every warm-up counts from the first message. */
+export async function measureFeed(
+  { system, rate }: FeedCase,
+  { bytes, baseline }: Pick<FeedOptions, 'bytes' | 'baseline'>,
+  windows: readonly Durations[],
+): Promise<FeedCost[]> {
   const broker = system === 'NATS' || system === 'Redis' ? await BrokerProcess.start(system) : undefined
   const { group, port } = freeGroup(GROUP_PORTS)
   const common = { system, group, port: broker?.port ?? port, baseline, rate, bytes }
@@ -57,14 +62,19 @@ async function measure({ system, rate }: FeedCase, options: FeedOptions): Promis
   })
   try {
     await Promise.all(clients.map(client => client.next()))
-    const schedule = scheduleFromNow(options)
-    const [readings, brokerUsage] = await Promise.all([
-      Promise.all(clients.map(client => client.ask(schedule, schedule.untilMs - schedule.startMs))),
-      broker && usageDuring(schedule, noMessages, () => broker.cpuMicros),
-    ])
-    if (readings.some(({ messages }) => messages === 0))
-      throw new Error(`a subscriber of ${system} got no message in ${options.seconds} s`)
-    return feedCostOf(readings, brokerUsage)
+    const startMs = machineClock.now()
+    const costs: FeedCost[] = []
+    for (const window of windows) {
+      const schedule = scheduleFrom(startMs, window)
+      const [readings, brokerUsage] = await Promise.all([
+        Promise.all(clients.map(client => client.ask(schedule, schedule.untilMs - schedule.startMs))),
+        broker && usageDuring(schedule, noMessages, () => broker.cpuMicros),
+      ])
+      if (readings.some(({ messages }) => messages === 0))
+        throw new Error(`a subscriber of ${system} got no message in ${window.seconds} s`)
+      costs.push(feedCostOf(readings, brokerUsage))
+    }
+    return costs
   } finally {
     await Promise.all(clients.map(client => client.stop()))
     broker?.remove()

@@ -18,8 +18,9 @@ export interface ProcessUsage {
   readonly messages: number
 }
 
-export function scheduleFromNow({ warmUpSeconds, seconds }: Durations): LinkSchedule {
-  const startMs = machineClock.now()
+export const scheduleFromNow = (durations: Durations): LinkSchedule => scheduleFrom(machineClock.now(), durations)
+
+export function scheduleFrom(startMs: number, { warmUpSeconds, seconds }: Durations): LinkSchedule {
   const fromMs = startMs + 1_000 * warmUpSeconds
   return { startMs, fromMs, untilMs: fromMs + 1_000 * seconds }
 }
