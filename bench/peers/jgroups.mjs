@@ -25,10 +25,14 @@ const TUNING = {
     changes: [
       [/<FRAG2[^>]*>/, '<FRAG2 frag_size="1300"/>'],
       [/<pbcast\.NAKACK2[^>]*>/, '<pbcast.NAKACK2 xmit_interval="50"/>'],
+      // Messages to the sequencer and the credits of flow control are unicasts.
+      [/<UNICAST3[^>]*>/, '<UNICAST3 xmit_interval="50"/>'],
     ],
     properties: { 'jgroups.bundler.max_size': 1400 },
   },
 }
+
+export const javaVersion = () => /\d[\d.]*/.exec(execFileSync('java', ['--version'], { encoding: 'utf8' }))[0]
 
 export class JGroups {
   name = 'jgroups'

@@ -3,41 +3,55 @@ import { whyNoNamespaces } from '../../../build/bench/harness/namespaces/availab
 import { Lan } from '../../../build/bench/harness/namespaces/lan.js'
 import { Corosync } from '../../peers/corosync.mjs'
 import { CycloneDds } from '../../peers/cyclonedds.mjs'
-import { JGroups } from '../../peers/jgroups.mjs'
+import { JGroups, javaVersion } from '../../peers/jgroups.mjs'
 import { aptLine } from '../../peers/packages.mjs'
 import { Tutti } from '../../peers/tutti.mjs'
 
 const SHAPE = { members: 4, senders: 4, bytes: 1_000 }
 const LOSS_PERCENTS = [0, 5]
-/** A run of Corosync also starts and stops its daemons. */
-const COROSYNC_EXTRA_SECONDS = 22
 // Debian's JGroups dates from 2011 and would misrepresent today's.
-const JGROUPS = process.env.JGROUPS_JAR ? [['tuned JGroups', new JGroups(true), 'FIFO']] : []
-const PROGRAMS = [
-  ['tutti', new Tutti('message'), 'FIFO'],
-  ['Cyclone DDS', new CycloneDds(), 'FIFO'],
-  ...JGROUPS,
-  ['tutti', new Tutti('message'), 'total'],
-  ['Corosync', new Corosync(), 'total'],
-]
+const HAS_JGROUPS = Boolean(process.env.JGROUPS_JAR)
+
+const TUTTI = { name: 'tutti', hasJit: true, programAt: () => new Tutti('message') }
+// The large datagrams of JGroups' defaults save system calls, but few of them survive packet loss.
+const JGROUPS = { name: 'JGroups', hasJit: true, programAt: loss => new JGroups(loss > 0) }
+const ROWS = [
+  [TUTTI, 'FIFO'],
+  [JGROUPS, 'FIFO'],
+  [{ name: 'Cyclone DDS', programAt: () => new CycloneDds() }, 'FIFO'],
+  [TUTTI, 'total'],
+  [JGROUPS, 'total'],
+  [{ name: 'Corosync', programAt: () => new Corosync() }, 'total'],
+].filter(([system]) => HAS_JGROUPS || system !== JGROUPS)
+const RUNS = ROWS.flatMap(([{ name, hasJit, programAt }, order]) =>
+  LOSS_PERCENTS.map(loss => ({ name, hasJit, order, loss, program: programAt(loss) })),
+)
+
+const jgroupsMethod = () =>
+  HAS_JGROUPS
+    ? `JGroups runs on Java ${javaVersion()}. It has its default settings without loss, and small datagrams and early
+      retransmissions under loss.`
+    : ''
 
 export default {
-  roundSeconds: (5.5 * PROGRAMS.length + COROSYNC_EXTRA_SECONDS) * LOSS_PERCENTS.length,
+  roundSeconds: HAS_JGROUPS ? 290 : 160,
   // ddsperf reports once a second.
-  settings: { seconds: 2, warmUpSeconds: 2 },
-  smoke: { seconds: 1, warmUpSeconds: 1 },
+  settings: { seconds: 2, warmUpSeconds: 2, jitWarmUpSeconds: 20 },
+  smoke: { seconds: 1, warmUpSeconds: 1, jitWarmUpSeconds: 1 },
   columns: Object.fromEntries(LOSS_PERCENTS.map(loss => [`loss${loss}`, `messages/s at ${loss} % loss`])),
-  method: ({ seconds, warmUpSeconds }) => `Each run lasts ${seconds} s after a warm-up of ${warmUpSeconds} s.`,
-  async *round(periods) {
+  method: ({ seconds, warmUpSeconds, jitWarmUpSeconds }) =>
+    `Each run lasts ${seconds} s. The warm-up takes ${jitWarmUpSeconds} s for systems with a just-in-time compiler, and
+    ${warmUpSeconds} s for those written in C. ${jgroupsMethod()}`.trim(),
+  async *round({ seconds, warmUpSeconds, jitWarmUpSeconds }) {
     const obstacle = whyNoNamespaces()
     if (obstacle !== undefined) throw new Error(obstacle)
-    const missing = PROGRAMS.flatMap(([, program]) => (program.isInstalled ? [] : program.packages))
-    if (missing.length > 0) throw new Error(`packages are missing: ${aptLine(missing)}`)
-    for (const [name, program, order] of PROGRAMS) {
+    const missing = RUNS.flatMap(({ program }) => (program.isInstalled ? [] : program.packages))
+    if (missing.length > 0) throw new Error(`packages are missing: ${aptLine([...new Set(missing)])}`)
+    for (const { name, hasJit, order, loss, program } of RUNS) {
       program.prepare(tmpdir())
       const label = `${name} ${program.version()}, ${order}`
-      for (const loss of LOSS_PERCENTS)
-        yield [label, { [`loss${loss}`]: await goodput(program, order.toLowerCase(), loss, periods) }]
+      const periods = { seconds, warmUpSeconds: hasJit ? jitWarmUpSeconds : warmUpSeconds }
+      yield [label, { [`loss${loss}`]: await goodput(program, order.toLowerCase(), loss, periods) }]
     }
   },
 }

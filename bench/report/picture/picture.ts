@@ -27,8 +27,8 @@ const COLUMN_WIDTH = 400
 const ROW_HEIGHT = 430
 const LEFT = 60
 const TOP = 86
-/** Height of the labels and the legend below a panel. */
-const BELOW = 120
+/** Height of the labels and the legend below a panel, for a legend of up to four lines. */
+const BELOW = 140
 
 /** An SVG picture of a run of the benchmarks. */
 export function picture({ title, programs = [], throughput = [], latency, loss, scale = [] }: PictureData): string {
