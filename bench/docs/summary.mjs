@@ -1,4 +1,5 @@
 import { median } from '../../build/bench/harness/figures.js'
+import { runsOf } from './tables.mjs'
 
 /** The heading in docs/performance.md under which each compared section stands. */
 const HEADINGS = {
@@ -22,10 +23,14 @@ const WORKLOADS = {
     ['stores', 'writesPerSecond', 'rate', /^tutti$/, { 'NATS KV': /^NATS/, 'one Redis server': /^Redis/ }],
   'One durable write at a time, warmed up':
     ['stores', 'p50Ms', 'median latency', /^tutti with logs/, { etcd: /^etcd/ }],
+  'FIFO order without packet loss':
+    ['peers', 'loss0', 'rate', /^tutti.*FIFO/, { 'Cyclone DDS': /^Cyclone/, JGroups: /^JGroups.*FIFO/ }],
+  'Total order without packet loss':
+    ['peers', 'loss0', 'rate', /^tutti.*total/, { Corosync: /^Corosync/, JGroups: /^JGroups.*total/ }],
   'FIFO order at 5 % packet loss':
-    ['peers', 'loss5', 'rate', /^tutti.*FIFO/, { 'Cyclone DDS': /^Cyclone/ }],
+    ['peers', 'loss5', 'rate', /^tutti.*FIFO/, { 'Cyclone DDS': /^Cyclone/, JGroups: /^JGroups.*FIFO/ }],
   'Total order at 5 % packet loss':
-    ['peers', 'loss5', 'rate', /^tutti.*total/, { Corosync: /^Corosync/ }],
+    ['peers', 'loss5', 'rate', /^tutti.*total/, { Corosync: /^Corosync/, JGroups: /^JGroups.*total/ }],
   'Filling a link':
     ['links', 'one', 'rate', /^tutti/, { TCP: /^TCP/, NORM: /^NORM/ }],
   'Filling a link at 1 % packet loss':
@@ -36,8 +41,10 @@ const WORKLOADS = {
     ['files', 'receiverCpuSeconds', 'CPU time', /^tutti/, { uftp: /^uftp/ }],
   'A feed of 100 messages/s':
     ['feed-cost', 'totalMicros', 'CPU time', /^tutti, 100 /, { NATS: /^NATS, 100 / }],
-  'A feed of 1,000 messages/s':
-    ['feed-cost', 'p99Ms', 'p99 latency', /^tutti, 1,000/, { NATS: /^NATS, 1,000/, Redis: /^Redis/ }],
+  'A feed of 1,000 messages/s, new processes':
+    ['feed-cost', 'p99Ms', 'p99 latency', /^tutti, 1,000(?!.*after)/, { NATS: /^NATS, 1,000(?!.*after)/, Redis: /^Redis(?!.*after)/ }],
+  'A feed of 1,000 messages/s, after 30 s':
+    ['feed-cost', 'p99Ms', 'p99 latency', /^tutti.*after 30 s/, { NATS: /^NATS.*after 30 s/, Redis: /^Redis.*after 30 s/ }],
   "The leader's host fails silently":
     ['outages', 'firstWriteMs', 'time to the next write', /^one reboots: tutti/, { etcd: /^one reboots: etcd/ }],
 }
@@ -46,7 +53,7 @@ const WORKLOADS = {
 export function summaryTable(results) {
   const lines = Object.entries(WORKLOADS).flatMap(([workload, [section, column, measure, ownRow, otherRows]]) =>
     Object.entries(otherRows).flatMap(([system, otherRow]) => {
-      const [own, other] = [ownRow, otherRow].map(row => runsOf(results[section], row, column))
+      const [own, other] = [ownRow, otherRow].map(row => successful(runsOf(results[section], row, column)))
       if (own.length === 0 || other.length === 0) return []
       return `| [${workload}](#${HEADINGS[section]}) | ${system} | ${comparison(own, other)} ${measure} |\n`
     }),
@@ -54,10 +61,7 @@ export function summaryTable(results) {
   return `| Workload | Compared with | Result |\n| --- | --- | --- |\n${lines.join('')}`
 }
 
-function runsOf(result, row, column) {
-  const [, figures] = Object.entries(result?.rows ?? {}).find(([label]) => row.test(label)) ?? []
-  return (figures?.[column] ?? []).filter(value => value !== null)
-}
+const successful = (runs = []) => runs.filter(value => value !== null)
 
 function comparison(own, other) {
   if (Math.min(...own) <= Math.max(...other) && Math.min(...other) <= Math.max(...own)) return 'about the same'

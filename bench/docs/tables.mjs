@@ -1,13 +1,17 @@
 import { median } from '../../build/bench/harness/figures.js'
 
-/** The README's figures: description, section, column, the row of tutti and that of its peer. */
+/** The README's figures: description, section, column, the row of tutti and that of its peer, if it has one. */
 // biome-ignore format: one figure a line
 const HEADLINE = [
+  ['Messages/s at each of four members that all send (1 kB each), FIFO order', 'throughput', 'messagesPerSecond', /^FIFO, 1,000 B$/],
+  ['The same in total order', 'throughput', 'messagesPerSecond', /^total, 1,000 B$/],
   ['Messages/s at each of eight subscribers (1 kB each, 50 Mbit/s links)', 'fan-out', 'eight', /^tutti/, /^NATS/],
   ['Goodput at 1 % loss, % of a 100 Mbit/s link', 'links', 'loss1', /^tutti$/, /^TCP/],
-  ['Receiving 100 Mbit/s: CPU, % of a core', 'wire', 'receiverPercent', /^tutti, 100 M/, /^TCP, 100 M/],
+  ['Receiving from a full 100 Mbit/s link: CPU, % of a core', 'wire', 'receiverPercent', /^tutti, 100 M/, /^TCP, 100 M/],
   ['Durable writes/s, 300 in flight', 'stores', 'writesPerSecond', /^tutti with logs/, /^etcd/],
-  ['Latency at 1,000 messages/s: p99, ms', 'feed-cost', 'p99Ms', /^tutti, 1,000/, /^NATS, 1,000/],
+  ['A feed of 100 messages/s: CPU of all processes per message, µs', 'feed-cost', 'totalMicros', /^tutti, 100 /, /^NATS, 100 /],
+  ['A feed of 1,000 messages/s: p99 latency of new processes, ms', 'feed-cost', 'p99Ms', /^tutti, 1,000(?!.*after)/, /^NATS, 1,000(?!.*after)/],
+  ['The same after 30 s', 'feed-cost', 'p99Ms', /^tutti, 1,000.*after 30 s/, /^NATS, 1,000.*after 30 s/],
 ]
 
 export const HEADLINE_SECTIONS = new Set(HEADLINE.map(([, name]) => name))
@@ -23,18 +27,35 @@ export function sectionTable(name, result) {
   return [table(['', ...Object.values(columns)], lines), wrapped(method), conditions].join('\n')
 }
 
+/** The runs of one figure, in the first row whose label matches. */
+export function runsOf(result, label, column) {
+  return Object.entries(result?.rows ?? {}).find(([each]) => label.test(each))?.[1][column]
+}
+
+/** The README's table. It leaves out a figure that has not been measured. */
 export function headlineTable(results) {
-  const measured = HEADLINE.filter(([, name]) => name in results)
+  const measured = HEADLINE.filter(([, name, column, own]) => runsOf(results[name], own, column))
   if (measured.length === 0) return 'No results: run `npm run bench:docs`.\n'
-  const lines = measured.map(([text, section, key, ...labels]) => {
-    const [own, peer] = labels.map(label => Object.entries(results[section].rows).find(([row]) => label.test(row)))
-    const name = peer && labels[1].exec(peer[0])[0].split(',')[0]
-    return [text, cell(own[1][key]), peer ? `${name}: ${cell(peer[1][key])}` : '']
+  const lines = measured.map(([text, name, column, ...labels]) => {
+    const [own, peer] = labels.map(label => runsOf(results[name], label, column))
+    return [text, cell(own), peer ? `${/\w+/.exec(labels[1].source)}: ${cell(peer)}` : '']
   })
-  const machines = [...new Set(measured.map(([, name]) => results[name].machine))].join('; ')
-  const method = `Each cell gives the median, and the range in brackets. All processes ran on one machine: ${machines}.
-    The first three rows use virtual network links with a limited rate. The other rows use the loopback interface.`
-  return `${table(['', 'tutti', 'for comparison'], lines)}\n${wrapped(method)}`
+  const method = `Each cell gives the median, and the range in brackets. All processes of a row share one machine. Rows
+    that mention a link use virtual network links, and the others use the loopback interface.`
+  const conditions = conditionsOfRows(measured.map(([, name]) => results[name]))
+  return [table(['', 'tutti', 'for comparison'], lines), wrapped(method), conditions].join('\n')
+}
+
+/** Sections can be measured separately, so the rows may differ in their conditions. */
+function conditionsOfRows(results) {
+  const conditions = results.map(({ version, machine }) => `tutti ${version} on ${machine}`)
+  const distinct = [...new Set(conditions)]
+  if (distinct.length === 1) return wrapped(`Measured with ${distinct[0]}.`)
+  const items = distinct.map(text => {
+    const rows = conditions.flatMap((each, i) => (each === text ? i + 1 : []))
+    return wrapped(`- ${rows.length === 1 ? 'Row' : 'Rows'} ${rows.join(', ')}: ${text}.`)
+  })
+  return items.join('')
 }
 
 /** Median and range. `null` stands for a run that failed. */

@@ -22,6 +22,19 @@ const wire = {
   rows: { 'tutti, 100 Mbit/s': { receiverPercent: [20] }, 'TCP, 100 Mbit/s': { receiverPercent: [25] } },
 }
 
+const feed = {
+  ...latency,
+  rows: {
+    'tutti, 1,000 messages/s, after 30 s': { p99Ms: [3] },
+    'tutti, 1,000 messages/s, new processes': { p99Ms: [8] },
+    'NATS, 1,000 messages/s, after 30 s': { p99Ms: [1] },
+    'NATS, 1,000 messages/s, new processes': { p99Ms: [2] },
+  },
+}
+
+const hasRow = (section: string, text: string): boolean =>
+  Object.keys(readResults()[section].rows).some(label => label.includes(text))
+
 describe('the published figures', () => {
   it('match the results file (npm run bench:docs -- --render)', { tags: 'slow' }, () => {
     const results = readResults()
@@ -51,9 +64,37 @@ describe('the published figures', () => {
   })
 
   it('stand beside a peer in the README, which leaves out a section without results', () => {
-    expect(headlineTable(readResults()).match(/\| \w+: \d.* \|$/gm)).toHaveLength(5)
+    expect(headlineTable(readResults()).match(/\| \w+: \d.* \|$/gm)).toHaveLength(hasRow('feed-cost', 'after') ? 7 : 6)
     expect(headlineTable({ wire }).split('\n')[2]).toMatch(/100 Mbit\/s.* \| 20 \| TCP: 25 \|$/)
     expect(sectionTable('wire', undefined)).toBe('No results: run `npm run bench:docs -- wire`.\n')
+  })
+
+  it('include the full rate in both orders in the README', () => {
+    expect(headlineTable(readResults())).toMatch(/FIFO order \| \d.*\n.*total order \| \d/)
+  })
+
+  it('name the conditions of each row in the README, if they differ', () => {
+    expect(headlineTable({ wire, 'feed-cost': feed })).toContain('\nMeasured with tutti 1.0.0 on a laptop.\n')
+    expect(headlineTable({ wire, 'feed-cost': { ...feed, version: '2.0.0' } })).toContain(
+      '\n- Row 1: tutti 1.0.0 on a laptop.\n- Rows 2, 3: tutti 2.0.0 on a laptop.\n',
+    )
+  })
+
+  it('compare processes of the same age', () => {
+    expect(headlineTable({ 'feed-cost': feed })).toMatch(
+      /new processes.* 8 \| NATS: 2 .*\n.*after 30 s \| 3 \| NATS: 1 /,
+    )
+    expect(summaryTable({ 'feed-cost': feed })).toMatch(/new processes.* 4 times.*\n.*after 30 s.* 3 times/)
+  })
+
+  it('compare with JGroups in the same order and at the same loss', () => {
+    const rows = {
+      'tutti 1.0.0, FIFO': { loss0: [20], loss5: [16] },
+      'JGroups 5.5.6.Final, FIFO': { loss0: [40], loss5: [4] },
+      'tutti 1.0.0, total': { loss0: [18], loss5: [15] },
+      'JGroups 5.5.6.Final, total': { loss0: [9], loss5: [3] },
+    }
+    expect(summaryTable({ peers: { rows } }).match(/(?<=JGroups \| )\S+/g)).toEqual(['0.5', '2', '4', '5'])
   })
 
   it.each([
@@ -71,7 +112,8 @@ describe('the published figures', () => {
   })
 
   it('have a result for every comparison of the summary', () => {
-    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(17)
+    const optional = (hasRow('feed-cost', 'after') ? 2 : 0) + (hasRow('peers', 'JGroups') ? 4 : 0)
+    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(19 + optional)
   })
 })
 
