@@ -15,6 +15,7 @@ import { openSignatures } from './node/crypto/signatures.js'
 import { openFileLog, timer } from './node/files/file-log.js'
 import { FaultyNetwork, parseFaults } from './node/network/faulty-network.js'
 import { openMovingNetwork } from './node/network/moving-network.js'
+import { watchForThrashing } from './node/process/ballast.js'
 import { checkSignals, leaveOn } from './node/process/leave-on.js'
 import { NodeClock } from './node/process/node-clock.js'
 import { NodeMemory } from './node/process/node-memory.js'
@@ -55,9 +56,11 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
     await log?.close()
     throw error
   })
+  const memory = new NodeMemory()
+  watchForThrashing(memory)
   return openChecked(
     checked,
-    { network, clock, random, log, signatures, cipher, memory: new NodeMemory() },
+    { network, clock, random, log, signatures, cipher, memory },
     group => leaveOn(signals, group),
     visited,
   )

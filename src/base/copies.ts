@@ -19,6 +19,11 @@ export const FastBuffer: new (memory: ArrayBufferLike, offset: number, length: n
 /** `Buffer.isBuffer`, without the calls of the global getter `Buffer` and the lookup in its properties. */
 export const isBuffer = (value: unknown): value is Buffer => value instanceof FastBuffer
 
+let blockBytes = 0
+
+/** The size of all blocks that this thread has ever allocated. */
+export const totalBlockBytes = (): number => blockBytes
+
 /** A block of memory for messages that the application may keep. */
 export class MessageMemory {
   readonly buffer: ArrayBuffer
@@ -30,6 +35,7 @@ export class MessageMemory {
     this.buffer = this.bytes.buffer as ArrayBuffer
     // Transferring one message to a worker would detach the other messages in the block.
     markAsUntransferable(this.buffer)
+    blockBytes += length
   }
 }
 
