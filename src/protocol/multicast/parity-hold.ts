@@ -17,7 +17,7 @@ export class ParityHold {
   packetMs = 0
   /** The last members that have requested packets, with the stream's last packet at the time. */
   #requests: { readonly requester: number; readonly last: number }[] = []
-  /** How many packets leave between a packet and the last request for it. */
+  /** How many packets leave between a packet and the first request for it. */
   #lag = PARITY_SPAN
 
   /** Notes a NACK. Returns whether so many members lose packets that its repairs will probably find partners. */
@@ -30,9 +30,17 @@ export class ParityHold {
     return this.#requests.length === REQUESTERS_MIN
   }
 
+  /**
+   * Measures the lag. Later requests for a packet must not count: members repeat them while the repair waits, so each
+   * wait would lengthen the next.
+   * @param age  how many packets have followed the requested one
+   */
+  onFirstRequest(age: number): void {
+    this.#lag += age > this.#lag ? LAG_RISE : -LAG_FALL
+  }
+
   /** The time until all possible partners of a packet have been requested. @param age  how many have followed it */
   msFor(age: number): number {
-    this.#lag += age > this.#lag ? LAG_RISE : -LAG_FALL
     return Math.max(0, Math.min((PARITY_SPAN + this.#lag - age) * this.packetMs, HOLD_MS_MAX))
   }
 }

@@ -26,6 +26,7 @@ export interface RepairSource {
 /** See `ParityHold`. */
 export interface RepairHold {
   pays(requester: number, last: number): boolean
+  onFirstRequest(age: number): void
   msFor(age: number): number
 }
 
@@ -149,11 +150,19 @@ export class Repair {
       for (from = Math.max(from, first); from < after && budget.repairs >= 1; from++) {
         const seq = plus(base, from)
         const before = this.#pending.size
-        const dueAtMs = isHeld ? nowMs + this.#hold!.msFor(distance(source.last, seq)) : atMs
+        const dueAtMs = isHeld ? nowMs + this.#holdMs(seq, source) : atMs
         if (source.has(seq)) this.#request(rank, seq, requester, to, round, dueAtMs, nowMs)
         budget.repairs -= this.#pending.size - before
       }
     }
+  }
+
+  /** Notes a request for one of this member's own packets. Returns how long its repair waits for partners. */
+  #holdMs(seq: number, { last }: RepairSource): number {
+    const key = keyOf(this.#self, seq)
+    const age = distance(last, seq)
+    if (!this.#pending.has(key) && !this.#recent?.has(key)) this.#hold!.onFirstRequest(age)
+    return this.#hold!.msFor(age)
   }
 
   /** Adds the repairs that new packets and the time since the last request allow. */

@@ -21,7 +21,7 @@ const TARGETS: [names: RegExp, Target][] = [
   [/^loss(0.1|1)\//, { goodput: 0.88 }],
   [/^loss5\//, { goodput: 0.78 }],
   [/^ten\//, { goodput: 0.9 }],
-  [/^ten-loss1\//, { goodput: 0.8 }],
+  [/^ten-loss1\//, { goodput: 0.85 }],
   [/^byzantine-(slow|10M)\//, { goodput: 0.8 }],
   [/^tcp/, { goodput: 0.25, tcpShare: 0.25 }],
   [/rtt20/, { goodput: 0.25 }],
@@ -44,9 +44,9 @@ test.each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays to
 
 const CROWDS = [
   ['eleven-loss5', 'sealed', 0.7, 0.7],
-  ['thirty-loss1', 'open', 0.85, 0.5],
+  ['thirty-loss1', 'open', 0.86, 0.5],
   ['thirty-loss5', 'open', 0.7, 1],
-  ['hundred-loss1', 'open', 0.75, 1.5],
+  ['hundred-loss1', 'open', 0.8, 1.5],
 ] as const
 
 test.each(CROWDS.slice(0, SOAK ? 4 : 2))(
@@ -65,9 +65,9 @@ test.each(CROWDS.slice(0, SOAK ? 4 : 2))(
 test.each([
   ['three', 0.8, 0.85, 3],
   ['four-q32-stalls', 0.75, 0.5, 3],
-  // Its seeds range from 54 to 77 %, around 69.
-  ['eleven-loss5-pauses', 0.66, 1, 9],
-  ['eleven-loss5-cores', 0.68, 1, 3],
+  // Its seeds range from 60 to 74 %, around 70.
+  ['eleven-loss5-pauses', 0.68, 1, 9],
+  ['eleven-loss5-cores', 0.74, 1, 3],
 ])('%s reaches %d of the link, and each sender %d of an equal share', async (name, goodputMin, shareMin, seeds) => {
   const scenario = LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!
   const runs = []

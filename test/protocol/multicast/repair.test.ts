@@ -1,5 +1,7 @@
 import { beforeEach, expect, test } from 'vitest'
+import { ParityHold } from '../../../src/protocol/multicast/parity-hold.js'
 import { Repair } from '../../../src/protocol/multicast/repair.js'
+import { PARITY_SPAN } from '../../../src/wire/parity.js'
 import { distance } from '../../../src/wire/seqno.js'
 
 const SELF = 0
@@ -176,4 +178,22 @@ test('a turn resends a bounded number of packets', { tags: 'slow' }, () => {
   expect(due(100)).toHaveLength(2048)
   repair.onNack(SELF, large, B, 0, [2049, 3], 101)
   expect(due(101)).toEqual(['0:2049>2', '0:2050>2', '0:2051>2'])
+})
+
+test.each([
+  ['are not repeated', [100]],
+  ['are repeated during the wait', [100, 120]],
+  ['are repeated while the repair is on its way', [100, 180]],
+])('a repair waits for one span of parity partners if requests %s', (_, ages) => {
+  const hold = new ParityHold()
+  hold.packetMs = 0.1
+  repair = new Repair(SELF, timing, hold)
+  // Ten members take turns to lose every tenth packet.
+  for (let last = 1; last <= 2_000; last++) {
+    const nowMs = last * hold.packetMs
+    for (const seq of ages.map(age => last - age))
+      if (seq > 0 && seq % 10 === 0) repair.onNack(SELF, source(1, last), 1 + ((seq / 10) % 10), 0, [seq, 1], nowMs)
+    due(nowMs)
+  }
+  expect(hold.msFor(ages[0])).toBeCloseTo(PARITY_SPAN * hold.packetMs, 0)
 })
