@@ -16,7 +16,7 @@ const APP_LIMITED_MS = 10
 /** A report is overdue after OVERDUE_DELAYS times the network delay, plus OVERDUE_MS for a late timer. */
 const OVERDUE_DELAYS = 2
 const OVERDUE_MS = 2
-/** Replaces OVERDUE_MS while other streams share the path, unless host stalls have been measured. */
+/** Replaces OVERDUE_MS while other streams share the path, unless host stalls have been measured (`four-1G`). */
 const SHARED_OVERDUE_MS = 8
 /** The report timeout until a delay has been measured. On a slow port, two requests can be this far apart. */
 const FIRST_OVERDUE_MS = 50
@@ -33,7 +33,8 @@ const REQUEST_PACKETS = 8
 const REPAIR_ROUND_TRIPS = 8
 /**
  * With parity it takes up to this many. But the window never shrinks for that below what arrives in PARITY_QUEUE_MS
- * plus PARITY_STALLS host stalls, because long stalls of the sender and of a receiver can follow each other.
+ * plus PARITY_STALLS host stalls, because long stalls of the sender and of a receiver can follow each other. The limit
+ * keeps latency low in `thirty-loss1`.
  */
 const PARITY_ROUND_TRIPS = 24
 const PARITY_QUEUE_MS = 3
@@ -191,7 +192,8 @@ export class CongestionControl {
   /** How long to wait for the reports on the last packet before sending a tail probe. */
   get reportsMs(): number {
     const { roundTripMs, delayMs, stallMs } = this.path.estimate
-    // Under loss most round trips include the wait for a tail probe, so each wait would lengthen the next one.
+    // Under loss most round trips include the wait for a tail probe, so each wait would lengthen the next one
+    // (random-loss.test.ts).
     const boundMs = ROUND_TRIP_DELAYS_MAX * delayMs + stallMs
     return Math.min(1.25 * Math.min(roundTripMs, boundMs), ROUND_TRIP_MS_MAX)
   }
@@ -269,7 +271,8 @@ export class CongestionControl {
 
   get #bytesMax(): number {
     const bytesMax = this.#flowBytesMax
-    // Behind the standing queue of cross traffic, packets wait at the switch and not in a receive buffer.
+    // Behind the standing queue of cross traffic, packets wait at the switch and not in a receive buffer
+    // (`tcp-q1024/208K`).
     return this.path.controller.hasExternalDelay
       ? bytesMax
       : Math.min(bytesMax, this.#options.bufferBytes / this.#streams)
@@ -302,7 +305,8 @@ export class CongestionControl {
     this.#packedBytesMax = drainedBytes + usableBytes - packetBytes
     const packets = bytes / packetBytes
     const spacing = Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS))
-    // A window that blocks its writer must hold a request. Small messages could postpone the tail probe for ever.
+    // A window that blocks its writer must hold a request. Small messages could postpone the tail probe for ever
+    // (congestion-control.test.ts).
     this.#spacingBytes = packetBytes * Math.floor(Math.min(spacing, (usableBytes - this.#wakeBytes) / packetBytes))
   }
 
@@ -310,7 +314,8 @@ export class CongestionControl {
   get #overdueMs(): number {
     const { delayMs, stallMs } = this.path.estimate
     if (!this.#options.isTrusting || this.#hasBlockingReader) return Number.POSITIVE_INFINITY
-    // Several streams can overflow a port, which then drops their requests. Sending more would make that worse.
+    // Several streams can overflow a port, which then drops their requests. Sending more would make that worse
+    // (`four-10M`).
     if (delayMs === 0) return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
     return OVERDUE_DELAYS * delayMs + (this.#streams > 1 && stallMs < OVERDUE_MS ? SHARED_OVERDUE_MS : OVERDUE_MS)
   }
@@ -318,7 +323,8 @@ export class CongestionControl {
   /** The rate at which the stream continues while a receiver is silent. */
   get #silentBytesPerMs(): number {
     const { hasDeliveryRate, deliveredBytesPerMs, controller, estimate } = this.path
-    // The first window can fill a slow port, where it also holds up the ARP reply that a receiver needs to answer.
+    // The first window can fill a slow port, where it also holds up the ARP reply that a receiver needs to answer
+    // (slow-port.test.ts).
     if (this.#hasBurst && !hasDeliveryRate) return 0
     return Math.min(deliveredBytesPerMs, controller.windowBytes / estimate.delayMs)
   }
@@ -339,9 +345,11 @@ export class CongestionControl {
     // CPU-bound processes handle large bursts best, and their delay says nothing about the bandwidth of the path.
     const pathMs = Math.max(ROUND_TRIP_MS_MIN, isCpuBound ? 0 : delayMs)
     const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
-    // Pacing by the round trip to the farthest member would delay each burst of a light feed for the near ones too.
+    // Pacing by the round trip to the farthest member would delay each burst of a light feed for the near ones too
+    // (`frames-far` with 1 % loss).
     const unpacedBytes = this.isAppLimited ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
-    // A busy event loop comes back later than the pacer has asked for, and may make up for that time.
+    // A busy event loop comes back later than the pacer has asked for, and may make up for that time (`four` with long
+    // stalls).
     const lateMs = this.#pacer.hasCredit ? 0 : Math.min(nowMs - this.#pacer.readyAtMs - BURST_MS, pathMs)
     const burstBytes = Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, unpacedBytes)
     this.#pacer.refill(bytesPerMs, burstBytes, nowMs, lateMs > 0 ? lateMs * bytesPerMs : 0)

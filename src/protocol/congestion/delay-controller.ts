@@ -20,11 +20,14 @@ const NOISE_MS = 1
 const QUEUE_SHARE = 0.3
 /** The sender stops competing for the queue at this total delay, because heartbeats wait in the same queue. */
 const EXTERNAL_MS_MAX = 150
-/** Delay up to this multiple of the jitter is not queueing: a delayed packet also holds up the ones behind it. */
+/**
+ * Delay up to this multiple of the jitter is not queueing: a delayed packet also holds up the ones behind it
+ * (delay-controller.test.ts).
+ */
 const JITTERS = 6
 /** The factor by which a feed's window grows under heavy jitter. */
 const FEED_GROWTH = 1.5
-/** The jitter that the bursts of several streams cause on any link. */
+/** The jitter that the bursts of several streams cause on any link (`three`). */
 const SHARED_JITTER_MS = 0.3
 /** Multiplicative decrease: the factor after congestion loss (RFC 9438), and the smallest factor in any round. */
 const AFTER_LOSS = 0.7
@@ -33,10 +36,11 @@ const DECREASE_MAX = 0.5
 const BACKED_OFF = 0.9
 /** Above this rate of random loss, TCP cannot fill a link, so there is no need to yield to it. */
 const LOSSY = 0.02
-/** The longest stalls of a host last about this many times the smoothed one. */
+/** The longest stalls of a host last about this many times the smoothed one (`eleven-loss5-pauses`). */
 const STALL_SPREAD = 2
 /**
- * Near its size at the last loss, the window grows by its own size per CREEP_MS, and by at least CREEP_MIN per round.
+ * Near its size at the last loss, the window grows by its own size per CREEP_MS, and by at least CREEP_MIN per round
+ * (`tcp-q1024`, delay-controller.test.ts).
  */
 const CREEP_MS = 300
 const CREEP_MIN = 1 / 32
@@ -100,9 +104,11 @@ export class DelayController implements Controller {
     if (isOverflow) bytes = this.#afterLoss(round)
     else if (isJitter) bytes = round.wasLimited ? Math.max(FEED_GROWTH * bytes, priorWindowBytes) : bytes
     else if (round.wasLimited) bytes = this.#afterDelay(round, isRecovering)
-    // A sender that flow control blocks can cause a queue without filling the window, which must still shrink.
+    // A sender that flow control blocks can cause a queue without filling the window, which must still shrink
+    // (delay-controller.test.ts).
     else if (!round.wasAppLimited) bytes = Math.min(bytes, this.#afterDelay(round, isRecovering))
-    // Under a policer's cap, nothing else stops the window's growth. It would flood the path once the cap is lifted.
+    // Under a policer's cap, nothing else stops the window's growth. It would flood the path once the cap is lifted
+    // (delay-controller.test.ts).
     const usableBytes = Math.min(bytesMax, 2 * this.bytesPerMsMax * Math.max(NOISE_MS, this.#estimate.delayMs))
     this.windowBytes = Math.max(bytesMin, Math.min(bytes, usableBytes))
     return isOverflow
@@ -119,7 +125,7 @@ export class DelayController implements Controller {
 
   /**
    * Queueing delay up to this value is attributed to host stalls, not to congestion. It is capped, because long stalls
-   * would otherwise hide a full port, and the sender would starve TCP.
+   * would otherwise hide a full port, and the sender would starve TCP (delay-controller.test.ts).
    */
   #stallAllowanceMs(streams: number): number {
     const { stallMs } = this.#estimate
@@ -130,7 +136,8 @@ export class DelayController implements Controller {
 
   #updateExternalDelay(round: Round, isJitter: boolean): void {
     this.#external.endRound(round, this.#estimate)
-    // A sole sender that is application-limited causes no queue, so any added delay is external.
+    // A sole sender that is application-limited causes no queue, so any added delay is external
+    // (delay-controller.test.ts).
     const wasLight = round.streams === 1 && round.wasAppLimited
     const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#external.ms
     if ((wasLight || isJitter) && addedMs > QUEUE_MS)
@@ -143,19 +150,22 @@ export class DelayController implements Controller {
     const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs(round.streams))
     const isAlone = round.streams === 1
     const isUncongested = !isRecovering && this.#isUncongested(round, hasQueue)
+    // Without a queue, one more lost packet is tolerated (latency in `loss1-rtt20`).
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isUncongested)
     this.#hadQueue = hasQueue
+    // A sole sender ignores all loss of an uncongested round (delay-controller.test.ts).
     return isExcessive && !isRecovering && !(isUncongested && isAlone)
   }
 
   /** Whether a smaller window would not have avoided the losses of this round, which therefore count as random. */
   #isUncongested(round: Round, hasQueue: boolean): boolean {
-    // Only another stream could have filled a queue within the round.
+    // Only another stream could have filled a queue within the round (`four-q32-stalls`).
     if (round.streams > 1) return !this.#hadQueue && !hasQueue && this.#hasBackedOff(round)
-    // A window that loss holds at its minimum cannot back off to find out.
+    // A window that loss holds at its minimum cannot back off to find out (`jitter5` with 5 % loss).
     if (!hasQueue && this.windowBytes <= this.#bytesMin(round) + this.#packetBytes) return true
-    // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off.
+    // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off
+    // (`loss5-bursts-followers`).
     const isIdle = !hasQueue && this.#randomLoss.rate > LOSSY && this.#isBelowPeak(round)
     return !this.#hadQueue && (isIdle || this.#hasBackedOff(round))
   }
@@ -163,6 +173,7 @@ export class DelayController implements Controller {
   /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */
   #hasBackedOff(round: Round): boolean {
     if (this.windowBytes >= BACKED_OFF * this.#peakBytes) return false
+    // A window near its minimum cannot lower the rate much further (latency in `policer`).
     return this.#isBelowPeak(round) || this.windowBytes <= 2 * this.#bytesMin(round)
   }
 
@@ -176,7 +187,10 @@ export class DelayController implements Controller {
     this.#peakSent = round.sent
     this.#peakLost = round.lost
     const mayBeBurst = this.#mayBeBurst(round.streams === 1)
+    // Heavy loss shrinks the window further (delay-controller.test.ts), unless it may be a random burst
+    // (`loss5-bursts`).
     const factor = mayBeBurst ? AFTER_LOSS : Math.min(AFTER_LOSS, 1 - round.lost / round.sent)
+    // A stream with less than its share gives up less (`four-q32-stalls`).
     return this.#decrease(factor ** (1 / Math.max(1, this.#share.weight)))
   }
 
@@ -187,7 +201,7 @@ export class DelayController implements Controller {
     const queueMs = this.#queueMs - this.#jitterAllowanceMs(round)
     const targetMs = this.#targetMs(round)
     // The queue must outlast host stalls, or the link goes idle. But if the port cannot hold that much, insisting on
-    // such a queue starves TCP.
+    // such a queue starves TCP (delay-controller.test.ts).
     const mayBeFull = round.streams === 1 && round.lost > 0 && this.#randomLoss.rate <= LOSSY
     const excessMs = mayBeFull
       ? this.#queueMs - 2 * targetMs
@@ -208,26 +222,33 @@ export class DelayController implements Controller {
 
   /** The delay that jitter explains, without the jitter from packet serialization and from other streams' bursts. */
   #jitterAllowanceMs({ streams, jitterMs, bytesPerMs }: Round): number {
+    // A request may wait behind a packet of every second stream (fairness in `byzantine-three`).
     const netMs =
       jitterMs - (Math.max(1, streams / 2) * this.#packetBytes) / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
-    // Bursts of repairs add jitter in proportion to the window. Allowing for all of it would let both grow without end.
+    // Bursts of repairs add jitter in proportion to the window. Allowing for all of it would let both grow without end
+    // (`loss5-bursts`).
     const jitters = this.#mayBeBurst(streams === 1) ? JITTERS / 2 : JITTERS
+    // The external delay may already include the jitter (latency in `two-groups`).
     return Math.max(0, jitters * netMs - this.#external.ms)
   }
 
   /** The target queueing delay of this member's streams, before any allowance for host stalls. */
   #targetMs({ streams }: Round): number {
-    const { isCpuBound, leastMs } = this.#estimate
+    const { isCpuBound } = this.#estimate
     const externalMs = this.#external.ms
     const shareMs = Math.min((QUEUE_SHARE * externalMs) / streams, EXTERNAL_MS_MAX - externalMs)
-    return Math.max(isCpuBound ? STALL_MS_MAX : QUEUE_MS - externalMs, 2 * NOISE_MS, leastMs / 4, shareMs)
+    // External delay uses up a part of the target (latency in `slow`).
+    return Math.max(isCpuBound ? STALL_MS_MAX : QUEUE_MS - externalMs, 2 * NOISE_MS, shareMs)
   }
 
   /** Additive increase: one packet for all streams together, like one TCP flow, and more while the queue is short. */
   #increase({ streams, sentBytes, wasAppLimited }: Round, queueMs: number, targetMs: number): number {
     const bytes = this.windowBytes
     let fastBytes = 0
+    // A queue is also short if it covers less than half of the stalls (`eleven-loss5-pauses`).
     const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#stallAllowanceMs(streams)) / 2)
+    // In slow start, a feed's window grows by all that has arrived (`feed-far`). Later, a window grows twice as fast
+    // without a queue as with a short one (`loss5-bursts`).
     if (this.#isSlowStart && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = wasAppLimited ? sentBytes : bytes
     else if (queueMs < shortMs) fastBytes = bytes / (queueMs <= NOISE_MS ? 4 : 8)
     if (this.#wasLossCongestion(streams === 1)) {
@@ -237,11 +258,15 @@ export class DelayController implements Controller {
     return Math.max(this.#packetBytes / streams, fastBytes) * this.#share.weight
   }
 
-  /** Whether the last decrease still looks like congestion, given what is now known about random loss. */
+  /**
+   * Whether the last decrease still looks like congestion, given what is now known about random loss
+   * (delay-controller.test.ts).
+   */
   #wasLossCongestion(isAlone: boolean): boolean {
     return !this.#mayBeBurst(isAlone) && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, isAlone)
   }
 
+  /** Whether the path loses random bursts, so that heavy loss is no sign of an overflow (`loss5-bursts`). */
   #mayBeBurst(isAlone: boolean): boolean {
     return isAlone && this.#randomLoss.rate > LOSSY && this.#randomLoss.isBursty
   }

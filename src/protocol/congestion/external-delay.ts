@@ -1,12 +1,17 @@
 import type { Round } from './controller.js'
 import type { PathEstimate } from './path-estimate.js'
 
-/** Backing off is futile if the delay persists after window and rate have fallen to these fractions. */
+/** Backing off is futile if the delay persists at this fraction of the window, and the rate has fallen too. */
 const FUTILE_WINDOW = 0.7
-const FUTILE_RATE = 0.8
-/** Replaces FUTILE_RATE for several streams: their rates vary more, and a misjudgement would starve the others. */
+/**
+ * With several streams, the rate must fall to this fraction. Their rates vary more, and a misjudgement would starve the
+ * others (`three`).
+ */
 const FUTILE_SHARED_RATE = 0.5
-/** The estimate expires after the window has been full for this time, clamped to these numbers of rounds. */
+/**
+ * The estimate expires after the window has been full for this time, clamped to these numbers of rounds
+ * (delay-controller.test.ts).
+ */
 const LIFETIME_MS = 1_000
 const LIFETIME_ROUNDS_MIN = 32
 const LIFETIME_ROUNDS_MAX = 256
@@ -29,11 +34,14 @@ export class ExternalDelay {
   #smoothedMs = 0
   /** The remaining fraction of the estimate's lifetime. */
   #life = 0
-  /** The estimate may reflect the sender's own burst, so it expires once the sender is not application-limited. */
+  /**
+   * The estimate may reflect the sender's own burst, so it expires once the sender is not application-limited
+   * (delay-controller.test.ts).
+   */
   #isTentative = false
 
   endRound({ wasLimited, wasAppLimited }: Round, { delayMs, leastMs }: PathEstimate): void {
-    // The estimate must fall when TCP backs off, before this stream has filled the room that it leaves.
+    // The estimate must fall when TCP backs off, before this stream has filled the room that it leaves (`tcp`).
     this.#smoothedMs += (delayMs - this.#smoothedMs) / 2
     if (this.#isTentative && !wasAppLimited) this.#life = 0
     if (wasLimited)
@@ -47,7 +55,7 @@ export class ExternalDelay {
     this.#priorBytesPerMs ||= bytesPerMs
     const windowShare = windowBytes / this.priorWindowBytes
     // Under external delay the rate falls with the window; otherwise it stays. The threshold lies in between.
-    const rateShare = streams === 1 ? Math.min(FUTILE_RATE, Math.sqrt(windowShare)) : FUTILE_SHARED_RATE
+    const rateShare = streams === 1 ? Math.sqrt(windowShare) : FUTILE_SHARED_RATE
     return knowsAllStreams && bytesPerMs < rateShare * this.#priorBytesPerMs && windowShare < FUTILE_WINDOW
   }
 

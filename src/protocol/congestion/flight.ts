@@ -9,7 +9,9 @@ import { type SilencePolicy, SilentReceivers } from './silent-receivers.js'
 const CHANCE_PACKETS = 2
 /** Host delay beyond this counts as queueing, because heartbeats wait in the same sockets. */
 const HOST_MS_MAX = 50
-/** A more recent request may have just missed the Wi-Fi beacon that woke a receiver from power saving. */
+/**
+ * A more recent request may have just missed the Wi-Fi beacon that woke a receiver from power saving (`frames-doze`).
+ */
 const FRESH_MS = 5
 
 /** The packets of a stream, as far as a `Flight` needs them. */
@@ -321,8 +323,9 @@ export class Flight {
    * Returns the measurements of a completed round and begins the next one, or returns null.
    *
    * The wait for a report that replaces a lost one is not counted as delay (Karn's rule). Under heavy loss or in a
-   * large group, nearly every round has such a wait, which would look like a queue that never drains. It does count for
-   * a receiver that loses far more than the others, whose overflowing queue may be dropping the requests.
+   * large group, nearly every round has such a wait, which would look like a queue that never drains
+   * (random-loss.test.ts). It does count for a receiver that loses far more than the others, whose overflowing queue
+   * may be dropping the requests (flight.test.ts).
    */
   takeRound(): Measurement | null {
     if (!this.#isRoundOver) return null

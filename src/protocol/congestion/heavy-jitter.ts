@@ -6,7 +6,10 @@ const JITTER_MS_MIN = 2
  * many times the measured jitter.
  */
 const JITTERS_MAX = 80
-/** Host stalls make a bulk sender look like a feed. A delay below this multiple of a stall may be its own queue. */
+/**
+ * Host stalls make a bulk sender look like a feed. A delay below this multiple of a stall may be its own queue
+ * (delay-controller.test.ts).
+ */
 const QUEUE_STALLS = 4
 /** A longer delay always counts as a queue, because heartbeats might wait in it. */
 const DELAY_MS_MAX = 220
@@ -17,7 +20,7 @@ const STEADY = 0.03
 
 /**
  * Recognizes a feed whose delay may be all jitter. Backing off to find out would take seconds on such a path, and put
- * the feed behind at every receiver.
+ * the feed behind at every receiver (classroom.test.ts).
  */
 export class HeavyJitter {
   #roundsLeft = 0

@@ -10,7 +10,10 @@ const EXCESSIVE = 0.5
 const LIGHT = 0.05
 /** If loss persists below this fraction of the policer's supposed rate, there is no policer. */
 const DISPROVED = 0.6
-/** With more queueing delay than this, loss is an overflow. A policer drops packets without delaying any. */
+/**
+ * With more queueing delay than this, loss is an overflow. A policer drops packets without delaying any
+ * (delay-controller.test.ts).
+ */
 const QUEUE_MS_MAX = 20
 /** Bounds on the step by which a limit rises. Each one is twice as large as the last. */
 const STEP_MIN = 1 / 64
@@ -34,7 +37,10 @@ export class PolicerLimit {
   bytesPerMs = NONE
   #interval = { sent: 0, lost: 0, bytes: 0, ms: 0, wasAppLimited: false }
   #evidence = 0
-  /** The loss rate that is suspect at a small window. It is raised while a loss lasts that a cap has not ended. */
+  /**
+   * The loss rate that is suspect at a small window. It is raised while a loss lasts that a cap has not ended
+   * (delay-controller.test.ts).
+   */
   #heavy = HEAVY
   /** The delivery rate when the policer was detected. */
   #foundBytesPerMs = 0
@@ -43,7 +49,8 @@ export class PolicerLimit {
 
   /**
    * @param queueMs  how long the round's quickest packet has waited in queues
-   * @param isWindowSmall  a smaller window cannot end the loss
+   * @param isWindowSmall  a smaller window cannot end the loss. Otherwise only excessive loss is suspect
+   * (`loss5-bursts`)
    */
   endRound({ sent, lost, sentBytes, durationMs, wasAppLimited }: Round, queueMs: number, isWindowSmall: boolean): void {
     if (!Number.isFinite(durationMs)) return
@@ -58,9 +65,10 @@ export class PolicerLimit {
     const [lossRate, bytesPerMs] = [interval.lost / interval.sent, interval.bytes / Math.max(1, interval.ms)]
     if (this.bytesPerMs !== NONE) return this.#follow(lossRate, bytesPerMs)
     if (lossRate <= LIGHT) this.#heavy = HEAVY
-    // An application-limited sender wastes little, and a cap would only delay its messages for all receivers.
+    // An application-limited sender wastes little, and a cap would only delay its messages for all receivers
+    // (`bursts-policer`).
     const isHeavy = !interval.wasAppLimited && lossRate > (isWindowSmall ? this.#heavy : EXCESSIVE)
-    // One interval is never enough, because a single burst can take all of it.
+    // One interval is never enough, because a single burst can take all of it (delay-controller.test.ts).
     this.#evidence = isHeavy ? this.#evidence + Math.min(lossRate, EXCESSIVE) : 0
     if (this.#evidence < 1) return
     this.#evidence = 0
@@ -83,10 +91,14 @@ export class PolicerLimit {
     }
   }
 
-  /** Lowers the cap. Under heavy loss, lost reports make the rate seem too low, so the next step up is larger. */
+  /**
+   * Lowers the cap. Under heavy loss, lost reports make the rate seem too low, so the next step up is larger
+   * (`policer`).
+   */
   #lower(lossRate: number, bytesPerMs: number): void {
     this.bytesPerMs = Math.max(BYTES_PER_MS_MIN, bytesPerMs * Math.max(KEPT_MIN, 1 - lossRate))
-    // Keep the step until the cap has risen once: the loss may concern packets that were sent before the cap.
+    // Keep the step until the cap has risen once: the loss may concern packets that were sent before the cap
+    // (`policer`).
     this.#step = Math.max(this.#hasRisen ? STEP_MIN : this.#step, lossRate ** 2 / 2)
     this.#hasRisen = false
   }

@@ -2,7 +2,7 @@
 
 /** The highest loss rate that counts as random. */
 const RANDOM_MAX = 0.3
-/** The most that is added to the estimated rate for its error. */
+/** The most that is added to the estimated rate for its error (`loss5-bursts`). */
 const MARGIN_MAX = 0.03
 /** The loss rates are averaged over about this many packets. */
 const MEMORY_PACKETS = 1_000
@@ -33,9 +33,15 @@ class LossRate {
 /** Estimates how many packets a path loses whatever the sender does, to tell congestion from random loss (C23). */
 export class RandomLoss {
   readonly #uncongested = new LossRate()
-  /** The loss rate of all rounds. It lowers the estimate once the path has recovered and no back-off samples it. */
+  /**
+   * The loss rate of all rounds. It lowers the estimate once the path has recovered and no back-off samples it
+   * (`loss5-bursts-followers`).
+   */
   readonly #overall = new LossRate()
-  /** The mean number of packets that are lost together. Longer bursts raise the variance of a round's loss. */
+  /**
+   * The mean number of packets that are lost together. Longer bursts raise the variance of a round's loss
+   * (loss-bursts.test.ts).
+   */
   #burstPackets = 1
 
   /** @param isUncongested  the link had spare capacity, so the sender has not caused these losses */
@@ -45,7 +51,7 @@ export class RandomLoss {
       const together = Math.max(1, lost - sent * this.rate)
       this.#burstPackets += ((together - this.#burstPackets) * lost) / (lost + BURST_MEMORY_PACKETS)
     }
-    // Without the decay, losses that other flows once caused would count as random for ever.
+    // Without the decay, losses that other flows once caused would count as random for ever (delay-controller.test.ts).
     if (isUncongested) this.#uncongested.add(sent, lost)
     else this.#uncongested.add(DECAY * sent, 0)
   }

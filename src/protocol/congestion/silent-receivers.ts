@@ -2,7 +2,7 @@
 const CATCH_UP = 0.5
 /**
  * Shorter silences are common on a loaded host. During them, the sender stays within the receiver's buffer, or each one
- * would cause loss.
+ * would cause loss (flight.test.ts).
  */
 const BRIEF_MS = 100
 
