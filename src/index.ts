@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { totalBlockBytes } from './base/copies.js'
 import { readPath } from './base/input/paths.js'
 import type { NetworkPort } from './base/ports.js'
 import { warnOfUnknownOptions } from './base/unknown-options.js'
@@ -57,7 +58,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
     throw error
   })
   const memory = new NodeMemory()
-  watchForThrashing(memory)
+  watchForThrashing(memory, totalBlockBytes)
   return openChecked(
     checked,
     { network, clock, random, log, signatures, cipher, memory },

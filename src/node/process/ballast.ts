@@ -1,4 +1,3 @@
-import { totalBlockBytes } from '../../base/copies.js'
 import type { MemoryPort } from '../../base/ports.js'
 
 /*
@@ -63,12 +62,15 @@ function allocateBallast(): void {
 /** Only a major collection frees a registered object. A `PerformanceObserver` would also run for each minor one. */
 let registry: FinalizationRegistry<void> | undefined
 
-/** From now on, allocates ballast whenever the copies of messages make this thread's garbage collector thrash. */
-export function watchForThrashing(memory: MemoryPort): void {
+/**
+ * From now on, allocates ballast whenever the copies of messages make this thread's garbage collector thrash.
+ * @param totalBytes  returns the size of all copies so far
+ */
+export function watchForThrashing(memory: MemoryPort, totalBytes: () => number): void {
   if (registry !== undefined) return
   const detector = new ThrashDetector(memory)
   registry = new FinalizationRegistry(() => {
-    if (detector.onMajorCollection(performance.now(), totalBlockBytes())) allocateBallast()
+    if (detector.onMajorCollection(performance.now(), totalBytes())) allocateBallast()
     registry!.register({})
   })
   registry.register({})
