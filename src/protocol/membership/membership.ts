@@ -59,8 +59,6 @@ interface Leaving {
  * (docs/internals/membership.md).
  */
 export class Membership {
-  /** Incarnations of an earlier group's members that were searching for a group when this member founded one. */
-  formerMembers: readonly string[] = []
   readonly pauses: Pauses
   readonly #options: MembershipOptions
   readonly #effects: MembershipEffects
@@ -119,6 +117,11 @@ export class Membership {
 
   get seats(): Pick<MemberReport, 'seat' | 'seats'> {
     return reportedSeats(this.#options, this.installed)
+  }
+
+  /** See `Admission`. */
+  get formerMembers(): readonly string[] {
+    return [...this.#admission.formerMembers]
   }
 
   get standing(): Standing {
@@ -390,7 +393,9 @@ export class Membership {
   }
 
   #found(discovery: Discovery, nowMs: number): void {
-    this.formerMembers = discovery.formerMembers(nowMs)
+    const { formerMembers } = this.#admission
+    formerMembers.clear()
+    for (const incarnation of discovery.formerMembers(nowMs)) formerMembers.add(incarnation)
     const { heirOf } = discovery
     const view = heirOf === undefined ? firstView(this.#options) : heirView(heirOf, this.#options)
     if (this.#lineage === null)
@@ -399,7 +404,7 @@ export class Membership {
     // origin, they would join it after a crash, and discard their messages.
     this.#install(discovery.hasBlankLog ? { ...view, origin: view.lineage } : view, 0, nowMs)
     if (heirOf !== undefined) this.#effects.warn({ type: 'stale', as: 'heir', missing: [] })
-    if (this.formerMembers.length > 0 || heirOf !== undefined) this.#beacons.sendSoon(nowMs)
+    if (formerMembers.size > 0 || heirOf !== undefined) this.#beacons.sendSoon(nowMs)
   }
 
   /**

@@ -18,6 +18,8 @@ export class FormerMembers {
   readonly #onTimeout: () => void
   /** Their incarnations. */
   #awaited: readonly string[] = []
+  /** The last view could admit no client, so more of them may have asked to join since it began. */
+  #wasProvisional = false
 
   constructor(context: MemberContext, expired: () => void) {
     this.#context = context
@@ -31,8 +33,10 @@ export class FormerMembers {
   /** @param isFirst  the view is the first one of this member's incarnation */
   onView({ members, logged, expect }: AgreedView, isFirst: boolean): void {
     const { engine, driver } = this.#context
+    const recent = isFirst || this.#wasProvisional ? engine.crashTolerant!.formerMembers : []
+    this.#wasProvisional = expect > 0
     // With logs, the log decides what a state is.
-    const heard = logged ? [] : [...this.#awaited, ...((isFirst && engine.crashTolerant!.formerMembers) || [])]
+    const heard = logged ? [] : [...this.#awaited, ...recent]
     this.#awaited = heard.filter(former => !members.some(({ incarnation }) => incarnation === former))
     // A provisional lineage admits no member without a vote, so the time begins when it is established.
     if (this.areAwaited && expect === 0) driver.schedule(WAIT_MS, this.#giveUp)

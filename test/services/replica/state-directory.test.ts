@@ -285,22 +285,47 @@ describe('a state whose last holder has gone', () => {
   })
 })
 
-test.each([0, 3_000])('a client keeps its map through a restart of all servers, %i ms apart', async gapMs => {
-  const serve = async (name: string) => {
-    const group = await start(name, { servers: 3 })
-    const map = await ReplicatedMap.open(group, 'prices')
-    await map.set(name, 'up')
-    return { group, map }
-  }
+const serve = async (name: string) => {
+  const group = await start(name, { servers: 3 })
+  const map = await ReplicatedMap.open(group, 'prices')
+  await map.set(name, 'up')
+  return { group, map }
+}
+
+test.each([
+  ['at once', 0, 0],
+  ['one by one', 3_000, 0],
+  ['if the first one hears it only after founding the group', 3_000, 1_000],
+])('a client keeps its map through a restart of all servers, %s', async (_, gapMs, unheardMs) => {
   const servers = await sim.until(Promise.all(['a', 'b', 'c'].map(serve)))
   const own = await mapAt(await start('client', { voter: false }))
   await sim.until(own.set('tea', 3))
   await sim.until(Promise.all(servers.map(({ group }) => group.leave())))
   await sim.run(5_000)
+  if (unheardMs > 0) void sim.sleep(unheardMs).then(sim.cut('client', 'a'))
   const restarted = await sim.until(Promise.all([serve('a'), sim.sleep(gapMs).then(() => serve('b'))]))
   await sim.run(2_000)
   expect([...restarted.map(({ map }) => map.get('tea')), own.get('tea')]).toEqual([3, 3, 3])
 })
+
+test.each([0, 100, 200, 300, 400, 500])(
+  'a client keeps its map if the servers restart just after it has heard one: phase %i ms',
+  { tags: 'slow' },
+  async phaseMs => {
+    // The client cannot know whether the servers have committed more while it was cut off.
+    allowWarnings('TUTTI_POSSIBLE_LOSS')
+    await sim.until(Promise.all(['a', 'b', 'c'].map(serve)))
+    const own = await mapAt(await start('client', { voter: false }))
+    await sim.until(own.set('tea', 3))
+    sim.partition(['a'], ['b'])
+    await sim.run(7_000 + phaseMs)
+    for (const name of 'abc') sim.crash(name)
+    sim.heal()
+    const restarted = await sim.until(Promise.all(['a', 'b'].map(serve)))
+    await sim.run(2_000)
+    expect([...restarted.map(({ map }) => map.get('tea')), own.get('tea')]).toEqual([3, 3, 3])
+  },
+)
 
 test('a founder stops waiting for a former member that never arrives', async () => {
   const first = await start('a')

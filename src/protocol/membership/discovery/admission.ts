@@ -104,6 +104,11 @@ export class Admission {
   /** By other lineage: when a member of it was last invited. */
   readonly #invitedAtMs = new LRUCache<string, number>({ max: INVITED_LINEAGES_MAX })
 
+  /**
+   * Incarnations of an earlier group's members that have asked to join before this member could admit them: while it
+   * was still searching, or while its lineage was provisional.
+   */
+  readonly formerMembers = new Set<string>()
   /** Incarnations that have requested to join from the endpoint that they claim. */
   readonly #direct = new Set<string>()
   /** By incarnation: when the decision that admitted a member was last resent to it. */
@@ -174,8 +179,10 @@ export class Admission {
         UNREACHED,
         unreached.map(({ name }) => name),
       )
-    if (isProvisional(installed) && isClient(claimed, profile, view))
+    if (isProvisional(installed) && isClient(claimed, profile, view)) {
+      if (lineage !== null) evictOldest(this.formerMembers.add(incarnation), MEMBERS_MAX)
       return this.#sendWait(incarnation, from, 'members', [])
+    }
     if (namesake === installed.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
     if (namesake >= 0 && !installed.detector.suspects.has(namesake)) {
       this.#sendWait(incarnation, from, 'name', [view.members[namesake].name])

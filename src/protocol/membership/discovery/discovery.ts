@@ -282,7 +282,8 @@ export class Discovery {
     // Replicated states need no founding yet, because the newcomer waits for its `formerMembers`.
     const isThreat = this.heirOf !== undefined && this.#options.self.state !== 'none'
     if (isThreat) this.#seen.note('newcomer', nowMs)
-    if (isThreat || (this.#lineage !== null && !this.#seen.has('group', nowMs)))
+    // A group that was heard a moment ago may have stopped since, and left this member with the last copy of its state.
+    if (this.#options.exclusions.holdsState || (this.#lineage !== null && !this.#seen.has('group', nowMs)))
       this.#deadlineMs = Math.min(this.#deadlineMs, Math.max(this.#searcher.fromMs, nowMs + REMINDER_MS))
     if (incarnation >= this.#options.self.incarnation) return
     this.#seen.note('better founder', nowMs)
