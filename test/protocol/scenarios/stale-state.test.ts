@@ -113,7 +113,12 @@ describe('the better copy wins', () => {
       const { openGroup } = await loadRelease(buildRelease(V0_6))
       const site = await twoHeirs(seed)
       await separate(site)
-      const state = { snapshot: () => '[]', restore: buffer }
+      // In the merge, this member may be the one that passes the state on.
+      let held = Buffer.from('[]')
+      const restore = async (chunks: AsyncIterable<Uint8Array>) => {
+        held = await buffer(chunks)
+      }
+      const state = { snapshot: () => held, restore }
       const old = await site.until(site.launch('a', 'orders', { name: 'a', state, waiting() {} }, openGroup))
       site.groups.a = old.on('message', () => {}).on('merged', () => {})
       await site.until(site.boot('b'))
