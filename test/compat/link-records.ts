@@ -47,7 +47,9 @@ export const digestOf = (scenario: LinkScenario): string =>
 /** Under loss, and for a feed behind a policer, a few bursts decide a figure. It varies severalfold between seeds. */
 function seedsOf(scenario: LinkScenario): number {
   // Its seeds range from 60 to 73 %, around a target of 65.
-  if (scenario.name.startsWith('loss5-bursts-followers/')) return 9
+  if (scenario.name.startsWith('loss5-bursts-followers/')) return 17
+  // Its p99 moves in steps of one frame, and a third of the seeds are above the limit.
+  if (scenario.name.startsWith('frames-loss/')) return 25
   if (isFeed(scenario)) return scenario.loss > 0 || scenario.policerMbit !== undefined ? 9 : 1
   return scenario.loss > 0 ? 5 : 1
 }
