@@ -18,5 +18,5 @@ export const machineClock: LinkClock = {
 }
 
 export async function sleepUntil(atMs: number): Promise<void> {
-  while (machineClock.now() < atMs) await delay(atMs - machineClock.now())
+  for (let nowMs = machineClock.now(); nowMs < atMs; nowMs = machineClock.now()) await delay(atMs - nowMs)
 }
