@@ -55,7 +55,7 @@ export function summaryTable(results) {
     Object.entries(otherRows).flatMap(([system, otherRow]) => {
       const [own, other] = [ownRow, otherRow].map(row => successful(runsOf(results[section], row, column)))
       if (own.length === 0 || other.length === 0) return []
-      return `| [${workload}](#${HEADINGS[section]}) | ${system} | ${comparison(own, other)} ${measure} |\n`
+      return `| [${workload}](#${HEADINGS[section]}) | ${system} | ${comparison(own, other, measure)} |\n`
     }),
   )
   return `| Workload | Compared with | Result |\n| --- | --- | --- |\n${lines.join('')}`
@@ -63,9 +63,10 @@ export function summaryTable(results) {
 
 const successful = (runs = []) => runs.filter(value => value !== null)
 
-function comparison(own, other) {
-  if (Math.min(...own) <= Math.max(...other) && Math.min(...other) <= Math.max(...own)) return 'about the same'
+function comparison(own, other, measure) {
   const ratio = median(own) / median(other)
   const digits = ratio >= 1 && ratio < 1.1 ? 3 : 2
-  return `${ratio.toLocaleString('en-US', { maximumSignificantDigits: digits })} times the`
+  const factor = ratio.toLocaleString('en-US', { maximumSignificantDigits: digits })
+  const overlaps = Math.min(...own) <= Math.max(...other) && Math.min(...other) <= Math.max(...own)
+  return `${factor === '1' ? 'the same' : `${factor} times the`} ${measure}${overlaps ? ' (ranges overlap)' : ''}`
 }

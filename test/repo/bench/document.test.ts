@@ -101,7 +101,8 @@ describe('the published figures', () => {
     [[90, 92, 99], [9, 10, 11], ['9.2 times the rate']],
     [[5, null], [10], ['0.5 times the rate']],
     [[106], [100], ['1.06 times the rate']],
-    [[10, 20, 30], [5, 6, 10], ['about the same rate']],
+    [[10, 20, 30], [5, 6, 10], ['3.3 times the rate (ranges overlap)']],
+    [[9, 10, 11], [8, 10, 12], ['the same rate (ranges overlap)']],
     [[null], [10], []],
   ])('compare the runs %j with %j in the summary as %j', (own, other, results) => {
     const rows = { tutti: { eight: own }, 'NATS 2.9.10': { eight: other } }
