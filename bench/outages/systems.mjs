@@ -23,7 +23,7 @@ export const SYSTEMS = {
     command(server, all) {
       const [clientUrl, peerUrl] = [`http://127.0.0.1:${CLIENT_PORT}`, peerUrlOf(server)]
       return [
-        ...['etcd', '--name', server.name, '--data-dir', `data/${server.name}`],
+        ...['etcd', '--name', server.name, '--data-dir', server.dir],
         ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
         ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
         ...['--initial-cluster', all.map(each => `${each.name}=${peerUrlOf(each)}`).join()],
