@@ -32,9 +32,6 @@ const feed = {
   },
 }
 
-const hasRow = (section: string, text: string): boolean =>
-  Object.keys(readResults()[section].rows).some(label => label.includes(text))
-
 describe('the published figures', () => {
   it('match the results file (npm run bench:docs -- --render)', { tags: 'slow' }, () => {
     const results = readResults()
@@ -64,7 +61,7 @@ describe('the published figures', () => {
   })
 
   it('stand beside a peer in the README, which leaves out a section without results', () => {
-    expect(headlineTable(readResults()).match(/\| \w+: \d.* \|$/gm)).toHaveLength(hasRow('feed-cost', 'after') ? 7 : 6)
+    expect(headlineTable(readResults()).match(/\| \w+: \d.* \|$/gm)).toHaveLength(7)
     expect(headlineTable({ wire }).split('\n')[2]).toMatch(/100 Mbit\/s.* \| 20 \| TCP: 25 \|$/)
     expect(sectionTable('wire', undefined)).toBe('No results: run `npm run bench:docs -- wire`.\n')
   })
@@ -113,8 +110,7 @@ describe('the published figures', () => {
   })
 
   it('have a result for every comparison of the summary', () => {
-    const optional = (hasRow('feed-cost', 'after') ? 2 : 0) + (hasRow('peers', 'JGroups') ? 4 : 0)
-    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(19 + optional)
+    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(25)
   })
 })
 
