@@ -65,7 +65,8 @@ function cell(runs) {
   if (values.length === 0) return 'failed'
   const [middle, low, high] = [median(values), Math.min(...values), Math.max(...values)].map(rounded)
   const failed = runs.length - values.length
-  return `${middle}${low === high ? '' : ` (${low}–${high})`}${failed > 0 ? `, ${failed} failed` : ''}`
+  const range = low.startsWith('-') ? `${low} to ${high}` : `${low}–${high}`
+  return `${middle}${low === high ? '' : ` (${range})`}${failed > 0 ? `, ${failed} failed` : ''}`
 }
 
 function table(head, rows) {

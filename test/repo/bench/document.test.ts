@@ -48,6 +48,11 @@ describe('the published figures', () => {
     expect(names).toEqual(['performance.md', 'performance.svg', 'README.md'])
   })
 
+  it('keep a range of negative figures readable', () => {
+    const rows = { growth: { p50Ms: [-3, -2, -1] } }
+    expect(sectionTable('latency', { ...latency, rows })).toContain('| -2 (-3 to -1) |')
+  })
+
   it('show median, range, method, conditions and failures', () => {
     expect(sectionTable('latency', latency).split('\n').slice(2, -1)).toEqual([
       '| echo | 1, 1 failed |  |',
