@@ -3,7 +3,7 @@ import { largeMap, SIZES } from '../../byzantine-map/large-map.mjs'
 const count = number => number.toLocaleString('en-US')
 
 export default {
-  roundSeconds: 28,
+  roundSeconds: 36,
   // These writes are enough for two checkpoints.
   settings: { entries: 100_000, writes: 260_000 },
   smoke: { entries: 1_000, writes: 4_000, checkpointBytes: 524_288 },

@@ -1,7 +1,7 @@
 import { runW4 } from 'tutti/bench'
 
 export default {
-  roundSeconds: 9,
+  roundSeconds: 13,
   columns: { viewMs: 'all have the new view, ms', votersMs: 'joiners vote, ms', gapMs: 'longest gap, ms' },
   method: () => 'Each round takes a new group through all events.',
   async *round() {

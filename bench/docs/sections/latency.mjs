@@ -1,7 +1,7 @@
 import { runW3 } from 'tutti/bench'
 
 export default {
-  roundSeconds: 16,
+  roundSeconds: 32,
   settings: { samples: 2_500, seconds: 1, warmUpSeconds: 2 },
   smoke: { samples: 10, seconds: 0.2, warmUpSeconds: 0.1 },
   columns: { p50Ms: 'p50, ms', p99Ms: 'p99, ms', deliveredPerSecond: 'load, messages/s' },

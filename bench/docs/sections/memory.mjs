@@ -3,7 +3,7 @@ import { TRIALS } from '../../memory/measure.mjs'
 const count = number => number.toLocaleString('en-US')
 
 export default {
-  roundSeconds: 60,
+  roundSeconds: 30,
   settings: { orders: 50_000, objects: 1_000_000, hot: 10_000 },
   smoke: { orders: 100, objects: 1_000, hot: 100 },
   columns: {
