@@ -3,7 +3,7 @@ import { COLUMNS, measure, SETTINGS } from '../../size/measure.mjs'
 import { MISSED_WRITES } from '../../size/operations.mjs'
 
 export default {
-  roundSeconds: 300,
+  roundSeconds: 340,
   settings: SETTINGS,
   smoke: { sizes: [1_000], days: 5 },
   columns: COLUMNS,
