@@ -10,9 +10,12 @@ import { expect, onTestFinished, test } from 'vitest'
 import { temporaryDirectory } from '../compat/loopback.js'
 import { freeRange } from '../ports.js'
 import { examples, killExamples } from '../system/examples/example.js'
+import { allowWarnings } from '../warnings/warnings.js'
 import { brokerAt, closeAll } from './mqtt-world.js'
 
 test('every acknowledged QoS 1 message arrives although all servers are killed', { timeout: 240_000 }, async () => {
+  // The last server to return may be the only one that logged a message in flight, which was never acknowledged.
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   const [cwd, port, secret] = [temporaryDirectory(), freeRange(), randomBytes(32).toString('hex')]
   onTestFinished(killExamples)
   const run = examples({ cwd, env: { TUTTI_SECRET: secret } })

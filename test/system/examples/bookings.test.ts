@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { temporaryDirectory } from '../../compat/loopback.js'
 import { freePort } from '../../ports.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -21,6 +22,7 @@ function firstVersion(): string {
 }
 
 test('bookings: keys and rules hold through an upgrade and the death of all', async () => {
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   const [port, DATA] = [freePort(), temporaryDirectory()]
   const servers = {}
   const start = async (name, env = {}, file = 'bookings/server.mjs') => {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, expect, test } from 'vitest'
 import { expectShown } from '../../repo/docs/outputs.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { type Example, examples, killExamples } from './example.js'
 
 const cwd = mkdtempSync(join(tmpdir(), 'tutti-counter-'))
@@ -15,6 +16,7 @@ afterAll(() => rmSync(cwd, { recursive: true }))
 const countsOf = ({ output }: Example): string => output.match(/^count: .*/gm)!.join('\n')
 
 test('the count survives the death of all processes', async () => {
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   const start = () => ['a', 'b', 'c'].map(name => run('durable-counter/counter.mjs', name))
   const counters = start()
   await Promise.all(counters.map(counter => counter.shows('count: 0\n')))
