@@ -9,8 +9,7 @@ export default {
   columns: COLUMNS,
   method: ({ samples }) =>
     `Three processes with the production options, under ${WRITES_PER_SECOND} writes/s. Each figure comes from
-    the worst server, and turns are CPU time of its main thread. In \`lone-checkpoint\`, one server writes a
-    checkpoint while the two others write. In \`exclusion\`, a server returns after missing
+    the worst server, and turns are CPU time of its main thread. In \`exclusion\`, a server returns after missing
     ${MISSED_WRITES.toLocaleString('en-US')} writes; that exclusion is not counted. Memory is sampled in a repetition of
     the operation, with about ${samples} forced collections between turns.`,
   round: measure,
