@@ -3,7 +3,7 @@ import { Slab } from '../../base/slab.js'
 import type { Endpoint, View } from '../../base/types.js'
 import { type Control, type ControlBody, encodeControl } from '../../wire/control-codec.js'
 import { CHANNEL_SWITCHES, hasFeature, PARITY_REPAIRS, SHORT_PACKETS } from '../../wire/features.js'
-import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, REPORT_REQUEST, rankOf } from '../../wire/header.js'
+import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, rankOf } from '../../wire/header.js'
 import { restoreFrom } from '../../wire/parity.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { Topology } from '../../wire/topology.js'
@@ -45,8 +45,6 @@ import { type SlowCounts, SlowReaderDetector } from './slow-reader-detector.js'
 
 /** The position of a stream without packets. */
 const BEFORE = plus(FIRST_SEQ, -1)
-/** The flags of a packet that needs an answer. */
-const ANSWERED = ARRIVAL_REQUEST | REPORT_REQUEST
 
 export interface ViewEnvironment extends Environment {
   /** The path of the last view with congestion control, if there was one. */
@@ -284,7 +282,7 @@ export class ViewStreams {
     const incoming = this.incoming.open(rank)
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     const isNew = !incoming.window.has(train.first) || train.count > 1
-    if (train.first !== incoming.window.next || train.flags & ANSWERED) this.#isExpected = false
+    if (train.first !== incoming.window.next) this.#isExpected = false
     if (incoming.receive(train, nowMs) && isNew && this.#requesting.at(-1) !== rank) {
       this.#requesting.push(rank)
       this.#isExpected = false

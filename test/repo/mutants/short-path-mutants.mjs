@@ -3,8 +3,13 @@ const SHORT = ['test/protocol/engine/short-path.test.ts']
 /** Mutants of the short turn, of header prediction and of batched reading. */
 export const shortPathMutants = [
   ...[
-    ['a gap', 'src/protocol/view/view-streams.ts', 'train.first !== incoming.window.next || ', ''],
-    ['a request for a report', 'src/protocol/view/view-streams.ts', ' || train.flags & ANSWERED', ''],
+    ['a gap', 'src/protocol/view/view-streams.ts', 'train.first !== incoming.window.next', 'false'],
+    [
+      'a request for a report',
+      'src/protocol/view/view-streams.ts',
+      'push(rank)\n      this.#isExpected = false',
+      'push(rank)',
+    ],
     ['a packet that waits for its order', 'src/protocol/view/view-streams.ts', ' || delivery.hasWaiting', ''],
     ['a report that is due', 'src/protocol/view/view-streams.ts', 'if (streams[i].isReportDue) return false', ';'],
     ['a tail probe', 'src/protocol/view/view-streams.ts', 'this.#isExpected = false\n    if ((ack', 'if ((ack'],
