@@ -11,7 +11,7 @@ import type { Path } from './path.js'
 const PACING_GAIN = 1.25
 /** Timers tick once a millisecond, and may be a tick late. */
 const BURST_MS = 2
-/** A sender that has not been blocked for a round trip plus this time is application-limited, and is not paced. */
+/** A sender that has not been blocked for a round trip plus this time is application-limited. */
 const APP_LIMITED_MS = 10
 /** A report is overdue after OVERDUE_DELAYS times the network delay, plus OVERDUE_MS for a late timer. */
 const OVERDUE_DELAYS = 2
@@ -34,7 +34,7 @@ const REPAIR_ROUND_TRIPS = 8
 /**
  * With parity it takes up to this many. But the window never shrinks for that below what arrives in PARITY_QUEUE_MS
  * plus PARITY_STALLS host stalls, because long stalls of the sender and of a receiver can follow each other. The limit
- * keeps latency low in `thirty-loss1`.
+ * keeps latency low in `eleven-loss5-pauses`.
  */
 const PARITY_ROUND_TRIPS = 24
 const PARITY_QUEUE_MS = 3
@@ -280,7 +280,7 @@ export class CongestionControl {
 
   /**
    * The flow-control window must last until a gap is repaired. If every round has a gap and NACKs are suppressed, that
-   * takes several round trips, so the queue has to stay short.
+   * takes several round trips, so the queue has to stay short (`ten-loss1`).
    */
   get #flowBytesMax(): number {
     const { bytesMax, receivers } = this.#options
@@ -345,13 +345,10 @@ export class CongestionControl {
     // CPU-bound processes handle large bursts best, and their delay says nothing about the bandwidth of the path.
     const pathMs = Math.max(ROUND_TRIP_MS_MIN, isCpuBound ? 0 : delayMs)
     const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
-    // Pacing by the round trip to the farthest member would delay each burst of a light feed for the near ones too
-    // (`frames-far` with 1 % loss).
-    const unpacedBytes = this.isAppLimited ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
     // A busy event loop comes back later than the pacer has asked for, and may make up for that time (`four` with long
     // stalls).
     const lateMs = this.#pacer.hasCredit ? 0 : Math.min(nowMs - this.#pacer.readyAtMs - BURST_MS, pathMs)
-    const burstBytes = Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, unpacedBytes)
+    const burstBytes = Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs)
     this.#pacer.refill(bytesPerMs, burstBytes, nowMs, lateMs > 0 ? lateMs * bytesPerMs : 0)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
     this.#repairPacer.refill(Math.min(windowBytes / windowMs, bytesPerMsMax), this.#flightBytesMax, nowMs)

@@ -36,7 +36,7 @@ const DECREASE_MAX = 0.5
 const BACKED_OFF = 0.9
 /** Above this rate of random loss, TCP cannot fill a link, so there is no need to yield to it. */
 const LOSSY = 0.02
-/** The longest stalls of a host last about this many times the smoothed one (`eleven-loss5-pauses`). */
+/** The longest stalls of a host last about this many times the smoothed one (`loss5-bursts-peers`). */
 const STALL_SPREAD = 2
 /**
  * Near its size at the last loss, the window grows by its own size per CREEP_MS, and by at least CREEP_MIN per round
@@ -108,7 +108,7 @@ export class DelayController implements Controller {
     // (delay-controller.test.ts).
     else if (!round.wasAppLimited) bytes = Math.min(bytes, this.#afterDelay(round, isRecovering))
     // Under a policer's cap, nothing else stops the window's growth. It would flood the path once the cap is lifted
-    // (delay-controller.test.ts).
+    // (`policer-followers`).
     const usableBytes = Math.min(bytesMax, 2 * this.bytesPerMsMax * Math.max(NOISE_MS, this.#estimate.delayMs))
     this.windowBytes = Math.max(bytesMin, Math.min(bytes, usableBytes))
     return isOverflow
@@ -136,8 +136,7 @@ export class DelayController implements Controller {
 
   #updateExternalDelay(round: Round, isJitter: boolean): void {
     this.#external.endRound(round, this.#estimate)
-    // A sole sender that is application-limited causes no queue, so any added delay is external
-    // (delay-controller.test.ts).
+    // A sole sender that is application-limited causes no queue, so any added delay is external (`feed-far`).
     const wasLight = round.streams === 1 && round.wasAppLimited
     const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#external.ms
     if ((wasLight || isJitter) && addedMs > QUEUE_MS)
@@ -150,7 +149,7 @@ export class DelayController implements Controller {
     const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs(round.streams))
     const isAlone = round.streams === 1
     const isUncongested = !isRecovering && this.#isUncongested(round, hasQueue)
-    // Without a queue, one more lost packet is tolerated (latency in `loss1-rtt20`).
+    // Without a queue, one more lost packet is tolerated (`four-q32-stalls`).
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isUncongested)
     this.#hadQueue = hasQueue
@@ -162,10 +161,10 @@ export class DelayController implements Controller {
   #isUncongested(round: Round, hasQueue: boolean): boolean {
     // Only another stream could have filled a queue within the round (`four-q32-stalls`).
     if (round.streams > 1) return !this.#hadQueue && !hasQueue && this.#hasBackedOff(round)
-    // A window that loss holds at its minimum cannot back off to find out (`jitter5` with 5 % loss).
+    // A window that loss holds at its minimum cannot back off to find out (latency in `bursts-policer`).
     if (!hasQueue && this.windowBytes <= this.#bytesMin(round) + this.#packetBytes) return true
     // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off
-    // (`loss5-bursts-followers`).
+    // (`loss5-bursts-peers`, and latency in `frames-policer`).
     const isIdle = !hasQueue && this.#randomLoss.rate > LOSSY && this.#isBelowPeak(round)
     return !this.#hadQueue && (isIdle || this.#hasBackedOff(round))
   }
@@ -173,7 +172,7 @@ export class DelayController implements Controller {
   /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */
   #hasBackedOff(round: Round): boolean {
     if (this.windowBytes >= BACKED_OFF * this.#peakBytes) return false
-    // A window near its minimum cannot lower the rate much further (latency in `policer`).
+    // A window near its minimum cannot lower the rate much further (latency in `frames-policer`).
     return this.#isBelowPeak(round) || this.windowBytes <= 2 * this.#bytesMin(round)
   }
 
@@ -186,11 +185,9 @@ export class DelayController implements Controller {
     this.#peakBytesPerMs = goodputOf(round)
     this.#peakSent = round.sent
     this.#peakLost = round.lost
-    const mayBeBurst = this.#mayBeBurst(round.streams === 1)
-    // Heavy loss shrinks the window further (delay-controller.test.ts), unless it may be a random burst
-    // (`loss5-bursts`).
-    const factor = mayBeBurst ? AFTER_LOSS : Math.min(AFTER_LOSS, 1 - round.lost / round.sent)
-    // A stream with less than its share gives up less (`four-q32-stalls`).
+    // Heavy loss shrinks the window further (`four-1G`).
+    const factor = Math.min(AFTER_LOSS, 1 - round.lost / round.sent)
+    // A stream with less than its share gives up less (fairness in `four-1G`).
     return this.#decrease(factor ** (1 / Math.max(1, this.#share.weight)))
   }
 
@@ -222,11 +219,11 @@ export class DelayController implements Controller {
 
   /** The delay that jitter explains, without the jitter from packet serialization and from other streams' bursts. */
   #jitterAllowanceMs({ streams, jitterMs, bytesPerMs }: Round): number {
-    // A request may wait behind a packet of every second stream (fairness in `byzantine-three`).
+    // A request may wait behind a packet of every second stream (latency in `three`).
     const netMs =
       jitterMs - (Math.max(1, streams / 2) * this.#packetBytes) / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
     // Bursts of repairs add jitter in proportion to the window. Allowing for all of it would let both grow without end
-    // (`loss5-bursts`).
+    // (latency in `loss5-bursts`).
     const jitters = this.#mayBeBurst(streams === 1) ? JITTERS / 2 : JITTERS
     // The external delay may already include the jitter (latency in `two-groups`).
     return Math.max(0, jitters * netMs - this.#external.ms)
@@ -245,10 +242,9 @@ export class DelayController implements Controller {
   #increase({ streams, sentBytes, wasAppLimited }: Round, queueMs: number, targetMs: number): number {
     const bytes = this.windowBytes
     let fastBytes = 0
-    // A queue is also short if it covers less than half of the stalls (`eleven-loss5-pauses`).
-    const shortMs = Math.max(targetMs - QUEUE_MS / 2, Math.max(targetMs, this.#stallAllowanceMs(streams)) / 2)
+    const shortMs = Math.max(targetMs - QUEUE_MS / 2, targetMs / 2)
     // In slow start, a feed's window grows by all that has arrived (`feed-far`). Later, a window grows twice as fast
-    // without a queue as with a short one (`loss5-bursts`).
+    // without a queue as with a short one (latency in `frames-policer`).
     if (this.#isSlowStart && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = wasAppLimited ? sentBytes : bytes
     else if (queueMs < shortMs) fastBytes = bytes / (queueMs <= NOISE_MS ? 4 : 8)
     if (this.#wasLossCongestion(streams === 1)) {
@@ -260,13 +256,13 @@ export class DelayController implements Controller {
 
   /**
    * Whether the last decrease still looks like congestion, given what is now known about random loss
-   * (delay-controller.test.ts).
+   * (`loss1-rtt20`).
    */
   #wasLossCongestion(isAlone: boolean): boolean {
     return !this.#mayBeBurst(isAlone) && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, isAlone)
   }
 
-  /** Whether the path loses random bursts, so that heavy loss is no sign of an overflow (`loss5-bursts`). */
+  /** Whether the path loses random bursts, so that heavy loss is no sign of an overflow (`loss5-bursts-peers`). */
   #mayBeBurst(isAlone: boolean): boolean {
     return isAlone && this.#randomLoss.rate > LOSSY && this.#randomLoss.isBursty
   }

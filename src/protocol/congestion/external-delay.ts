@@ -10,7 +10,7 @@ const FUTILE_WINDOW = 0.7
 const FUTILE_SHARED_RATE = 0.5
 /**
  * The estimate expires after the window has been full for this time, clamped to these numbers of rounds
- * (delay-controller.test.ts).
+ * (`tcp-q1024`).
  */
 const LIFETIME_MS = 1_000
 const LIFETIME_ROUNDS_MIN = 32
@@ -36,7 +36,7 @@ export class ExternalDelay {
   #life = 0
   /**
    * The estimate may reflect the sender's own burst, so it expires once the sender is not application-limited
-   * (delay-controller.test.ts).
+   * (latency in `wifi-peers`).
    */
   #isTentative = false
 
@@ -56,6 +56,7 @@ export class ExternalDelay {
     const windowShare = windowBytes / this.priorWindowBytes
     // Under external delay the rate falls with the window; otherwise it stays. The threshold lies in between.
     const rateShare = streams === 1 ? Math.sqrt(windowShare) : FUTILE_SHARED_RATE
+    // Streams that this member cannot see may have taken what it gave up (latency in `direct-four`).
     return knowsAllStreams && bytesPerMs < rateShare * this.#priorBytesPerMs && windowShare < FUTILE_WINDOW
   }
 

@@ -8,14 +8,14 @@ const JITTER_MS_MIN = 2
 const JITTERS_MAX = 80
 /**
  * Host stalls make a bulk sender look like a feed. A delay below this multiple of a stall may be its own queue
- * (delay-controller.test.ts).
+ * (latency in `one-stalls`).
  */
 const QUEUE_STALLS = 4
 /** A longer delay always counts as a queue, because heartbeats might wait in it. */
 const DELAY_MS_MAX = 220
 /** For this many rounds after it was application-limited, a sender may be a feed that is catching up. */
 const FEED_ROUNDS = 16
-/** A full link delivers the same rate in each round, within this fraction. */
+/** A full link delivers the same rate in each round, within this fraction (latency in `peers-slow`). */
 const STEADY = 0.03
 
 /**

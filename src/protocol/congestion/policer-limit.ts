@@ -93,12 +93,12 @@ export class PolicerLimit {
 
   /**
    * Lowers the cap. Under heavy loss, lost reports make the rate seem too low, so the next step up is larger
-   * (`policer`).
+   * (`policer-followers`).
    */
   #lower(lossRate: number, bytesPerMs: number): void {
     this.bytesPerMs = Math.max(BYTES_PER_MS_MIN, bytesPerMs * Math.max(KEPT_MIN, 1 - lossRate))
     // Keep the step until the cap has risen once: the loss may concern packets that were sent before the cap
-    // (`policer`).
+    // (`policer-followers`).
     this.#step = Math.max(this.#hasRisen ? STEP_MIN : this.#step, lossRate ** 2 / 2)
     this.#hasRisen = false
   }

@@ -2,7 +2,7 @@
 
 /** The highest loss rate that counts as random. */
 const RANDOM_MAX = 0.3
-/** The most that is added to the estimated rate for its error (`loss5-bursts`). */
+/** The most that is added to the estimated rate for its error (`loss1-rtt20`). */
 const MARGIN_MAX = 0.03
 /** The loss rates are averaged over about this many packets. */
 const MEMORY_PACKETS = 1_000
@@ -34,13 +34,13 @@ class LossRate {
 export class RandomLoss {
   readonly #uncongested = new LossRate()
   /**
-   * The loss rate of all rounds. It lowers the estimate once the path has recovered and no back-off samples it
-   * (`loss5-bursts-followers`).
+   * The loss rate of all rounds. It lowers the estimate once the path has recovered and no back-off samples it.
+   * Otherwise the sender would be slow to yield to TCP again (loss-bursts.test.ts).
    */
   readonly #overall = new LossRate()
   /**
    * The mean number of packets that are lost together. Longer bursts raise the variance of a round's loss
-   * (loss-bursts.test.ts).
+   * (latency in `frames-policer`).
    */
   #burstPackets = 1
 
@@ -51,7 +51,7 @@ export class RandomLoss {
       const together = Math.max(1, lost - sent * this.rate)
       this.#burstPackets += ((together - this.#burstPackets) * lost) / (lost + BURST_MEMORY_PACKETS)
     }
-    // Without the decay, losses that other flows once caused would count as random for ever (delay-controller.test.ts).
+    // Without the decay, losses that other flows once caused would count as random for ever (`four-q32-stalls`).
     if (isUncongested) this.#uncongested.add(sent, lost)
     else this.#uncongested.add(DECAY * sent, 0)
   }

@@ -22,7 +22,13 @@ describe('the loss that chance explains', () => {
     expect(loss.lostMax(40, true)).toBeLessThan(12)
   })
 
-  test('excludes it beside other streams, which overflow a short queue in bursts', () => {
+  test('falls soon after the path has recovered, although the sender no longer backs off', () => {
+    const loss = lossOf(1)
+    for (let round = 0; round < 100; round++) loss.add(20, 0, false)
+    expect(loss.rate).toBeLessThan(0.01)
+  })
+
+  test('excludes a burst beside other streams, which overflow a short queue in bursts', () => {
     expect(lossOf(12).lostMax(40, false)).toBeLessThan(12)
   })
 })

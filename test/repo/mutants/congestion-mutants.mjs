@@ -175,4 +175,11 @@ export const congestionMutants = [
     replace: '1',
     tests: ['test/protocol/congestion/loss-bursts.test.ts'],
   },
+  {
+    name: 'congestion: expects random loss long after it has ended',
+    file: 'src/protocol/congestion/random-loss.ts',
+    find: ', this.#overall.value)',
+    replace: ')',
+    tests: ['test/protocol/congestion/loss-bursts.test.ts'],
+  },
 ]
