@@ -10,7 +10,7 @@ const MEMORY_SAMPLES = 32
 
 /**
  * Tells a polled receiver when packets arrive much more slowly than before. Its port may have become the bottleneck,
- * and the next poll would then wait behind a whole window.
+ * and the next poll would then wait behind a whole window (limiting.test.ts).
  */
 export class ArrivalRate {
   #sampleAtMs: number | undefined

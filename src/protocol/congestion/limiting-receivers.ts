@@ -20,7 +20,8 @@ const MORE_LOSS = 0.01
 const OVERFLOW_PACKETS = 8
 const NACK_SPAN = 100
 /**
- * It also does if it is this many packets behind them. The sender then waits, until it has been silent for BACKLOG_MS.
+ * It also does if it is this many packets behind them. The sender then waits, until it has been silent for BACKLOG_MS
+ * (limiting.test.ts).
  */
 const BACKLOG_PACKETS = 16
 const BACKLOG_MS = 250
@@ -47,7 +48,8 @@ interface Poll {
  * with the longest delay, and one that loses clearly more. The `Flight` takes their progress for everybody's. The
  * others answer only polls, which serve flow control and show whether one of them has become worse.
  *
- * Overlooking the bottleneck floods its port. So a receiver is added on suspicion, and removed only by its own reports.
+ * Overlooking the bottleneck floods its port. So a receiver is added on suspicion, and removed only by its own reports
+ * (limiting-receivers.test.ts).
  */
 export class LimitingReceivers {
   /** Undefined until the second poll: every receiver answers. */

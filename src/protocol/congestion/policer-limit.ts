@@ -20,7 +20,10 @@ const STEP_MIN = 1 / 64
 const STEP_MAX = 1 / 2
 /** The cap is lifted once it is this many times the sending rate. */
 const UNUSED = 4
-/** The least share of the rate that one step keeps. A port that overflows can drop a whole interval. */
+/**
+ * The least share of the rate that one step keeps. A port that overflows can drop a whole interval
+ * (delay-controller.test.ts).
+ */
 const KEPT_MIN = 1 / 8
 /** 100 kbit/s. */
 const BYTES_PER_MS_MIN = 12.5
@@ -87,6 +90,7 @@ export class PolicerLimit {
       this.#heavy = EXCESSIVE
     } else {
       this.#lower(lossRate, bytesPerMs)
+      // The policer has become stricter, so a low cap does not disprove it (delay-controller.test.ts).
       if (lossRate >= EXCESSIVE) this.#foundBytesPerMs = this.bytesPerMs
     }
   }

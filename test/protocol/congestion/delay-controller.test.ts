@@ -272,6 +272,21 @@ describe('the congestion window', () => {
     expect(path.controller.bytesPerMsMax).toBe(Infinity)
   })
 
+  /** The cap after intervals that lose so many of 100 packets. The first is sent at 1,400 bytes per ms. */
+  function capAfter(...losses: number[]): number {
+    const policer = new PolicerLimit()
+    for (const lost of losses) policer.endRound(roundOf(100 * PACKET, 100, { lost }), 0, true)
+    return policer.bytesPerMs
+  }
+
+  test('keeps a part of its rate when whole intervals are lost', () => {
+    expect(capAfter(100, 100)).toBeCloseTo(1_400 / 8)
+  })
+
+  test('follows a policer that becomes stricter, and does not take its loss for random', () => {
+    expect(capAfter(50, 50, 75, 10)).toBeCloseTo(1_400 * 0.5 * 0.25 * 0.9)
+  })
+
   test('tests a lasting random loss for a policer only once', () => {
     const policer = new PolicerLimit()
     const capsAt = (lost: number) =>
