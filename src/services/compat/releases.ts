@@ -40,8 +40,9 @@ const ADDED: readonly (readonly [release: string, features: number])[] = [
       features.PARITY_REPAIRS,
   ],
   ['0.6', features.MINORITIES | features.CLIENTS],
+  ['0.7', features.unionOf(features.ANCESTRY, features.COMPACT_QUEUES, features.MESSAGE_WAITS)],
 ]
-const CURRENT = '0.7'
+const CURRENT = '0.8'
 
 /** Whether a member with that version, such as '0.2.0', has all these features. */
 export function supports(version: string, needed: number): boolean {
