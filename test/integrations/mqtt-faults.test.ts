@@ -143,22 +143,38 @@ test('a broker that cannot catch up disconnects its persistent sessions, which r
   expect([...new Set(reader.payloads)]).toEqual(numbers(80))
 })
 
-test('a broker stops reading from a publisher while 16 MiB wait, and then goes on', SLOW, async () => {
-  await world.serve('a', { servers: 1, log: { dir: 'log' }, packetBytes: 8_000 })
-  const x = await start('x', { ...CLIENT, packetBytes: 8_000 })
-  writer.connect(x)
-  await idle()
-  const acknowledged = () => writer.log.filter(line => line === 'puback').length
-  // No simulated time passes, so the group takes nothing.
-  for (let i = 0; i < 20; i++) {
-    writer.publish('orders', 'x'.repeat(2 ** 20), 1)
-    for (let turn = 0; turn < 4; turn++) await nextTurn()
+describe('a broker with 16 MiB of undelivered messages', SLOW, () => {
+  const MIB = 'x'.repeat(2 ** 20)
+  const acknowledged = ({ log }: Device) => log.filter(line => line === 'puback').length
+
+  async function connect(...devices: Device[]): Promise<void> {
+    await world.serve('a', { servers: 1, log: { dir: 'log' }, packetBytes: 8_000 })
+    const x = await start('x', { ...CLIENT, packetBytes: 8_000 })
+    for (const device of devices) device.connect(x)
+    await idle()
   }
-  expect(acknowledged()).toBe(16)
-  for (let i = 0; i < 40; i++) await pass(500)
-  writer.publish('orders', 'last', 1)
-  await idle()
-  expect(acknowledged()).toBe(21)
+
+  /** No simulated time passes, so the group takes nothing. */
+  async function burst(device: Device, count: number, payload = MIB): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      device.publish('orders', payload, 1)
+      for (let turn = 0; turn < 4; turn++) await nextTurn()
+    }
+  }
+
+  test.each([
+    ['', false],
+    [', also if the server has a `data` listener on the socket', true],
+  ])('stops reading from a publisher, and then goes on%s', async (_, hasListener) => {
+    await connect(writer)
+    if (hasListener) writer.socket.on('data', () => {})
+    await burst(writer, 20)
+    expect(acknowledged(writer)).toBe(16)
+    for (let i = 0; i < 40; i++) await pass(500)
+    writer.publish('orders', 'last', 1)
+    await idle()
+    expect(acknowledged(writer)).toBe(21)
+  })
 })
 
 test('a broker closes although it loses the quorum meanwhile, and reports its messages', SLOW, async () => {

@@ -47,6 +47,11 @@ export class Device {
     return this.#connection?.destroyed === false
   }
 
+  /** The broker's end of the connection. */
+  get socket(): Duplex {
+    return this.#connection!
+  }
+
   get payloads(): string[] {
     return this.log.filter(line => line.startsWith('publish')).map(line => line.split(' ')[2])
   }
