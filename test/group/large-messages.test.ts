@@ -108,3 +108,57 @@ describe('a message that takes longer than the time between two view changes', (
     expect(world.waits.d.remedy).toContain(`${name} has not agreed to the next view`)
   })
 })
+
+describe('a joiner that has waited for a large message for 30 s', { tags: 'slow' }, () => {
+  /** The message takes 10 s. */
+  it.each([
+    ['crashes', { servers: 3 }, false],
+    ['leaves', { servers: 3 }, true],
+    ['crashes with its log', { servers: 3, ...LOG }, false],
+  ])('gets in while a server %s and returns every 5 s', async (_, options, isGraceful) => {
+    const world = await groupOf({ ...options, bytesPerSecondMax: 20_000 })
+    world.groups.b.send(LARGE).catch(() => {})
+    let joinedAtMs = Number.POSITIVE_INFINITY
+    const startMs = world.nowMs
+    for (let i = 0; i < 9; i++) {
+      await world.run(4_000)
+      if (i === 1) void world.spawn('client', CLIENT).then(() => (joinedAtMs = world.nowMs))
+      if (isGraceful) await world.leave('c')
+      else world.crash('c')
+      await world.run(1_000)
+      await world.until(world.spawn('c', options))
+    }
+    expect(joinedAtMs - startMs).toBeGreaterThan(30_000)
+    expect(joinedAtMs - startMs).toBeLessThan(42_000)
+    await world.runUntil(() => hasLarge(world), 30_000)
+  })
+
+  /** The message takes 60 s. */
+  async function visitedFor(stayMs: number, disturb: (world: World) => unknown = () => {}) {
+    const world = await groupOf({ bytesPerSecondMax: 20_000 }, ['a', 'b', 'c', 'd'])
+    const message = 'x'.repeat(1_150_000)
+    void world.groups.b.send(message)
+    const startMs = world.nowMs
+    const joinsMs: number[] = []
+    disturb(world)
+    for (let i = 0; !world.logs.a.includes(`b: ${message}`); i++) {
+      expect(world.nowMs - startMs).toBeLessThan(150_000)
+      await world.run(i === 0 ? 500 : 9_000)
+      void world.spawn(`script${i}`, { ...CLIENT, receive: false }).then(async group => {
+        joinsMs.push(world.nowMs - startMs)
+        await world.sleep(stayMs)
+        await group.leave()
+      })
+    }
+    return joinsMs
+  }
+
+  it.each([0, 35_000])('does not get in when a visitor leaves after %i ms, so the message arrives', async stayMs => {
+    expect((await visitedFor(stayMs)).filter(atMs => atMs < stayMs + 55_000)).toHaveLength(1)
+  })
+
+  it('gets in when an earlier member leaves, and the message still arrives', async () => {
+    const joinsMs = await visitedFor(35_000, world => world.at(world.nowMs + 40_000, () => world.groups.d.leave()))
+    expect(joinsMs.filter(atMs => atMs > 40_000 && atMs < 42_000).length).toBeGreaterThan(3)
+  })
+})

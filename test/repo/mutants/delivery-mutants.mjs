@@ -16,6 +16,14 @@ export const deliveryMutants = [
   ],
   ['joiners wait for a stalled message', RESTARTED, 'if (bytes > message.bytes)', 'if (true)', LARGE],
   ['joiners wait for later messages too', RESTARTED, 'if (this.#hasArrived(message)) continue', '', LARGE],
+  ['joiners wait for ever beside a restarting server', RESTARTED, 'PATIENCE_MS = 30_000', 'PATIENCE_MS = 1e9', LARGE],
+  [
+    'each visitor lets the next one restart a large message',
+    RESTARTED,
+    'return left.length > 0',
+    'return false',
+    LARGE,
+  ],
   [
     'a founder leaves before a late answer',
     `${DISCOVERY}/lone-founder.ts`,
