@@ -27,6 +27,7 @@ import { invariant, messageOf, stateError, type TuttiError } from '../../base/er
 import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { follows } from '../../wire/ancestry.js'
 import { COMPACT_QUEUES, hasFeature, LARGE_STATES, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { StateSize } from '../machines/state-size.js'
@@ -246,6 +247,14 @@ export class Copy {
   get isStale(): boolean {
     if (!this.#interruption.isLeftBehind || this.version === null) return false
     return this.#suspendedAt?.view.lineage !== this.#position.view.lineage
+  }
+
+  /**
+   * Whether the copy is stale, and this member must say so. It need not if the group continues a later view of the
+   * copy's lineage. The members of that view have counted what the copy lacks, or have warned of their own copies.
+   */
+  get mustReportStale(): boolean {
+    return this.isStale && !(this.#suspendedAt !== undefined && follows(this.#position.view, this.#suspendedAt.view))
   }
 
   /**
@@ -607,13 +616,13 @@ export class Copy {
     const own = this.version ?? UNCHANGED
     const { view, index: upTo } = this.#position
     const last = this.#suspendedAt!.view
-    const { isStale } = this
+    const { mustReportStale } = this
     const report = (): void => {
       // Within a lineage, logs lose only changes that were never confirmed.
       if (!view.logged || last.lineage !== view.lineage) this.losses++
       // The entries of such a table are merged into the group's, so the application sees no discarded copy. It must
       // still learn that the changes which this copy has missed are lost.
-      if (isStale && (this.traits.salvage || this.machine.noteLoss)) this.reportStale()
+      if (mustReportStale && (this.traits.salvage || this.machine.noteLoss)) this.reportStale()
       this.#listener.onDiscarded(state)
     }
     if (own.count === 0) return undefined

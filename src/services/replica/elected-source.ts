@@ -165,7 +165,7 @@ export class ElectedSource implements StateSource {
       )
     // A lock ends when its member is excluded, so a stale table of locks loses nothing.
     const isStale = copy.isStale && !copy.machine.expendable && !copy.traits.isLeased
-    if (isStale && loss === undefined) copy.reportStale()
+    if (isStale && loss === undefined && copy.mustReportStale) copy.reportStale()
     // This comes first, because a copy that is current sends the writes that have waited.
     if (isStale || loss !== undefined) copy.noteLoss()
     copy.beginBacklog(entry.version)

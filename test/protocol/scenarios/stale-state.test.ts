@@ -69,6 +69,44 @@ describe('a replaced `state` is reported', () => {
   })
 })
 
+describe('a member that returns to the survivor of a crash with the only copy of a map', () => {
+  async function reportsAfter(meanwhile: (site: ReportingSite) => Promise<unknown>) {
+    const site = reportingSite('abc')
+    await site.open()
+    site.groups.c.on('excluded', () => {}).on('merged', () => {})
+    const drafts = await site.until(ReplicatedMap.open(site.groups.c, 'drafts'))
+    await site.until(drafts.set('letter', 1))
+    await meanwhile(site)
+    await site.until(site.boot('a'))
+    await site.run(6_000)
+    await site.untilWhole()
+    await site.until(drafts.set('card', 2))
+    expect([...drafts.keys()]).toEqual(['letter', 'card'])
+    return site.reports
+  }
+
+  async function crashBehindIt(site: ReportingSite, before = async () => {}) {
+    site.pause('c', 6_000)
+    await site.run(2_000)
+    await before()
+    site.kill('a')
+    await site.run(1_500)
+  }
+
+  test('reports nothing, because the survivor knows that the map has not changed', async () => {
+    expect(await reportsAfter(crashBehindIt)).toEqual([])
+  })
+
+  test('reports the changes that only the crashed member had', async () => {
+    const reports = await reportsAfter(async site => {
+      const theirs = await site.until(ReplicatedMap.open(site.groups.a, 'drafts'))
+      await crashBehindIt(site, () => site.until(theirs.set('lost', 3)))
+      void site.sleep(9_000).then(() => site.groups.c.acceptLoss('drafts'))
+    })
+    expect(reports).toContain('c TUTTI_STATE_LOST')
+  })
+})
+
 describe('the better copy wins', () => {
   /** d is excluded before the second order, and c after it. Both resume at the same time, and a and b are dead. */
   async function twoHeirs(seed: number) {

@@ -49,9 +49,16 @@ export const staleMutants = [
   [
     'a merged table reports nothing',
     'src/services/replica/copy.ts',
-    'if (isStale && (this.traits.salvage',
+    'if (mustReportStale && (this.traits.salvage',
     'if (false && (this.traits.salvage',
     COPIES,
+  ],
+  [
+    'a member that returns to survivors warns of a loss',
+    'src/services/replica/elected-source.ts',
+    ' && copy.mustReportStale',
+    '',
+    STATE,
   ],
   [
     'a lost id begins again after a merge',
