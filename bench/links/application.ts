@@ -138,13 +138,16 @@ export class LinkApplication {
   /** Sends the message `first`, and every later one when it is due. After a late timer, that may be several batches. */
   #feed(first: number): void {
     if (this.#isStopped) return
-    const { messageBytes } = this.#scenario
+    const { messageBytes, isOffered } = this.#scenario
     const dueMs = (serial: number): number => this.#startMs + dueMsOf(serial, this.#scenario)
     const nowMs = this.#clock.now()
     let serial = first
-    // A message that fails counts as one that has not arrived.
-    while (dueMs(serial) <= Math.max(nowMs, dueMs(first)))
-      this.#group.send(feedMessage(serial++, messageBytes)).catch(() => {})
+    // A message that fails or is refused counts as one that has not arrived.
+    while (dueMs(serial) <= Math.max(nowMs, dueMs(first))) {
+      const message = feedMessage(serial++, messageBytes)
+      if (isOffered) this.#group.offer(message)
+      else this.#group.send(message).catch(() => {})
+    }
     this.#clock.after(Math.max(0, dueMs(serial) - this.#clock.now()), () => this.#feed(serial))
   }
 

@@ -45,6 +45,8 @@ const POLICER: LinkChanges = { ...FULL_RATE, policerMbit: 10, policerKiB: 16, wa
 const FAR: LinkChanges = { ...FULL_RATE, members: 3, farMs: 10, warmUpMs: 1_000 }
 const LATER: LinkChanges = { ...FAR, warmUpMs: 12_000 }
 
+const LIGHT_AND_FAR: LinkChanges = { ...LAN, farMs: 40, intervalMs: 100, warmUpMs: 1_000 }
+
 /** Each row of one table with each row of the other, named like `feed-pause`. */
 const crossed = (first: Table, second: Table): Table =>
   Object.fromEntries(
@@ -62,6 +64,8 @@ export const EVERYDAY_CHANGES: Table = {
   ...QUIET_CROWDS,
   ...crossed(WORKLOADS, FAULTS),
   'feed-pause400': { ...feed, pauseMs: 400 },
+  'offers-far': { ...LIGHT_AND_FAR, messageBytes: 500, batchMessages: 40, isOffered: true },
+  'replies-far': { ...LIGHT_AND_FAR, messageBytes: 200, replyBytes: 50_000 },
   // The feed has 16 Mbit/s, and the port 10.
   'feed-slow': { ...feed, intervalMs: 2, slowdown: 100, queueKiB: 128, warmUpMs: 1_000, measureMs: 3_000 },
   ...crossed({ ...crossed({ feed }, { pause }), ...crossed({ frames }, { doze }) }, GROUPS),

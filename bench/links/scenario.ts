@@ -46,6 +46,8 @@ export interface LinkScenario {
   /** Makes the traffic a feed: each sender sends `batchMessages` (default: 1) at this interval, and nothing else. */
   readonly intervalMs?: number | undefined
   readonly batchMessages?: number | undefined
+  /** The feed uses `offer`, and skips the messages that are refused. They count as messages that have not arrived. */
+  readonly isOffered?: boolean | undefined
   /** Every other member answers each message of a feed with `tell`, and latency is that of the round trip. */
   readonly replyBytes?: number | undefined
   /** Each packet is delayed by up to this much more. Packets stay in order. */
@@ -92,6 +94,7 @@ export function checkScenario(scenario: LinkScenario): void {
   demand(becomesFar === undefined || Boolean(farMs), 'becomesFar needs farMs')
   demand(!(scenario.pauseMs && scenario.hasDeath), 'the last member cannot both pause and die')
   demand(!((becomesFar || scenario.hasRival) && scenario.warmUpMs < LATER_MS), `warmUpMs must be at least ${LATER_MS}`)
+  demand(!scenario.isOffered || intervalMs !== undefined, 'isOffered needs intervalMs')
   if (intervalMs === undefined) return demand(replyBytes === undefined, 'replyBytes needs intervalMs')
   demand(intervalMs > 0 && intervalMs < Infinity, 'intervalMs must be a finite number above 0')
   demand(Number.isInteger(batchMessages) && batchMessages > 0, 'batchMessages must be a whole number above 0')

@@ -11,7 +11,7 @@ import type { Path } from './path.js'
 const PACING_GAIN = 1.25
 /** Timers tick once a millisecond, and may be a tick late. */
 const BURST_MS = 2
-/** A sender that has not been blocked for a round trip plus this time is application-limited. */
+/** A sender that has not been blocked for a round trip plus this time is application-limited, and is not paced. */
 const APP_LIMITED_MS = 10
 /** A report is overdue after OVERDUE_DELAYS times the network delay, plus OVERDUE_MS for a late timer. */
 const OVERDUE_DELAYS = 2
@@ -345,10 +345,13 @@ export class CongestionControl {
     // CPU-bound processes handle large bursts best, and their delay says nothing about the bandwidth of the path.
     const pathMs = Math.max(ROUND_TRIP_MS_MIN, isCpuBound ? 0 : delayMs)
     const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
+    // Pacing by the round trip to the farthest member would spread out each burst of a light sender, also for the near
+    // members (`offers-far`, `replies-far`).
+    const unpacedBytes = this.isAppLimited ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
     // A busy event loop comes back later than the pacer has asked for, and may make up for that time (`four` with long
     // stalls).
     const lateMs = this.#pacer.hasCredit ? 0 : Math.min(nowMs - this.#pacer.readyAtMs - BURST_MS, pathMs)
-    const burstBytes = Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs)
+    const burstBytes = Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, unpacedBytes)
     this.#pacer.refill(bytesPerMs, burstBytes, nowMs, lateMs > 0 ? lateMs * bytesPerMs : 0)
     const windowMs = Math.max(ROUND_TRIP_MS_MIN, Math.min(roundTripMs, ROUND_TRIP_MS_MAX))
     this.#repairPacer.refill(Math.min(windowBytes / windowMs, bytesPerMsMax), this.#flightBytesMax, nowMs)

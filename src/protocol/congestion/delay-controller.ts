@@ -262,7 +262,7 @@ export class DelayController implements Controller {
     return !this.#mayBeBurst(isAlone) && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, isAlone)
   }
 
-  /** Whether the path loses random bursts, so that heavy loss is no sign of an overflow (`loss5-bursts-peers`). */
+  /** Whether the path loses random bursts, so that a loss says nothing about its capacity (`loss5-bursts-peers`). */
   #mayBeBurst(isAlone: boolean): boolean {
     return isAlone && this.#randomLoss.rate > LOSSY && this.#randomLoss.isBursty
   }

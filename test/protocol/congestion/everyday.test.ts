@@ -1,4 +1,4 @@
-import { simulateLinks } from 'tutti/bench'
+import { LINK_SCENARIOS, simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
 import { COMPARED, type Figure, measure, readRecords, type Score } from '../../compat/link-records.js'
 import { isWorse, LIMITS, objectionsTo, TRADES } from '../../compat/link-trades.js'
@@ -46,6 +46,15 @@ test.each(COMPARED.filter(({ name }) => CHOSEN.test(name)))(
 test.each([2, 3, 4])('a new feed does not wait for a dozing member, with seed %i', { tags: 'slow' }, async seed => {
   const { feed } = await simulateLinks(COMPARED.find(({ name }) => name === 'feed-doze/8M')!, { seed })
   expect(feed!.p99Ms).toBeLessThan(5)
+})
+
+test.each([
+  ['offers-far/208K', 20],
+  ['replies-far/208K', 40],
+])('%s is not paced, so the distant member adds only its %i ms', { tags: 'slow' }, async (name, ms) => {
+  const { feed } = await simulateLinks(LINK_SCENARIOS.find(each => each.name === name)!)
+  expect(feed!.maxMs).toBeLessThan(2)
+  expect(feed!.stragglerP99Ms).toBeLessThan(ms + 2)
 })
 
 test('every target has a scenario, and every trade has a scenario, a figure and a bound', () => {

@@ -111,6 +111,7 @@ test.each([
   [{ dozeMs: -1 }, 'dozeMs must be'],
   [{ messageBytes: 3 }, 'at least 4 bytes'],
   [{ intervalMs: undefined, replyBytes: 10 }, 'replyBytes needs intervalMs'],
+  [{ intervalMs: undefined, isOffered: true }, 'isOffered needs intervalMs'],
   [{ becomesFar: 'joining' }, 'becomesFar needs farMs'],
   [{ hasRival: true, warmUpMs: 10 }, 'warmUpMs must be'],
 ] as const)('a feed with %j is refused', async (changes, message) => {

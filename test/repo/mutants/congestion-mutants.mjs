@@ -176,6 +176,13 @@ export const congestionMutants = [
     tests: ['test/protocol/congestion/loss-bursts.test.ts'],
   },
   {
+    name: 'congestion: paces a light sender',
+    file: 'src/protocol/congestion/congestion-control.ts',
+    find: 'BURST_MS * bytesPerMs, unpacedBytes)',
+    replace: 'BURST_MS * bytesPerMs)',
+    tests: ['test/protocol/congestion/everyday.test.ts'],
+  },
+  {
     name: 'congestion: expects random loss long after it has ended',
     file: 'src/protocol/congestion/random-loss.ts',
     find: ', this.#overall.value)',
