@@ -19,16 +19,23 @@ const TOKEN = /\\.|"|(?<![\d.eE+-])-?[1-9]\d{15,}(?![\d.eE])/g
 /** A quick test: if it is false, `JSON.parse` and `parseJson` return the same. */
 export const mayHaveLargeInteger = (json: string): boolean => LONG_DIGITS.test(json)
 
+/** Whether the digits of a large integer are known to stand for a number. */
+export type IsNumber = (digits: string) => boolean
+
 /** Like `JSON.parse`, but keeps each integer that a number would change. */
-export function parseJson(json: string): unknown {
+export function parseJson(json: string, isNumber: IsNumber = () => false): unknown {
   if (!mayHaveLargeInteger(json)) return JSON.parse(json)
   let isInString = false
   const marked = json.replace(TOKEN, token => {
     if (token === '"') isInString = !isInString
-    return isInString || token === '"' || fitsNumber(token) ? token : `"${MARK}${token}"`
+    return isInString || token === '"' || fitsNumber(token) || isNumber(token) ? token : `"${MARK}${token}"`
   })
-  if (marked.length === json.length) return JSON.parse(json)
-  return JSON.parse(marked, (_key, value) =>
+  return parseMarked(marked)
+}
+
+function parseMarked(json: string): unknown {
+  if (!json.includes(MARK)) return JSON.parse(json)
+  return JSON.parse(json, (_key, value) =>
     typeof value === 'string' && value.startsWith(MARK) ? { $integer: BigInt(value.slice(MARK.length)) } : value,
   )
 }
@@ -37,22 +44,20 @@ export function parseJson(json: string): unknown {
 const fitsNumber = (digits: string): boolean =>
   String(Number(digits)) === digits && BigInt(Number(digits)) === BigInt(digits)
 
-/**
- * Like `JSON.stringify`, but writes the integers of `parseJson` as numbers.
- * @param replace  gets each other part before and after its `toJSON`, and returns what to write
- */
-export function stringifyJson(
-  value: unknown,
-  replace: (part: unknown, converted: unknown) => unknown = (_part, converted) => converted,
-): string {
-  let hasMarks = false
-  const json = JSON.stringify(value, function (this: Record<string, unknown>, key: string, converted: unknown) {
-    if (!isExactInteger(converted)) return replace(this[key], converted)
-    hasMarks = true
-    return MARK + converted.$integer
+/** Gets each part of a value that is no exact integer, before and after its `toJSON`. Returns what to write. */
+export type Replacer = (part: unknown, converted: unknown) => unknown
+
+/** Like `JSON.stringify`, but writes the integers of `parseJson` as numbers. */
+export const stringifyJson = (value: unknown, replace: Replacer = (_part, converted) => converted): string =>
+  stringifyMarked(value, replace)?.replace(MARKED, '$1')
+
+/** A copy of a value with only the types of JSON. Numbers stay numbers, and exact integers stay exact. */
+export const copyAsJson = (value: unknown, replace: Replacer): unknown => parseMarked(stringifyMarked(value, replace))
+
+const stringifyMarked = (value: unknown, replace: Replacer): string =>
+  JSON.stringify(value, function (this: Record<string, unknown>, key: string, converted: unknown) {
+    return isExactInteger(converted) ? MARK + converted.$integer : replace(this[key], converted)
   })
-  return hasMarks ? json.replace(MARKED, '$1') : json
-}
 
 const isExactInteger = (value: unknown): value is ExactInteger =>
   typeof (value as ExactInteger | null)?.$integer === 'bigint' && Object.keys(value as object).length === 1

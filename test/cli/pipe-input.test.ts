@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { join } from 'tutti'
+import { TopicBus } from 'tutti/bus'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { freePort } from '../ports.js'
@@ -59,6 +60,36 @@ test('a map keeps a 64-bit integer, and `if` and `previous` match whatever `get`
   }
   const misspelt = '{"op":"updateMany","entries":[{"key":"k","vaule":1}]}'
   expect(await exchange(misspelt, 'error')).toContain('unknown field vaule (did you mean value?)')
+})
+
+test('a large number that the pipe has printed is written back as a number, and an exact integer as such', async () => {
+  const { group, next, exchange } = await shop('--map', 'jobs', '--watch', 'watched')
+  const map = await ReplicatedMap.open(group, 'jobs')
+  const [createdAt, seenAt, sentAt] = [123, 125, 127].map(ms => (1_798_900_000_000 + ms) * 1e6)
+  const exact = (number: number) => ({ $integer: BigInt(String(number)) })
+  const write = async (json: string) => {
+    await exchange(`{"op":"set","key":"copy","value":${json}}`)
+    await map.sync()
+    return map.get('copy')
+  }
+  expect(await write(`${createdAt}`)).toEqual(exact(createdAt))
+
+  await map.set('job', { createdAt, id: { $integer: BigInt(ID) } })
+  await exchange('{"op":"sync"}')
+  const record = `{"createdAt":${createdAt},"id":${ID}}`
+  expect(await exchange('{"op":"get","key":"job"}')).toContain(record)
+  expect(await write(record)).toEqual(map.get('job'))
+
+  await map.set('watched', [-seenAt])
+  await next('entry')
+  await exchange('{"op":"subscribe","pattern":"times"}', 'subscribed')
+  await new TopicBus(group).publish('times', sentAt)
+  await next('publication')
+  expect(await write(`[${-seenAt},${sentAt},${seenAt}]`)).toEqual([-seenAt, sentAt, exact(seenAt)])
+
+  await map.set('watched', exact(createdAt))
+  await next('entry')
+  expect(await write(`${createdAt}`)).toEqual(exact(createdAt))
 })
 
 test('topics, transactions and the meta of a stream keep a 64-bit integer', async () => {

@@ -1,5 +1,5 @@
 import type { Departure, ErrorCode, Member, Message, Order, View } from 'tutti'
-import { stringifyJson } from '../json.js'
+import { type IsNumber, stringifyJson } from '../json.js'
 import { checkOp, fieldsOf, withExactIntegers } from './command-fields.js'
 import type { Fields } from './extension.js'
 import { badCommand, commandError, dataJson, dataOf, stringOf } from './fields.js'
@@ -75,19 +75,19 @@ export function sizeOf(command: Queued): number {
 const ORDERS = ['fifo', 'causal', 'total']
 
 /** Never throws: an invalid line becomes a refusal, with the id of the line if it has one. */
-export function parseCommand(line: string): MessageCommand {
+export function parseCommand(line: string, isNumber?: IsNumber): MessageCommand {
   let id: string | undefined
   try {
     const fields = fieldsOf(line)
     if (typeof fields.id === 'string' && fields.op !== 'snapshot') id = fields.id
-    return commandOf(fields, id, line)
+    return commandOf(fields, id, line, isNumber)
   } catch (error) {
     const { code, message } = commandError(error)
     return { op: 'refused', code, message, id }
   }
 }
 
-function commandOf(fields: Fields, id: string | undefined, line: string): MessageCommand {
+function commandOf(fields: Fields, id: string | undefined, line: string, isNumber?: IsNumber): MessageCommand {
   const op = checkOp(fields)
   if (op === 'stats' || op === 'leave' || op === 'reform') return { op }
   if (op === 'snapshot') return { op, data: dataOf(fields), request: requestOf(fields), after: afterOf(fields) }
@@ -95,7 +95,7 @@ function commandOf(fields: Fields, id: string | undefined, line: string): Messag
   if (fields.id !== id) throw badCommand('`id` must be a string')
   if (op === 'send') return parseSend(fields, id)
   if (op === 'tell') return { op, id, data: dataOf(fields), to: stringOf(fields, 'to', 'the name of a member') }
-  return { op: 'extension', name: op, fields: withExactIntegers(fields, line), bytes: line.length, id }
+  return { op: 'extension', name: op, fields: withExactIntegers(fields, line, isNumber), bytes: line.length, id }
 }
 
 function requestOf({ request }: Fields): number {

@@ -1,6 +1,6 @@
 // Which commands the pipe has, and which fields each of them takes.
 import { unknownName, warnOfUnknownOptions } from '../../base/unknown-options.js'
-import { mayHaveLargeInteger, parseJson } from '../json.js'
+import { type IsNumber, mayHaveLargeInteger, parseJson } from '../json.js'
 import type { Fields, OpFields } from './extension.js'
 import { EXTENSIONS } from './extensions.js'
 import { badCommand } from './fields.js'
@@ -63,9 +63,9 @@ export function checkOp(fields: Fields): string {
 }
 
 /** The fields of `line`, with large integers in the program's own values read exactly. */
-export function withExactIntegers(fields: Fields, line: string): Fields {
+export function withExactIntegers(fields: Fields, line: string, isNumber?: IsNumber): Fields {
   if (!mayHaveLargeInteger(line)) return fields
-  const exact = parseJson(line) as Fields
+  const exact = parseJson(line, isNumber) as Fields
   const carriers = CARRIERS.filter(name => fields[name] !== undefined)
   return { ...fields, ...Object.fromEntries(carriers.map(name => [name, exact[name]])) }
 }

@@ -1,8 +1,10 @@
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
 import type { Member, Message, TuttiError } from 'tutti'
+import { mayHaveLargeInteger } from '../json.js'
 import { eventLine, messageLine, senderFields, toldLine } from './codec.js'
 import { IndexMap } from './index-map.js'
+import { PrintedNumbers } from './printed-numbers.js'
 
 /** The lines of one turn of the event loop are written together, up to this many characters. */
 const BATCH_CHARS_MAX = 65_536
@@ -18,6 +20,7 @@ export class EventOutput {
   /** Number of the last message. */
   messageN = 0
   readonly indexes = new IndexMap()
+  readonly numbers = new PrintedNumbers()
   #batch = ''
   #batchAtMs = 0
   #isScheduled = false
@@ -48,7 +51,9 @@ export class EventOutput {
   }
 
   event(event: string, fields: object = {}): void {
-    this.#add(eventLine(event, ++this.#n, this.#time(), fields))
+    const line = eventLine(event, ++this.#n, this.#time(), fields)
+    if (mayHaveLargeInteger(line)) this.numbers.note(fields)
+    this.#add(line)
   }
 
   /** Writes an `error` event, with the id of the command that has failed. */

@@ -3,7 +3,8 @@ import { TuttiError } from 'tutti'
 import { ReplicatedMap, type WriteOptions } from 'tutti/map'
 import { abortable } from '../../base/async.js'
 import { unknownName } from '../../base/unknown-options.js'
-import { plain } from '../values.js'
+import { parseJson } from '../json.js'
+import { plain, toJson } from '../values.js'
 import type { Fields, Pipe, PipeExtension } from './extension.js'
 import { badCommand, stringOf } from './fields.js'
 import { withTimeout } from './timeout.js'
@@ -107,7 +108,8 @@ async function updateMany(map: ReplicatedMap<unknown>, fields: Fields, signal: A
 }
 
 /** A program knows a value only as `get` prints it, and a number in JavaScript may print like an exact integer. */
-const printsAs = (value: unknown, given: unknown): boolean => isDeepStrictEqual(plain(value), plain(given))
+const printsAs = (value: unknown, given: unknown): boolean => isDeepStrictEqual(printed(value), printed(given))
+const printed = (value: unknown): unknown => (value === undefined ? undefined : parseJson(toJson(value)))
 
 /** A misspelt `value` would delete the entry, so other fields are refused. */
 function updatesIn({ entries }: Fields): Fields[] {

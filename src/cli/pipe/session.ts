@@ -121,7 +121,7 @@ export class PipeSession {
   }
 
   read(line: InputLine): void {
-    if ('text' in line) this.#execute(parseCommand(line.text))
+    if ('text' in line) this.#execute(parseCommand(line.text, this.#output.numbers.has))
     else this.#output.failure(badCommand(line.fault))
   }
 
