@@ -1,13 +1,13 @@
 // `npm run hashes -- BASE [OTHER]` runs the same seeds of the simulator at two commits, and compares `sim.hash`. Equal
 // hashes mean that every datagram and event was the same, at the same simulated time.
-import { spawnSync } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { InvalidArgumentError, Option, program } from 'commander'
 import { WORKLOADS } from '../build/src/cli/sim.js'
 import { withReleases } from '../test/compat/load-releases.mjs'
+import { flagsOf, isPossible, VARIANTS } from '../test/sim/variants.mjs'
 
 const ROOT = join(import.meta.dirname, '..')
-const VARIANTS = ['plain', 'logs', 'mixed']
 
 function wholeNumber(text) {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a whole number of at least 1.')
@@ -19,13 +19,14 @@ program
   .argument('<base>', 'a commit')
   .argument('[other]', 'another commit (default: the working tree)')
   .addOption(new Option('--workloads <names...>', 'the workloads to run').choices(WORKLOADS).default(WORKLOADS, 'all'))
-  .addOption(
-    new Option('--variants <names...>', 'without flags, with --logs, or with --release of the newest release')
-      .choices(VARIANTS)
-      .default(VARIANTS, 'all'),
+  .addOption(new Option('--variants <names...>', 'the variants to run').choices(VARIANTS).default(VARIANTS, 'all'))
+  .option(
+    '--seed <first>',
+    'the first seed of the first variant; each further variant takes the next seeds',
+    wholeNumber,
+    1,
   )
-  .option('--seed <first>', 'the first seed', wholeNumber, 1)
-  .option('--seeds <count>', 'the number of seeds of each workload and variant', wholeNumber, 20)
+  .option('--seeds <count>', 'the number of seeds of each workload and variant', wholeNumber, 3)
   .parse()
 const { workloads, variants, seed, seeds } = program.opts()
 
@@ -37,30 +38,40 @@ function commitOf(name) {
   return stdout.trim()
 }
 
-function hashesAt(dir, flags) {
-  const args = [join(dir, 'dist/src/cli/main.js'), 'sim', ...flags, '--seed', seed, '--seeds', seeds, '--json']
-  const { stdout, stderr } = spawnSync(process.execPath, args.map(String), { encoding: 'utf8', maxBuffer: Infinity })
-  // A run that breaks a guarantee has a hash too.
-  if (!stdout) program.error(`error: tutti sim ${flags.join(' ')} has failed in ${dir}:\n${stderr}`, { exitCode: 2 })
-  return JSON.parse(stdout).hashes
+/** Resolves with the hashes, or with the error output if the simulator itself has failed. */
+function simulate(dir, flags) {
+  const args = [join(dir, 'dist/src/cli/main.js'), 'sim', ...flags, '--seeds', String(seeds), '--json']
+  return new Promise(resolve =>
+    // A run that breaks a guarantee has a hash too, so the exit code does not matter.
+    execFile(process.execPath, args, { maxBuffer: Infinity }, (error, stdout, stderr) =>
+      resolve(stdout ? { hashes: JSON.parse(stdout).hashes } : { failure: `${dir}:\n${stderr || error}` }),
+    ),
+  )
 }
 
 const commits = program.args.map(commitOf)
-const [dirs, release] = await withReleases(({ buildRelease, PREVIOUS_RELEASE }) => [
-  commits.map(commit => buildRelease(commit)),
-  variants.includes('mixed') ? buildRelease(PREVIOUS_RELEASE) : undefined,
-])
-const flagsOf = { plain: [], logs: ['--logs'], mixed: ['--release', release] }
+const [base, other = ROOT] = await withReleases(({ buildRelease }) => commits.map(commit => buildRelease(commit)))
 
-for (const workload of workloads)
-  for (const variant of variants) {
-    const flags = ['--workload', workload, ...flagsOf[variant]]
-    const [before, after] = [dirs[0], dirs[1] ?? ROOT].map(dir => hashesAt(dir, flags))
-    const changed = before.flatMap((hash, i) => (hash === after[i] ? [] : seed + i))
-    if (changed.length === 0) console.log(`equal      ${workload}, ${variant}`)
-    else {
-      process.exitCode = 1
-      console.log(`DIFFERENT  ${workload}, ${variant}: ${changed.length} of ${seeds} seeds`)
-      console.log(`           tutti sim ${flags.join(' ')} --seed ${changed[0]} --trace run.txt`)
-    }
+async function compare(workload, variant, first) {
+  const flags = ['--workload', workload, ...(await flagsOf(variant))]
+  const [before, after] = await Promise.all([base, other].map(dir => simulate(dir, [...flags, '--seed', `${first}`])))
+  const failure = before.failure ?? after.failure
+  if (failure !== undefined) {
+    process.exitCode = 2
+    return console.log(
+      `FAILED     ${workload}, ${variant}: tutti sim ${flags.join(' ')} --seed ${first}, in ${failure}`,
+    )
   }
+  const changed = before.hashes.flatMap((hash, i) => (hash === after.hashes[i] ? [] : first + i))
+  if (changed.length === 0) return console.log(`equal      ${workload}, ${variant}`)
+  process.exitCode ??= 1
+  console.log(`DIFFERENT  ${workload}, ${variant}: ${changed.length} of ${seeds} seeds`)
+  console.log(`           tutti sim ${flags.join(' ')} --seed ${changed[0]} --trace run.txt`)
+}
+
+if (!workloads.some(workload => variants.some(variant => isPossible(workload, variant))))
+  program.error('error: none of these workloads has one of these variants', { exitCode: 2 })
+// With the same seeds, all variants would have the same few schedules of faults.
+for (const workload of workloads)
+  for (const [i, variant] of variants.entries())
+    if (isPossible(workload, variant)) await compare(workload, variant, seed + i * seeds)

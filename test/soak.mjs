@@ -3,57 +3,22 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Argument, Option, program } from 'commander'
 import { WORKLOADS } from '../build/src/cli/sim.js'
-import { withReleases } from './compat/load-releases.mjs'
-
-/** The flags of `tutti sim` for each variant of a workload. `releaseDir` replaces the value of `--release`. */
-const VARIANTS = {
-  '': [],
-  congested: ['--congested'],
-  sealed: ['--sealed'],
-  logs: ['--logs'],
-  followers: ['--voters-max', '3'],
-  'followers-congested': ['--voters-max', '3', '--congested'],
-  servers: ['--servers', '3', '--no-logs'],
-  seats: ['--servers', '3', '--logs'],
-  majority: ['--servers', '3', '--logs', '--confirm', 'majority'],
-  'majority-congested': ['--servers', '3', '--logs', '--confirm', 'majority', '--congested'],
-  'majority-followers': ['--servers', '3', '--logs', '--confirm', 'majority', '--voters-max', '3'],
-  everything: ['--servers', '3', '--logs', '--voters-max', '3', '--sealed', '--congested'],
-  mixed: ['--release', 'newest'],
-  'mixed-seats': ['--servers', '3', '--logs', '--release', 'newest'],
-  'mixed-majority': ['--servers', '3', '--logs', '--confirm', 'majority', '--release', 'newest'],
-  'mixed-0.2': ['--release', '0.2'],
-  'mixed-seats-0.2': ['--servers', '3', '--logs', '--release', '0.2'],
-}
-
-/** Byzantine groups have neither followers nor `servers`, and the members of `recovery` always keep logs. */
-const isPossible = (workload, variant) =>
-  workload === 'byzantine'
-    ? !VARIANTS[variant].some(flag => flag === '--voters-max' || flag === '--servers')
-    : workload !== 'recovery' || (variant !== 'logs' && variant !== 'servers')
+import { flagsOf, isPossible, VARIANTS } from './sim/variants.mjs'
 
 const sim =
   (workload, variant) =>
   async ({ seed, seeds }) => {
-    const count = (variant === '' ? 2_000 : 500) / (workload === 'backpressure' ? 4 : 1)
-    const flags = [...VARIANTS[variant]]
-    if (flags.at(-2) === '--release') flags.push(await releaseDir(flags.pop()))
+    const count = (variant === 'plain' ? 2_000 : 500) / (workload === 'backpressure' ? 4 : 1)
     const run = ['--workload', workload, '--seed', seed, '--seeds', seeds ?? String(count)]
-    return ['dist/src/cli/main.js', 'sim', ...run, ...flags]
+    return ['dist/src/cli/main.js', 'sim', ...run, ...(await flagsOf(variant))]
   }
-
-/** Builds the newest release or 0.2 from the git history, and returns its directory. */
-const releaseDir = name =>
-  withReleases(({ buildRelease, PREVIOUS_RELEASE, V0_2 }) =>
-    buildRelease({ newest: PREVIOUS_RELEASE, 0.2: V0_2 }[name]),
-  )
 
 /** For each part, the arguments of `node`. */
 const PARTS = {
   ...Object.fromEntries(
-    Object.keys(VARIANTS).flatMap(variant =>
+    VARIANTS.flatMap(variant =>
       WORKLOADS.filter(workload => isPossible(workload, variant)).map(workload => [
-        `seeds:${workload}${variant && `-${variant}`}`,
+        `seeds:${workload}${variant === 'plain' ? '' : `-${variant}`}`,
         sim(workload, variant),
       ]),
     ),

@@ -1,0 +1,43 @@
+// The variants in which `npm run soak` and `npm run hashes` run each workload of the simulator.
+import { withReleases } from '../compat/load-releases.mjs'
+
+/** The flags of `tutti sim` for each variant of a workload. The value of `--release` names a release. */
+const FLAGS = {
+  plain: [],
+  congested: ['--congested'],
+  sealed: ['--sealed'],
+  logs: ['--logs'],
+  followers: ['--voters-max', '3'],
+  'followers-congested': ['--voters-max', '3', '--congested'],
+  servers: ['--servers', '3', '--no-logs'],
+  seats: ['--servers', '3', '--logs'],
+  majority: ['--servers', '3', '--logs', '--confirm', 'majority'],
+  'majority-congested': ['--servers', '3', '--logs', '--confirm', 'majority', '--congested'],
+  'majority-followers': ['--servers', '3', '--logs', '--confirm', 'majority', '--voters-max', '3'],
+  everything: ['--servers', '3', '--logs', '--voters-max', '3', '--sealed', '--congested'],
+  mixed: ['--release', 'newest'],
+  'mixed-seats': ['--servers', '3', '--logs', '--release', 'newest'],
+  'mixed-majority': ['--servers', '3', '--logs', '--confirm', 'majority', '--release', 'newest'],
+  'mixed-0.2': ['--release', '0.2'],
+  'mixed-seats-0.2': ['--servers', '3', '--logs', '--release', '0.2'],
+}
+
+export const VARIANTS = Object.keys(FLAGS)
+
+/** Byzantine groups have neither followers nor `servers`, and the members of `recovery` always keep logs. */
+export const isPossible = (workload, variant) =>
+  workload === 'byzantine'
+    ? !FLAGS[variant].some(flag => flag === '--voters-max' || flag === '--servers')
+    : workload !== 'recovery' || (variant !== 'logs' && variant !== 'servers')
+
+/** Builds the release that the variant needs from the git history. */
+export async function flagsOf(variant) {
+  const flags = [...FLAGS[variant]]
+  if (flags.at(-2) === '--release') flags.push(await releaseDir(flags.pop()))
+  return flags
+}
+
+const releaseDir = name =>
+  withReleases(({ buildRelease, PREVIOUS_RELEASE, V0_2 }) =>
+    buildRelease({ newest: PREVIOUS_RELEASE, 0.2: V0_2 }[name]),
+  )
