@@ -9,6 +9,21 @@ permissions:
   contents: read
 
 jobs:
+  static:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '20'
+          cache: npm
+      - run: npm ci
+      - run: npm run typecheck
+      # This includes the import rules.
+      - run: npm run lint
+      - run: npm run check:package
+
   test:
     strategy:
       fail-fast: false

@@ -1,4 +1,4 @@
-name: Nightly simulation
+name: Nightly
 
 on:
   schedule:
@@ -80,3 +80,27 @@ jobs:
         with:
           name: drill
           path: drill.tar.gz
+
+  full:
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    # .ci/run installs Debian's packages, and builds network namespaces as root.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The compatibility tests build earlier releases.
+          fetch-depth: 0
+      # The checkout belongs to the runner's user.
+      - run: git config --global --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: .ci/run
+      # Some mutants are caught only by tests with the servers that .ci/run has installed.
+      - name: Run tonight's sample of the mutants
+        if: ${{ !cancelled() }}
+        run: npm run mutants -- --every 20 --offset "$GITHUB_RUN_NUMBER"

@@ -1,6 +1,6 @@
 // `npm run mutants [-- PART OF A NAME OR PATH ...]` applies each mutant to a copy of the build, and prints the first test
-// that fails. It exits with 1 if a mutant survives. `--every N` takes a sample, and `--quick` uses only the tests of
-// `npm test`.
+// that fails. It exits with 1 if a mutant survives. `--every N` takes a sample, which `--offset K` shifts. `--quick`
+// uses only the tests of `npm test`.
 import {
   cpSync,
   mkdtempSync,
@@ -106,12 +106,16 @@ async function failureWith({ file, code, tests }) {
 }
 
 const { values, positionals: parts } = parseArgs({
-  options: { quick: { type: 'boolean' }, every: { type: 'string', default: '1' } },
+  options: {
+    quick: { type: 'boolean' },
+    every: { type: 'string', default: '1' },
+    offset: { type: 'string', default: '0' },
+  },
   allowPositionals: true,
 })
 const chosen = mutants
   .filter(({ name, file }) => parts.length === 0 || parts.some(part => name.includes(part) || file.includes(part)))
-  .filter((_, i) => i % Number(values.every) === 0)
+  .filter((_, i) => (i + Number(values.offset)) % Number(values.every) === 0)
   .map(mutant => ({ ...mutant, code: mutate(mutant) }))
 if (chosen.length === 0) throw new Error(`no mutant matches ${parts.join(' or ')}`)
 
