@@ -93,7 +93,11 @@ const everyStage = {
   hookTimeout: 120_000,
   // The default of one second is less than a process needs to start on a busy machine.
   expect: { poll: { timeout: 60_000, interval: 20 } },
-  setupFiles: ['test/warnings/guard.ts', ...(process.env.MUTANT === '1' ? ['test/repo/mutants/cpu-limit.mjs'] : [])],
+  setupFiles: [
+    'test/repo/tiers/cpu-time.ts',
+    'test/warnings/guard.ts',
+    ...(process.env.MUTANT === '1' ? ['test/repo/mutants/cpu-limit.mjs'] : []),
+  ],
   provide: { isRealTime: true },
 }
 
