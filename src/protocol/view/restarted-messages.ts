@@ -29,9 +29,9 @@ interface RestartedMessage {
  * view changes would never arrive. The coordinator prevents that by admitting no newcomer while such a message makes
  * progress (membership/discovery/admission.ts).
  *
- * A server that keeps restarting would prolong that wait for ever. So after PATIENCE_MS, the next restart of the message
- * lets the newcomers in, which costs the message little. The departure of a newcomer does not count as such a restart.
- * Otherwise each batch of visitors would let the next one in, and the message would never arrive.
+ * A server that keeps restarting would prolong that wait for ever. So after PATIENCE_MS, the next restart of the
+ * message lets the newcomers in, which costs the message little. The departure of a newcomer does not count as such a
+ * restart. Otherwise each batch of visitors would let the next one in, and the message would never arrive.
  *
  * Senders announce nothing. If a stream ends within a message, every receiver knows that the sender's next stream
  * begins with that message (`Views.install`).
