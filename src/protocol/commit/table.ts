@@ -104,6 +104,11 @@ export class TransactionTable {
     }
   }
 
+  /** Whether the transaction is unfinished, or its outcome is still kept. */
+  knows(id: string): boolean {
+    return this.entries.has(id) || this.finished.get(id) !== undefined
+  }
+
   /** Undefined if the transaction is undecided or unknown. */
   outcome(id: string): Outcome | undefined {
     const decision = this.entries.get(id)?.decision

@@ -277,7 +277,7 @@ export class TransactionManager implements SessionOwner {
     const { table } = this
     const { lineage } = this.#host.context.view!
     const { ids = [], finished = 0, lossCount = 0 } = this.#abandoned ?? {}
-    const isUnknown = (id: string): boolean => !table.entries.has(id) && table.outcome(id) === undefined
+    const isUnknown = (id: string): boolean => !table.knows(id)
     // The table would still have these calls if they had begun, and now they no longer can.
     if (
       lineage === this.#lineage &&
@@ -374,7 +374,10 @@ export class TransactionManager implements SessionOwner {
     // The restores come first, because *open* can abort what they decide.
     for (const operation of this.#restores) session.batcher.add(operation)
     session.batcher.add(['open', session.id, this.resource !== undefined && this.#refusal === undefined])
-    for (const operation of this.#losses.flatMap(lossOf)) session.batcher.add(operation)
+    // T13: another participant may have committed a part that the table does not know. A retry with its id would abort
+    // it here, and may be waiting for this very *open*. So the id is marked as lost in the same change.
+    const unknown = this.#host.isExtended ? this.#recovered.filter(id => !this.table.knows(id)) : []
+    for (const operation of [...this.#losses, ...unknown].flatMap(lossOf)) session.batcher.add(operation)
     return session
   }
 

@@ -225,3 +225,39 @@ describe.each(SEEDS)('an undecided transaction aborts, and nobody reports a loss
     expect([await site.until(orders.c.outcome('x')), site.reports]).toEqual(['aborted', []])
   })
 })
+
+describe('east has committed, west is prepared, and the group loses its history', () => {
+  test.each(['waits for west', 'comes later'])('a retry that %s leaves the part of west alone (T13)', async when => {
+    const site = reportingSite('abc', { servers: 3 })
+    const [prepared, committed] = [new Set<string>(), new Set<string>()]
+    let isWestSlow = true
+    const open = (name: string) =>
+      transactions(site.groups[name], 'transfers', {
+        recover: () => (prepared.has(name) ? ['x'] : []),
+        prepare() {
+          if (committed.has(name)) throw new Error('duplicate key')
+          prepared.add(name)
+        },
+        async commit() {
+          if (name === 'b' && isWestSlow) await new Promise(() => {})
+          if (prepared.delete(name)) committed.add(name)
+        },
+        abort: () => void prepared.delete(name),
+      })
+    const transfer = (east: Transactions) =>
+      east.waitFor(['a', 'b']).then(() => east.transaction({ a: -300, b: 300 }, { id: 'x' }))
+    await site.open()
+    await site.until(Promise.all([open('a').then(transfer), open('b')]))
+    await site.run(500)
+    site.kill('abc')
+    isWestSlow = false
+    await site.until(site.boot('abc'))
+    const east = await site.until(open('a'))
+    if (when === 'comes later') await site.until(open('b').then(() => site.sleep(2_000)))
+    const retry = transfer(east).catch(error => error)
+    if (when === 'waits for west') await site.until(site.sleep(500).then(() => open('b')))
+    expect(await site.until(retry)).toMatchObject(UNKNOWN)
+    await site.run(2_000)
+    expect([[...committed], [...prepared], site.reports]).toEqual([['a'], ['b'], [`b ${UNKNOWN.code}`]])
+  })
+})

@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { PoolConfig } from 'pg'
+import { join as joinGroup } from 'tutti'
 import { postgres, type Work } from 'tutti/postgresql'
+import { transactions } from 'tutti/transactions'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/async.js'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
@@ -341,6 +343,38 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
       before + 300,
       [],
     ])
+  })
+
+  test('a retry does not roll back the part of a transaction whose outcome the group has lost (T13)', async () => {
+    const [id, before] = [randomUUID(), await total()]
+    /** A new group without logs. `commit` can replace the handler of west. */
+    async function startBanks(commit?: () => Promise<void>) {
+      const network = { interface: '127.0.0.1', port: freePort(), expect: 2, failureTimeoutMs: 30_000, waiting() {} }
+      const errors: string[] = []
+      const groups = await Promise.all(BANKS.map(name => joinGroup('bank', { name, ...network })))
+      const databases = BANKS.map(name => postgres({ connectionString: server.url(name) }, deposit))
+      if (commit) databases[1].commit = commit
+      const stop = async () => {
+        await Promise.all(groups.map(group => group.leave()))
+        await Promise.all(databases.map(database => database.close()))
+      }
+      for (const group of groups) group.on('error', ({ code }) => errors.push(`${group.self.name} ${code}`))
+      const east = await transactions(groups[0], 'transfers', databases[0])
+      const result = east.waitFor(BANKS).then(() => east.transaction({ east: -300, west: 300 }, { id }))
+      const settled = result.catch(error => error)
+      await transactions(groups[1], 'transfers', databases[1])
+      return { result: await settled, errors, stop }
+    }
+
+    const first = await startBanks(() => new Promise(() => {}))
+    await expect.poll(total).toBe(before - 300)
+    await first.stop()
+    const second = await startBanks()
+    onTestFinished(second.stop)
+    expect(second.result).toMatchObject({ code: 'ERR_TUTTI_FATE_UNKNOWN' })
+    await expect.poll(() => second.errors).toEqual(['west ERR_TUTTI_FATE_UNKNOWN'])
+    await server.query('west', `COMMIT PREPARED '${(await prepared())[0].gid}'`)
+    expect([await total(), await prepared()]).toEqual([before, []])
   })
 
   test(`transfers keep the total through ${ROUNDS} rounds of kill -9`, { timeout: 600_000 }, async () => {
