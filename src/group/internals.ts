@@ -12,6 +12,7 @@ import type { StateCallOptions, Verification } from '../services/replica/adminis
 import type { ReplicaManager } from '../services/replica/manager.js'
 import type { CommitService } from '../services/transactions/service.js'
 import { mayConfirm } from '../wire/minority.js'
+import type { AgreedView } from '../wire/view-codec.js'
 import { type ModeServices, trusted } from './mode.js'
 import type { WindDown } from './wind-down.js'
 
@@ -103,6 +104,11 @@ export class GroupInternals {
    */
   get reachesQuorum(): boolean {
     return this.#context.reachesQuorum
+  }
+
+  /** The engine's view, which can be ahead of the application's. Null while this member has none. */
+  get latestView(): AgreedView | null {
+    return this.#context.latestView
   }
 
   /** Whether the view is a quorum of `servers`, so that safe sends need not wait for more members. */

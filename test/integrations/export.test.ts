@@ -2,8 +2,10 @@ import type { Group, Waiting } from 'tutti'
 import { type Export, type Exported, type ExportStream, exportTo } from 'tutti/export'
 import { SeededRandom, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { ExportBacklog } from '../../src/integrations/export/backlog.js'
 import { listen, membersOf, newWorld } from '../setup/world.js'
 import { SOAK } from '../tier.js'
+import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
 
 let sim: Simulation
 let stream: TestStream
@@ -227,6 +229,70 @@ describe('an export that fails', () => {
     each.on('failed', ({ message }) => failures.push(message))
     return failures
   }
+
+  describe('because the others have restarted without the backlog of a stalled member', () => {
+    /** @param isTaken  the stream takes the backlog while c stalls */
+    async function stall(isTaken = false) {
+      const start = (name: string) => sim.join('orders', { name, servers: 3, logger: guardedLogger() })
+      const groups = [...(await Promise.all([...'ab'].map(start))), await start('c')]
+      const append: ExportStream['append'] = messages =>
+        isTaken ? sim.sleep(1_500).then(() => stream.append(messages)) : new Promise(() => {})
+      const slow = { name: stream.name, last: () => stream.last(), append }
+      const exports = groups.map((group, i) => exportTo(group, i < 2 ? slow : stream))
+      await sim.until(Promise.all(exports.map(each => each.ready)))
+      await sim.run(3_000)
+      const failures = exports.map(failuresOf)[2]
+      await sim.until(groups[0].send('order', SAFE))
+      await sim.run(50)
+      const flushed = exports[2].flush().then(
+        () => 'resolved',
+        ({ code }) => code,
+      )
+      sim.pause('c', 10_000)
+      await sim.run(2_000)
+      for (const name of 'ab') sim.crash(name)
+      const restarted = await Promise.all([...'ab'].map(start))
+      openAll(restarted)
+      return { a: restarted[0], flushed, failures, own: exports[2] }
+    }
+
+    beforeEach(() => allowWarnings('TUTTI_STATE_DISCARDED'))
+
+    test.each([true, false])('rejects `flush`, and goes on (later messages: %s)', async hasLater => {
+      const { a, flushed, failures, own } = await stall()
+      if (hasLater) await sim.until(a.send('later', SAFE))
+      expect(await sim.until(flushed)).toBe('ERR_TUTTI_FATE_UNKNOWN')
+      await sim.until(own.flush())
+      await sim.until(
+        a
+          .send('last', SAFE)
+          .then(() => sim.sleep(100))
+          .then(() => own.flush()),
+      )
+      expect(failures.at(-1)).toContain('may lack messages that only this member still had')
+      expect(stream.texts).toEqual(hasLater ? ['later', 'last'] : ['last'])
+    })
+
+    test('reports it also if the stream has a later message that this member has never received', () => {
+      let losses = 0
+      const backlog = new ExportBacklog(1_000, () => losses++)
+      const add = (token: bigint) => backlog.add({ token, from: 'a', data: new Uint8Array() })
+      for (const token of [1n, 2n]) add(token)
+      backlog.markInherited()
+      add(100n)
+      backlog.store(100n)
+      add(101n)
+      backlog.markInherited()
+      expect(losses).toBe(0)
+      backlog.store(200n)
+      expect(losses).toBe(1)
+    })
+
+    test('reports nothing if the stream has taken the backlog in time', { tags: 'slow' }, async () => {
+      const { flushed, failures } = await stall(true)
+      expect([await sim.until(flushed), failures, stream.texts]).toEqual(['resolved', [], ['order']])
+    })
+  })
 
   test('reports it once, and tries again', { tags: 'slow' }, async () => {
     const [a] = await membersOf(sim, ['a', 'b'])

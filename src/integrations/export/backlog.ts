@@ -1,4 +1,5 @@
 import { decodeMulti, encode } from '@msgpack/msgpack'
+import { NOTHING } from '../../base/async.js'
 import { Fifo } from '../../runtime/fifo.js'
 
 /** A message on its way to the stream. */
@@ -30,10 +31,15 @@ export class ExportBacklog {
   dropped = 0n
   #messages = new Fifo<Exported>()
   #bytes = 0
+  /** The messages up to this token come from a lineage that the group does not continue. */
+  #inheritedUpTo = 0n
   readonly #bytesMax: number
+  readonly #onLoss: () => void
 
-  constructor(bytesMax: number) {
+  /** @param onLoss  called when inherited messages are removed, although the stream may lack them */
+  constructor(bytesMax: number, onLoss: () => void = NOTHING) {
     this.#bytesMax = bytesMax
+    this.#onLoss = onLoss
   }
 
   /** Adds the next message. If there is no room, removes the oldest ones. */
@@ -51,9 +57,17 @@ export class ExportBacklog {
 
   /** Records that the stream has every message up to this token, including any that this member has yet to receive. */
   store(token: bigint): void {
+    // A member that has written a message which this one lacks may not have had the inherited ones.
+    if (token > this.#inheritedUpTo && this.#hasInherited && !this.#messages.peek().some(each => each.token === token))
+      this.#loseInherited()
     if (token > this.stored) this.stored = token
     if (token > this.newest) this.newest = token
     this.#removeWhile(message => message.token <= token)
+  }
+
+  /** This member is now in a group whose other members may never have had the messages so far. */
+  markInherited(): void {
+    this.#inheritedUpTo = this.newest
   }
 
   /** Returns the oldest messages: at most `count`, stopping once they reach `bytes` bytes. */
@@ -75,10 +89,11 @@ export class ExportBacklog {
       [stored: bigint, newest: bigint],
       ...[token: bigint, from: string, data: Uint8Array][][],
     ]
-    this.#merge(
-      others.flat().map(([token, from, data]) => ({ token, from, data })),
-      newest,
-    )
+    const messages = others.flat().map(([token, from, data]) => ({ token, from, data }))
+    if (stored <= this.#inheritedUpTo) this.store(stored)
+    // The leader has the backlog of the snapshot, so it will skip whatever that lacks.
+    if (this.#hasInherited && !messages.some(({ token }) => token === this.#inheritedUpTo)) this.#loseInherited()
+    this.#merge(messages, newest)
     this.store(stored)
   }
 
@@ -98,6 +113,17 @@ export class ExportBacklog {
   clear(): void {
     this.#removeWhile(() => true)
     this.newest = this.stored
+  }
+
+  get #hasInherited(): boolean {
+    return this.#messages.size > 0 && this.#messages.first!.token <= this.#inheritedUpTo
+  }
+
+  #loseInherited(): void {
+    this.#removeWhile(({ token }) => token <= this.#inheritedUpTo)
+    // Otherwise a later `flush` would wait for them.
+    if (this.#messages.size === 0) this.newest = this.stored
+    this.#onLoss()
   }
 
   /** Replaces the messages up to the token `newest`. */

@@ -5,7 +5,9 @@ import { onAbort } from '../../base/async.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/replica/options.js'
+import { follows } from '../../wire/ancestry.js'
 import { channelTag } from '../../wire/channel-tags.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 import { ExportBacklog, type Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'
 
@@ -72,6 +74,8 @@ export class Export extends EventEmitter<ExportEvents> {
   #close = (): void => {}
   #unwatch = (): void => {}
   #isClosed = false
+  /** The view in which the backlog has last been used. */
+  #view: AgreedView | undefined
   #isWriting = false
   /** The newest token before an exclusion, until the backlog has been loaded again. */
   #forgotten = 0n
@@ -88,7 +92,7 @@ export class Export extends EventEmitter<ExportEvents> {
   constructor(source: Group | Channel | Promise<Group | Channel>, stream: ExportStream, options: ExportOptions) {
     super()
     this.#stream = stream
-    this.#backlog = new ExportBacklog(options.backlogBytesMax ?? 33_554_432)
+    this.#backlog = new ExportBacklog(options.backlogBytesMax ?? 33_554_432, () => this.#onLoss())
     // If the group has already joined, add the listener synchronously, so that no message is missed.
     this.ready = source instanceof Promise ? source.then(opened => this.#open(opened)) : this.#open(source)
     this.ready.catch(error => {
@@ -99,7 +103,7 @@ export class Export extends EventEmitter<ExportEvents> {
 
   /**
    * Resolves when the stream has every message that this member has received so far. Rejects if `signal` is aborted,
-   * the export is closed or the member leaves first.
+   * the export is closed, the member leaves first, or the group has lost those messages.
    */
   async flush(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     warnOfUnknownOptions('export.flush', options, FLUSH_OPTIONS)
@@ -149,7 +153,8 @@ export class Export extends EventEmitter<ExportEvents> {
     this.#progress = await group.replicate<ExportBacklog, bigint>(EXPORT_PREFIX + this.#stream.name, {
       [APPROXIMATE]: true,
       initial: () => backlog,
-      apply(_, stored, { token }) {
+      apply: (_, stored, { token }) => {
+        this.#followView()
         // Tokens only rise. If the stream is ahead of this very message, its entries did not come from this group.
         if (stored < token) backlog.store(stored)
         return undefined
@@ -159,7 +164,8 @@ export class Export extends EventEmitter<ExportEvents> {
         take: messages => backlog.backfill(exported(messages), group.signal),
       },
       snapshot: () => backlog.snapshot(),
-      restore(parts) {
+      restore: parts => {
+        this.#followView()
         backlog.restore(Buffer.concat(parts))
         return backlog
       },
@@ -195,8 +201,24 @@ export class Export extends EventEmitter<ExportEvents> {
   #received({ token, safe, from, data }: Message<'message'>): void {
     // Export only safe messages: after a crash, another message can take the place of an unsafe one.
     if (token === undefined || safe === false) return
+    this.#followView()
     this.#backlog.add({ token, from: from.name, data })
     void this.#write()
+  }
+
+  /** Without logs, the other members may have restarted with empty backlogs while this one was away. */
+  #followView(): void {
+    const view = this.#group!.internals.latestView
+    if (view === null || view === this.#view) return
+    if (this.#view !== undefined && !follows(view, this.#view)) this.#backlog.markInherited()
+    this.#view = view
+  }
+
+  #onLoss(): void {
+    const error = lost(this.#stream.name)
+    for (const reject of this.#flushes) reject(error)
+    // A listener must not run within a change of the backlog.
+    queueMicrotask(() => this.#failed(error))
   }
 
   get #leads(): boolean {
@@ -282,6 +304,13 @@ const overflow = (name: string) =>
   new TuttiError(
     'ERR_TUTTI_OVERFLOW',
     `${name} has accepted no messages for so long that the oldest ones are dropped (backlogBytesMax)`,
+  )
+
+const lost = (name: string) =>
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    `${name} may lack messages that only this member still had, because the other members have restarted without them. ` +
+      'The export continues with later messages. To prevent such a loss, use logs',
   )
 
 const ahead = (name: string) =>
