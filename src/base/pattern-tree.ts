@@ -5,7 +5,7 @@ export interface PatternSyntax {
   readonly anyRest: string
   readonly mayRestBeEmpty: boolean
   /** Whether no wildcard at that depth matches the topic. */
-  isHidden(tokens: readonly string[], depth: number): boolean
+  isHidden?(tokens: readonly string[], depth: number): boolean
 }
 
 interface PatternNode<Value> {
@@ -42,7 +42,7 @@ export class PatternTree<Value> {
     let nodes = [this.#root]
     for (let depth = 0; depth < tokens.length && nodes.length > 0; depth++) {
       const token = tokens[depth]
-      const allowsWildcards = !isHidden(tokens, depth)
+      const allowsWildcards = !isHidden?.(tokens, depth)
       const next: typeof found = []
       for (const { children } of nodes) {
         if (allowsWildcards) {

@@ -442,3 +442,16 @@ describe('mistakes', () => {
     ])
   })
 })
+
+test('a wildcard matches an empty token, which a retained topic still cannot have', async () => {
+  const [shop, audit] = (await busesOf('ab')).buses
+  const logs = ['>', 'orders.>', 'orders.*.new', 'orders.*', 'orders.eu.>'].map(pattern =>
+    read(audit.subscribe(pattern)),
+  )
+  await sim.run(100)
+  for (const topic of ['orders..new', 'orders.']) await sim.until(shop.publish(topic, 1))
+  await sim.run(100)
+  const [middle, end] = ['orders..new=1', 'orders.=1']
+  expect(logs).toEqual([[middle, end], [middle, end], [middle], [end], []])
+  await expect(shop.publish('orders..new', 1, RETAIN)).rejects.toThrow('none of them empty')
+})

@@ -1,5 +1,6 @@
 // Topics and patterns follow NATS: they are tokens separated by dots. In a pattern, the token `*` matches any one
-// token, and a final token `>` matches one or more. Within a longer token, both are ordinary characters.
+// token, and a final token `>` matches one or more. Within a longer token, both are ordinary characters. A
+// wildcard also matches an empty token, as in `orders..new`.
 
 import { inspect } from 'node:util'
 import { TuttiError } from 'tutti'
@@ -10,7 +11,6 @@ export const TOPIC_PATTERNS: PatternSyntax = {
   anyOne: '*',
   anyRest: '>',
   mayRestBeEmpty: false,
-  isHidden: tokens => tokens.includes(''),
 }
 
 const isWildcard = (token: string): boolean => token === '*' || token === '>'
