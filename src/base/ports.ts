@@ -176,7 +176,7 @@ export interface MemoryPort {
   watch(collected: (isMajor: boolean) => void): () => void
   /** Without it, the quota cannot tell the states from the rest of the process, and goes by `usedShare` alone. */
   read?(): MemoryReading
-  /** @deprecated A member requests no collections. */
+  /** Brings on a major collection. A member calls it only while it refuses writes for lack of memory. */
   collect?(): Promise<void>
 }
 

@@ -289,3 +289,26 @@ test.runIf(hasRelease(V0_5))(
     }
   },
 )
+
+test('a member provokes collections only while it refuses writes, with pauses that double up to a limit', async () => {
+  const { sim, memory, map } = await budgetWorld()
+  const times: number[] = []
+  memory.collect = async () => {
+    times.push(sim.nowMs)
+    memory.garbage = 0
+    memory.reach(memory.live)
+  }
+  memory.reach(0.6)
+  await fill(sim, map, TEXT, 5)
+  await sim.run(3_000)
+  expect(times).toEqual([])
+  await fill(sim, map, TEXT)
+  await sim.run(25_000)
+  expect(times.slice(1).map((atMs, i) => Math.floor((atMs - times[i]) / 2_000))).toEqual([1, 2, 4, 4])
+  // The job ends, and leaves its data as garbage.
+  Object.assign(memory, { live: 0.1, garbage: 0.5 })
+  await sim.run(9_000)
+  await sim.until(map.set('late', 1))
+  await sim.run(20_000)
+  expect(times).toHaveLength(6)
+})

@@ -2,6 +2,7 @@ import { totalmem } from 'node:os'
 import { constants, type NodeGCPerformanceDetail, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
 import { resourceLimits } from 'node:worker_threads'
 import type { MemoryPort, MemoryReading } from '../../base/ports.js'
+import { provokeCollection } from './collect.js'
 import { oldGenerationBytesMax } from './heap-limit.js'
 
 const isMajor = (entry: PerformanceEntry & { readonly detail?: NodeGCPerformanceDetail }): boolean =>
@@ -29,6 +30,10 @@ export class NodeMemory implements MemoryPort {
     const young = this.#v8.getHeapSpaceStatistics().find(space => space.space_name === 'new_space')
     const oldBytes = heapBytes - (young?.space_used_size ?? 0)
     return { heapBytes: oldBytes, heapBytesMax: this.#oldBytesMax, bufferBytes, hostBytesMax: this.#hostBytes }
+  }
+
+  async collect(): Promise<void> {
+    provokeCollection()
   }
 
   watch(collected: (isMajor: boolean) => void): () => void {

@@ -32,10 +32,17 @@ const RECHECK_MS = 1_000
 /** How long a refusal waits for a major collection to confirm it. An idle member may never have one. */
 const UNCONFIRMED_MS = 5_000
 
+/** The pauses between the collections that a full member provokes. They double up to the limit. */
+const COLLECT_MS_MIN = 1_000
+const COLLECT_MS_MAX = 8_000
+/** A collection takes longer in a large heap, so the limit is at least a millisecond for this many bytes. */
+const COLLECT_BYTES_PER_MS = 65_536
+
 const limitOf = (reading: MemoryReading | undefined): number =>
   reading ? Math.min(reading.heapBytesMax, reading.hostBytesMax) : Number.POSITIVE_INFINITY
 
 const REMEDY = 'Delete data, or provide more memory (--max-old-space-size)'
+const NO_COLLECTION = 'this member could not bring on a garbage collection, so it may refuse writes for longer'
 const percent = (share: number): string => `${Math.round(100 * share)}%`
 
 /** A member's replicated states, as its budget sees them. */
@@ -80,17 +87,21 @@ export class MemoryBudget {
   readonly states: BudgetedStates
   readonly stop: (() => void) | undefined
   readonly #context: MemberContext
+  readonly #port: MemoryPort | undefined
   readonly #gauge: MemoryGauge | undefined
   /** By name: the largest share of a limit that the state has had since the last `onShrunk`. */
   readonly #peakShares = new Map<string, number>()
   #unreviewedBytes = 0
   #hasWarned = false
+  /** While the memory is full: when to provoke the next collection, and the pause before that. */
+  #collection: { readonly atMs: number; readonly pauseMs: number } | undefined
   /** From this time until the next major collection, only the confirmed rest counts against the quota. */
   #doubtFromMs: number | undefined
 
   constructor(port: MemoryPort | undefined, context: MemberContext, states: BudgetedStates) {
     this.#context = context
     this.states = states
+    this.#port = port
     this.#gauge = port && new MemoryGauge(port)
     this.rebuiltBytesMax = REBUILT * limitOf(port?.read?.())
     this.use = port && { share: port.usedShare(), level: 'normal' }
@@ -128,7 +139,25 @@ export class MemoryBudget {
     this.#judge(pools, sizes.size > 0 && this.#context.self.voter)
     this.#watchShrinking(pools, sizes)
     this.#watchExhaustion(pools, sizes)
+    this.#provokeCollections(pools)
     if (this.isFull) this.#context.driver.schedule(RECHECK_MS, this.#recheck)
+  }
+
+  /** Only a major collection shows that the application has freed memory, and an idle process may never have one. */
+  #provokeCollections([heap]: readonly MemoryPool[]): void {
+    const { clock, reporter } = this.#context
+    const nowMs = clock.now()
+    const last = this.#collection
+    if (!this.isFull) this.#collection = undefined
+    else if (last === undefined) this.#collection = { atMs: nowMs + COLLECT_MS_MIN, pauseMs: COLLECT_MS_MIN }
+    else if (nowMs >= last.atMs) {
+      const heapBytes = this.#gauge!.knowsBytes ? heap.restBytes + heap.takenBytes : 0
+      const pauseMs = Math.min(2 * last.pauseMs, Math.max(COLLECT_MS_MAX, heapBytes / COLLECT_BYTES_PER_MS))
+      this.#collection = { atMs: nowMs + pauseMs, pauseMs }
+      this.#port!.collect?.().catch(cause =>
+        reporter.failed(new TuttiError('ERR_TUTTI_MEMORY', NO_COLLECTION, { cause })),
+      )
+    }
   }
 
   readonly #recheck = (): void => this.#review()
