@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { buffer } from 'node:stream/consumers'
 import type { JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
@@ -105,6 +106,27 @@ describe('a member that returns to the survivor of a crash with the only copy of
     })
     expect(reports).toContain('c TUTTI_STATE_LOST')
   })
+})
+
+test('without logs, an excluded server and a restarted one continue without the writes of the third, and warn', async () => {
+  const site = reportingSite('abc', { servers: 3 })
+  await site.open()
+  const [stale, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
+  await site.until(map.set('plums', 1))
+  const reconnect = site.partition(['a'])
+  await site.until(map.set('pears', 7))
+  // a learns of its exclusion, but nobody gets its request to join.
+  for (const to of 'bc') site.cut('a', to)
+  reconnect()
+  await site.until(once(site.groups.a, 'rejoining'))
+  site.kill('c')
+  site.heal()
+  site.partition(['b'])
+  await site.until(site.boot('c').then(() => stale.set('plums', 2)))
+  await site.untilWhole()
+  await site.until(map.sync())
+  expect([...map]).toEqual([['plums', 2]])
+  expect(site.reports).toEqual(expect.arrayContaining([`a ${LOSS}`, 'b TUTTI_STATE_DISCARDED']))
 })
 
 describe('the better copy wins', () => {
