@@ -47,7 +47,11 @@ const LAYERS = {
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'agreed-view'] },
   ports: { layers: ['types', 'errors', 'slab'] },
   'network-decorator': { layers: ['types', 'ports'] },
-  wire: { layers: ['members', 'agreed-view', 'types', 'health', 'slab'], packages: ['lru-cache', 'protobufjs'] },
+  wire: {
+    layers: ['members', 'agreed-view', 'types', 'health', 'slab'],
+    node: ['crypto'],
+    packages: ['lru-cache', 'protobufjs'],
+  },
 
   multicast: { layers: ['errors', 'types', 'slab', 'wire'], packages: ['lru-cache'] },
   congestion: { layers: ['errors', 'wire', 'multicast'] },

@@ -7,10 +7,10 @@ import type { Keyring } from '../protocol/seal/keyring.js'
 import { Mismatches } from '../protocol/seal/mismatches.js'
 import { SealedNetwork } from '../protocol/seal/sealed-network.js'
 import { type ApprovalAnswer, type ApprovalRequest, decodeAnswer, encodeApproval } from '../wire/approval.js'
-import { hash32 } from '../wire/checksum.js'
 import { type ControlBody, ControlReader, encodeControl } from '../wire/control-codec.js'
 import { keyOf } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
+import { groupTagFor, nameCheckFor, withNameCheck } from '../wire/group-name.js'
 import { CONTROL, kindOf, NO_RANK, OK, validateHeader } from '../wire/header.js'
 import {
   decodeOutcome,
@@ -39,6 +39,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
   /** The group's name. */
   readonly name: string
   readonly #groupTag: number
+  readonly #nameCheck: number
   readonly #network: NetworkPort
   readonly #mismatches: Mismatches
   readonly #requestBytes: number
@@ -63,7 +64,8 @@ export class Observer extends EventEmitter<ObserverEvents> {
     this.#random = random
     const difference = invisibleDifference(group)
     if (difference !== undefined) process.emitWarning(difference, { type: 'TuttiWarning', code: 'TUTTI_GROUP_NAME' })
-    this.#groupTag = hash32(new TextEncoder().encode(group))
+    this.#groupTag = groupTagFor(group)
+    this.#nameCheck = nameCheckFor(group)
     const mismatches = new Mismatches(clock, (code, text) => process.emitWarning(text, { type: 'TuttiWarning', code }))
     this.#mismatches = mismatches
     this.#network = keyring ? new SealedNetwork(network, { group, keyring, cipher, clock, mismatches }) : network
@@ -129,7 +131,8 @@ export class Observer extends EventEmitter<ObserverEvents> {
   }
 
   #packets(body: ControlBody, packetBytes = CONTROL_BYTES_MAX): Uint8Array[] {
-    return encodeControl(body, { groupTag: this.#groupTag, viewTag: 0, rank: NO_RANK, packetBytes })
+    const frame = { groupTag: this.#groupTag, viewTag: 0, rank: NO_RANK, packetBytes }
+    return encodeControl(withNameCheck(body, this.#nameCheck), frame)
   }
 
   #receive(bytes: Uint8Array, from: Endpoint): void {

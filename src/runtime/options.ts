@@ -11,8 +11,8 @@ import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../protocol/byzantine/rost
 import type { EngineConfig } from '../protocol/contract/config.js'
 import type { LoggedKnowledge } from '../protocol/engine/engine.js'
 import { checkKeyring, type Keyring } from '../protocol/seal/keyring.js'
-import { hash32 } from '../wire/checksum.js'
 import { FEATURES } from '../wire/features.js'
+import { groupTagFor } from '../wire/group-name.js'
 import {
   FAILURE_TIMEOUT_MS,
   FAILURE_TIMEOUT_MS_MAX,
@@ -349,13 +349,13 @@ function slowMsOf(slowMember: unknown): number {
 
 /** An address in the organization-local scope (RFC 2365). Groups with different names rarely have the same one. */
 export function addressOf(group: string): string {
-  const hash = hash32(new TextEncoder().encode(group))
+  const hash = groupTagFor(group)
   return `239.${192 + ((hash >>> 16) & 3)}.${(hash >>> 8) & 255}.${1 + ((hash & 255) % 254)}`
 }
 
 /** The same for IPv6: a site-local address that is not permanent (RFC 4291, section 2.7). */
 export function address6Of(group: string): string {
-  const hash = hash32(new TextEncoder().encode(group))
+  const hash = groupTagFor(group)
   return `ff15::7475:${(hash >>> 16).toString(16)}:${(hash & 0xffff).toString(16)}`
 }
 
@@ -488,7 +488,7 @@ function refuseInByzantineGroup(options: JoinOptions): void {
   const common = 'all members make their checkpoints together; see byzantine.checkpointBytes'
   const refusals = {
     witness: options.witness && fixed,
-    'voter: false': options.voter === false && fixed,
+    'voter: false': options.voter === false && `${fixed}, so use a listed member`,
     servers: options.servers !== undefined && fixed,
     "confirm: 'majority'": options.confirm === 'majority' && 'it always waits for more than two thirds of its members',
     quorumMin: options.quorumMin !== undefined && fixed,

@@ -4,6 +4,7 @@ import { toHex } from '../wire/bytes.js'
 import { hash32 } from '../wire/checksum.js'
 import { type Control, ControlReader } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
+import { groupTagFor } from '../wire/group-name.js'
 import { CONTROL, HEADER_BYTES, kindOf, OK, rankOf, stableOf, validateHeader, viewTagOf } from '../wire/header.js'
 import type { AgreementEvent, TraceSeats } from './trace.js'
 
@@ -36,7 +37,7 @@ export class AgreementTap {
 
   /** @param voters  shared by the taps of all processes */
   constructor(group: string, voters: Voters) {
-    this.#groupTag = hash32(new TextEncoder().encode(group))
+    this.#groupTag = groupTagFor(group)
     this.#voters = voters
   }
 

@@ -4,7 +4,7 @@ import { openByzantineMode } from '../group/byzantine.js'
 import type { Group } from '../group/group.js'
 import { openGroup, preloadByzantineMode } from '../group/open-group.js'
 import type { JoinOptions } from '../runtime/join-options.js'
-import { checkOptions } from '../runtime/options.js'
+import { addressOf, checkOptions } from '../runtime/options.js'
 import type { Replica } from '../services/replica/replica.js'
 import { AgreementTap, type Voters } from './agreement-tap.js'
 import { checkTrace, type Violation } from './checkers/index.js'
@@ -231,7 +231,7 @@ export class Simulation {
     const onTurn = (): void => this.#turn(ordinal)
     const process = new SimProcess(name, this.#world, random, path, receiveBufferBytes, onTurn, this.#cores)
     process.clock.aheadMs = this.#aheadMs.get(name) ?? 0
-    const port = this.#network.open(process, group)
+    const port = this.#network.open(process, addressOf(group))
     const nth = 1 + this.#lives.filter(life => life.name === name).length
     const recorder = new Recorder(`${name}#${nth}`, line => this.#record(line), this.#world, options)
     const audit = signatures && this.auditor.add(`${name}#${nth}`, options.name, group, options.log !== undefined)

@@ -1,6 +1,6 @@
 // The header of a sealed packet: proto/sealing.md. Version, kind, group tag and length lie where a plain packet has
 // them.
-import { hash32 } from './checksum.js'
+import { groupTagFor } from './group-name.js'
 import { CONTROL, groupTagOf, HEADER_BYTES, kindOf, readU16, readU32, viewTagOf, writeU16, writeU32 } from './header.js'
 
 const MAGIC = 0x7473
@@ -27,7 +27,7 @@ export const NOTICE = 6
 export const HAS_SECRET = 0
 export const HAS_NO_SECRET = 1
 
-export const sealedTagOf = (group: string): number => hash32(new TextEncoder().encode(group)) | 0
+export const sealedTagOf = (group: string): number => groupTagFor(group) | 0
 export const isSealed = (b: Uint8Array, at: number): boolean => readU16(b, at) === MAGIC
 export const counterOf = (b: Uint8Array, at: number): number => readU32(b, at + 8)
 export const secretIdOf = (b: Uint8Array, at: number): number => readU16(b, at + 12)

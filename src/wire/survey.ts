@@ -15,6 +15,7 @@ import type {
 import { fromHex, toHex } from './bytes.js'
 import type { ControlBody } from './control-codec.js'
 import { tutti } from './generated/control.js'
+import { NAME_CHECK_BYTES } from './group-name.js'
 import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
@@ -57,7 +58,7 @@ const COUNTERS: readonly ReportedCounter[] = [
 ]
 const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
 /** Header, nonce, and the tags and lengths of the message and its padding. */
-const REQUEST_BYTES = HEADER_BYTES + 15
+const REQUEST_BYTES = HEADER_BYTES + 15 + NAME_CHECK_BYTES
 const FLAG_BYTES = 2
 /** Tag and length of the message. */
 const WRAPPER_BYTES = 5

@@ -6,11 +6,12 @@ import {
   decodeApproval,
   encodeAnswer,
 } from '../../wire/approval.js'
-import { hash32 } from '../../wire/checksum.js'
 import { ControlReader } from '../../wire/control-codec.js'
+import { groupTagFor, isOfOtherGroup } from '../../wire/group-name.js'
 import { CONTROL, kindOf, lengthOf, OK, stableOf, validateHeader } from '../../wire/header.js'
 import { PACKAGE_VERSION, reportedCounters } from '../../wire/survey.js'
 import type { EngineConfig } from '../contract/config.js'
+import { countDrop } from '../contract/counters.js'
 import { ControlSender } from '../engine/control-sender.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import { SurveyProtocol } from '../engine/survey-protocol.js'
@@ -37,7 +38,7 @@ export class ByzantineSurveys extends SurveyProtocol {
   readonly #reader = new ControlReader()
 
   constructor(engine: SurveyedEngine, config: EngineConfig) {
-    const groupTag = hash32(Buffer.from(config.group)) | 0
+    const groupTag = groupTagFor(config.group) | 0
     const sender = new ControlSender(groupTag, config, engine.outbox)
     super(engine.outbox, sender, config.random)
     this.#sender = sender
@@ -51,7 +52,8 @@ export class ByzantineSurveys extends SurveyProtocol {
     const isControl = validateHeader(bytes, 0, bytes.length, this.#groupTag) === OK && kindOf(bytes, 0) === CONTROL
     const body = isControl && (stableOf(bytes, 0) & 0xffff) <= FRAGMENTS_MAX ? this.#reader.read(bytes, 0, from) : null
     const { survey, surveyed, approve } = body ?? {}
-    if (survey) this.answer(survey, lengthOf(bytes, 0), from, nowMs)
+    if (body && isOfOtherGroup(body, this.#sender.nameCheck)) countDrop(this.#engine.counters, 'foreign')
+    else if (survey) this.answer(survey, lengthOf(bytes, 0), from, nowMs)
     else if (surveyed) this.onReport(surveyed, from)
     else if (approve?.padding?.length === APPROVAL_ANSWER_BYTES_MAX) {
       const answer = this.#engine.approve(decodeApproval(approve), nowMs)

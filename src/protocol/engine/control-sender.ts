@@ -4,6 +4,7 @@ import { fromHex } from '../../wire/bytes.js'
 import { type ControlBody, ControlReader, encodeControl } from '../../wire/control-codec.js'
 import { keyOf } from '../../wire/endpoints.js'
 import type { tutti } from '../../wire/generated/control.js'
+import { nameCheckFor, withNameCheck } from '../../wire/group-name.js'
 import { CONTROL, groupTagOf, HEADER_BYTES, kindOf, NO_RANK, OK, validateHeader, viewTagOf } from '../../wire/header.js'
 import { controlBytesOf } from '../../wire/limits.js'
 import type { EngineConfig } from '../contract/config.js'
@@ -29,6 +30,7 @@ interface Encoded {
 export class ControlSender {
   /** The size of control packets, which reach members with a smaller MTU too. */
   controlBytes!: number
+  readonly nameCheck: number
   readonly #groupTag: number
   readonly #overheadBytes: number | undefined
   #packetBytes!: number
@@ -41,7 +43,8 @@ export class ControlSender {
   #lastProbe: Encoded | undefined
   #lastAnswer: Encoded | undefined
 
-  constructor(groupTag: number, { packetBytes, overheadBytes }: EngineConfig, outbox: Outbox) {
+  constructor(groupTag: number, { group, packetBytes, overheadBytes }: EngineConfig, outbox: Outbox) {
+    this.nameCheck = nameCheckFor(group)
     this.#groupTag = groupTag
     this.#overheadBytes = overheadBytes
     this.#outbox = outbox
@@ -131,6 +134,6 @@ export class ControlSender {
     // An invitation and its answer test whether full-size packets pass.
     const isFullSize = body.invite != null || body.willing != null
     const packetBytes = isFullSize ? this.#packetBytes : this.controlBytes
-    return encodeControl(body, { groupTag: this.#groupTag, viewTag, rank, packetBytes })
+    return encodeControl(withNameCheck(body, this.nameCheck), { groupTag: this.#groupTag, viewTag, rank, packetBytes })
   }
 }

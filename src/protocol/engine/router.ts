@@ -1,8 +1,10 @@
+import { evictOldest } from '../../base/recent.js'
 import type { Slab } from '../../base/slab.js'
 import type { Endpoint } from '../../base/types.js'
 import { toHex } from '../../wire/bytes.js'
 import { ControlReader, isStatus } from '../../wire/control-codec.js'
 import type { tutti } from '../../wire/generated/control.js'
+import { isOfOtherGroup } from '../../wire/group-name.js'
 import { DATA, kindOf, lengthOf, NO_RANK, rankOf, viewTagOf } from '../../wire/header.js'
 import { CONTROL_BYTES_MAX } from '../../wire/limits.js'
 import type { Train } from '../../wire/train.js'
@@ -27,6 +29,8 @@ const ROUTINE_FRAMES = new Set<tutti.Control['body']>([
   'probe',
   'alive',
 ])
+
+const FOREIGN_VIEWS_MAX = 16
 
 /** The parts of an engine to which packets go. */
 export interface Destinations {
@@ -57,6 +61,11 @@ export class Router {
   readonly #to: Destinations
   readonly #parser: PacketParser
   readonly #controls = new ControlReader()
+  /**
+   * The tags of the latest views of other groups with the same group tag. A joiner would take their packets for a sign
+   * of its own group, and would never found it.
+   */
+  readonly #foreignViews = new Set<number>()
   #nowMs = 0
 
   constructor(options: RouterOptions, to: Destinations) {
@@ -101,6 +110,7 @@ export class Router {
   #onData(train: Train): void {
     const { current } = this.#to.views
     if (current !== null && (current.view.tag | 0) === train.tag) return current.onData(train, this.#nowMs)
+    if (this.#foreignViews.has(train.tag >>> 0)) return countDrop(this.#options.counters, 'foreign', train.count)
     this.needsFullTurn = true
     countDrop(this.#options.counters, 'view', train.count)
     // NO_RANK, because late data alone is no reason to send the decision to its sender. A sender that does not know the
@@ -130,6 +140,7 @@ export class Router {
     const body = this.#controls.read(bytes, at, from, views.current?.view.members.length)
     if (body === null) return countDrop(counters, 'malformed')
     if (body === undefined) return
+    if (isOfOtherGroup(body, sender.nameCheck)) return this.#onOtherGroup(body)
     const tag = viewTagOf(bytes, at)
     const rank = rankOf(bytes, at)
     const nowMs = this.#nowMs
@@ -142,6 +153,7 @@ export class Router {
     if (body.surveyed) return surveys.onReport(body.surveyed, from)
     if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
+    if (!isOurs && this.#foreignViews.has(tag)) return countDrop(counters, 'foreign')
     if (body.moved) {
       if (body.moved.port !== from.port) return countDrop(counters, 'source')
       const incarnation = toHex(body.moved.incarnation ?? new Uint8Array())
@@ -167,6 +179,11 @@ export class Router {
     if (!isValid) countDrop(counters, 'malformed')
     else if (body.body === undefined) countDrop(counters, 'unknown')
     else if (!isOurs && tag !== 0) countDrop(counters, 'view')
+  }
+
+  #onOtherGroup({ hail }: tutti.Control): void {
+    if (hail?.viewTag) evictOldest(this.#foreignViews.add(hail.viewTag), FOREIGN_VIEWS_MAX)
+    countDrop(this.#options.counters, 'foreign')
   }
 
   #onOtherFrame(tag: number, rank: number, body: tutti.Control, length: number, from: Endpoint): boolean {

@@ -1,7 +1,7 @@
 import { SlabPool } from '../../base/slab.js'
-import { hash32 } from '../../wire/checksum.js'
 import { CONGESTION, hasFeature } from '../../wire/features.js'
 import { Assembly } from '../../wire/fragments.js'
+import { groupTagFor } from '../../wire/group-name.js'
 import { trainSlabs } from '../../wire/packer.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import { BulkStreams, streamOfRank } from '../congestion/bulk-streams.js'
@@ -60,7 +60,7 @@ export function environmentOf(
   const { group, windowBytesMax, bytesPerSecondMax, hasPeers = false, random } = config
   const assembled = new SlabPool(ASSEMBLY_BYTES, ASSEMBLY_SLABS_MAX, bytes => new Uint8Array(bytes))
   return {
-    groupTag: hash32(new TextEncoder().encode(group)),
+    groupTag: groupTagFor(group),
     windowBytesMax,
     rateLimit: bytesPerSecondMax === undefined ? null : new RateLimit(bytesPerSecondMax, config.overheadBytes),
     bulkStreams: new BulkStreams(),

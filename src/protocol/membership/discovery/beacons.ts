@@ -205,6 +205,7 @@ export class Beacons {
         lineage: fromHex(lineage),
         canDecide,
         view: view.id,
+        viewTag: view.tag,
         forks,
         origin: originOf(view),
         hasHistory,
