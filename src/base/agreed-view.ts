@@ -102,7 +102,7 @@ export interface AgreedView extends View, GroupRules, Seating {
   readonly reforms?: number | undefined
   /** Index of the last message before the latest re-form, until that one counts. */
   readonly reformedAt?: number | undefined
-  /** Without logs: the lineages that this one continues, from the oldest on. Known with the feature ANCESTRY. */
+  /** The lineages that this one continues, from the oldest on. Known with the feature ANCESTRY. */
   readonly ancestors?: readonly Ancestor[] | undefined
   /**
    * With logs: the index at which the latest re-form or restore cut the history short. Messages after it may be lost.

@@ -60,9 +60,10 @@ export interface ViewEvent {
 
 /**
  * Why the group excluded a member: it was silent, packets did not reach it although others resent them, its application
- * did not read its messages (`slowMember`), its process was paused, or the disk of its log hung or was full.
+ * did not read its messages (`slowMember`), its process or host was paused, or the disk of its log hung or was full. In
+ * an 'outage', the member is not the cause: the servers have stopped or restarted.
  */
-export type ExclusionReason = 'silent' | 'no-progress' | 'slow' | 'paused' | 'disk'
+export type ExclusionReason = 'silent' | 'no-progress' | 'slow' | 'paused' | 'disk' | 'outage'
 
 /** The memory of a member's process after its last major garbage collection. */
 export interface MemoryUse {

@@ -59,6 +59,7 @@ const EXCLUSIONS: Readonly<Record<ExclusionReason, string>> = {
   slow: 'you read too slowly',
   paused: 'this process was paused',
   disk: 'your disk failed',
+  outage: 'the others have left',
 }
 
 export function chatCommand(): Command {

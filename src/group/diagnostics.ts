@@ -23,7 +23,7 @@ import type { CheckedOptions } from '../runtime/options.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
-import { exclusionText, exclusionWarning, type Unreplayed } from './exclusion-warning.js'
+import { exclusionText, exclusionWarning, type Resumption } from './exclusion-warning.js'
 import { type GroupEvents, type Listeners, listenerError } from './listeners.js'
 import { ignoredOptions, invisibleDifference, tooManyVoters } from './option-warnings.js'
 
@@ -38,6 +38,12 @@ const excludedChannel = channel('tutti:excluded')
 
 /** The reasons to wait of which a listener for 'blocked' learns nothing. */
 const NEVER_BLOCKED: readonly Waiting['reason'][] = ['callback', 'conflict', 'voters', 'members']
+
+/** Among this many names, two have the same hash in one of 9,000 groups. */
+const CHANNELS_MAX = 1_000
+const MANY_CHANNELS =
+  `this member has opened more than ${CHANNELS_MAX} different channels. Packets name a channel by a 32-bit hash, so two ` +
+  "channels of different members can collide and get each other's messages. For many names, use topics (tutti/bus)"
 
 const relisted = (names: readonly string[]): string =>
   `the names or keys in byzantine.members differ from the group's own list (${names.join(', ')}). ` +
@@ -87,6 +93,8 @@ export class Diagnostics implements Reporter {
   #ignored: string | undefined
   /** Faults that were found before the application could add listeners. Null afterwards. */
   #earlyFaults: FaultyEvent[] | null = []
+  /** The tags of all channels that this member has opened. Null once it has warned of their number. */
+  #channelTags: Set<number> | null = new Set()
 
   constructor(group: Subject, options: CheckedOptions, listeners: Listeners) {
     this.#group = group
@@ -106,6 +114,12 @@ export class Diagnostics implements Reporter {
     const advice = isSenior && this.#options.votersMax === undefined ? tooManyVoters(view) : undefined
     if (advice !== undefined && !this.#hasAdvised) this.warn('TUTTI_LARGE_GROUP', advice)
     this.#hasAdvised ||= advice !== undefined
+  }
+
+  channelOpened(tag: number): void {
+    if (this.#channelTags === null || this.#channelTags.add(tag).size <= CHANNELS_MAX) return
+    this.#channelTags = null
+    this.warn('TUTTI_MANY_CHANNELS', MANY_CHANNELS)
   }
 
   /** This member has a new view, which the application has not received yet. */
@@ -207,21 +221,21 @@ export class Diagnostics implements Reporter {
     }
   }
 
-  excluded(incarnation: string, reason: ExclusionReason, unreplayed: Unreplayed | undefined): void {
+  excluded(incarnation: string, reason: ExclusionReason, resumption: Resumption): void {
     excludedChannel.publish({ group: this.#group, incarnation, reason })
     this.#quorum(false)
-    this.rejoining(incarnation, reason, unreplayed)
+    this.rejoining(incarnation, reason, resumption)
   }
 
   /** This member has fallen out of the group. If that can cost messages and nobody listens, the process warns. */
-  rejoining(incarnation: string, reason: ExclusionReason, unreplayed?: Unreplayed): void {
+  rejoining(incarnation: string, reason: ExclusionReason, resumption: Resumption): void {
     const { logger } = this.#options
-    logger?.warn({ incarnation, reason }, exclusionText(reason, unreplayed))
+    logger?.warn({ incarnation, reason }, exclusionText(reason, resumption))
     const isHeard = logger !== undefined || this.#group.listenerCount('rejoining') > 0 || excludedChannel.hasSubscribers
     // A slow reader reaches the 'excluded' event late, or never.
-    if (!isHeard && reason === 'slow') this.warn('TUTTI_SLOW_READER', exclusionText(reason, unreplayed))
+    if (!isHeard && reason === 'slow') this.warn('TUTTI_SLOW_READER', exclusionText(reason, resumption))
     else if (!isHeard && this.#hasJoined && this.#group.listenerCount('excluded') === 0) {
-      const text = exclusionWarning(reason, unreplayed)
+      const text = exclusionWarning(reason, resumption)
       if (text !== undefined) this.warn('TUTTI_EXCLUDED', text)
     }
     this.#emit('rejoining', incarnation, reason)
@@ -289,6 +303,18 @@ export class Diagnostics implements Reporter {
       "this member's application state (the option `state`) was replaced by a group that may lack its changes"
     this.possibleLoss(
       `${problem}. That can happen when the other members have restarted. To prevent such a loss, use logs`,
+    )
+  }
+
+  /** This member has no log, and has joined a group that may lack messages which it had delivered. */
+  historyLost({ staleAt }: AgreedView): void {
+    const cause =
+      staleAt === undefined
+        ? 'the servers have started again without their logs'
+        : 'the group was re-formed, or restored from a backup'
+    this.possibleLoss(
+      `${cause}. So the group may lack messages and writes that it had committed. ` +
+        "To receive this member's former copy of a map or a state machine, listen for 'discarded'",
     )
   }
 

@@ -12,37 +12,43 @@ export interface Unreplayed {
 const CAUSES: Readonly<Record<ExclusionReason, readonly [cause: string, remedy: string]>> = {
   silent: [
     'the other members heard nothing from it',
-    'Check the network and the load of this host, or raise `failureTimeoutMs`',
+    'Check the network, and whether the other members are running. If this host is overloaded, raise `failureTimeoutMs`',
   ],
-  paused: ['its process was paused', 'Move long computations to a worker thread, or raise `failureTimeoutMs`'],
+  paused: [
+    'its process or its host was paused',
+    'Move long computations to a worker thread, or raise `failureTimeoutMs`',
+  ],
   'no-progress': [
     'packets did not reach it even when they were resent',
     'Lower `packetBytes`, or repair the MTU of the network path',
   ],
   disk: ['the disk of its log did not answer or was full', 'Repair the disk, or free space there'],
+  outage: ['the servers of the group have stopped or restarted', 'If that was not planned, check the servers'],
   slow: [
     'it read its messages too slowly',
     'Read faster, read in another process, or allow more time with `slowMember`',
   ],
 }
 
-/**
- * The text of TUTTI_EXCLUDED, or undefined if the member can have missed and lost nothing.
- * @param unreplayed  undefined for a member without a log
- */
-export function exclusionWarning(reason: ExclusionReason, unreplayed: Unreplayed | undefined): string | undefined {
-  if (unreplayed?.channels.length === 0 && !unreplayed.hasUnconfirmed) return undefined
-  return `${exclusionText(reason, unreplayed)}. To handle exclusions yourself, listen for 'excluded' and 'lost'`
+/** How a member catches up: from the log, from the checkpoint of a Byzantine group, or not at all. */
+export type Resumption = Unreplayed | 'checkpoint' | undefined
+
+/** The text of TUTTI_EXCLUDED, or undefined if the member can have missed and lost nothing. */
+export function exclusionWarning(reason: ExclusionReason, resumption: Resumption): string | undefined {
+  if (typeof resumption === 'object' && resumption.channels.length === 0 && !resumption.hasUnconfirmed) return undefined
+  return `${exclusionText(reason, resumption)}. To handle exclusions yourself, listen for 'excluded' and 'lost'`
 }
 
 /** Why the member was excluded, what that has cost it, and how to prevent it. */
-export function exclusionText(reason: ExclusionReason, unreplayed: Unreplayed | undefined): string {
+export function exclusionText(reason: ExclusionReason, resumption: Resumption): string {
   const [cause, remedy] = CAUSES[reason]
-  const cost = unreplayed ? costWithLog(unreplayed) : 'It may have missed messages, and its own last ones may be lost'
-  return `this member was excluded (${reason}), because ${cause}. It rejoins by itself. ${cost}. ${remedy}`
+  return `this member was excluded (${reason}), because ${cause}. It rejoins by itself. ${costOf(resumption)}. ${remedy}`
 }
 
-function costWithLog({ channels, hasUnconfirmed }: Unreplayed): string {
+function costOf(resumption: Resumption): string {
+  if (resumption === undefined) return 'It may have missed messages, and its own last ones may be lost'
+  if (resumption === 'checkpoint') return "It catches up from the group's latest checkpoint"
+  const { channels, hasUnconfirmed } = resumption
   const sentences = ["It catches up on the group's messages from the log"]
   if (channels.length > 0)
     sentences.push(`Channels and topics are not replayed, so it may have missed messages on ${listed(channels)}`)

@@ -43,10 +43,11 @@ import type { StateCallOptions, StateInfo } from '../services/replica/administra
 import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.js'
 import type { AnyResult, StateMachine } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
-import { channelTag } from '../wire/channel-tags.js'
+import { channelTag, isReservedTag } from '../wire/channel-tags.js'
 import { awaitsSeat, isEnrolled } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel, type ChannelOptions } from './channel.js'
+import { ClientHistory } from './client-history.js'
 import { Diagnostics } from './diagnostics.js'
 import { Drains } from './drains.js'
 import type { Unreplayed } from './exclusion-warning.js'
@@ -101,6 +102,8 @@ export class Group extends Messenger<GroupEvents> {
   readonly #messaging: Messaging
   readonly #meta: MetaSupport
   readonly #mergeLosses: MergeLosses
+  /** Only a member without a log has one. */
+  readonly #clientHistory: ClientHistory | undefined
   readonly #windDown = new WindDown()
   /** By tag: the open channels, and the event queues of these channels and of the group (tag 0). */
   readonly #channels = new Map<number, Channel>()
@@ -189,6 +192,7 @@ export class Group extends Messenger<GroupEvents> {
       onLoss: view => this.#lifecycle.hasJoined && this.#diagnostics.gaveWay(view),
       onMissed: () => this.#diagnostics.returned(),
     })
+    if (ports.log === undefined) this.#clientHistory = new ClientHistory(view => this.#diagnostics.historyLost(view))
     this.#services = mode.start({
       context,
       registry,
@@ -286,7 +290,7 @@ export class Group extends Messenger<GroupEvents> {
       const problem = `the channel ${name} is open with receive: ${open.receive}`
       throw optionError(`${problem}: pass the same option everywhere, or close it first`)
     }
-    if (open !== undefined || this.#registry.has(tag))
+    if (open !== undefined || isReservedTag(tag))
       throw optionError(
         `the names of the channels ${open?.name ?? 'of tutti'} and ${name} have the same hash. Rename one of them`,
       )
@@ -299,6 +303,7 @@ export class Group extends Messenger<GroupEvents> {
       this.#services.trusting?.calls.stopAnswering(tag, error)
       this.#services.trusting?.streams.closeChannel(tag, error)
     })
+    this.#diagnostics.channelOpened(tag)
     this.#channels.set(tag, channel)
     this.#queues.set(tag, channel.events)
     return channel
@@ -492,8 +497,9 @@ export class Group extends Messenger<GroupEvents> {
     // A member of a Byzantine group skips to a checkpoint with the same engine, and gets its view again.
     if (hasView)
       for (const event of batch)
-        if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason)
+        if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason, 'checkpoint')
     this.#mergeLosses.onBatch(batch)
+    this.#clientHistory?.onBatch(batch)
     this.#dispatcher.push(batch)
     if (views !== undefined) for (const view of views) this.#installed(view)
     this.#begin()

@@ -41,7 +41,7 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
   try {
     const persisted = await readPersistentState(log, disk.path)
     const { last, isSalvaged } = persisted
-    const { index } = persisted.reformBase
+    const { view: base, index } = persisted.reformBase
     const self = persisted.owner
     if (last === undefined || self === undefined) {
       throw optionError(`The log in ${disk.path} cannot re-form a group, because its member has never been in a view.`)
@@ -70,6 +70,8 @@ export async function reform(disk: Disk, timer: StartTimer, { random, timeOfDayM
       seats: undefined,
       formerSeats: undefined,
       ...reformedAfter(last.view, index, persisted.applicationIndex),
+      // A log with gaps, or one that was about to be replaced, may lack messages of its own views.
+      ...((isSalvaged || base !== last.view) && { ancestors: undefined }),
     }
     const record = encodeRecord('view', { view: encodeView(view), index, incarnation: fromHex(incarnation) })
     const undo = persisted.undo()

@@ -448,7 +448,7 @@ export class Driver {
   #noteSuspension(nowMs: number): void {
     const offsetMs = this.#ports.clock.timeOfDay() - nowMs
     if (offsetMs - this.#offsetMs > SUSPENDED_MS) {
-      this.#engine.crashTolerant?.resumed(nowMs)
+      this.#engine.crashTolerant?.resumed(offsetMs - this.#offsetMs, nowMs)
       this.#needsFullTurn = true
     }
     this.#offsetMs = offsetMs

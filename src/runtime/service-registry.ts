@@ -1,6 +1,7 @@
 import { Delivery } from '../base/delivery.js'
 import type { TuttiError } from '../base/errors.js'
 import type { ViewEvent } from '../base/types.js'
+import type { ReservedChannel } from '../wire/channel-tags.js'
 import type { MemberContext } from './context.js'
 import type { SendManager } from './send-manager.js'
 import type { Service } from './service.js'
@@ -24,12 +25,11 @@ export class ServiceRegistry {
     this.#readAhead = readAhead
   }
 
-  /** @param name  begins with 'tutti:' */
-  channel(name: string): ServiceChannel {
+  channel(name: ReservedChannel): ServiceChannel {
     return new ServiceChannel(name, this.#context, this.#sends, this.#readAhead)
   }
 
-  register<S extends Service>(name: string, create: (channel: ServiceChannel) => S): S {
+  register<S extends Service>(name: ReservedChannel, create: (channel: ServiceChannel) => S): S {
     const channel = this.channel(name)
     const service = create(channel)
     this.#services.set(channel.tag, { service, channel })

@@ -14,10 +14,8 @@ const ANCESTORS_MAX = 8
 type Ancestry = Pick<AgreedView, 'ancestors' | 'staleAt'>
 
 /** The ancestors of a lineage that continues from the view `last`, and may lack the end of that view. */
-export function ancestorsFrom(last: AgreedView): readonly Ancestor[] | undefined {
-  if (last.logged) return undefined
-  return [...(last.ancestors ?? []), { lineage: last.lineage, viewId: last.id }].slice(-ANCESTORS_MAX)
-}
+export const ancestorsFrom = (last: AgreedView): readonly Ancestor[] =>
+  [...(last.ancestors ?? []), { lineage: last.lineage, viewId: last.id }].slice(-ANCESTORS_MAX)
 
 /** The view without its ancestry, if a member would drop those fields. */
 export const withKnownAncestry = (view: AgreedView): AgreedView =>
@@ -27,6 +25,20 @@ export const withKnownAncestry = (view: AgreedView): AgreedView =>
 export const follows = (view: AgreedView, earlier: Pick<AgreedView, 'lineage' | 'id'>): boolean =>
   view.lineage === earlier.lineage ||
   (view.ancestors ?? []).some(({ lineage, viewId }) => lineage === earlier.lineage && viewId > earlier.id)
+
+/**
+ * For a member without a log that comes from a group with logs: whether `view` is known to have the message `index` of
+ * the view `earlier`, and all messages before it.
+ *
+ * `staleAt` alone does not show that. It records only the latest cut, and the log that was cut may have had other
+ * messages at the same indexes. So the ancestors must also show that this log had reached the view `earlier`.
+ */
+export function keeps(view: AgreedView, earlier: Pick<AgreedView, 'lineage' | 'id'>, index: number): boolean {
+  if (view.lineage === earlier.lineage) return true
+  const parent = view.ancestors?.at(-1)
+  const isCutThere = parent?.lineage === earlier.lineage && parent.viewId === earlier.id
+  return (isCutThere || follows(view, earlier)) && index <= (view.staleAt ?? 0)
+}
 
 export const encodeAncestry = ({ ancestors, staleAt }: Ancestry): Pick<tutti.View.$Properties, keyof Ancestry> => ({
   ancestors: ancestors?.map(({ lineage, viewId }) => ({ lineage: fromHex(lineage), viewId })),

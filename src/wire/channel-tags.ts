@@ -15,6 +15,29 @@ const TAG_UNIT = 0x10000
 
 export const channelTag = (name: string): number => hash32(new TextEncoder().encode(name)) || 1
 
+/** The channels of tutti's own protocols, in any kind of group. A member opens only those that it needs. */
+export const RESERVED_CHANNELS = [
+  'tutti:backup',
+  'tutti:byzantine-members',
+  'tutti:byzantine-states',
+  'tutti:calls',
+  'tutti:checkpoints',
+  'tutti:commit',
+  'tutti:durable',
+  'tutti:history',
+  'tutti:memory',
+  'tutti:replicas',
+  'tutti:requests',
+  'tutti:settled',
+  'tutti:state',
+  'tutti:streams',
+] as const
+export type ReservedChannel = (typeof RESERVED_CHANNELS)[number]
+
+const RESERVED_TAGS: ReadonlySet<number> = new Set(RESERVED_CHANNELS.map(channelTag))
+
+export const isReservedTag = (tag: number): boolean => RESERVED_TAGS.has(tag)
+
 /** The part of a message class that stands for the channel. Add the rest with `+`: `|` would cut it to 32 bits. */
 export const classOfChannel = (tag: number): number => tag * TAG_UNIT + CHANNEL_CLASS
 

@@ -1,3 +1,4 @@
+import { ancestorsFrom } from './ancestry.js'
 import { type AgreedView, lacksVoters } from './view-codec.js'
 
 /** What a logged view knows of the re-forms in its history. Views with the feature REFORMS pass it on. */
@@ -19,8 +20,9 @@ export const reformedAfter = (
   last: AgreedView | undefined,
   index: number,
   writeIndex: number,
-): Reforms & Pick<AgreedView, 'staleAt'> => ({
+): Reforms & Pick<AgreedView, 'staleAt' | 'ancestors'> => ({
   reforms: last && reformsOf(last, writeIndex).reforms,
   reformedAt: index,
   staleAt: index || undefined,
+  ancestors: last && ancestorsFrom(last),
 })

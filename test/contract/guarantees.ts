@@ -315,6 +315,29 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
+    promise: 'A client keeps its map if all servers crash and start again with empty disks',
+    except: { logs: POSSIBLE_LOSS, serve: POSSIBLE_LOSS, byzantine: refused('a listed member') },
+    async play(site) {
+      allowWarnings('TUTTI_STATE_DISCARDED')
+      await site.open()
+      const byzantine = site.form.optionsOf('a').byzantine && {
+        key: 'client',
+        members: { a: 'a', b: 'b', c: 'c', client: 'client' },
+      }
+      const client = await site.join('orders', { name: 'client', byzantine, voter: false, receive: false })
+      const maps = [...site.all, client].map(group => ReplicatedMap.open(group, 'stock'))
+      const map = (await site.until(Promise.all(maps))).at(-1)!
+      await site.until(map.set('pears', 7))
+      site.kill(site.form.apps)
+      for (const name of site.on(site.form.apps)) site.disk(name, 'log').files.clear()
+      await site.until(site.boot(site.form.apps))
+      await site.each(group => ReplicatedMap.open(group, 'stock'))
+      await site.run(OUTAGE_MS)
+      await site.until(map.sync())
+      return map.get('pears') === 7
+    },
+  },
+  {
     promise: 'A write survives a power cut of all hosts, and `send` accepts `durable: true`',
     except: { default: NO_LOG, servers: NO_LOG },
     async play(site) {

@@ -1,7 +1,9 @@
 import type { Group, JoinOptions } from 'tutti'
 import { TopicBus } from 'tutti/bus'
+import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { exclusionText } from '../../src/group/exclusion-warning.js'
 import { Feed } from '../setup/traffic.js'
 import { warningsOf } from '../warnings/warnings.js'
 
@@ -103,4 +105,22 @@ test('a member without a log warns in a group with logs, because it has missed m
   await excludeC()
   expect(texts).toEqual([])
   expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([expect.stringContaining('It may have missed messages, and')])
+})
+
+test('a server whose host was suspended under writes is told that it was paused, not that it reads slowly', async () => {
+  const { sim, a, b, c } = await trio()
+  const [senior, , junior] = a.view.members.map(({ name }) => ({ a, b, c })[name]!)
+  const reasons: string[] = []
+  junior.on('excluded', (_, reason) => reasons.push(reason))
+  const counters = await sim.until(ReplicatedMap.open(senior, 'counters'))
+  sim.at(sim.nowMs + 300, () => sim.suspend(junior.self.name, 5_000))
+  for (let i = 0; i < 30; i++) await sim.until(counters.increment('orders').then(() => sim.sleep(20)))
+  await sim.run(6_000)
+  expect(reasons).toEqual(['paused'])
+})
+
+test('a Byzantine member that skips to a checkpoint is told that it catches up', () => {
+  expect(exclusionText('slow', 'checkpoint')).toMatch(
+    /by itself\. It catches up from the group's latest checkpoint\. Read/,
+  )
 })

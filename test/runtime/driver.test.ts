@@ -57,7 +57,7 @@ test('a timer whose deadline has moved still notices a suspension of the host', 
   engine.deadlineMs = 150
   clock.suspendedMs = 5_000
   fireAt(100)
-  expect(engine.crashTolerant.resumed.mock.calls).toEqual([[100]])
+  expect(engine.crashTolerant.resumed.mock.calls).toEqual([[5_000, 100]])
   expect(engine.endTurn.mock.calls).toEqual([[0], [100]])
 })
 

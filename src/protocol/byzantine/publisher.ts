@@ -1,7 +1,7 @@
 import { type CheckpointTask, Delivery, type EpochMembers, type ViewNumbers } from '../../base/delivery.js'
 import { NOT_REUSED, Slab } from '../../base/slab.js'
 import type { Endpoint, Member, View, ViewEvent } from '../../base/types.js'
-import { channelTag } from '../../wire/channel-tags.js'
+import { channelTag, type ReservedChannel } from '../../wire/channel-tags.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { EngineConfig } from '../contract/config.js'
 import { type Counters, countDrop } from '../contract/counters.js'
@@ -14,7 +14,7 @@ import { certifiesLevel } from './upgrade.js'
 
 const NO_ENDPOINT: Endpoint = Object.freeze({ address: '', port: 0 })
 /** No member opens this channel. */
-const SETTLED = channelTag('tutti:settled')
+const SETTLED = channelTag('tutti:settled' satisfies ReservedChannel)
 /** Memory that a delivery needs besides its messages. */
 const DELIVERY_BYTES = 512
 

@@ -188,7 +188,7 @@ export class Engine {
         unconfirmed: () => outbox.onUnconfirmed(),
         abandon: isStale => this.#abandon(isStale),
         persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
-        excluded: (cut, isStale) => this.#onExcluded(cut, isStale),
+        excluded: (cut, isStale, isOutage) => this.#onExcluded(cut, isStale, isOutage),
         closed: (code, reason) => this.#close(code as ErrorCode | undefined, reason),
       },
       nowMs,
@@ -352,8 +352,9 @@ export class Engine {
     this.#membership.installed?.onResized(nowMs)
   }
 
-  /** The host was suspended, and the clock stood still meanwhile. */
-  resumed(nowMs: number): void {
+  /** The host was suspended for `ms`, and the clock stood still meanwhile. */
+  resumed(ms: number, nowMs: number): void {
+    this.#membership.pauses.lastSuspension = { ms, atMs: nowMs }
     this.#membership.installed?.onResumed(nowMs)
   }
 
@@ -560,15 +561,20 @@ export class Engine {
     this.#views.abandon(isStale)
   }
 
-  #onExcluded(cut: readonly number[] | null, isStale: boolean): void {
+  #onExcluded(cut: readonly number[] | null, isStale: boolean, isOutage: boolean): void {
     this.#isClosed = true
     this.counters.exclusions++
     this.outbox.events.push(...this.#blocks.end())
-    const { hasQuorum, pauses } = this.#membership
+    this.#views.exclude(cut, this.#exclusionReason(isOutage), isStale)
+  }
+
+  #exclusionReason(isOutage: boolean): ExclusionReason {
+    const { hasQuorum, pauses, installed } = this.#membership
+    if (installed?.hasRequestedExclusion(this.#nowMs)) return 'disk'
+    if (isOutage) return 'outage'
     const isLagging =
       !this.#parked.isEmpty || this.#eventLoop.isBlocked || this.#nowMs < this.#unparkedAtMs + CAUGHT_UP_MS
-    const reason = reasonOfExclusion(this.#current!, pauses.last, hasQuorum, isLagging, this.#nowMs)
-    this.#views.exclude(cut, this.#membership.installed?.hasRequestedExclusion(this.#nowMs) ? 'disk' : reason, isStale)
+    return reasonOfExclusion(this.#current!, [pauses.last, pauses.lastSuspension], hasQuorum, isLagging, this.#nowMs)
   }
 
   /** The state for the next incarnation, after the group has excluded this one. */
@@ -626,12 +632,12 @@ export class Engine {
  */
 function reasonOfExclusion(
   { view, delivery, recovery }: ViewStreams,
-  pause: Pause,
+  pauses: readonly Pause[],
   hasQuorum: boolean,
   isLagging: boolean,
   nowMs: number,
 ): ExclusionReason {
-  if (pause.ms >= view.failureTimeoutMs / 2 && nowMs - pause.atMs < BLAME_PAUSE_MS) return 'paused'
+  if (pauses.some(({ ms, atMs }) => ms >= view.failureTimeoutMs / 2 && nowMs - atMs < BLAME_PAUSE_MS)) return 'paused'
   if (!hasQuorum) return 'silent'
   if (recovery.isStuck) return 'no-progress'
   return (view.slowMs > 0 || view.confirm !== undefined) && (isLagging || delivery.hasUnread) ? 'slow' : 'silent'

@@ -94,8 +94,12 @@ export interface MembershipEffects {
   unconfirmed(): void
   /** Drops the current view. The member then looks for another one. @param isStale  see staleness.ts */
   abandon(isStale: boolean): void
-  /** The group has excluded this member. `cut`: the last packet of each member that counts, by rank; null: unknown. */
-  excluded(cut: readonly number[] | null, isStale: boolean): void
+  /**
+   * The group has excluded this member.
+   * @param cut  the last packet of each member that counts, by rank; null: unknown
+   * @param isOutage  the cause is that the servers have stopped or restarted
+   */
+  excluded(cut: readonly number[] | null, isStale: boolean, isOutage: boolean): void
   /** This member has left the group, as requested or because of an error. */
   closed(code?: string, reason?: string): void
 }

@@ -38,7 +38,7 @@ import { unknownLeases } from './leases/leadership.js'
 import { MoveAnnouncer } from './move-announcer.js'
 import { checkTransition, type Phase } from './phase.js'
 import { weightOf } from './quorum/precedence.js'
-import { mayBeStale } from './staleness.js'
+import { isLastDecision, mayBeStale } from './staleness.js'
 import { reportedSeats, standingOf } from './standing.js'
 
 const ANSWERING_FOLLOWERS = 8
@@ -193,8 +193,8 @@ export class Membership {
     const isStale = installed
       ? !installed.hasQuorum && mayBeStale(installed, null, nowMs)
       : this.standing.history !== null
-    const ancestors = installed && self.state !== 'awaited' ? ancestorsFrom(installed.view) : undefined
-    const past = { hasMessages, weight, ...reforms, ancestors }
+    const hasState = installed !== null && !installed.view.logged && self.state !== 'awaited'
+    const past = { hasMessages, weight, ancestors: hasState ? ancestorsFrom(installed.view) : undefined, ...reforms }
     const missing = installed?.waiting(nowMs) ?? []
     this.#refound({ ...firstView(this.#options, lineage), expect: 0, ...past }, index, isStale, nowMs)
     if (isStale) this.#effects.warn({ type: 'stale', as: 're-former', missing })
@@ -325,7 +325,8 @@ export class Membership {
       )
       if (isStale) this.#effects.warn({ type: 'stale', as: 'survivor', missing })
       this.#beacons.sendSoon(nowMs)
-    } else if (act === 'start over') this.#startOver(installed, nowMs)
+    } else if (act === 'start over')
+      this.#startOver(installed, reason !== 'no vote' || installed.quorumLoss.areMissingDead, nowMs)
   }
 
   /** Detects a pause of this process. It runs before any packet is evaluated, because packets are stale after one. */
@@ -421,12 +422,15 @@ export class Membership {
     this.#install(next, index, nowMs)
   }
 
-  /** Searches for a group again: as a new incarnation if the application or the log may have seen this view. */
-  #startOver(installed: InstalledView, nowMs: number): void {
+  /**
+   * Searches for a group again: as a new incarnation if the application or the log may have seen this view.
+   * @param isOutage  see MembershipEffects
+   */
+  #startOver(installed: InstalledView, isOutage: boolean, nowMs: number): void {
     if (installed.view.logged || this.#options.decisions.wasEnrolled || this.#options.profile.role === 'non-voter') {
       this.#enter({ is: 'gone', installed })
       this.#options.exclusions.holdsState = installed.holdsState
-      return this.#effects.excluded(null, mayBeStale(installed, null, nowMs))
+      return this.#effects.excluded(null, mayBeStale(installed, null, nowMs), isOutage)
     }
     this.#lineage = null
     this.#effects.abandon(mayBeStale(installed, null, nowMs))
@@ -588,7 +592,7 @@ export class Membership {
     noteMeeting(meeting, sightings, nowMs)
     const { act, reason } = choose(MEETING, meeting, sightings, nowMs)
     invariant(act !== 'give way' || meeting.isProvisional, 'only a provisional lineage ends without an invitation')
-    if (act === 'start over') return this.#onExcluded(null, null, nowMs)
+    if (act === 'start over') return this.#onExcluded(null, null, nowMs, (beacon.era ?? 0) > installed.view.era)
     if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(installed, lineage, null, nowMs)
     if (act === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
     if (reason === 'rival' && this.#beacons.mayReport(nowMs))
@@ -605,8 +609,9 @@ export class Membership {
   /**
    * Ends this incarnation, because the group has excluded it.
    * @param cut  null if this member cannot tell which of its packets the others deliver
+   * @param hasRestarted  the group has restarted from its logs without this member
    */
-  #onExcluded(cut: readonly number[] | null, closing: Closing | null, nowMs: number): void {
+  #onExcluded(cut: readonly number[] | null, closing: Closing | null, nowMs: number, hasRestarted = false): void {
     this.#enter({ is: 'gone', installed: this.installed })
     const { installed } = this
     const closed = closing?.closed ?? null
@@ -617,7 +622,9 @@ export class Membership {
       nowMs,
     )
     this.#options.exclusions.holdsState = installed?.holdsState ?? false
-    this.#effects.excluded(cut, installed === null || mayBeStale(installed, closing?.decision ?? null, nowMs))
+    const decision = closing?.decision ?? null
+    const isOutage = installed !== null && decision !== null && isLastDecision(installed.view, decision)
+    this.#effects.excluded(cut, installed === null || mayBeStale(installed, decision, nowMs), isOutage || hasRestarted)
   }
 
   #close(code?: string, reason?: string): void {

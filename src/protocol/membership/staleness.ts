@@ -1,4 +1,4 @@
-import type { ViewDecision } from '../../wire/view-codec.js'
+import type { AgreedView, ViewDecision } from '../../wire/view-codec.js'
 import type { InstalledView } from './installed-view.js'
 
 /**
@@ -24,8 +24,11 @@ export function mayBeStale(installed: InstalledView, decision: ViewDecision | nu
   const { view, streams, quorumLoss } = installed
   // The quorum was killed. It has confirmed only messages that this member holds.
   if (decision === null) return !(quorumLoss.isLastView(nowMs) && streams.hasDelivered())
-  // The lineage ends in a merge, or only members stay that are about to leave.
-  const leavers = (decision.graceful ?? []).map(rank => view.members[rank]?.incarnation)
-  const isLast = decision.next?.members.every(({ incarnation }) => leavers.includes(incarnation)) ?? true
-  return !(isLast && streams.hasDelivered(decision.cut))
+  return !(isLastDecision(view, decision) && streams.hasDelivered(decision.cut))
+}
+
+/** Whether the lineage ends in a merge, or only members stay that are about to leave. */
+export function isLastDecision({ members }: AgreedView, { graceful = [], next }: ViewDecision): boolean {
+  const leavers = graceful.map(rank => members[rank]?.incarnation)
+  return next?.members.every(({ incarnation }) => leavers.includes(incarnation)) ?? true
 }

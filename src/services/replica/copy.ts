@@ -27,7 +27,7 @@ import { invariant, messageOf, stateError, type TuttiError } from '../../base/er
 import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { follows } from '../../wire/ancestry.js'
+import { follows, keeps } from '../../wire/ancestry.js'
 import { COMPACT_QUEUES, hasFeature, LARGE_STATES, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { StateSize } from '../machines/state-size.js'
@@ -161,6 +161,8 @@ export class Copy {
   /** The number of changes that all surviving members are known to have too. */
   #stableCount = 0
   #interruption: Interruption = {}
+  /** The view in which the data has last changed, or was loaded. */
+  #changedIn: AgreedView | undefined
   /** Index of the last change that the copy has applied or kept since it was suspended. */
   #takenIndex = 0
   /**
@@ -326,6 +328,7 @@ export class Copy {
     this.renumber(version)
     if (!this.isCurrent) return void this.#state.backlog!.changes.push(change)
     if (isSafe) this.#stableCount = version.count
+    this.#changedIn = this.#position.view
     this.#apply(change, this.#liveFaults)
   }
 
@@ -588,6 +591,7 @@ export class Copy {
     const reportLoss = isReplaced && data !== former ? this.#lossReport(former, version) : undefined
     if (data !== former && this.isStale) this.#discardStale()
     this.#data = data
+    this.#changedIn = view
     this.version = view.logged
       ? versionAt(view.lineage, Math.max(data.index, changes.at(-1)?.origin.index ?? 0))
       : version
@@ -632,8 +636,9 @@ export class Copy {
         ? report
         : undefined
     // With logs, a version is only an index. The log tells whether the old data is part of the group's history.
+    // A client has only the view to go by.
     const log = this.#log
-    if (log === undefined) return undefined
+    if (log === undefined) return keeps(view, this.#changedIn!, index) ? undefined : report
     const isKept = (): boolean => log.has(last, index) ?? last.lineage === view.lineage
     return () => void log.whenComplete(upTo).then(() => isKept() || report(), report)
   }

@@ -4,6 +4,7 @@ import type { Logger } from '../../runtime/logger.js'
 import type { Copy } from '../../services/replica/copy.js'
 import type { ReplicaManager } from '../../services/replica/manager.js'
 import { contains, type Version } from '../../services/replica/version.js'
+import type { Violation } from '../checkers/index.js'
 import { internalsOf } from '../internals.js'
 import { at, type WorkloadCheckers } from './checker.js'
 
@@ -29,25 +30,70 @@ interface FinalCopy extends AuditedVersion {
   readonly epochsAtMs: ReadonlyMap<string, number>
 }
 
+/** A message of the replicated states in a group with logs. */
+interface LoggedMessage {
+  readonly lineage: string
+  readonly index: number
+  readonly atMs: number
+}
+
+/** A change that a member without a log has applied in a group with logs. It was durable by then. */
+interface ClientChange extends LoggedMessage {
+  readonly process: string
+  readonly state: string
+}
+
 /** What the processes of a run have confirmed, kept and reported. */
 export interface LossHistory {
   readonly confirmed: readonly ConfirmedChange[]
   readonly final: readonly FinalCopy[]
+  /** For each client, state and lineage: the last change. */
+  readonly clientChanges: readonly ClientChange[]
+  /** The copies of the clients at the end of the run. */
+  readonly clientCopies: readonly Pick<ClientChange, 'process' | 'state' | 'lineage'>[]
+  /** For each lineage with logs: the first message that any process has delivered. */
+  readonly beginnings: readonly LoggedMessage[]
   /** The warnings of a loss, and the events `discarded`. */
   readonly reports: readonly { readonly process: string; readonly code: string; readonly atMs: number }[]
 }
 
 export const LOSS_CHECKERS: WorkloadCheckers<LossHistory> = {
-  /** Without logs, every confirmed change is in the final state, or a member has reported a loss since. */
-  *'kept-or-reported'({ confirmed, final, reports }) {
-    for (const change of confirmed) {
-      if (reports.some(({ atMs }) => atMs >= change.atMs)) continue
-      const witness = final.find(copy => canNotice(copy, change) && !contains(copy.version, change.version))
-      if (witness === undefined) continue
-      const what = `lacks a change of ${change.state} that ${change.process} confirmed ${at(change)}`
-      yield { process: witness.process, what: `${what}, and no member has reported a loss` }
-    }
+  *'kept-or-reported'(history) {
+    yield* unreportedWithoutLogs(history)
+    yield* unreportedAtClients(history)
   },
+}
+
+/** Without logs, every confirmed change is in the final state, or a member has reported a loss since. */
+function* unreportedWithoutLogs({ confirmed, final, reports }: LossHistory): Generator<Omit<Violation, 'checker'>> {
+  for (const change of confirmed) {
+    if (reports.some(({ atMs }) => atMs >= change.atMs)) continue
+    const witness = final.find(copy => canNotice(copy, change) && !contains(copy.version, change.version))
+    if (witness === undefined) continue
+    const what = `lacks a change of ${change.state} that ${change.process} confirmed ${at(change)}`
+    yield { process: witness.process, what: `${what}, and no member has reported a loss` }
+  }
+}
+
+/**
+ * With logs, a client keeps every change that it has applied, or reports the loss itself. A change is gone if a later
+ * lineage has given its index to another message, unless the client is back in the lineage of the change.
+ */
+function* unreportedAtClients(history: LossHistory): Generator<Omit<Violation, 'checker'>> {
+  const { clientChanges, clientCopies, beginnings, reports } = history
+  for (const change of clientChanges) {
+    const { process, state, lineage, index } = change
+    const hasMoved = clientCopies.some(
+      copy => copy.process === process && copy.state === state && copy.lineage !== lineage,
+    )
+    const cut = beginnings.find(first => first.lineage !== lineage && first.atMs >= change.atMs && first.index <= index)
+    if (!hasMoved || cut === undefined) continue
+    if (!reports.some(report => report.process === process && report.atMs >= cut.atMs))
+      yield {
+        process,
+        what: `has lost change ${index} of ${state}, which it applied ${at(change)}, and has not reported that`,
+      }
+  }
 }
 
 /**
@@ -71,6 +117,9 @@ export class LossAuditor {
   /** By state and epoch: the last confirmed version, which contains the earlier ones. */
   readonly #confirmed = new Map<string, ConfirmedChange>()
   readonly #epochsAtMs = new WeakMap<Copy, Map<string, number>>()
+  readonly #clientChanges = new Map<string, ClientChange>()
+  /** By lineage. */
+  readonly #beginnings = new Map<string, LoggedMessage>()
 
   constructor(clock: { readonly nowMs: number }) {
     this.#clock = clock
@@ -85,7 +134,7 @@ export class LossAuditor {
     return Object.assign(Object.create(logger), { warn })
   }
 
-  /** Watches a member of the current release. */
+  /** Watches a member of 0.7 or later. */
   attach(process: string, group: Group): void {
     const { replicate } = group
     const { replicas } = internalsOf(group)
@@ -94,7 +143,8 @@ export class LossAuditor {
     replicas.onMessage = message => {
       const before = new Map(auditedCopies(replicas).map(copy => [copy, copy.version]))
       onMessage.call(replicas, message)
-      for (const [copy, version] of before) this.#onMessage(process, replicas, copy, version, message)
+      if (replicas.position.view.logged) this.#onLoggedMessage(process, replicas, before, message)
+      else for (const [copy, version] of before) this.#onMessage(process, replicas, copy, version, message)
     }
     // A listener would take the place of the warning.
     group.replicate = (name, options) => {
@@ -116,16 +166,41 @@ export class LossAuditor {
 
   /** @param processes  those that run at the end */
   history(processes: readonly { readonly id: string; readonly group: Group | undefined }[]): LossHistory {
-    const final = processes.flatMap(({ id, group }) => {
+    const final: FinalCopy[] = []
+    const clientCopies: LossHistory['clientCopies'][number][] = []
+    for (const { id: process, group } of processes) {
       const replicas = group && internalsOf(group).replicas
-      return (replicas ? auditedCopies(replicas) : []).map(copy => ({
-        process: id,
-        state: copy.name,
-        version: copy.version!,
-        epochsAtMs: this.#epochsAtMs.get(copy) ?? new Map(),
-      }))
-    })
-    return { confirmed: [...this.#confirmed.values()], final, reports: this.reports }
+      for (const copy of replicas ? auditedCopies(replicas) : []) {
+        const { logged, lineage } = replicas!.position.view
+        const epochsAtMs = this.#epochsAtMs.get(copy) ?? new Map()
+        if (logged) clientCopies.push({ process, state: copy.name, lineage })
+        else final.push({ process, state: copy.name, version: copy.version!, epochsAtMs })
+      }
+    }
+    const [clientChanges, beginnings] = [[...this.#clientChanges.values()], [...this.#beginnings.values()]]
+    return {
+      confirmed: [...this.#confirmed.values()],
+      final,
+      clientChanges,
+      clientCopies,
+      beginnings,
+      reports: this.reports,
+    }
+  }
+
+  #onLoggedMessage(
+    process: string,
+    replicas: ReplicaManager,
+    before: Map<Copy, Version | null>,
+    { index }: Message,
+  ): void {
+    if (index === undefined) return
+    const { lineage } = replicas.position.view
+    const message = { lineage, index, atMs: this.#clock.nowMs }
+    if (!this.#beginnings.has(lineage)) this.#beginnings.set(lineage, message)
+    for (const [{ name: state, version, isCurrent }, former] of before)
+      if (isCurrent && version?.count === index && former?.count !== index)
+        this.#clientChanges.set(`${process} ${state} ${lineage}`, { process, state, ...message })
   }
 
   #onMessage(process: string, replicas: ReplicaManager, copy: Copy, before: Version | null, message: Message): void {
@@ -146,8 +221,9 @@ export class LossAuditor {
   }
 }
 
+/** A member with a log is left to the checkers of the workload `recovery`. */
 const auditedCopies = (replicas: ReplicaManager): Copy[] =>
   replicas
     .copies()
-    .filter(copy => copy.isCurrent && !replicas.position.view.logged)
+    .filter(copy => copy.isCurrent && replicas.log === undefined)
     .filter(({ machine, traits }) => !machine.expendable && traits.tableWith === undefined)

@@ -164,8 +164,8 @@ export const contractMutants = [
   {
     name: 'contract: a log is taken to replay channels',
     file: 'src/group/exclusion-warning.ts',
-    find: 'unreplayed?.channels.length === 0 &&',
-    replace: 'unreplayed !== undefined &&',
+    find: 'resumption.channels.length === 0 &&',
+    replace: '',
     tests: ['test/group/exclusion-warning.test.ts'],
   },
 ]

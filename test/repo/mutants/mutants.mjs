@@ -27,6 +27,7 @@ import { seatMutants } from './seat-mutants.mjs'
 import { serveMutants } from './serve-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
 import { shortPathMutants } from './short-path-mutants.mjs'
+import { silenceMutants } from './silence-mutants.mjs'
 import { sizeMutants } from './size-mutants.mjs'
 import { staleMutants } from './stale-mutants.mjs'
 import { stateMutants } from './state-mutants.mjs'
@@ -60,6 +61,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...staleMutants,
+  ...silenceMutants,
   ...deliveryMutants,
   ...stateMutants,
   ...sizeMutants,

@@ -7,7 +7,7 @@ export const staleMutants = [
   [
     'an excluded member trusts its copy',
     `${MEMBERSHIP}/staleness.ts`,
-    'return !(isLast &&',
+    'return !(isLastDecision(view, decision) &&',
     'return !(true ||',
     COPIES,
   ],
@@ -63,8 +63,8 @@ export const staleMutants = [
   [
     'a lost id begins again after a merge',
     'src/services/transactions/manager.ts',
-    'this.#losses.flatMap(lossOf)',
-    '[]',
+    '[...this.#losses, ...unknown]',
+    'unknown',
     COPIES,
   ],
   [

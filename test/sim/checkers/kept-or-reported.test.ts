@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { judge } from '../../../src/sim/cluster/checker.js'
 import { LOSS_CHECKERS, type LossHistory } from '../../../src/sim/cluster/loss-auditor.js'
 
+const NOTHING = { confirmed: [], final: [], clientChanges: [], clientCopies: [], beginnings: [], reports: [] }
 const versionOf = (epoch: string, count: number) => ({ epochs: [[epoch, 0] as const], count })
 const change = { process: 'a#1', state: 'map', version: versionOf('x', 5), atMs: 100 }
 /** @param had  the epochs that the copy has had, and since when */
@@ -22,6 +23,28 @@ test.each<[string, Partial<LossHistory>, number]>([
   ['a process that has never met the group of the change', { final: final('y', 9, { y: 50 }) }, 0],
   ['a process that has started after the change', { final: final('x', 4, { x: 200 }) }, 0],
 ])('kept-or-reported: %s', (_, history, violations) => {
-  const all = { confirmed: [change], final: [], reports: [], ...history }
+  const all = { ...NOTHING, confirmed: [change], ...history }
+  expect(judge(LOSS_CHECKERS, all).violations).toHaveLength(violations)
+})
+
+const applied = { process: 'c#1', state: 'map', lineage: 'x', index: 50, atMs: 100 }
+const begins = (lineage: string, index: number, atMs = 200) => ({ lineage, index, atMs })
+
+test.each<[string, string, Partial<LossHistory>, number]>([
+  ['a lineage that begins after the change', 'y', { beginnings: [begins('y', 51)] }, 0],
+  ['a lineage that uses its index again', 'y', { beginnings: [begins('y', 50)] }, 1],
+  ['a cut that the client has never seen', 'z', { beginnings: [begins('y', 9), begins('z', 90, 300)] }, 1],
+  ['a reported loss', 'y', { beginnings: [begins('y', 1)], reports: report(210) }, 0],
+  ['a report from before the cut', 'y', { beginnings: [begins('y', 1)], reports: report(150) }, 1],
+  [
+    'a report of another process',
+    'y',
+    { beginnings: [begins('y', 1)], reports: [{ ...report(210)[0], process: 'a#1' }] },
+    1,
+  ],
+  ['a re-form that has lost the merge', 'x', { beginnings: [begins('y', 1)] }, 0],
+  ['a cut before the change', 'y', { beginnings: [begins('w', 1, 50), begins('y', 51)] }, 0],
+])('kept-or-reported at a client: %s', (_, lineage, history, violations) => {
+  const all = { ...NOTHING, clientChanges: [applied], clientCopies: [{ ...applied, lineage }], ...history }
   expect(judge(LOSS_CHECKERS, all).violations).toHaveLength(violations)
 })

@@ -13,6 +13,8 @@ const NONE: Pause = { ms: 0, atMs: Number.NEGATIVE_INFINITY }
 
 /** Detects when this process stalled, from the time between its turns. */
 export class Pauses {
+  /** The clock does not show a suspension of the host, so the driver reports it. It counts towards no timeout. */
+  lastSuspension: Pause = NONE
   /** The pauses that ended within the longest timeout before the last one, oldest first. */
   readonly #recent: Pause[] = []
   #turnAtMs: number

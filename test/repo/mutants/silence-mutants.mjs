@@ -1,0 +1,71 @@
+const CLIENTS = ['test/protocol/operator/client-losses.test.ts']
+const ANCESTRY = ['test/wire/ancestry.test.ts']
+const NAMES = ['test/group/name-collisions.test.ts']
+const EXPORT = ['test/integrations/export.test.ts']
+const ROUTER = 'src/protocol/engine/router.ts'
+const BACKLOG = 'src/integrations/export/backlog.ts'
+
+/** The rules by which an application learns of a loss, and names stay apart. */
+export const silenceMutants = [
+  [
+    'a client drops its copy',
+    'src/services/replica/copy.ts',
+    'index) ? undefined : report',
+    'index) ? undefined : undefined',
+    CLIENTS,
+  ],
+  ['a client reports every new lineage', 'src/wire/reforms.ts', 'last && ancestorsFrom(last)', 'undefined', CLIENTS],
+  ['a client does not name the cause', 'src/group/client-history.ts', 'this.#onLoss(view)', '', CLIENTS],
+  ['the latest cut stands for all', 'src/wire/ancestry.ts', '(isCutThere || follows(view, earlier)) &&', '', CLIENTS],
+  [
+    'a log without `staleAt` has everything',
+    'src/wire/ancestry.ts',
+    'index <= (view.staleAt ?? 0)',
+    'index <= (view.staleAt ?? Infinity)',
+    ANCESTRY,
+  ],
+  [
+    'a retry aborts a part that the group has forgotten',
+    'src/services/transactions/manager.ts',
+    '[...this.#losses, ...unknown]',
+    'this.#losses',
+    ['test/protocol/commit/stale-copies.test.ts'],
+  ],
+  [
+    'an export trusts a snapshot without its backlog',
+    BACKLOG,
+    'if (this.#hasInherited && !messages',
+    'if (false && !messages',
+    EXPORT,
+  ],
+  [
+    'an export skips its backlog for a later message',
+    BACKLOG,
+    'if (token > this.#inheritedUpTo &&',
+    'if (false &&',
+    EXPORT,
+  ],
+  ['groups with the same tag merge', ROUTER, 'if (isOfOtherGroup(body, sender.nameCheck))', 'if (false)', NAMES],
+  ['a joiner waits for the other group', ROUTER, 'if (hail?.viewTag)', 'if (false)', NAMES],
+  [
+    'a channel may have a reserved hash',
+    'src/group/group.ts',
+    'isReservedTag(tag))',
+    'this.#registry.has(tag))',
+    NAMES,
+  ],
+  [
+    'a full member waits for a collection',
+    'src/services/memory/budget.ts',
+    '    this.#provokeCollections(pools)\n',
+    '',
+    ['test/services/memory-budget.test.ts'],
+  ],
+  [
+    'a suspension is no pause',
+    'src/protocol/engine/engine.ts',
+    'pauses.last, pauses.lastSuspension',
+    'pauses.last',
+    ['test/group/exclusion-warning.test.ts'],
+  ],
+].map(([name, file, find, replace, tests]) => ({ name: `silence: ${name}`, file, find, replace, tests }))
