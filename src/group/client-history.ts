@@ -7,13 +7,13 @@ import type { AgreedView } from '../wire/view-codec.js'
  * with a log learns this from its log. One without has only the views to go by.
  */
 export class ClientHistory {
-  readonly #onLoss: (view: AgreedView) => void
+  readonly #onLoss: (view: AgreedView, former: AgreedView) => void
   #view: AgreedView | undefined
   /** The last message that this member has delivered in a group with logs. */
   #lastIndex = 0
   #lastView: AgreedView | undefined
 
-  constructor(onLoss: (view: AgreedView) => void) {
+  constructor(onLoss: (view: AgreedView, former: AgreedView) => void) {
     this.#onLoss = onLoss
   }
 
@@ -30,8 +30,9 @@ export class ClientHistory {
 
   #onView(view: AgreedView): void {
     this.#view = view
-    if (this.#lastView === undefined || keeps(view, this.#lastView, this.#lastIndex)) return
+    const former = this.#lastView
+    if (former === undefined || keeps(view, former, this.#lastIndex)) return
     this.#lastView = undefined
-    this.#onLoss(view)
+    this.#onLoss(view, former)
   }
 }

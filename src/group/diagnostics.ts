@@ -306,10 +306,10 @@ export class Diagnostics implements Reporter {
     )
   }
 
-  /** This member has no log, and has joined a group that may lack messages which it had delivered. */
-  historyLost({ staleAt }: AgreedView): void {
+  /** This member has no log. It has joined `view`, which may lack messages that it had delivered in `former`. */
+  historyLost(view: AgreedView, former: AgreedView): void {
     const cause =
-      staleAt === undefined
+      view.origin !== former.origin && view.staleAt === undefined
         ? 'the servers have started again without their logs'
         : 'the group was re-formed, or restored from a backup'
     this.possibleLoss(

@@ -192,7 +192,8 @@ export class Group extends Messenger<GroupEvents> {
       onLoss: view => this.#lifecycle.hasJoined && this.#diagnostics.gaveWay(view),
       onMissed: () => this.#diagnostics.returned(),
     })
-    if (ports.log === undefined) this.#clientHistory = new ClientHistory(view => this.#diagnostics.historyLost(view))
+    if (ports.log === undefined)
+      this.#clientHistory = new ClientHistory((view, former) => this.#diagnostics.historyLost(view, former))
     this.#services = mode.start({
       context,
       registry,

@@ -15,7 +15,7 @@ export const silenceMutants = [
     CLIENTS,
   ],
   ['a client reports every new lineage', 'src/wire/reforms.ts', 'last && ancestorsFrom(last)', 'undefined', CLIENTS],
-  ['a client does not name the cause', 'src/group/client-history.ts', 'this.#onLoss(view)', '', CLIENTS],
+  ['a client does not name the cause', 'src/group/client-history.ts', 'this.#onLoss(view, former)', '', CLIENTS],
   ['the latest cut stands for all', 'src/wire/ancestry.ts', '(isCutThere || follows(view, earlier)) &&', '', CLIENTS],
   [
     'a log without `staleAt` has everything',
