@@ -55,7 +55,7 @@ import type { ReplicaLog } from './replica-log.js'
 import { restore, type StateSnapshot, snapshotOf } from './snapshot.js'
 import { IncomingSnapshot, wholeBytesMax } from './snapshot-exchange.js'
 import type { StateReads } from './state-reads.js'
-import { branch, commonCount, UNCHANGED, type Version, versionAt } from './version.js'
+import { branch, commonCount, isSameVersion, UNCHANGED, type Version, versionAt } from './version.js'
 
 /** A longer backlog is applied over several turns before the new state replaces the old one. */
 const BACKLOG_MAX = 1_000
@@ -336,6 +336,12 @@ export class Copy {
   renumber(version: Version): void {
     if (this.isCurrent) this.version = version
     else if (this.#state.backlog !== undefined) this.#state.backlog.version = version
+  }
+
+  /** The content of the version `former` now has the version `next`. The copy may be suspended. */
+  replaceVersion(former: Version, next: Version): void {
+    if (isSameVersion(this.version, former)) this.version = next
+    this.renumber(next)
   }
 
   /** This member has survived a view change, so all other survivors have its changes. */

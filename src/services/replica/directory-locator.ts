@@ -90,6 +90,16 @@ export class DirectoryLocator implements Locator {
     this.#last = { lineage: view.lineage, hasStayed: true, known }
   }
 
+  /** Gives the states of the last directory, and their copies, other versions for the same content. */
+  renumber(versionOf: (name: string, version: Version) => Version): void {
+    const known = this.#last.known.map(state => {
+      const version = versionOf(state.name, state.version)
+      this.#states.copy(state.name)?.replaceVersion(state.version, version)
+      return { ...state, version }
+    })
+    this.#last = { ...this.#last, known }
+  }
+
   /** There is a new view. @param gone  incarnations of the members that have left as requested */
   begin(view: View, gone: readonly string[], hasStayed: boolean): void {
     this.#formerMembers.onView(this.#states.position.view, !hasStayed)

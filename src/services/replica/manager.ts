@@ -7,7 +7,7 @@ import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Pending } from '../../runtime/wait-monitor.js'
-import { hasFeature, MACHINES, SHARED_STATE } from '../../wire/features.js'
+import { hasFeature, MACHINES, SHARED_STATE, TAIL_EPOCHS } from '../../wire/features.js'
 import { isServed } from '../../wire/served.js'
 import { Topology } from '../../wire/topology.js'
 import { type AgreedView, lacksSeats, lacksVoters } from '../../wire/view-codec.js'
@@ -42,6 +42,7 @@ import { unservable, unservedAdapter } from './servable.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import { StateCollector } from './state-collector.js'
 import { StateReads } from './state-reads.js'
+import { UnstableTails } from './unstable-tails.js'
 import { WriteQueues } from './write-queues.js'
 
 /** Follows one state, whether this member has a copy of it or not. */
@@ -84,6 +85,7 @@ export class ReplicaManager implements Service, StateRegistry {
   /** Names of the kept states whose copy has failed here. They are not reopened automatically. */
   readonly #broken = new Set<string>()
   readonly #notices: NoticeStream
+  readonly #tails = new UnstableTails()
   readonly #search = new SearchLocator(this)
   readonly #borrowed = new BorrowedSnapshots(this)
   #position: { view: AgreedView; index: number } | undefined
@@ -220,6 +222,11 @@ export class ReplicaManager implements Service, StateRegistry {
     }
     if (this.locator === this.#search) this.directory.inherit()
     this.directory.end(hasStayed)
+    // A sole survivor does not count as having stayed.
+    const isSurvivor = hasStayed ? agreed.lineage !== this.position.view.lineage : event.hasUnstableTail
+    if (isSurvivor && !agreed.logged && hasFeature(agreed, TAIL_EPOCHS))
+      this.directory.renumber((name, version) => this.#tails.separate(name, version, agreed.lineage))
+    this.#tails.onView()
     this.#notices.reset()
     this.#borrowed.cancelAll()
     this.#position ??= { view: agreed, index: 0 }
@@ -418,7 +425,10 @@ export class ReplicaManager implements Service, StateRegistry {
     this.log?.onDelivered(name, index, 'change')
     if (isRequest(bytes)) this.log?.require(MACHINES)
     const version = this.locator?.count(name, from, index) ?? null
-    if (version !== null) this.taps.get(name)?.onChange(bytes, message)
+    if (version !== null) {
+      this.#tails.onChange(name, version, message.safe)
+      this.taps.get(name)?.onChange(bytes, message)
+    }
     const state = this.#open.get(name)
     if (state === undefined) return
     const { copy, writes } = state

@@ -129,6 +129,45 @@ test('without logs, an excluded server and a restarted one continue without the 
   expect(site.reports).toEqual(expect.arrayContaining([`a ${LOSS}`, 'b TUTTI_STATE_DISCARDED']))
 })
 
+describe('the changes that only a misled survivor has delivered', () => {
+  test.each<JoinOptions>([{}, { servers: 3 }])(
+    'do not pass for a continuation of the quorum, with %j',
+    async options => {
+      const site = reportingSite('abc', options)
+      await site.open()
+      const [a, b] = await site.each(group => ReplicatedMap.open(group, 'stock'))
+      await site.until(a.set('common', 1))
+      await site.run(2_000)
+      site.reject(['a'])
+      for (const key of 'xyz') a.set(key, 1).catch(() => {})
+      await site.until(b.set('confirmed', 1))
+      await site.run(3_000)
+      expect([...a.keys()]).toEqual(['common', ...'xyz'])
+      await site.untilWhole()
+      await site.until(a.sync())
+      expect([a, b].map(map => [...map.keys()])).toEqual(Array(2).fill(['common', 'confirmed']))
+      expect(site.reports).toContain('a TUTTI_STATE_DISCARDED')
+    },
+  )
+
+  test.each(seeds(2, 8))(
+    'are no loss to survivors that have delivered them at different times (seed %i)',
+    async seed => {
+      const site = reportingSite('abcd', {}, seed)
+      await site.open()
+      const maps = await site.each(group => ReplicatedMap.open(group, 'stock'))
+      await site.run(2_000)
+      site.impair({ delayMs: [0, 8] })
+      const writes = Array.from({ length: 40 }, (_, i) => site.sleep(i).then(() => maps[2 + (i % 2)].set(`${i}`, 1)))
+      await site.run(30)
+      site.kill('ab')
+      await site.until(Promise.allSettled(writes))
+      await site.until(maps[3].set('later', 1).then(() => maps[2].sync()))
+      expect([[...maps[2]], site.reports]).toEqual([[...maps[3]], []])
+    },
+  )
+})
+
 describe('the better copy wins', () => {
   /** d is excluded before the second order, and c after it. Both resume at the same time, and a and b are dead. */
   async function twoHeirs(seed: number) {

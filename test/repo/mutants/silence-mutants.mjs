@@ -2,6 +2,7 @@ const CLIENTS = ['test/protocol/operator/client-losses.test.ts']
 const ANCESTRY = ['test/wire/ancestry.test.ts']
 const NAMES = ['test/group/name-collisions.test.ts']
 const EXPORT = ['test/integrations/export.test.ts']
+const STATE = ['test/protocol/scenarios/stale-state.test.ts']
 const ROUTER = 'src/protocol/engine/router.ts'
 const BACKLOG = 'src/integrations/export/backlog.ts'
 
@@ -44,6 +45,13 @@ export const silenceMutants = [
     'if (token > this.#inheritedUpTo &&',
     'if (false &&',
     EXPORT,
+  ],
+  [
+    'a misled survivor overrules the quorum',
+    'src/services/replica/unstable-tails.ts',
+    'this.#stableCounts.get(name) ?? version.count',
+    'version.count',
+    STATE,
   ],
   ['groups with the same tag merge', ROUTER, 'if (isOfOtherGroup(body, sender.nameCheck))', 'if (false)', NAMES],
   ['a joiner waits for the other group', ROUTER, 'if (hail?.viewTag)', 'if (false)', NAMES],
