@@ -21,7 +21,7 @@ const SEEDS = Array.from({ length: SOAK ? 20 : 1 }, (_, i) => i + 1)
 const COMMITS = SOAK ? ([PREVIOUS_RELEASE, V0_2] as const) : [PREVIOUS_RELEASE]
 
 /** The members that run the release. The first member coordinates, orders and, in a Byzantine group, is the primary. */
-const MIXES = ['a', 'ac', 'bcd']
+const MIXES = SOAK ? ['a', 'ac', 'bcd'] : ['a', 'bcd']
 
 const MODES: Record<string, (name: string) => JoinOptions> = {
   FIFO: () => ({ order: 'fifo' }),

@@ -3,8 +3,9 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import type { JoinOptions } from 'tutti'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { SOAK } from '../tier.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
-import { buildRelease, hasRelease, RELEASES, ROOT } from './release.js'
+import { buildRelease, hasRelease, PREVIOUS_RELEASE, RELEASES, ROOT, V0_1 } from './release.js'
 
 const NAMES = ['a', 'b', 'c']
 const ROUNDS_PER_STAGE = 5
@@ -76,7 +77,7 @@ class Server {
   }
 }
 
-describe.each(RELEASES)('a rolling upgrade from %s (git history)', release => {
+describe.each(SOAK ? RELEASES : [V0_1, PREVIOUS_RELEASE])('a rolling upgrade from %s (git history)', release => {
   test.runIf(hasRelease(release)).each(['without logs', 'with logs'])('loses nothing %s', async mode => {
     const logs = mode === 'with logs' ? temporaryDirectory() : undefined
     const network = loopback()

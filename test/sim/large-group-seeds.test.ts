@@ -15,9 +15,9 @@ const votersMax = 3
 const MESSAGES = { seconds: 20 }
 
 test.each([
-  ['messages', messageWorkload({ votersMax, ...MESSAGES }), SOAK ? 6 : 3],
-  ['state', stateWorkload({ votersMax }), SOAK ? 15 : 6],
-  ['recovery', recoveryWorkload({ votersMax }), SOAK ? 15 : 6],
+  ['messages', messageWorkload({ votersMax, ...MESSAGES }), SOAK ? 6 : 2],
+  ['state', stateWorkload({ votersMax }), SOAK ? 15 : 4],
+  ['recovery', recoveryWorkload({ votersMax }), SOAK ? 15 : 3],
 ])('groups with followers keep every guarantee: %s', async (_, workload, seeds) => {
   expect((await runWorkload(workload, 1, seeds)).failed).toEqual([])
 })

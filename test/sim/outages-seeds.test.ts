@@ -2,6 +2,8 @@
 
 import { loadRelease, outagesWorkload, runWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { SeededRandom } from '../../src/sim/random.js'
+import { planOf } from '../../src/sim/workloads/outages/plan.js'
 import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { SOAK } from '../tier.js'
 
@@ -14,17 +16,18 @@ test.each([true, false])('groups recover; logs: %s', async logs => {
 })
 
 test('served groups recover', async () => {
-  const workload = outagesWorkload({ logs: true, servers: 3, confirm: 'majority', congested: false })
-  let served = 0
-  for (let seed = 1; seed <= 40 * SEEDS && served < SEEDS; seed++) {
-    const { violations, figures } = await workload.run(seed)
-    expect(violations).toEqual([])
-    served += figures['runs with only witnesses as servers']
+  const options = { logs: true, servers: 3, confirm: 'majority', congested: false } as const
+  const isServed = (seed: number) => planOf(new SeededRandom(seed).fork().fork(), options).isServed
+  const seeds = Array.from({ length: 40 * SEEDS }, (_, i) => i + 1).filter(isServed)
+  expect(seeds.length).toBeGreaterThanOrEqual(SEEDS)
+  for (const seed of seeds.slice(0, SEEDS)) {
+    const { violations, figures } = await outagesWorkload(options).run(seed)
+    expect([violations, figures['runs with only witnesses as servers']]).toEqual([[], 1])
   }
-  expect(served).toBe(SEEDS)
 })
 
-describe.runIf(hasRelease(V0_2))('with members of 0.2', () => {
+// These search for a seed, which can take minutes.
+describe.runIf(hasRelease(V0_2))('with members of 0.2', { tags: 'soak' }, () => {
   test('groups recover during an upgrade, and when an older joiner switches seats off', async () => {
     const release = await loadRelease(buildRelease(V0_2))
     const workload = outagesWorkload({ release, logs: true })

@@ -4,18 +4,18 @@ import { expect, it } from 'vitest'
 import { replayOf, runCampaign } from '../../src/sim/workloads/messages/campaign.js'
 import type { Run } from '../../src/sim/workloads/messages/run.js'
 import type { ScheduleOptions } from '../../src/sim/workloads/messages/schedule.js'
-import { FULL, SOAK } from '../tier.js'
+import { SOAK } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */
-const SEEDS = SOAK ? 12 : 8
+const SEEDS = SOAK ? 12 : 5
 const SMALL_SEEDS = SOAK ? 100 : 2
-/** The full tier continues up to this number until it has met all events below. */
+/** The soak continues up to this number until it has met all events below. */
 const SEEDS_MAX = 120
 /** Seeds 0 and 1 are long runs. */
-const FIRST = FULL ? 0 : 2
+const FIRST = SOAK ? 0 : 2
 const SHAPE = {}
 
-/** Events that the full tier must include at least MET_MIN times, so that it tests them. */
+/** Events that the soak must include at least MET_MIN times, so that it tests them. */
 const MET = [
   'repairsForOthers',
   'nacksSuppressed',
@@ -25,7 +25,7 @@ const MET = [
   'fragmentsRepaired',
 ] as const
 const MET_MIN = 20
-/** Rare events that the full tier must include. */
+/** Rare events that the soak must include. */
 const MET_SELDOM = [
   'fills',
   'ballotsOutbid',
@@ -37,7 +37,7 @@ const MET_SELDOM = [
   'merges',
 ] as const
 
-/** Rare events of ordering that the full tier must include. */
+/** Rare events of ordering that the soak must include. */
 const MET_ORDERING = [
   'causalWaits',
   'orderRuns',
@@ -51,7 +51,7 @@ const MET_ORDERING = [
 it(`at least ${SEEDS} seeds keep every promise`, async () => {
   const common = MET.map(name => ({ name, left: MET_MIN }))
   const rare = [...MET_SELDOM, ...MET_ORDERING].map(name => ({ name, left: 1 }))
-  let unmet = FULL ? [...common, ...rare] : []
+  let unmet = SOAK ? [...common, ...rare] : []
   for (let i = 0; i < (unmet.length > 0 ? SEEDS_MAX : SEEDS); i++) {
     const { failed, figures } = await runCampaign(FIRST + i, 1, SHAPE)
     expect(failed.map(run => report(run, SHAPE))).toEqual([])

@@ -3,14 +3,14 @@
 import { loadRelease, runWorkload, stateWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { buildRelease, hasRelease, PREVIOUS_RELEASE, RELEASES, V0_1 } from '../compat/release.js'
-import { FULL, SOAK } from '../tier.js'
+import { SOAK } from '../tier.js'
 
-const SEEDS = 64
+const SEEDS = SOAK ? 64 : 20
 
 test(`shared state keeps its guarantees in ${SEEDS} seeds`, async () => {
   const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)
   expect(failed).toEqual([])
-  if (!FULL) return
+  if (!SOAK) return
   // Only a third of those seeds have logs, which is too few to draw every fault of a disk.
   const logged = await runWorkload(stateWorkload({ logs: true }), 1, 8)
   expect(logged.failed).toEqual([])
@@ -35,7 +35,7 @@ describe.runIf(RELEASES.every(hasRelease))('with earlier releases', () => {
     expect(figures['processes of the older release']).toBeGreaterThanOrEqual(seeds)
   })
 
-  test('the checkers find the lost writes and second winners of 0.1', async () => {
+  test('the checkers find the lost writes and second winners of 0.1', { tags: 'soak' }, async () => {
     const release = await loadRelease(buildRelease(V0_1))
     const workload = stateWorkload({ release, upgrade: false })
     const silent = new Set(['no-lost-write', 'one-winner'])

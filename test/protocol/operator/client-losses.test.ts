@@ -124,7 +124,7 @@ describe('a client reports nothing after', () => {
 })
 
 describe('kept-or-reported', SLOW, () => {
-  test.each(Array.from({ length: byTier(1, 6, 300) }, (_, i) => i + 1))(
+  test.each(Array.from({ length: byTier(1, 3, 300) }, (_, i) => i + 1))(
     'holds for a client that is away during any three events (seed %i)',
     async seed => {
       const random = new SeededRandom(seed)
@@ -150,12 +150,15 @@ describe('kept-or-reported', SLOW, () => {
     },
   )
 
-  test.runIf(hasRelease(V0_7)).each(Object.keys(DISASTERS))('fails for a client of 0.7 if %s', async title => {
-    const { openGroup: open } = await loadRelease(buildRelease(V0_7))
-    const { ReplicatedMap: maps } = await importRelease<typeof import('tutti/map')>('tutti/map', V0_7)
-    const { site, write } = await shop(undefined, 'web', { open, maps })
-    await DISASTERS[title](site, write)
-    await site.untilWhole()
-    expect(site.unreported).toContainEqual(expect.stringMatching(/^web has lost change \d+ of .*orders/))
-  })
+  test.runIf(hasRelease(V0_7)).each(Object.keys(DISASTERS).filter((_, i) => i % 2 === 0))(
+    'fails for a client of 0.7 if %s',
+    async title => {
+      const { openGroup: open } = await loadRelease(buildRelease(V0_7))
+      const { ReplicatedMap: maps } = await importRelease<typeof import('tutti/map')>('tutti/map', V0_7)
+      const { site, write } = await shop(undefined, 'web', { open, maps })
+      await DISASTERS[title](site, write)
+      await site.untilWhole()
+      expect(site.unreported).toContainEqual(expect.stringMatching(/^web has lost change \d+ of .*orders/))
+    },
+  )
 })

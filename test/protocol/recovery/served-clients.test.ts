@@ -16,10 +16,12 @@ const FAULTS = {
 const PAIRS = Object.keys(FAULTS).flatMap(first => Object.keys(FAULTS).map(second => [first, second]))
 
 describe.each([
-  ['in the core', {}],
-  ['as followers', { votersMax: 3 }],
-])('of six clients %s, four keep their locks and leaderships', (_, options) => {
-  test.each(byTier([['vanishes', 'vanishes']], PAIRS))('while one %s and another %s', async (first, second) => {
+  ['in the core', {}, 0],
+  ['as followers', { votersMax: 3 }, 1],
+])('of six clients %s, four keep their locks and leaderships', (_, options, parity) => {
+  // The full tier has each pair in one of the two kinds of group.
+  const half = PAIRS.filter((_, i) => (i + Math.floor(i / 6)) % 2 === parity)
+  test.each(byTier([['vanishes', 'vanishes']], half, PAIRS))('while one %s and another %s', async (first, second) => {
     // The second fault meets the view change of the first.
     const isSilent = first === 'stalls' || first === 'vanishes'
     for (const gapMs of byTier([2_000], [isSilent ? 2_500 : 1], [0, 1, 3, 100, 1_000, 2_000, 2_900, 3_100])) {

@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag soak
 
 import { cpSync, mkdirSync } from 'node:fs'
 import { afterEach, expect, test } from 'vitest'

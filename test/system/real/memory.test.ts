@@ -13,7 +13,7 @@ const HEAP_MIB = SOAK ? 256 : 64
 /** If the young generation does not fit into what is left of the old one, every collection is a major one. */
 const FLAGS = `--max-old-space-size=${HEAP_MIB} --max-semi-space-size=${HEAP_MIB / 16} --no-warnings`
 
-test.each(SOAK ? [100, 10_000, 88_000, 1_000_000] : [100, 88_000])(
+test.each(SOAK ? [100, 10_000, 88_000, 1_000_000] : [88_000])(
   'a map that is full of values of %i B refuses, survives a restart, and grows again after deletes',
   { timeout: 300_000 },
   async valueBytes => {

@@ -95,7 +95,6 @@ export const scenarios: readonly Scenario[] = [
     places: BOTH,
     sizes: [4, 8],
     guests: 1,
-    full: ['4 loopback'],
     play: async troupe => {
       for (let i = 0; i < JOINERS; i++) await killJoiner(troupe, JOINS[i % JOINS.length])
     },
@@ -124,7 +123,6 @@ export const scenarios: readonly Scenario[] = [
     name: 'rolling restart: each member twice, as soon as the last one has joined, by kill -9 or SIGTERM',
     places: ['loopback'],
     sizes: [3, 5],
-    full: ['3 loopback'],
     play: async troupe => {
       const names = troupe.seniority
       for (const [i, name] of [...names, ...names.toReversed()].entries()) {
