@@ -7,6 +7,7 @@ import { contains, type Version } from '../../services/replica/version.js'
 import type { Violation } from '../checkers/index.js'
 import { internalsOf } from '../internals.js'
 import { at, type WorkloadCheckers } from './checker.js'
+import { changeIdOf, RenumberedChanges } from './renumbered-changes.js'
 
 const LOSS_WARNINGS = ['TUTTI_POSSIBLE_LOSS', 'TUTTI_STATE_LOST', 'TUTTI_STATE_DISCARDED']
 
@@ -22,6 +23,8 @@ interface ConfirmedChange extends AuditedVersion {
   readonly atMs: number
   /** The processes from which a rejecting firewall separated the sender. */
   readonly misled?: readonly string[] | undefined
+  /** The versions that survivors have given this very change. */
+  readonly renumbered?: readonly Version[]
 }
 
 /** A copy at the end of the run. */
@@ -68,7 +71,8 @@ export const LOSS_CHECKERS: WorkloadCheckers<LossHistory> = {
 function* unreportedWithoutLogs({ confirmed, final, reports }: LossHistory): Generator<Omit<Violation, 'checker'>> {
   for (const change of confirmed) {
     if (reports.some(({ atMs }) => atMs >= change.atMs)) continue
-    const witness = final.find(copy => canNotice(copy, change) && !contains(copy.version, change.version))
+    const versions = [change.version, ...(change.renumbered ?? [])]
+    const witness = final.find(copy => canNotice(copy, change) && !versions.some(each => contains(copy.version, each)))
     if (witness === undefined) continue
     const what = `lacks a change of ${change.state} that ${change.process} confirmed ${at(change)}`
     yield { process: witness.process, what: `${what}, and no member has reported a loss` }
@@ -115,7 +119,8 @@ export class LossAuditor {
   sides: readonly (readonly string[])[] = []
   readonly #clock: { readonly nowMs: number }
   /** By state and epoch: the last confirmed version, which contains the earlier ones. */
-  readonly #confirmed = new Map<string, ConfirmedChange>()
+  readonly #confirmed = new Map<string, ConfirmedChange & { readonly id: string }>()
+  readonly #renumbered = new RenumberedChanges()
   readonly #epochsAtMs = new WeakMap<Copy, Map<string, number>>()
   readonly #clientChanges = new Map<string, ClientChange>()
   /** By lineage. */
@@ -139,6 +144,7 @@ export class LossAuditor {
     const { replicate } = group
     const { replicas } = internalsOf(group)
     if (replicas === undefined) return
+    this.#renumbered.attach(replicas)
     const { onMessage } = replicas
     replicas.onMessage = message => {
       const before = new Map(auditedCopies(replicas).map(copy => [copy, copy.version]))
@@ -179,7 +185,10 @@ export class LossAuditor {
     }
     const [clientChanges, beginnings] = [[...this.#clientChanges.values()], [...this.#beginnings.values()]]
     return {
-      confirmed: [...this.#confirmed.values()],
+      confirmed: [...this.#confirmed.values()].map(each => ({
+        renumbered: this.#renumbered.versionsOf(each.id),
+        ...each,
+      })),
       final,
       clientChanges,
       clientCopies,
@@ -213,7 +222,8 @@ export class LossAuditor {
     const isOwn = message.from.incarnation === replicas.context.self.incarnation
     if (version.count <= (before?.count ?? 0) || !isOwn || message.safe === false || !replicas.hasEnoughVoters) return
     const misled = this.sides.find(side => !side.includes(process))
-    this.#confirmed.set(`${state} ${version.epochs.at(-1)} ${misled}`, { process, state, version, atMs, misled })
+    const id = changeIdOf(state, version, message)
+    this.#confirmed.set(`${state} ${version.epochs.at(-1)} ${misled}`, { id, process, state, version, atMs, misled })
   }
 
   #report(process: string, code: string): void {

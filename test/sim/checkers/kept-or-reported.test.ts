@@ -10,12 +10,15 @@ const final = (epoch: string, count: number, had: Record<string, number> = { x: 
   { process: 'c#1', state: 'map', version: versionOf(epoch, count), epochsAtMs: new Map(Object.entries(had)) },
 ]
 const behind = (process: string) => [{ ...change, misled: [process] }]
+const renumbered = [{ ...change, renumbered: [versionOf('y', 5)] }]
 const report = (atMs: number) => [{ process: 'c#1', code: 'TUTTI_POSSIBLE_LOSS', atMs }]
 
 test.each<[string, Partial<LossHistory>, number]>([
   ['a kept change', { final: final('x', 6) }, 0],
   ['a stale copy', { final: final('x', 4) }, 1],
   ['a copy that another group has replaced', { final: final('y', 9, { x: 50, y: 200 }) }, 1],
+  ['a change that survivors have renumbered', { final: final('y', 5), confirmed: renumbered }, 0],
+  ['a copy that lacks it under both versions', { final: final('y', 4), confirmed: renumbered }, 1],
   ['a reported loss', { final: final('x', 4), reports: report(200) }, 0],
   ['a report from before the change', { final: final('x', 4), reports: report(90) }, 1],
   ['a process behind a firewall', { final: final('x', 4), confirmed: behind('c#1') }, 0],
