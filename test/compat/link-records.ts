@@ -50,6 +50,8 @@ function seedsOf(scenario: LinkScenario): number {
   if (scenario.name.startsWith('loss5-bursts-followers/')) return 17
   // Its p99 moves in steps of one frame, and a third of the seeds are above the limit.
   if (scenario.name.startsWith('frames-loss/')) return 25
+  // Its seeds range from 19 to 47 %.
+  if (scenario.hasRival) return 5
   if (isFeed(scenario)) return scenario.loss > 0 || scenario.policerMbit !== undefined ? 9 : 1
   return scenario.loss > 0 ? 5 : 1
 }
