@@ -2,6 +2,8 @@
 
 export const SOAK = process.env.SOAK === '1'
 export const FULL = SOAK || process.env.FULL === '1'
+/** CI leaves out the costliest cases of some tables. The soak runs them, and so does a mutant that needs the full tier. */
+export const EVERY_CASE = SOAK || (FULL && process.env.MUTANT === '1')
 
 export const TAGS = [
   { name: 'slow', description: 'Runs with FULL=1' },

@@ -3,7 +3,7 @@
 import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { loadRelease, Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { SOAK } from '../tier.js'
+import { EVERY_CASE, SOAK } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, importRelease, PREVIOUS_RELEASE, V0_2 } from './release.js'
 
@@ -21,7 +21,7 @@ const SEEDS = Array.from({ length: SOAK ? 20 : 1 }, (_, i) => i + 1)
 const COMMITS = SOAK ? ([PREVIOUS_RELEASE, V0_2] as const) : [PREVIOUS_RELEASE]
 
 /** The members that run the release. The first member coordinates, orders and, in a Byzantine group, is the primary. */
-const MIXES = SOAK ? ['a', 'ac', 'bcd'] : ['a', 'bcd']
+const MIXES = EVERY_CASE ? ['a', 'ac', 'bcd'] : ['a', 'bcd']
 
 const MODES: Record<string, (name: string) => JoinOptions> = {
   FIFO: () => ({ order: 'fifo' }),

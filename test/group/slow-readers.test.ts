@@ -6,6 +6,7 @@ import type { Group, JoinOptions, Waiting } from 'tutti'
 import type { Simulation, SimulationOptions } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { Feed, lanOf, SlowReader, samples } from '../setup/traffic.js'
+import { EVERY_CASE } from '../tier.js'
 import { warningsOf } from '../warnings/warnings.js'
 
 const limits = { windowBytesMax: 65_536 }
@@ -205,7 +206,7 @@ describe('nobody is named or excluded', () => {
   })
 
   const SLOW_PORT = { bytesPerMs: 125, queueBytes: 32_000 }
-  describe.each([undefined, 3])('with votersMax %s', votersMax => {
+  describe.each(EVERY_CASE ? [undefined, 3] : [undefined])('with votersMax %s', votersMax => {
     test.each([
       ['a slow port', sim => sim.shape(SLOW_PORT, 'e')],
       ['a slow port of the sequencer', sim => sim.shape(SLOW_PORT, 'a')],

@@ -3,11 +3,11 @@
 import { expect, it } from 'vitest'
 import type { LogPort } from '../../src/base/ports.js'
 import { SeededRandom } from '../../src/sim/random.js'
-import { SOAK } from '../tier.js'
+import { EVERY_CASE, SOAK } from '../tier.js'
 import { type SimHost, simHost } from './hosts.js'
 import { chunksIn, chunksOf, entry, Progress, readAll, textsOf } from './log-suite.js'
 
-const SEEDS = SOAK ? 3_000 : 200
+const SEEDS = SOAK ? 3_000 : EVERY_CASE ? 200 : 80
 const LIVES = 8
 const SEGMENT_BYTES = 3_000
 

@@ -9,12 +9,12 @@ import { TOPICS_MACHINE } from '../../src/services/machines/topics.js'
 import { ValueCache } from '../../src/services/memory/value-cache.js'
 import { CanonicalScanner } from '../../src/services/msgpack/canonical.js'
 import { copyValue, packState, unpackState } from '../../src/services/msgpack/index.js'
-import { byTier } from '../tier.js'
+import { byTier, EVERY_CASE } from '../tier.js'
 import { nested, values } from './values.js'
 
 const MAP = mapMachine({ now: () => 0, timeOfDay: () => 0 })
 const from = { name: 'a', incarnation: 'a' }
-const RUNS = { seed: 1, numRuns: byTier(300, 10_000) }
+const RUNS = { seed: 1, numRuns: byTier(300, EVERY_CASE ? 10_000 : 2_000) }
 const anyValue = values(undefined, 'x'.repeat(5_000), Buffer.alloc(300), new Uint8Array(70_000), nested(40))
 const snapshotOf = (state, machine = MAP) => Buffer.concat([...machine.snapshot(state)])
 

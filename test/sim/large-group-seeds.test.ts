@@ -9,15 +9,15 @@ import {
   stateWorkload,
 } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { SOAK } from '../tier.js'
+import { EVERY_CASE, SOAK } from '../tier.js'
 
 const votersMax = 3
 const MESSAGES = { seconds: 20 }
 
 test.each([
-  ['messages', messageWorkload({ votersMax, ...MESSAGES }), SOAK ? 6 : 2],
-  ['state', stateWorkload({ votersMax }), SOAK ? 15 : 4],
-  ['recovery', recoveryWorkload({ votersMax }), SOAK ? 15 : 3],
+  ['messages', messageWorkload({ votersMax, ...MESSAGES }), SOAK ? 6 : EVERY_CASE ? 3 : 1],
+  ['state', stateWorkload({ votersMax }), SOAK ? 15 : EVERY_CASE ? 6 : 3],
+  ['recovery', recoveryWorkload({ votersMax }), SOAK ? 15 : EVERY_CASE ? 6 : 3],
 ])('groups with followers keep every guarantee: %s', async (_, workload, seeds) => {
   expect((await runWorkload(workload, 1, seeds)).failed).toEqual([])
 })

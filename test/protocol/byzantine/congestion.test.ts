@@ -7,6 +7,7 @@ import { type ByzantineReport, STATUS } from '../../../src/protocol/byzantine/me
 import { QuorumReports } from '../../../src/protocol/byzantine/quorum-reports.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
+import { EVERY_CASE } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
@@ -69,13 +70,16 @@ describe('links', { tags: 'slow' }, () => {
     ['large messages', { senders: 3, messageBytes: 1_000_000, bufferKiB: 208, measureMs: 4_000 }, 0.75, 1.3],
   ]
 
-  test.each(cases)('the link is filled without a round change: %s', async (_, changes, goodputMin, wireMax) => {
-    const timeOut = vi.spyOn(Consensus.prototype, 'timeOut')
-    const figures = await simulateLinks({ ...base, measureMs: 2_000, ...changes })
-    expect(figures.goodput).toBeGreaterThan(goodputMin)
-    expect(figures.wireBytesPerByte).toBeLessThan(wireMax)
-    expect(timeOut).not.toHaveBeenCalled()
-  })
+  test.each(cases.filter(([, { members }]) => EVERY_CASE || members === undefined))(
+    'the link is filled without a round change: %s',
+    async (_, changes, goodputMin, wireMax) => {
+      const timeOut = vi.spyOn(Consensus.prototype, 'timeOut')
+      const figures = await simulateLinks({ ...base, measureMs: 2_000, ...changes })
+      expect(figures.goodput).toBeGreaterThan(goodputMin)
+      expect(figures.wireBytesPerByte).toBeLessThan(wireMax)
+      expect(timeOut).not.toHaveBeenCalled()
+    },
+  )
 
   test("another member's message is decided while the primary sends a large one", async () => {
     const world = new ByzantineWorld({}, LINKS)

@@ -4,6 +4,7 @@ import { STATUS } from '../../../src/protocol/byzantine/messages.js'
 import { MinimumRate } from '../../../src/protocol/byzantine/minimum-rate.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
+import { EVERY_CASE } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
@@ -13,7 +14,6 @@ describe('a member behind a slow port', { tags: 'slow' }, () => {
   const base = LINK_SCENARIOS.find(({ name }) => name === 'byzantine-slow/8M')!
   const cases: [string, Partial<LinkScenario>, goodputMin: number, wireMax?: number][] = [
     ['one sender', { measureMs: 2_000 }, 0.75],
-    ['for several measurements of the floor, and primaries', { measureMs: 35_000 }, 0.8],
     ['small queues', { queueKiB: 32 }, 0.75],
     ['deep queues', { queueKiB: 1_024 }, 0.75],
     ['three senders', { senders: 3 }, 0.75],
@@ -22,6 +22,7 @@ describe('a member behind a slow port', { tags: 'slow' }, () => {
     ['peers', { hasPeers: true }, 0.75],
     ['a gigabit', { mbit: 1_000, warmUpMs: 500, measureMs: 1_000 }, 0.85],
   ]
+  if (EVERY_CASE) cases.push(['for several measurements of the floor, and primaries', { measureMs: 35_000 }, 0.8])
 
   test.each(cases.slice(0, cases.length))('fills it with data: %s', async (_, changes, goodputMin, wireMax = 1.5) => {
     const figures = await simulateLinks({ ...base, ...changes })

@@ -2,7 +2,7 @@ import { LINK_SCENARIOS, simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
 import { COMPARED, type Figure, measure, readRecords, type Score } from '../../compat/link-records.js'
 import { isWorse, LIMITS, objectionsTo, TRADES } from '../../compat/link-trades.js'
-import { byTier } from '../../tier.js'
+import { byTier, EVERY_CASE } from '../../tier.js'
 
 /** The worst figures that are accepted, whatever the releases reach. Every match counts. */
 const TARGETS: [names: RegExp, Score][] = [
@@ -24,6 +24,8 @@ const TARGETS: [names: RegExp, Score][] = [
 ]
 
 const CHOSEN = byTier(/^frames-(pause|doze-pair)\//, /./)
+/** These need many seeds, or are variants of a scenario that CI runs. */
+const COSTLY = /^(loss5-bursts|jitter5|policer)-|^(frames|requests)-(loss|policer)|^far-joins/
 
 function missedTargets(name: string, score: Score): string[] {
   return TARGETS.filter(([names]) => names.test(name))
@@ -32,7 +34,7 @@ function missedTargets(name: string, score: Score): string[] {
     .map(([figure, worst]) => `${figure} is ${score[figure]}, and the target is ${worst}`)
 }
 
-test.each(COMPARED.filter(({ name }) => CHOSEN.test(name)))(
+test.each(COMPARED.filter(({ name }) => CHOSEN.test(name) && (EVERY_CASE || !COSTLY.test(name))))(
   '$name meets its targets, and keeps up with the best release',
   { tags: 'slow' },
   async scenario => {

@@ -2,7 +2,7 @@
 
 import { LINK_SCENARIOS, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
-import { SOAK } from '../../tier.js'
+import { EVERY_CASE, SOAK } from '../../tier.js'
 
 async function goodputOf(
   name: string,
@@ -42,7 +42,7 @@ describe('while processes wait for a processor', () => {
     ['four/8M', 'datagrams', LOSSY, 0.5],
   ] as const
 
-  test.each(SOAK ? cases : cases.slice(0, 3))(
+  test.each(SOAK ? cases : cases.slice(EVERY_CASE ? 0 : 1, 3))(
     '%s keeps its rate on the path %s',
     async (name, path, changes, goodputMin) => {
       // With such stalls, single runs differ by a third.

@@ -4,7 +4,7 @@ import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { expect, test } from 'vitest'
 import { median } from '../../../bench/harness/figures.js'
 import { STEADY_SCENARIOS } from '../../../bench/links/scenarios.js'
-import { SOAK } from '../../tier.js'
+import { EVERY_CASE, SOAK } from '../../tier.js'
 
 interface Target {
   readonly goodput: number
@@ -49,7 +49,7 @@ const CROWDS = [
   ['hundred-loss1', 'open', 0.8, 1.5],
 ] as const
 
-test.each(CROWDS.slice(0, SOAK ? 4 : 2))(
+test.each(CROWDS.slice(0, SOAK ? 4 : EVERY_CASE ? 2 : 1))(
   '%s, %s, repairs by parity, with little feedback',
   async (name, mode, least, controlMax) => {
     const { goodput, packets } = await simulateLinks({
@@ -62,23 +62,29 @@ test.each(CROWDS.slice(0, SOAK ? 4 : 2))(
   },
 )
 
-test.each([
+const SHARED = [
   ['three', 0.8, 0.85, 3],
   ['four-q32-stalls', 0.75, 0.5, 3],
   // Its seeds range from 60 to 74 %, around 70.
   ['eleven-loss5-pauses', 0.68, 1, 9],
   ['eleven-loss5-cores', 0.74, 1, 3],
-])('%s reaches %d of the link, and each sender %d of an equal share', async (name, goodputMin, shareMin, seeds) => {
-  const scenario = LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!
-  const runs = []
-  for (let seed = 1; seed <= seeds; seed++) runs.push(await simulateLinks(scenario, { seed }))
-  expect(median(runs.map(({ goodput }) => goodput))).toBeGreaterThanOrEqual(goodputMin)
-  expect(median(runs.map(({ smallestShare = 1 }) => smallestShare))).toBeGreaterThanOrEqual(shareMin)
-})
+] as const
+
+test.each(EVERY_CASE ? SHARED : SHARED.slice(0, 2))(
+  '%s reaches %d of the link, and each sender %d of an equal share',
+  async (name, goodputMin, shareMin, seeds) => {
+    const scenario = LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!
+    const runs = []
+    for (let seed = 1; seed <= seeds; seed++) runs.push(await simulateLinks(scenario, { seed }))
+    expect(median(runs.map(({ goodput }) => goodput))).toBeGreaterThanOrEqual(goodputMin)
+    expect(median(runs.map(({ smallestShare = 1 }) => smallestShare))).toBeGreaterThanOrEqual(shareMin)
+  },
+)
 
 test('random loss on a path with jitter does not hold the window at its minimum', async () => {
   const scenario = { ...LINK_SCENARIOS.find(each => each.name === 'jitter5/8M')!, loss: 0.05 }
   const goodputs = []
   for (const seed of [1, 2, 3, 4, 5]) goodputs.push((await simulateLinks(scenario, { seed })).goodput)
-  expect(median(goodputs)).toBeGreaterThan(0.4)
+  // The median of 20 seeds is 0.4. A window at its minimum gives less than 0.1.
+  expect(median(goodputs)).toBeGreaterThan(0.25)
 })

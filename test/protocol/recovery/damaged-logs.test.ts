@@ -4,7 +4,7 @@ import { summarize } from '../../../src/log/summary.js'
 import { DAMAGES, damageFile, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
-import { SOAK } from '../../tier.js'
+import { EVERY_CASE } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { MajorityWorld } from '../majority/world.js'
 
@@ -106,7 +106,7 @@ describe('at the start', () => {
     { tags: 'slow' },
     async name => {
       for (const [i, harm] of harmsOf(name).entries()) {
-        for (const order of SOAK ? ORDERS : [ORDERS[i % ORDERS.length]]) {
+        for (const order of EVERY_CASE ? ORDERS : [ORDERS[i % ORDERS.length]]) {
           const world = worldWith([harm], i)
           const [before, wasIntact] = [filesOf(world, name), await isIntact(world, name)]
           const what = `${JSON.stringify(harm)}, ${order}`
@@ -122,7 +122,7 @@ describe('at the start', () => {
     tags: 'slow',
   }, async () => {
     const random = new SeededRandom(1)
-    for (let seed = 0; seed < (SOAK ? 40 : 12); seed++) {
+    for (let seed = 0; seed < (EVERY_CASE ? 40 : 12); seed++) {
       const harms = [random.pick(harmsOf('a')), random.pick(harmsOf('c'))]
       const world = worldWith(harms, seed)
       const intact = [await isIntact(world, 'a'), await isIntact(world, 'c')].filter(Boolean).length

@@ -12,6 +12,7 @@ import { Namespace } from '../../../bench/harness/namespaces/namespace.js'
 import manifest from '../../../package.json' with { type: 'json' }
 import { commandsIn } from '../../cli/run-here.js'
 import { expectShown } from '../../repo/docs/outputs.js'
+import { SOAK } from '../../tier.js'
 import { notePrintedWarnings } from '../../warnings/warnings.js'
 import { SESSIONS } from './commands.js'
 import { UserShell } from './user-shell.js'
@@ -96,8 +97,8 @@ describe.runIf(isRoot)('the installed package (root)', () => {
   beforeAll(() => {
     host = new Namespace('package')
     copyRepository(clone)
-    // The git URL builds from nothing, and the tarball has the build that the other tests use.
-    install(gitFolder, gitUrl)
+    // The git URL builds from nothing, which takes minutes. The tarball has the build that the other tests use.
+    if (SOAK) install(gitFolder, gitUrl)
     symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'))
     for (const built of ['dist', 'build']) cpSync(join(root, built), join(clone, built), { recursive: true })
     run('npm', ['pack'], clone)
@@ -109,7 +110,7 @@ describe.runIf(isRoot)('the installed package (root)', () => {
     rmSync(temporary, { recursive: true, force: true })
   })
 
-  test('has the same files from a git URL as from a tarball', () => {
+  test('has the same files from a git URL as from a tarball', { tags: 'soak' }, () => {
     const packages = [gitFolder, folder].map(project => join(project, 'node_modules/tutti'))
     expect(spawnSync('diff', ['-rq', ...packages], { encoding: 'utf8' })).toMatchObject({ status: 0, stdout: '' })
   })
@@ -171,21 +172,21 @@ describe.runIf(isRoot)('the installed package (root)', () => {
     expect(lines).toEqual(visits.map(([, , title]) => expect.stringContaining(title)))
   })
 
-  test.each([
-    ['a git URL', gitFolder],
-    ['a tarball', folder],
-  ])('the README example prints what the README shows, and no warning, installed from %s', async (_, project) => {
-    writeFileSync(join(project, 'hello.mjs'), readmeExample())
-    const shell = new UserShell(project, host.name)
-    const [first, second] = [...readme.matchAll(/^node (hello\.mjs.*)$/gm)].map(([, args]) => args)
-    const a = shell.start(first, 'node')
-    await a.prints(/waiting/)
-    const b = shell.start(second, 'node')
-    expect(await Promise.all([a, b].map(({ child }) => once(child, 'close')))).toEqual(Array(2).fill([0, null]))
-    expectShown('README.md', 'hello', a.output.stdout.replace(/(b says hello\n)(a says hello\n)/, '$2$1'))
-    expect(b.output.stdout.match(/^. says hello$/gm)).toHaveLength(2)
-    expect(a.output.stderr + b.output.stderr).toBe('')
-  })
+  test.each([...(SOAK ? [['a git URL', gitFolder]] : []), ['a tarball', folder]])(
+    'the README example prints what the README shows, and no warning, installed from %s',
+    async (_, project) => {
+      writeFileSync(join(project, 'hello.mjs'), readmeExample())
+      const shell = new UserShell(project, host.name)
+      const [first, second] = [...readme.matchAll(/^node (hello\.mjs.*)$/gm)].map(([, args]) => args)
+      const a = shell.start(first, 'node')
+      await a.prints(/waiting/)
+      const b = shell.start(second, 'node')
+      expect(await Promise.all([a, b].map(({ child }) => once(child, 'close')))).toEqual(Array(2).fill([0, null]))
+      expectShown('README.md', 'hello', a.output.stdout.replace(/(b says hello\n)(a says hello\n)/, '$2$1'))
+      expect(b.output.stdout.match(/^. says hello$/gm)).toHaveLength(2)
+      expect(a.output.stderr + b.output.stderr).toBe('')
+    },
+  )
 
   test('the README example compiles and runs from TypeScript', () => {
     writeFileSync(join(folder, 'example.ts'), readmeExample())
