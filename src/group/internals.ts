@@ -11,6 +11,7 @@ import type { MemoryBudget } from '../services/memory/budget.js'
 import type { StateCallOptions, Verification } from '../services/replica/administration.js'
 import type { ReplicaManager } from '../services/replica/manager.js'
 import type { CommitService } from '../services/transactions/service.js'
+import { follows } from '../wire/ancestry.js'
 import { mayConfirm } from '../wire/minority.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import { type ModeServices, trusted } from './mode.js'
@@ -106,9 +107,16 @@ export class GroupInternals {
     return this.#context.reachesQuorum
   }
 
-  /** The engine's view, which can be ahead of the application's. Null while this member has none. */
-  get latestView(): AgreedView | null {
-    return this.#context.latestView
+  /** For exports. The result says whether the group has restarted without this member since it was last called. */
+  trackRestarts(): () => boolean {
+    let last: AgreedView | undefined
+    return () => {
+      const view = this.#context.latestView
+      if (view === null) return false
+      const hasRestarted = last !== undefined && !follows(view, last)
+      last = view
+      return hasRestarted
+    }
   }
 
   /** Whether the view is a quorum of `servers`, so that safe sends need not wait for more members. */

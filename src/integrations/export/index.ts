@@ -5,9 +5,7 @@ import { onAbort } from '../../base/async.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/replica/options.js'
-import { follows } from '../../wire/ancestry.js'
 import { channelTag } from '../../wire/channel-tags.js'
-import type { AgreedView } from '../../wire/view-codec.js'
 import { ExportBacklog, type Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'
 
@@ -74,8 +72,7 @@ export class Export extends EventEmitter<ExportEvents> {
   #close = (): void => {}
   #unwatch = (): void => {}
   #isClosed = false
-  /** The view in which the backlog has last been used. */
-  #view: AgreedView | undefined
+  #hasGroupRestarted = (): boolean => false
   #isWriting = false
   /** The newest token before an exclusion, until the backlog has been loaded again. */
   #forgotten = 0n
@@ -137,6 +134,7 @@ export class Export extends EventEmitter<ExportEvents> {
     }
     const close = () => this.close()
     this.#group = group
+    this.#hasGroupRestarted = group.internals.trackRestarts()
     group.internals.scope.adopt(this)
     group.on('left', close)
     source.on('message', receive)
@@ -208,10 +206,7 @@ export class Export extends EventEmitter<ExportEvents> {
 
   /** Without logs, the other members may have restarted with empty backlogs while this one was away. */
   #followView(): void {
-    const view = this.#group!.internals.latestView
-    if (view === null || view === this.#view) return
-    if (this.#view !== undefined && !follows(view, this.#view)) this.#backlog.markInherited()
-    this.#view = view
+    if (this.#hasGroupRestarted()) this.#backlog.markInherited()
   }
 
   #onLoss(): void {
