@@ -57,10 +57,10 @@ describe('a subscription', () => {
     await sim.run(50)
     expect(logs.map(String)).toEqual([
       'q.a=1,q.*=4',
-      'q.a=1,q.a.b=2,q.*=4',
+      'q.a=1,q.a.b=2,q..a=3,q.*=4',
       'q.a.b=2',
       'q.a=1',
-      'q=0,q.a=1,q.a.b=2,q.*=4',
+      'q=0,q.a=1,q.a.b=2,q..a=3,q.*=4',
     ])
     expect((await first).value).toEqual({ topic: 'q.a', data: 1, from: groups[0].self, retained: false })
   })
