@@ -13,6 +13,14 @@ import { isInstalled, nats, RunningServer } from './export-servers.js'
 const TOKENS = ['a', 'a', 'a', 'b', 'b', 'A', 'ab', 'ü', 'a*', '>b', '**', '*', '>', '']
 const STEPS = 60
 
+/** In NATS, no wildcard matches an empty token. So NATS gets this token in its place, which no pattern names. */
+const EMPTY = '_'
+const forNats = (topic: string) =>
+  topic
+    .split('.')
+    .map(token => token || EMPTY)
+    .join('.')
+
 function subjectOf(random: SeededRandom, wildcardChance: number): string {
   const token = () => random.pick(random.chance(wildcardChance) ? ['*', '*', '>'] : TOKENS)
   return Array.from({ length: random.pick([1, 2, 2, 3, 3, 4]) }, token).join('.') || 'a'
@@ -65,7 +73,7 @@ test.runIf(isInstalled(nats))('random programs get the same messages as from a n
     for (let step = 0; step < STEPS; step++) {
       if (random.chance(0.7)) {
         const topic = subjectOf(random, 0)
-        connection.publish(topic, String(step))
+        connection.publish(forNats(topic), String(step))
         await sim.until(bus.publish(topic, step))
         continue
       }
@@ -80,7 +88,7 @@ test.runIf(isInstalled(nats))('random programs get the same messages as from a n
       expect(subscription !== undefined, `seed ${seed}: ${pattern}`).toBe(await isAccepted(pattern))
       if (subscription === undefined) continue
       const peer = connection.subscribe(pattern, {
-        callback: (_, message) => theirs.push(`${message.subject} ${message.string()}`),
+        callback: (_, message) => theirs.push(`${message.subject.replaceAll(EMPTY, '')} ${message.string()}`),
       })
       logs.ours[`${step} ${pattern}`] = ours
       logs.theirs[`${step} ${pattern}`] = theirs
