@@ -9,10 +9,10 @@ import {
   transactionsWorkload,
 } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { byTier } from '../tier.js'
+import { EVERY_CASE } from '../tier.js'
 
 const congested = true
-const SEEDS = byTier(1, 2)
+const SEEDS = EVERY_CASE ? 2 : 1
 const timeout = SEEDS * 600_000
 
 test('messages keep every guarantee while queues overflow', { tags: 'slow', timeout }, async () => {

@@ -73,7 +73,7 @@ describe.runIf(RELEASES.every(commit => hasRelease(commit)))('workloads with an 
     ['writers: finished', streamsWorkload],
     ['leases of shards', shardsWorkload],
     ['event: expired', entriesWorkload],
-  ])('members of 0.3 alone reach "%s"', { timeout }, async (figure, workloadOf) => {
+  ])('members of 0.3 alone reach "%s"', { tags: 'costly', timeout }, async (figure, workloadOf) => {
     expect((await figuresOf(workloadOf, { upgrade: false }))[figure]).toBeGreaterThan(0)
   })
 

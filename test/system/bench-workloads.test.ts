@@ -17,7 +17,9 @@ test('tutti bench transactions compares each protocol with map.set', async () =>
   for (const { perSecond, ofMapSet } of results) expect(ofMapSet).toBeCloseTo(perSecond / results[0].perSecond)
 })
 
-test('tutti bench byzantine runs every case, including a member whose key two processes use', async () => {
+test('tutti bench byzantine runs every case, including a member whose key two processes use', {
+  tags: 'costly',
+}, async () => {
   const results = (await bench('byzantine')).byzantine!
   expect(results.map(({ name }) => name)).toEqual(['total order', 'Byzantine', 'one faulty member', 'primary killed'])
 })

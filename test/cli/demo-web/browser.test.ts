@@ -231,7 +231,10 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
   })
 
   /** Ten minutes show 30 simulated seconds. Outside the soak, they are fast-forwarded. */
-  test('stays smooth, with bounded memory, for ten minutes with 16 members', { timeout: 1_200_000 }, async () => {
+  test('stays smooth, with bounded memory, for ten minutes with 16 members', {
+    tags: 'costly',
+    timeout: 1_200_000,
+  }, async () => {
     const page = await open('members=16', {
       viewport: SOAK ? { width: 1_920, height: 1_080 } : { width: 1_024, height: 700 },
     })

@@ -1,4 +1,4 @@
-import { FULL } from '../../tier.js'
+import { EVERY_CASE, FULL } from '../../tier.js'
 import type { Member, Packet } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
 
@@ -90,9 +90,10 @@ export function killing(name: string, at: number, copies: readonly number[]): Ad
   }
 }
 
-/** A sample of the packets to harm, from the first to the last; all of them with FULL=1. */
-export function sample(packets: readonly string[], max: number): readonly number[] {
-  if (FULL || packets.length <= max) return [...packets.keys()]
+/** A sample of the packets to harm, from the first to the last; three times as many in CI, and all in the soak. */
+export function sample(packets: readonly string[], quickMax: number): readonly number[] {
+  const max = FULL ? 3 * quickMax : quickMax
+  if (EVERY_CASE || packets.length <= max) return [...packets.keys()]
   return Array.from({ length: max }, (_, i) => Math.floor((i * packets.length) / max))
 }
 

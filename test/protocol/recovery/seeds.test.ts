@@ -2,9 +2,10 @@
 
 import { recoveryWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { EVERY_CASE } from '../../tier.js'
 
 /** `npm run soak -- seeds:recovery` runs more. */
-const SEEDS = 15
+const SEEDS = EVERY_CASE ? 15 : 6
 
 test(`no confirmed message is lost (${SEEDS} seeds)`, async () => {
   const { failed } = await runWorkload(recoveryWorkload(), 1, SEEDS)

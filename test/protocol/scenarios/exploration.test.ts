@@ -1,11 +1,11 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { SOAK } from '../../tier.js'
+import { EVERY_CASE, SOAK } from '../../tier.js'
 import { play } from './play.js'
 import { plotOf, shrink } from './plot.js'
 
-const SEEDS = SOAK ? 2_000 : 150
+const SEEDS = SOAK ? 2_000 : EVERY_CASE ? 150 : 60
 const SHARDS = SOAK ? 20 : 3
 
 /** For each fault the seed, and the smallest plot that leads to one. */

@@ -1,6 +1,7 @@
 // @module-tag slow
 
 import { afterAll, beforeAll, describe, test } from 'vitest'
+import { EVERY_CASE } from '../../tier.js'
 import { drill } from './drill.js'
 import type { Fault } from './fault.js'
 import { Installation } from './installation.js'
@@ -61,8 +62,11 @@ describe.runIf(whyNoSite() === undefined)('the drill (root)', () => {
   afterAll(() => installation?.remove())
 
   // One at a time: eleven members that start together on two slow cores miss the bound on recovery.
-  test.for(SCHEDULES)('$layout.program survives a short schedule', async (schedule, { expect }) => {
-    const outcome = await drill(schedule, installation.folder)
-    expect(outcome.violations, reportOf(outcome)).toEqual([])
-  })
+  test.for(EVERY_CASE ? SCHEDULES : SCHEDULES.slice(0, 3))(
+    '$layout.program survives a short schedule',
+    async (schedule, { expect }) => {
+      const outcome = await drill(schedule, installation.folder)
+      expect(outcome.violations, reportOf(outcome)).toEqual([])
+    },
+  )
 })
