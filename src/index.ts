@@ -220,7 +220,7 @@ export type {
   StateMachine,
 } from './services/replica/options.js'
 export { Replica } from './services/replica/replica.js'
-export type { Reply, Request } from './services/request.js'
+export type { Reply, Request } from './services/requests/request.js'
 export type { StreamMeta } from './services/streams/meta.js'
 export type { GroupReadStream } from './services/streams/read-stream.js'
 export type { StreamReceiver } from './services/streams/receivers.js'

@@ -29,8 +29,10 @@ export function onAbort(signal: AbortSignal | undefined, abort: () => void): () 
 
 export const NOTHING = (): void => {}
 
-export function aborted(signal: AbortSignal): TuttiError {
-  return new TuttiError('ERR_TUTTI_ABORTED', 'cancelled by its AbortSignal', { cause: signal.reason })
+/** @param state  how far the call had got, as a clause whose subject is the call */
+export function aborted(signal: AbortSignal, state?: string): TuttiError {
+  const message = `${state === undefined ? '' : `${state}, and was `}cancelled by its AbortSignal`
+  return new TuttiError('ERR_TUTTI_ABORTED', message, { cause: signal.reason })
 }
 
 export function checkSignal(signal: AbortSignal | undefined): void {

@@ -39,6 +39,8 @@ export const ERROR_CODES = [
   'ERR_TUTTI_LEAVE_TIMEOUT',
   /** The caller's `AbortSignal` cancelled the call. */
   'ERR_TUTTI_ABORTED',
+  /** A request by topic has had no reply within `timeoutMs`. Its handler may have run. */
+  'ERR_TUTTI_TIMEOUT',
   /** A bounded queue is full: too many messages or commands are waiting. */
   'ERR_TUTTI_OVERFLOW',
   /** A voter's memory is nearly full, so a write that would enlarge a map or the retained values was not sent. */
@@ -47,11 +49,11 @@ export const ERROR_CODES = [
   'ERR_TUTTI_UNREAD',
   /** The state of the application could not be given to a joiner, or received; `cause` has the application's error. */
   'ERR_TUTTI_STATE',
-  /** The member that `ask` names has no listener for requests, or no member has a handler for a `call`. */
+  /** The member that `ask` names has no listener, or no member has a handler for a `call` or a request by topic. */
   'ERR_TUTTI_NO_LISTENER',
   /** No answer to a call can get a majority any more; `answers` has those that arrived. */
   'ERR_TUTTI_NO_MAJORITY',
-  /** The handlers of a call threw; `cause` has one of their errors. */
+  /** The handlers of a call, or the handler of a request by topic, threw; `cause` has one of their errors. */
   'ERR_TUTTI_ANSWER',
   /** A handler made a call that would wait for this handler. */
   'ERR_TUTTI_NESTED',

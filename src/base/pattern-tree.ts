@@ -8,6 +8,14 @@ export interface PatternSyntax {
   isHidden?(tokens: readonly string[], depth: number): boolean
 }
 
+/** The patterns of `tutti/bus`, which are those of NATS. */
+export const TOPIC_PATTERNS: PatternSyntax = {
+  separator: '.',
+  anyOne: '*',
+  anyRest: '>',
+  mayRestBeEmpty: false,
+}
+
 interface PatternNode<Value> {
   readonly values: Set<Value>
   readonly children: Map<string, PatternNode<Value>>

@@ -17,7 +17,10 @@ import { isHealable, LogHealer } from '../services/log-healer.js'
 import { MEMORY_CHANNEL, MemoryQuota } from '../services/memory/quota.js'
 import { ReplicaManager } from '../services/replica/manager.js'
 import { REPLICAS_CHANNEL } from '../services/replica/messages.js'
-import { REQUESTS_CHANNEL, Requests } from '../services/requests.js'
+import { REQUESTS_CHANNEL } from '../services/requests/messages.js'
+import { Requests } from '../services/requests/service.js'
+import { RESPONDERS_CHANNEL } from '../services/responders/messages.js'
+import { Responders } from '../services/responders/service.js'
 import { STREAMS_CHANNEL } from '../services/streams/messages.js'
 import { Streams } from '../services/streams/service.js'
 import { COMMIT_CHANNEL, CommitService } from '../services/transactions/service.js'
@@ -85,6 +88,7 @@ export class CrashTolerantMode implements Mode {
     )
     this.#replicas = replicas
     const requests = registry.register(REQUESTS_CHANNEL, channel => new Requests(channel, context, request))
+    const responders = registry.register(RESPONDERS_CHANNEL, channel => new Responders(channel, context, requests))
     const hasState = (): boolean => transfer.provider === undefined && replicas.isCurrent
     const calls = registry.register(CALLS_CHANNEL, channel => new Calls(channel, context, requests, hasState))
     const streams = registry.register(STREAMS_CHANNEL, channel => new Streams(channel, context, releases, stream))
@@ -126,6 +130,7 @@ export class CrashTolerantMode implements Mode {
         durability,
         replicas,
         requests,
+        responders,
         calls,
         streams,
         commits,

@@ -557,6 +557,7 @@ export class Group extends Messenger<GroupEvents> {
 
   #handle(event: EngineEvent): void {
     if (event.type === 'stored') return this.#services.trusting!.durability.onStored(event.tag, event.rank, event.index)
+    if (event.type === 'responds') return this.#services.trusting!.responders.directory.onAnnounced(event.incarnation)
     if (event.type === 'abandoned' || event.type === 'excluded') this.#gate?.end()
     if (event.type === 'quorum') this.#context.reachability.onLease(event.hasQuorum, this.#ports.clock.now())
     const lost = this.#sends.handle(event)

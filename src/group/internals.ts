@@ -14,7 +14,7 @@ import type { CommitService } from '../services/transactions/service.js'
 import { follows } from '../wire/ancestry.js'
 import { mayConfirm } from '../wire/minority.js'
 import type { AgreedView } from '../wire/view-codec.js'
-import { type ModeServices, trusted } from './mode.js'
+import { type ModeServices, type TrustingServices, trusted } from './mode.js'
 import type { WindDown } from './wind-down.js'
 
 /**
@@ -138,6 +138,11 @@ export class GroupInternals {
   /** For `tutti/transactions`. */
   get commitService(): CommitService {
     return trusted(this.#services, 'transactions()').commits
+  }
+
+  /** For `tutti/bus`. */
+  get requestServices(): Pick<TrustingServices, 'requests' | 'responders'> {
+    return trusted(this.#services, 'requests by topic')
   }
 
   /** For exports: undefined unless a crash can undo a message that the logs do not have yet. */

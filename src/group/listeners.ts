@@ -18,7 +18,7 @@ import type { EventQueueOutlet } from '../runtime/event-queue.js'
 import type { Sent } from '../runtime/send-queue.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Answer, CallReply } from '../services/calls/types.js'
-import type { Request } from '../services/request.js'
+import type { Request } from '../services/requests/request.js'
 import type { GroupReadStream } from '../services/streams/read-stream.js'
 
 /** The events of a channel, with the arguments of their listeners. A group has them too. */

@@ -13,7 +13,7 @@ import type { Parking } from '../runtime/unread/parking.js'
 import type { ReadAhead } from '../runtime/unread/read-ahead.js'
 import type { Answer, AnswerOptions, CallHandler, CallOptions, CallReply } from '../services/calls/types.js'
 import type { ReleaseSurvey } from '../services/compat/release-survey.js'
-import { type Reply, Request } from '../services/request.js'
+import { type Reply, Request } from '../services/requests/request.js'
 import type { StreamMeta } from '../services/streams/meta.js'
 import { GroupReadStream } from '../services/streams/read-stream.js'
 import type { GroupWriteStream, StreamOptions } from '../services/streams/write-stream.js'
@@ -117,10 +117,15 @@ export abstract class Messenger<
   /**
    * Sends a request to one member of the view, which gets a 'request' event, and resolves with its reply. Rejects if
    * that member has no 'request' listener, or if either member leaves the group first. At most 256 requests to a member
-   * are outstanding; further ones wait.
+   * are open on each channel, and further ones wait. A 'request' listener that asks has 256 more for itself.
    */
-  async ask(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
-    return trusted(this.#messaging, 'ask').requests.ask(this.#tag, to, data, options)
+  ask(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
+    // An async function would add promises to each request.
+    try {
+      return trusted(this.#messaging, 'ask').requests.ask(this.#tag, to, data, options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   /**

@@ -16,8 +16,9 @@ import type { ReleaseSurvey } from '../services/compat/release-survey.js'
 import type { Durability } from '../services/durability.js'
 import type { LogHealer } from '../services/log-healer.js'
 import type { ReplicaManager } from '../services/replica/manager.js'
-import type { Request } from '../services/request.js'
-import type { Requests } from '../services/requests.js'
+import type { Request } from '../services/requests/request.js'
+import type { Requests } from '../services/requests/service.js'
+import type { Responders } from '../services/responders/service.js'
 import type { EmitStream } from '../services/streams/inbound.js'
 import type { Streams } from '../services/streams/service.js'
 import type { CommitService } from '../services/transactions/service.js'
@@ -74,6 +75,7 @@ export interface TrustingServices {
   readonly durability: Durability
   readonly replicas: ReplicaManager
   readonly requests: Requests
+  readonly responders: Responders
   readonly calls: Calls
   readonly streams: Streams
   readonly commits: CommitService

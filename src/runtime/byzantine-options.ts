@@ -43,6 +43,7 @@ const BY_HOLDERS = 'open each state by its name, and read or clear it there'
 const ALTERNATIVES = {
   tell: BY_SEND,
   ask: BY_SEND,
+  'requests by topic': BY_STATE,
   createWriteStream: BY_SEND,
   call: BY_STATE,
   answer: BY_STATE,

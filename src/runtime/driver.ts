@@ -222,6 +222,11 @@ export class Driver {
     this.wake()
   }
 
+  announceResponders(): void {
+    this.#engine.crashTolerant?.announceResponders()
+    this.#defer()
+  }
+
   /** @throws TuttiError if a quorum is alive, or this member never votes */
   reform(): void {
     if (this.#engine.self.role === 'non-voter') {

@@ -28,6 +28,10 @@ export class Lifecycle {
     return this.phase === 'stopping' || this.phase === 'leaving' || this.phase === 'closed'
   }
 
+  get acceptsCalls(): boolean {
+    return this.phase !== 'leaving' && this.phase !== 'closed'
+  }
+
   get isClosed(): boolean {
     return this.phase === 'closed'
   }
@@ -51,7 +55,7 @@ export class Lifecycle {
 
   /** Throws if the member accepts no calls, or if the signal is aborted. */
   check(signal: AbortSignal | undefined): void {
-    if (this.phase === 'leaving' || this.phase === 'closed') throw this.error
+    if (!this.acceptsCalls) throw this.error
     if (signal?.aborted) throw aborted(signal)
   }
 

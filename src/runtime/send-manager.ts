@@ -64,6 +64,11 @@ export class SendManager {
     return queue
   }
 
+  /** Like `to`, but undefined before the first send to that member, and after it has left. */
+  queueTo(incarnation: string): SendQueue | undefined {
+    return this.#queues.get(incarnation)
+  }
+
   /** Sends a message to the group without a promise. Returns false if the window is closed; `drained` follows. */
   offer(data: Uint8Array, messageClass: number): boolean {
     if (this.toGroup.length > 0) {

@@ -115,6 +115,14 @@ export class SendQueue {
     })
   }
 
+  /** Submits a message that is not safe, without a promise. Returns false, and does nothing, if it would have to wait. */
+  offer(data: Uint8Array, messageClass: number, lane: Lane): boolean {
+    if (this.length > 0 || this.#partial.length > 0) return false
+    const result = this.#submit(data, messageClass, lane)
+    if (result === 'pending') this.onPartialOffer()
+    return result === 'taken' || result === 'pending'
+  }
+
   /**
    * Calls `act` when the sends that wait in order now, or those of them that match, have been submitted or have failed.
    */

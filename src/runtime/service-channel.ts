@@ -75,6 +75,11 @@ export class ServiceChannel {
     return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal, traffic)
   }
 
+  /** Like `tell`, without a promise. If it returns false, nothing is sent, and `tell` would wait or fail. */
+  offer(incarnation: string, data: Uint8Array, { lane }: Traffic): boolean {
+    return this.#sends.queueTo(incarnation)?.offer(data, this.#class, lane) ?? false
+  }
+
   /**
    * Calls `act` when the multicasts that are queued now have left the queue. A `CONTROL` message that `act` sends
    * therefore does not overtake them.

@@ -3,7 +3,7 @@ import type { Driver } from './driver.js'
 
 /** A call that has not finished after two seconds. */
 export interface Waiting {
-  readonly call: 'join' | 'send' | 'leave' | 'call' | 'reconfigure' | 'lock'
+  readonly call: 'join' | 'send' | 'leave' | 'call' | 'ask' | 'request' | 'reconfigure' | 'lock'
   /** docs/reference/events.md lists the reasons. */
   readonly reason:
     | Blocker['reason']
@@ -17,6 +17,8 @@ export interface Waiting {
     | 'callback'
     | 'conflict'
     | 'held'
+    | 'requests'
+    | 'responder'
   /** Names of the members for which the group waits, as far as this member knows. */
   readonly members: readonly string[]
   /** Why the call waits, and what to do. The text is for people, and may change. */

@@ -28,6 +28,7 @@ export const RESERVED_CHANNELS = [
   'tutti:memory',
   'tutti:replicas',
   'tutti:requests',
+  'tutti:responders',
   'tutti:settled',
   'tutti:state',
   'tutti:streams',

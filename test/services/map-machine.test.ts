@@ -91,7 +91,7 @@ test('the timers that are due are those of a plain list', { tags: 'slow' }, () =
       if (list.delete(id)) timers.delete(timers.get(id)!)
       if (dueMs === null) continue
       list.set(id, dueMs)
-      timers.add({ id, key: '', ttlMs: 0, untilMs: 0, dueMs, place: 0 })
+      timers.add({ id, key: '', ttlMs: 0, untilMs: 0, dueMs, heapIndex: 0 })
     }
     const due = [...list].filter(([, dueMs]) => dueMs <= nowMs).sort((a, b) => a[1] - b[1] || a[0] - b[0])
     expect(timers.due(nowMs, 100)).toEqual(due.map(([id]) => id))

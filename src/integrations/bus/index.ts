@@ -1,10 +1,11 @@
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
-import { type Group, pack, TuttiError } from 'tutti'
+import { type Channel, type Group, pack, TuttiError } from 'tutti'
+import { deferred } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { MESSAGE, withWriter } from '../../services/msgpack/index.js'
-import { type ReportFailure, reporter } from '../reporter.js'
+import { hasCode, type ReportFailure, reporter } from '../reporter.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, type ChangeFeed, cacheableSync } from './cacheable.js'
 import { type PubSub, pubSub } from './graphql.js'
@@ -12,17 +13,34 @@ import {
   checkBusOptions,
   checkClearOptions,
   checkPublishOptions,
+  checkRequestOptions,
+  checkRespondArguments,
   checkSubscribeOptions,
   TOTAL_AND_SAFE,
 } from './options.js'
-import { checkPattern, checkRetainedTopic, hasWildcard } from './patterns.js'
+import { checkPattern, checkRequestTopic, checkRetainedTopic, hasWildcard } from './patterns.js'
 import { TopicPublisher } from './publisher.js'
 import { type Audience, Receiver } from './receiver.js'
+import { requestFrame } from './requests/codec.js'
+import { Requester, requestAfterJoin, TIMEOUT_MS } from './requests/requester.js'
+import { TopicResponder } from './requests/responder.js'
+import type {
+  AnyRequests,
+  ArgumentsOf,
+  HandlerOf,
+  ReplyOf,
+  RequestHandler,
+  RequestOptions,
+  Responder,
+  RespondOptions,
+} from './requests/types.js'
 import { Routes } from './routes.js'
 import { type Feed, TopicSubscription } from './subscription.js'
 import type {
   AdaptedBus,
   BusOptions,
+  CallbackOptions,
+  CallbackSubscription,
   ClearOptions,
   MessageOf,
   PublishOptions,
@@ -32,8 +50,11 @@ import type {
   Subscription,
 } from './types.js'
 
+export type { RequestHandler, RequestOptions, Responder, RespondOptions, TopicRequest } from './requests/types.js'
 export type {
   BusOptions,
+  CallbackOptions,
+  CallbackSubscription,
   ClearOptions,
   PublishOptions,
   SubscribeOptions,
@@ -55,13 +76,18 @@ const NO_OPTIONS = new Set<string>()
 /**
  * Publishes data to the subscribers of a topic on every member of a group, including this one. By default, all
  * subscribers receive the messages of all topics in the same order. Data may consist of plain objects, arrays, maps,
- * sets, dates, buffers, strings, numbers and booleans.
+ * sets, dates, buffers, strings, numbers and booleans. A request to a topic goes to one responder, and gets its reply.
  *
  * @typeParam Topics  the type of the data by topic, such as ``{ [topic: `quotes.${string}`]: Quote }``
+ * @typeParam Requests  the signature of the requests by topic, such as ``{ 'stock.count': (item: string) => number }``
  */
-export class TopicBus<Topics extends object = Record<string, unknown>> extends EventEmitter<BusEvents> {
+export class TopicBus<
+  Topics extends object = Record<string, unknown>,
+  Requests extends object = AnyRequests,
+> extends EventEmitter<BusEvents> {
   readonly #routes = new Routes()
   readonly #subscriptions = new Set<TopicSubscription>()
+  readonly #responders = new Set<TopicResponder>()
   readonly #report: ReportFailure
   readonly #publisher: TopicPublisher
   readonly #queues: boolean
@@ -83,7 +109,11 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
   }
   /** Undefined while the member is joining. */
   #receiver: Receiver | undefined
-  /** The reason why the bus rejects further subscriptions and retained values. */
+  /** Resolves when the bus has opened or ended. */
+  readonly #joining = deferred<void>()
+  /** Undefined before the first request. */
+  #requester: Requester | undefined
+  /** The reason why the bus rejects further subscriptions, requests and retained values. */
   #ended: { readonly error: unknown } | undefined
   #hasWarned = false
 
@@ -147,6 +177,11 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     topic: string extends keyof Topics ? string : never,
     subscriber: Subscriber<Data>,
   ): () => void
+  /** Like the form for a loop, but passes the messages to `options.callback`. */
+  subscribe<Pattern extends string>(
+    pattern: Pattern,
+    options: CallbackOptions<MessageOf<Topics, Pattern>>,
+  ): CallbackSubscription
   /**
    * Subscribes to all topics that match a pattern, starting with this call.
    * @param pattern  tokens separated by dots; `*` matches one token, and a final `>` matches one or more
@@ -157,13 +192,60 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
   ): Subscription<MessageOf<Topics, Pattern>>
   subscribe(
     pattern: string,
-    how: Subscriber<never> | SubscribeOptions = {},
+    how: Subscriber<never> | Partial<CallbackOptions<never>> = {},
     ignored?: unknown,
-  ): (() => void) | Subscription<unknown> {
-    if (typeof how !== 'function') return this.#subscribe(pattern, how)
+  ): (() => void) | CallbackSubscription {
+    if (typeof how !== 'function') return this.#subscribe(pattern, how as Partial<CallbackOptions>)
     warnOfUnknownOptions('bus.subscribe with a callback', ignored, NO_OPTIONS)
     // With the wrapper, subscribing the same function twice gives two subscriptions.
     return this.#listen(pattern, data => how(data as never))
+  }
+
+  /**
+   * Sends a request to one of the responders whose pattern matches the topic, and resolves with its reply. If there is
+   * none, the request waits for one. It runs at most once.
+   *
+   * Rejects with ERR_TUTTI_NO_LISTENER if no handler has run, and with ERR_TUTTI_ANSWER if the handler threw. After
+   * ERR_TUTTI_TIMEOUT, ERR_TUTTI_FATE_UNKNOWN, ERR_TUTTI_ABORTED or ERR_TUTTI_LEFT, a handler may have run.
+   */
+  request<Topic extends keyof Requests & string>(
+    topic: Topic,
+    ...args: ArgumentsOf<Requests[Topic]>
+  ): Promise<ReplyOf<Requests[Topic]>>
+  request(topic: string, data?: unknown, options: RequestOptions = {}): Promise<unknown> {
+    // An async function would add a promise to each request.
+    try {
+      checkRequestTopic(topic)
+      checkRequestOptions(options)
+      this.#checkOpen()
+      const { timeoutMs = TIMEOUT_MS, signal } = options
+      const call = { topic, frame: requestFrame(topic, data), timeoutMs, signal }
+      if (this.#receiver !== undefined) return this.#openRequester().request(call)
+      return requestAfterJoin(call, this.#joining.promise, () => this.#openRequester())
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  /**
+   * Answers requests to the topics that match a pattern. Each request goes to one of the members that respond to its
+   * topic. Handlers run concurrently. When this member leaves, it waits up to 5 s for them.
+   */
+  respond<Pattern extends string>(
+    pattern: Pattern,
+    handler: HandlerOf<Requests, Pattern>,
+    options?: RespondOptions,
+  ): Responder
+  respond(pattern: string, handler: RequestHandler<never, unknown, never>, options: RespondOptions = {}): Responder {
+    checkPattern(pattern)
+    checkRespondArguments(handler, options)
+    this.#checkOpen()
+    const responder = new TopicResponder(pattern, handler as RequestHandler, options.signal)
+    const forget = (): void => void this.#responders.delete(responder)
+    this.#responders.add(responder)
+    responder.closed.then(forget, forget)
+    if (this.#receiver !== undefined) responder.open(this.#receiver.channel)
+    return responder
   }
 
   /** Returns an adapter for `cacheable`: `new Cacheable({ sync: { qified: bus.cacheable() } })`. */
@@ -185,11 +267,17 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     return pubSub(this as AdaptedBus, (topic, subscriber) => this.#listen(topic, subscriber), this.#report)
   }
 
-  /** Ends all subscriptions. Messages that were published are still sent, and the member stays in the group. */
+  /**
+   * Ends all subscriptions and responders, and rejects the requests that have not been sent. Messages that were
+   * published are still sent, and the member stays in the group.
+   */
   close(): void {
     this.#ended ??= { error: new TuttiError('ERR_TUTTI_LEFT', 'this bus is closed') }
     for (const subscription of this.#subscriptions) subscription.close()
     this.#routes.removeSubscribers()
+    for (const responder of this.#responders) void responder.close()
+    this.#requester?.close(this.#ended.error as TuttiError)
+    this.#joining.resolve()
     const receiver = this.#receiver
     if (receiver !== undefined) this.#publisher.close(() => receiver.leave(this.#audience))
   }
@@ -203,13 +291,32 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     this.#receiver = Receiver.of(group.channel(name))
     this.#receiver.join(this.#audience)
     this.#publisher.joined(this.#receiver)
+    for (const responder of this.#responders) this.#openEarlyResponder(responder, this.#receiver.channel)
+    this.#joining.resolve()
     if (this.#ended !== undefined) this.close()
+  }
+
+  /** `respond` has returned long ago, so it cannot throw the error. */
+  #openEarlyResponder(responder: TopicResponder, channel: Channel): void {
+    try {
+      responder.open(channel)
+    } catch (error) {
+      this.#report('bus.respond', error)
+    }
+  }
+
+  #openRequester(): Requester {
+    this.#checkOpen()
+    this.#requester ??= new Requester(this.#receiver!.channel)
+    return this.#requester
   }
 
   #joinFailed(error: Error): void {
     this.#ended = { error }
     this.#publisher.joinFailed(error)
     for (const subscription of this.#subscriptions) subscription.fail(error)
+    for (const responder of this.#responders) responder.fail(error)
+    this.#joining.resolve()
     process.emitWarning(error)
   }
 
@@ -239,7 +346,7 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     return this.#routes.addSubscriber(topic, bound(subscriber))
   }
 
-  #subscribe(pattern: string, options: SubscribeOptions): Subscription {
+  #subscribe(pattern: string, options: Partial<CallbackOptions>): Subscription {
     checkPattern(pattern)
     checkSubscribeOptions(options)
     this.#checkOpen()
@@ -247,15 +354,33 @@ export class TopicBus<Topics extends object = Record<string, unknown>> extends E
     this.#subscriptions.add(subscription)
     this.#routes.add(subscription)
     this.#receiver?.start(subscription)
+    if (options.callback !== undefined) void this.#readInto(subscription, options.callback)
     return subscription
+  }
+
+  async #readInto(subscription: Subscription, callback: CallbackOptions['callback']): Promise<void> {
+    const failed = (error: unknown): void => this.#receiver!.channel.outlet.failed(error)
+    try {
+      for await (const message of subscription) {
+        try {
+          const result = callback(message)
+          if (result !== undefined) await result
+        } catch (error) {
+          failed(error)
+        }
+      }
+    } catch (error) {
+      // An abort is the application's own wish, and a failed `join` has been reported.
+      if (this.#ended === undefined && !hasCode(error, 'ERR_TUTTI_ABORTED')) this.#report('bus.subscribe', error)
+    }
   }
 
   #warnOfWildcard(topic: string): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
     const text =
-      `a callback receives only the literal topic ${inspect(topic)}, because callbacks do not support wildcards. ` +
-      `To match the pattern, use a loop: for await (const { topic, data } of bus.subscribe(${inspect(topic)})) { ... }`
+      `a callback receives only the literal topic ${inspect(topic)}, because it is passed without options. ` +
+      `To match the pattern, write bus.subscribe(${inspect(topic)}, { callback: ({ topic, data }) => { ... } })`
     process.emitWarning(text, { type: 'TuttiWarning', code: 'TUTTI_LITERAL_TOPIC' })
   }
 }

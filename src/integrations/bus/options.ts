@@ -3,12 +3,15 @@ import { TuttiError } from 'tutti'
 import { checkSignal, throwIfAborted } from '../../base/async.js'
 import { rejectUnknownOptions, warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { PublishMode } from './publisher.js'
-import type { BusOptions, ClearOptions, PublishOptions, SubscribeOptions } from './types.js'
+import type { RequestOptions, RespondOptions } from './requests/types.js'
+import type { BusOptions, CallbackOptions, ClearOptions, PublishOptions } from './types.js'
 
 const BUS_OPTIONS = new Set(['queue'])
 const PUBLISH_OPTIONS = new Set(['retain', 'order', 'safe', 'queue', 'lost', 'signal'])
 const CLEAR_OPTIONS = new Set(['queue', 'signal'])
-const SUBSCRIBE_OPTIONS = new Set(['highWaterMark', 'overflow', 'missed', 'signal'])
+const SUBSCRIBE_OPTIONS = new Set(['highWaterMark', 'overflow', 'missed', 'signal', 'callback'])
+const REQUEST_OPTIONS = new Set(['timeoutMs', 'signal'])
+const RESPOND_OPTIONS = new Set(['signal'])
 const OVERFLOWS = ['wait', 'drop-oldest', 'latest']
 const ORDERS = ['total', 'causal', 'fifo'] as const
 
@@ -46,14 +49,28 @@ export function checkClearOptions(options: ClearOptions): void {
   checkUnaborted(options.signal)
 }
 
-export function checkSubscribeOptions(options: SubscribeOptions): void {
+export function checkSubscribeOptions(options: Partial<CallbackOptions>): void {
   rejectUnknownOptions('bus.subscribe', options, SUBSCRIBE_OPTIONS)
-  const { highWaterMark = 1, overflow = 'wait', missed, signal } = options
+  const { highWaterMark = 1, overflow = 'wait', missed, callback, signal } = options
   if (!(Number.isInteger(highWaterMark) || highWaterMark === Number.POSITIVE_INFINITY) || highWaterMark < 1)
     throw wrong('highWaterMark', 'a whole number of at least 1', highWaterMark)
   if (!OVERFLOWS.includes(overflow)) throw wrong('overflow', "'wait', 'drop-oldest' or 'latest'", overflow)
   if (missed !== undefined && typeof missed !== 'function') throw wrong('missed', 'a function', missed)
+  if ('callback' in options && typeof callback !== 'function') throw wrong('callback', 'a function', callback)
   checkUnaborted(signal)
+}
+
+export function checkRequestOptions(options: RequestOptions): void {
+  rejectUnknownOptions('bus.request', options, REQUEST_OPTIONS)
+  const { timeoutMs = 1, signal } = options
+  if (typeof timeoutMs !== 'number' || !(timeoutMs > 0)) throw wrong('timeoutMs', 'a number above 0', timeoutMs)
+  checkUnaborted(signal)
+}
+
+export function checkRespondArguments(handler: unknown, options: RespondOptions): void {
+  if (typeof handler !== 'function') throw wrong('the handler of bus.respond', 'a function', handler)
+  rejectUnknownOptions('bus.respond', options, RESPOND_OPTIONS)
+  checkSignal(options.signal)
 }
 
 function checkFlag(name: string, value: unknown = false): void {

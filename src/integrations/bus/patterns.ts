@@ -4,14 +4,6 @@
 
 import { inspect } from 'node:util'
 import { TuttiError } from 'tutti'
-import type { PatternSyntax } from '../../base/pattern-tree.js'
-
-export const TOPIC_PATTERNS: PatternSyntax = {
-  separator: '.',
-  anyOne: '*',
-  anyRest: '>',
-  mayRestBeEmpty: false,
-}
 
 const isWildcard = (token: string): boolean => token === '*' || token === '>'
 
@@ -26,6 +18,11 @@ export function checkPattern(pattern: string): void {
 export function checkRetainedTopic(topic: string): void {
   if (tokensOf('a retained topic', topic).some(isWildcard))
     throw wrong(`a retained topic cannot have a wildcard: ${inspect(topic)}`)
+}
+
+export function checkRequestTopic(topic: string): void {
+  if (tokensOf('the topic of a request', topic).some(isWildcard))
+    throw wrong(`the topic of a request cannot have a wildcard: ${inspect(topic)}`)
 }
 
 /** For testing many retained topics against one pattern. */

@@ -1,7 +1,6 @@
 import type { Message } from 'tutti'
-import { PatternTree } from '../../base/pattern-tree.js'
+import { PatternTree, TOPIC_PATTERNS } from '../../base/pattern-tree.js'
 import { unpackFirst } from '../../services/msgpack/index.js'
-import { TOPIC_PATTERNS } from './patterns.js'
 import type { TopicSubscription } from './subscription.js'
 import type { SizedSubscriber } from './types.js'
 

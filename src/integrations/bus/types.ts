@@ -55,6 +55,17 @@ export interface SubscribeOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+export interface CallbackOptions<Message = TopicMessage> extends SubscribeOptions {
+  /**
+   * Gets each message, as the body of a loop would. The next message waits until the promise that it returns has
+   * settled. If it throws, the group emits 'error', and the subscription continues.
+   */
+  readonly callback: (message: Message) => unknown
+}
+
+/** A subscription whose messages go to its `callback`. */
+export type CallbackSubscription = Pick<Subscription, 'dropped' | 'close' | typeof Symbol.dispose>
+
 export interface TopicMessage<Data = unknown, Topic extends string = string> {
   readonly topic: Topic
   readonly data: Data
@@ -80,7 +91,7 @@ export type MessageOf<Topics, Pattern extends string, Topic = keyof Topics> = To
   : never
 
 /** Both may be template types, in which `string` stands for any number of tokens. */
-type CanMatch<Topic extends string, Pattern extends string> = string extends Topic | Pattern
+export type CanMatch<Topic extends string, Pattern extends string> = string extends Topic | Pattern
   ? true
   : Pattern extends '>'
     ? true

@@ -43,6 +43,8 @@ export type EngineEvent =
   | { readonly type: 'report'; readonly report: MemberReport }
   /** Member `rank` has the view with that tag on disk, and the messages up to `index`. */
   | { readonly type: 'stored'; readonly tag: number; readonly rank: number; readonly index: number }
+  /** That member has announced that it responds to requests by topic. */
+  | { readonly type: 'responds'; readonly incarnation: string }
   /** An operator has told this member to leave. */
   | { readonly type: 'removed' }
   | LineageWarning

@@ -534,6 +534,11 @@ export class Engine {
     this.#current!.announceStored(index)
   }
 
+  /** Tells all members once, and unreliably, that this one responds to requests by topic. */
+  announceResponders(): void {
+    this.#current?.announceResponders()
+  }
+
   /** See `InstalledView`. */
   handOverJoiners(nowMs: number): void {
     this.#membership.installed?.handOverJoiners(nowMs)

@@ -19,7 +19,7 @@ type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'resize'
 
 type FailureDetection = 'refused' | 'resumed' | 'probe'
 type ViewChanges = 'handOverJoiners' | 'reform' | 'stateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers'
-type Streams = 'announceStored' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold'
+type Streams = 'announceStored' | 'announceResponders' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold'
 type Parking = 'parked' | 'park' | 'unpark'
 
 /** What the runtime and the services use of `Engine`, and a Byzantine engine lacks as a whole. */

@@ -325,6 +325,8 @@ export class ViewStreams {
       return true
     }
     if (announce || beat || suspect) this.contacts.onMulticast(rank, nowMs)
+    if (announce?.responds)
+      this.#environment.outbox.events.push({ type: 'responds', incarnation: this.view.members[rank].incarnation })
     if (announce?.limiting?.length)
       this.incoming.open(rank).role = announce.limiting.includes(this.rank) ? 'limiting' : 'polled'
     // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
@@ -360,6 +362,12 @@ export class ViewStreams {
     const latest = index === this.index
     if (latest) this.#lags?.skipReport()
     if (this.topology.size > 1) this.#environment.control(null, this, { stored: { index, latest } })
+  }
+
+  /** See `Engine`. To older releases, the frame is a tail probe that tells them nothing new. */
+  announceResponders(): void {
+    const announce = { last: this.out.received.min, responds: true }
+    if (this.topology.size > 1) this.#environment.control(null, this, { announce })
   }
 
   /** Member `rank` has sent packets up to `last`. @param isFromSender  it says so itself */

@@ -6,7 +6,7 @@ import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import { bytesOf } from '../../runtime/send-options.js'
-import { disableFramesIfIdle, endFrame, type HandlerFrame, inFrame } from './nesting.js'
+import { frames, type HandlerFrame } from './nesting.js'
 import { AnswerStatus, bufferOf, type RequestPayload } from './payload.js'
 import { type CallHandler, CallRequest } from './types.js'
 
@@ -17,8 +17,6 @@ const BACKLOG_MAX = 10_000
 const BACKLOG_BYTES_MAX = 64 * 1_048_576
 const ERROR_BYTES_MAX = 1_000
 const POLL_MS = 20
-/** This long after a handler, the process stops tracking nested calls. */
-const IDLE_MS = 500
 /** How long a request waits for a loop that reads nothing, before that counts as a deadlock. */
 const READER_STUCK_MS = 5_000
 
@@ -91,7 +89,7 @@ export class Responder {
     this.#requestsEnd = new AbortController()
     for (const { payload } of this.#jobs.splice(0)) this.#release(payload.data.length)
     requestsEnd.abort()
-    disableFramesIfIdle()
+    frames.disableIfIdle()
   }
 
   /** Drops all requests, and tells their callers. */
@@ -115,8 +113,8 @@ export class Responder {
     const { ancestors, channel } = job.payload
     const frame: HandlerFrame = { member: this.#host, channels: [...ancestors, channel] }
     const finish = (status: AnswerStatus, data: Uint8Array): void => {
-      endFrame(frame)
-      this.#host.context.driver.schedule(IDLE_MS, disableFramesIfIdle)
+      if (frame.channels.length > 0) frames.end(this.#host.context.driver)
+      frame.channels = []
       this.#running = undefined
       this.#send(job, status, data)
     }
@@ -126,7 +124,7 @@ export class Responder {
     this.#running = job
     this.#stalledMs = 0
     try {
-      const value = this.#scope.run(() => inFrame(frame, () => this.#handler(job.request)))
+      const value = this.#scope.run(() => frames.begin(frame, () => this.#handler(job.request)))
       if (isData(value)) return returned(value)
       Promise.resolve(value)
         .then(returned)

@@ -1,6 +1,6 @@
 import { type ErrorCode, TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
-import { ReceivedBytes } from '../request.js'
+import { ReceivedBytes } from '../requests/request.js'
 
 export interface CallOptions {
   /** Which answers the call waits for. Default: 'majority'. */

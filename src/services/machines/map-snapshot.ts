@@ -169,7 +169,7 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
   #timerOf(key: string, [id, ttlMs, untilMs, savedMs]: NonNullable<SavedEntry['timer']>): EntryTimer {
     const clock = this.#entries.clock!
     const leftMs = this.#isReplay ? leftMsAt(clock.timeOfDay(), ttlMs, untilMs) : savedMs
-    return { id, key, ttlMs, untilMs, dueMs: clock.now() + leftMs, place: 0 }
+    return { id, key, ttlMs, untilMs, dueMs: clock.now() + leftMs, heapIndex: 0 }
   }
 
   #ownerOf(saved: SavedEntry['owner']): Member | undefined {

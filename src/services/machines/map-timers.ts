@@ -1,5 +1,7 @@
+import { type Timer, TimerHeap } from '../../runtime/timer-heap.js'
+
 /** The time to live of one entry. `update` and `increment` pass it on to the entry's next version. */
-export interface EntryTimer {
+export interface EntryTimer extends Timer {
   /** The same at every member, and never used again. An expiry names it, and so cannot remove a renewal. */
   readonly id: number
   readonly key: string
@@ -8,24 +10,19 @@ export interface EntryTimer {
   readonly untilMs: number
   /** When it ends, by this member's monotonic clock. */
   readonly dueMs: number
-  /** The timer's position in the heap. */
-  place: number
 }
 
 /** The time that a timer from the log has left. No running member has timed it, so only the time of day can tell. */
 export const leftMsAt = (timeOfDayMs: number, ttlMs: number, untilMs: number): number =>
   Math.min(untilMs - timeOfDayMs, ttlMs)
 
-/**
- * The timers of a map, as a binary heap with the earliest on top. A renewal removes its predecessor, so the heap has
- * one for each entry.
- */
+/** The timers of a map. A renewal removes its predecessor, so each entry has one. */
 export class Timers {
-  readonly #heap: EntryTimer[] = []
+  readonly #heap = new TimerHeap<EntryTimer>()
   readonly #byId = new Map<number, EntryTimer>()
 
   get firstDueMs(): number {
-    return this.#heap[0]?.dueMs ?? Number.POSITIVE_INFINITY
+    return this.#heap.firstDueMs
   }
 
   get(id: number): EntryTimer | undefined {
@@ -34,50 +31,22 @@ export class Timers {
 
   add(timer: EntryTimer): void {
     this.#byId.set(timer.id, timer)
-    this.#settle(timer, this.#heap.length)
+    this.#heap.add(timer)
   }
 
   delete(timer: EntryTimer): void {
     this.#byId.delete(timer.id)
-    const last = this.#heap.pop()!
-    if (last !== timer) this.#settle(last, timer.place)
+    this.#heap.delete(timer)
   }
 
   clear(): void {
-    this.#heap.length = 0
+    this.#heap.clear()
     this.#byId.clear()
   }
 
   /** The ids of up to `countMax` timers that have ended, in the order of their ends. */
   due(nowMs: number, countMax: number): number[] {
-    const due: EntryTimer[] = []
-    const visit = (timer: EntryTimer | undefined): void => {
-      if (timer !== undefined && timer.dueMs <= nowMs && due.length < countMax) due.push(timer)
-    }
-    visit(this.#heap[0])
-    for (const { place } of due) {
-      visit(this.#heap[2 * place + 1])
-      visit(this.#heap[2 * place + 2])
-    }
+    const due = this.#heap.due(nowMs, countMax)
     return due.sort((a, b) => a.dueMs - b.dueMs || a.id - b.id).map(({ id }) => id)
-  }
-
-  /** Puts a timer into the free `place`, or above or below it. */
-  #settle(timer: EntryTimer, place: number): void {
-    const heap = this.#heap
-    let free = place
-    const take = (from: number): void => {
-      heap[free] = heap[from]
-      heap[free].place = free
-      free = from
-    }
-    while (free > 0 && heap[(free - 1) >> 1].dueMs > timer.dueMs) take((free - 1) >> 1)
-    for (let child = 2 * free + 1; child < heap.length; child = 2 * free + 1) {
-      if (child + 1 < heap.length && heap[child + 1].dueMs < heap[child].dueMs) child++
-      if (heap[child].dueMs >= timer.dueMs) break
-      take(child)
-    }
-    heap[free] = timer
-    timer.place = free
   }
 }

@@ -179,7 +179,7 @@ function set(entries: MapEntries, change: SetChange, { version, from, isReplay }
     untilMs: ttl[1],
     // Every member applies the change after its call began, so no timer ends early.
     dueMs: entries.clock!.now() + (isReplay ? leftMsAt(entries.clock!.timeOfDay(), ...ttl) : ttl[0]),
-    place: 0,
+    heapIndex: 0,
   }
   const owner = ephemeral === undefined ? kept?.owner : ephemeral ? ownerOf(from) : undefined
   entries.write(key, entryOf(storeValue(value), version, timer ?? kept?.timer, owner))

@@ -1,5 +1,5 @@
-import { INSPECT, type Inspect, print } from '../base/inspect.js'
-import type { Member } from '../base/types.js'
+import { INSPECT, type Inspect, print } from '../../base/inspect.js'
+import type { Member } from '../../base/types.js'
 
 /** Bytes that another member has sent. The application can keep them. */
 export class ReceivedBytes {

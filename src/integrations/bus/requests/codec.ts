@@ -1,0 +1,48 @@
+// The contents of a request by topic, and of its answers: see `tutti:requests` in proto/payloads.md.
+import { inspect } from 'node:util'
+import type { Message } from 'tutti'
+import { STATE, withWriter } from '../../../services/msgpack/index.js'
+import { ValueReader } from '../../../services/msgpack/reader.js'
+import { frameOf, HEADER_BYTES, REASON_CHARACTERS_MAX } from '../../../services/requests/messages.js'
+
+const ROOM_FOR_HEADER = new Uint8Array(HEADER_BYTES)
+
+/** @throws TuttiError if the data cannot be encoded */
+export const requestFrame = (topic: string, data: unknown): Uint8Array =>
+  withWriter(writer => {
+    writer.packed(ROOM_FOR_HEADER)
+    writer.primitive(topic)
+    writer.write(data, STATE)
+    return writer.sharedBytes()
+  })
+
+/** @throws TuttiError if the reply cannot be encoded */
+export const replyFrame = (reply: unknown): Uint8Array =>
+  withWriter(writer => {
+    writer.packed(ROOM_FOR_HEADER)
+    writer.write(reply, STATE)
+    return writer.sharedBytes()
+  })
+
+export const readerOf = ({ block, start, length }: Message): ValueReader =>
+  new ValueReader(block, 'buffer', start + HEADER_BYTES, start + length)
+
+/** Describes anything that a handler has thrown. */
+export function failureFrame(thrown: unknown): Uint8Array {
+  const { name, message, code } = Object(thrown) as Record<string, unknown>
+  const cut = (text: unknown): string | undefined =>
+    typeof text === 'string' ? text.slice(0, REASON_CHARACTERS_MAX) : undefined
+  const text = cut(message) ?? cut(thrown) ?? cut(inspect(thrown))
+  return frameOf(JSON.stringify({ name: cut(name), code: typeof code === 'number' ? code : cut(code), message: text }))
+}
+
+/** The error that a failure describes. A description that did not fit into a message becomes the error's message. */
+export function errorOf(message: Message): Error {
+  const text = message.dataFrom(HEADER_BYTES).toString()
+  try {
+    const { name = 'Error', message, code } = JSON.parse(text)
+    return Object.assign(new Error(message), { name: String(name) }, code === undefined ? {} : { code })
+  } catch {
+    return new Error(text)
+  }
+}

@@ -1,0 +1,217 @@
+import { inspect } from 'node:util'
+import { type Channel, type Message, TuttiError } from 'tutti'
+import { aborted, NOTHING, onAbort } from '../../../base/async.js'
+import { type Timer, TimerHeap } from '../../../runtime/timer-heap.js'
+import type { Waiting } from '../../../runtime/wait-monitor.js'
+import { NO_LISTENER, REPLY } from '../../../services/requests/messages.js'
+import type { OutgoingRequests } from '../../../services/requests/outgoing.js'
+import { OutgoingRequest } from '../../../services/requests/outgoing-request.js'
+import type { Route, Target } from '../../../services/requests/route.js'
+import { COLLECT_MS, type ResponderDirectory } from '../../../services/responders/directory.js'
+import { errorOf, readerOf } from './codec.js'
+
+export const TIMEOUT_MS = 10_000
+
+/** A call of `bus.request`, with its arguments checked and its data encoded. */
+export interface RequestCall {
+  readonly topic: string
+  readonly frame: Uint8Array
+  readonly timeoutMs: number
+  readonly signal: AbortSignal | undefined
+}
+
+/** Makes the requests of one bus, and ends them at their deadlines. */
+export class Requester {
+  readonly channel: Channel
+  readonly outgoing: OutgoingRequests
+  readonly directory: ResponderDirectory
+  readonly #deadlines = new TimerHeap<PendingRequest>()
+  #alarmAtMs = Number.POSITIVE_INFINITY
+  /** Why no more requests are sent. */
+  closedBy: TuttiError | undefined
+
+  /** @throws TuttiError in a Byzantine group */
+  constructor(channel: Channel) {
+    const { requests, responders } = channel.group.internals.requestServices
+    this.channel = channel
+    this.outgoing = requests.outgoing
+    this.directory = responders.directory
+  }
+
+  /**
+   * @param elapsedMs  how long the call has waited for `join`
+   * @throws TuttiError if the request cannot be made
+   */
+  request(call: RequestCall, elapsedMs = 0): Promise<unknown> {
+    const { lifecycle, clock } = this.channel.messaging.context
+    lifecycle.check(call.signal)
+    this.directory.use()
+    const request = new PendingRequest(this, call, clock.now() + call.timeoutMs - elapsedMs)
+    this.outgoing.submit(request)
+    this.#deadlines.add(request)
+    if (request.dueMs < this.#alarmAtMs) this.#setAlarm()
+    if (call.signal !== undefined) request.cancelOn(call.signal)
+    return request.reply
+  }
+
+  /** Rejects the requests that have not been sent. The others still get their replies. */
+  close(error: TuttiError): void {
+    this.closedBy = error
+    for (const request of this.outgoing.queued)
+      if (request instanceof PendingRequest && request.requester === this) request.reject(error)
+  }
+
+  onEnded(request: PendingRequest): void {
+    this.#deadlines.delete(request)
+  }
+
+  #setAlarm(): void {
+    const { driver, clock } = this.channel.messaging.context
+    driver.cancel(this.#expire)
+    this.#alarmAtMs = this.#deadlines.firstDueMs
+    if (Number.isFinite(this.#alarmAtMs)) driver.after(this.#alarmAtMs - clock.now(), this.#expire)
+  }
+
+  readonly #expire = (): void => {
+    const due = this.#deadlines.due(this.channel.messaging.context.clock.now())
+    // The latest first, or the place of each would go to a request that has expired too.
+    for (const request of due.sort((a, b) => b.position - a.position)) request.expire()
+    this.#setAlarm()
+  }
+}
+
+class PendingRequest extends OutgoingRequest implements Timer {
+  readonly requester: Requester
+  readonly reply: Promise<unknown>
+  readonly dueMs: number
+  heapIndex = 0
+  readonly #call: RequestCall
+  #resolve!: (reply: unknown) => void
+  #reject!: (error: TuttiError) => void
+  #detach = NOTHING
+
+  constructor(requester: Requester, call: RequestCall, dueMs: number) {
+    super(call.frame)
+    this.requester = requester
+    this.dueMs = dueMs
+    this.#call = call
+    this.reply = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+  }
+
+  get route(): Route {
+    const { topic, timeoutMs } = this.#call
+    return this.requester.directory.routeOf(this.requester.channel.name, topic, timeoutMs < 2 * COLLECT_MS)
+  }
+
+  cancelOn(signal: AbortSignal): void {
+    this.#detach = onAbort(signal, () => this.#giveUp(aborted(signal, this.#state)))
+  }
+
+  expire(): void {
+    const { topic, timeoutMs } = this.#call
+    const hasNoResponder = this.place?.is === 'queued' && this.route.targets.size === 0
+    this.#giveUp(
+      hasNoResponder
+        ? new TuttiError('ERR_TUTTI_NO_LISTENER', `${noResponder(topic)} within ${timeoutMs} ms. ${RESPOND}`)
+        : new TuttiError('ERR_TUTTI_TIMEOUT', `${this.#state} within ${timeoutMs} ms (timeoutMs)`),
+    )
+  }
+
+  onAnswer(kind: number, message: Message<'told'>, target: Target): void {
+    if (kind === NO_LISTENER) return this.#retryWithout(target)
+    if (kind !== REPLY) return this.reject(handlerThrew(this.#call.topic, message))
+    try {
+      this.#resolve(readerOf(message).readAll())
+    } catch (cause) {
+      this.requester.channel.countMalformed()
+      this.#reject(
+        new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `the reply of ${message.from.name} is malformed`, { cause }),
+      )
+    }
+    this.#end()
+  }
+
+  onUndelivered(error: TuttiError, target: Target): void {
+    if (error.code === 'ERR_TUTTI_NOT_MEMBER') this.#retryWithout(target)
+    else this.reject(error)
+  }
+
+  reject(error: TuttiError): void {
+    this.#reject(error)
+    this.#end()
+  }
+
+  /** A request with the default timeout needs no report on a missing responder, because it soon fails. */
+  waiting(waitedMs: number): Waiting | undefined {
+    if (this.route.targets.size > 0) return this.behindLimit('request', waitedMs)
+    if (waitedMs < TIMEOUT_MS || this.#call.timeoutMs <= TIMEOUT_MS) return undefined
+    return { call: 'request', reason: 'responder', members: [], remedy: `${noResponder(this.#call.topic)}. ${RESPOND}` }
+  }
+
+  get #state(): string {
+    const request = `the request to ${inspect(this.#call.topic)}`
+    if (this.place?.is === 'sent') return `${request} has had no reply from ${this.place.target.callee.member.name}`
+    return `${request} has found no responder${this.route.targets.size > 0 ? ' with room for it' : ''}`
+  }
+
+  #retryWithout(target: Target): void {
+    this.requester.directory.forget(target)
+    this.onRefused()
+  }
+
+  onRefused(): void {
+    const { closedBy, outgoing } = this.requester
+    if (closedBy === undefined) outgoing.retry(this)
+    else this.reject(closedBy)
+  }
+
+  #giveUp(error: TuttiError): void {
+    this.requester.outgoing.giveUp(this)
+    this.reject(error)
+  }
+
+  #end(): void {
+    this.#detach()
+    this.stopReadingAhead()
+    this.requester.onEnded(this)
+    this.requester.outgoing.remove(this)
+  }
+}
+
+const RESPOND = 'Check the topic, and that a member has called `respond` on a bus with the same name'
+
+const noResponder = (topic: string): string => `no responder for ${inspect(topic)} has appeared`
+
+function handlerThrew(topic: string, message: Message): TuttiError {
+  const cause = errorOf(message)
+  const problem = `the handler for ${inspect(topic)} at ${message.from.name} threw: ${cause.message}`
+  return new TuttiError('ERR_TUTTI_ANSWER', problem, { cause })
+}
+
+/** Makes a request once the member has joined. Until then it has no clock, so a real timer limits the wait. */
+export function requestAfterJoin(call: RequestCall, joined: Promise<void>, open: () => Requester): Promise<unknown> {
+  const { topic, timeoutMs, signal } = call
+  const calledAtMs = Date.now()
+  const stillJoining = `the request to ${inspect(topic)} has not been sent, because this member is still joining`
+  return new Promise(resolve => {
+    let isWaiting = true
+    const endWait = (result: () => Promise<unknown>): void => {
+      if (!isWaiting) return
+      isWaiting = false
+      clearTimeout(timer)
+      detach()
+      resolve((async () => result())())
+    }
+    const fail = (error: unknown): void => endWait(() => Promise.reject(error))
+    const expire = (): void => fail(new TuttiError('ERR_TUTTI_NO_LISTENER', `${stillJoining} after ${timeoutMs} ms`))
+    const timer = timeoutMs < 2 ** 31 ? setTimeout(expire, timeoutMs) : undefined
+    const detach = onAbort(signal, () => fail(aborted(signal!, stillJoining)))
+    const request = (requester: Requester): Promise<unknown> =>
+      // A simulated time of day lies far in the past, so real time does not count there.
+      requester.request(call, Math.max(0, requester.channel.group.internals.clock.timeOfDay() - calledAtMs))
+    void joined.then(() => endWait(() => request(open())))
+  })
+}

@@ -1,0 +1,61 @@
+import type { Member } from 'tutti'
+import type { CanMatch } from '../types.js'
+
+/** The default for the type parameter `Requests` of `TopicBus`. */
+export type AnyRequests = Record<string, (data: unknown) => unknown>
+
+export interface RequestOptions {
+  /** Limits the whole call, including the wait for a responder. May be `Infinity`. Default: 10,000. */
+  readonly timeoutMs?: number | undefined
+  /** Aborts the call with ERR_TUTTI_ABORTED. A handler that has begun runs on. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface RespondOptions {
+  /** Closes the responder. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface TopicRequest<Topic extends string = string> {
+  readonly topic: Topic
+  /** The caller. */
+  readonly from: Member
+}
+
+/** Returns the reply. If it throws, the request rejects with ERR_TUTTI_ANSWER. */
+export type RequestHandler<Data = unknown, Reply = unknown, Topic extends string = string> = (
+  data: Data,
+  request: TopicRequest<Topic>,
+) => Reply | PromiseLike<Reply>
+
+export interface Responder extends AsyncDisposable {
+  /** Turns new requests away, so that they go to other responders. Returns `closed`. */
+  close(): Promise<void>
+  /** Resolves when the responder has been closed, and its handlers have finished. */
+  readonly closed: Promise<void>
+}
+
+/** The arguments of `request` after the topic. A request without data may omit them. */
+export type ArgumentsOf<Signature> =
+  undefined extends DataOf<Signature>
+    ? [data?: DataOf<Signature>, options?: RequestOptions]
+    : [data: DataOf<Signature>, options?: RequestOptions]
+
+type DataOf<Signature> = Signature extends (...args: infer Args) => unknown
+  ? Args extends []
+    ? undefined
+    : Args[0]
+  : never
+
+export type ReplyOf<Signature> = Signature extends (...args: never[]) => infer Reply ? Awaited<Reply> : never
+
+/** The handler for those `Requests` that the pattern can match. If it matches none, no function is one. */
+export type HandlerOf<Requests, Pattern extends string, Topic = Matching<Requests, Pattern>> = [Topic] extends [never]
+  ? never
+  : RequestHandler<DataOf<Requests[Topic & keyof Requests]>, ReplyOf<Requests[Topic & keyof Requests]>, Topic & string>
+
+type Matching<Requests, Pattern extends string, Topic = keyof Requests> = Topic extends string
+  ? CanMatch<Topic, Pattern> extends true
+    ? Topic
+    : never
+  : never

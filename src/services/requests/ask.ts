@@ -1,0 +1,75 @@
+import { aborted, NOTHING, onAbort } from '../../base/async.js'
+import type { Message } from '../../base/delivery.js'
+import { TuttiError } from '../../base/errors.js'
+import type { Member } from '../../base/types.js'
+import type { Waiting } from '../../runtime/wait-monitor.js'
+import { HEADER_BYTES, NO_LISTENER, REPLY } from './messages.js'
+import type { OutgoingRequests } from './outgoing.js'
+import { OutgoingRequest } from './outgoing-request.js'
+import { Reply } from './request.js'
+import type { Route } from './route.js'
+
+/** A call of `ask`: a request to one channel of one member. */
+export class Ask extends OutgoingRequest {
+  readonly reply: Promise<Reply>
+  readonly route: Route
+  readonly #outgoing: OutgoingRequests
+  #resolve!: (reply: Reply) => void
+  #reject!: (error: TuttiError) => void
+  #detach = NOTHING
+
+  constructor(outgoing: OutgoingRequests, route: Route, frame: Uint8Array) {
+    super(frame)
+    this.route = route
+    this.#outgoing = outgoing
+    this.reply = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+  }
+
+  cancelOn(signal: AbortSignal): void {
+    this.#detach = onAbort(signal, () => this.reject(askAborted(this.route.members[0], signal)))
+  }
+
+  onAnswer(kind: number, message: Message<'told'>): void {
+    const { from } = message
+    const content = message.dataFrom(HEADER_BYTES)
+    if (kind === NO_LISTENER) return this.onRefused()
+    if (kind !== REPLY) return this.reject(threw(from, content))
+    this.#resolve(new Reply(from, content))
+    this.#end()
+  }
+
+  onRefused(): void {
+    this.reject(noListener(this.route.members[0]))
+  }
+
+  onUndelivered(error: TuttiError): void {
+    this.reject(error)
+  }
+
+  reject(error: TuttiError): void {
+    this.#reject(error)
+    this.#end()
+  }
+
+  waiting(waitedMs: number): Waiting | undefined {
+    return this.behindLimit('ask', waitedMs)
+  }
+
+  #end(): void {
+    this.#detach()
+    this.stopReadingAhead()
+    this.#outgoing.remove(this)
+  }
+}
+
+const askAborted = ({ name }: Member, signal: AbortSignal): TuttiError =>
+  aborted(signal, `\`ask\` has had no reply from ${name}`)
+
+const noListener = ({ name }: Member): TuttiError =>
+  new TuttiError('ERR_TUTTI_NO_LISTENER', `${name} has no listener for requests: add one with on('request', …)`)
+
+const threw = ({ name }: Member, why: Buffer): TuttiError =>
+  new TuttiError('ERR_TUTTI_LISTENER', `the listener for requests at ${name} threw: ${why}`)

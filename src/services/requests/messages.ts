@@ -1,0 +1,38 @@
+import { FastBuffer, reserve } from '../../base/copies.js'
+import { bytesOf } from '../../runtime/send-options.js'
+import { writeU32 } from '../../wire/header.js'
+
+export const REQUESTS_CHANNEL = 'tutti:requests'
+
+/** The kinds of messages: a request for a channel or for a responder, or one of the three ends of a request. */
+export const FOR_CHANNEL = 0
+export const REPLY = 1
+export const NO_LISTENER = 2
+export const FAILED = 3
+export const FOR_RESPONDER = 4
+
+/**
+ * Before the content: the kind (1 byte), the number of the request at its caller (4), and its address (4). The address
+ * is the tag of a channel, or the id of a responder.
+ */
+export const HEADER_BYTES = 9
+
+/** Longest text of an error that another member receives. */
+export const REASON_CHARACTERS_MAX = 1_000
+
+/** Returns a copy of the content, with room for the header. @throws TuttiError if the content has another type */
+export function frameOf(content: Uint8Array | string): Buffer {
+  const source = typeof content === 'string' ? content : bytesOf(content, Number.POSITIVE_INFINITY)
+  const length = HEADER_BYTES + Buffer.byteLength(source)
+  const { buffer, used } = reserve(length)
+  const frame = new FastBuffer(buffer, used - length, length)
+  if (typeof source === 'string') frame.write(source, HEADER_BYTES)
+  else frame.set(source, HEADER_BYTES)
+  return frame
+}
+
+export function writeHeader(frame: Uint8Array, kind: number, id: number, address: number): void {
+  frame[0] = kind
+  writeU32(frame, 1, id)
+  writeU32(frame, 5, address)
+}

@@ -1,0 +1,71 @@
+import { NOTHING } from '../../base/async.js'
+import type { Message } from '../../base/delivery.js'
+import type { TuttiError } from '../../base/errors.js'
+import { listed } from '../../base/prose.js'
+import type { AwaitedCall } from '../../runtime/unread/loop-calls.js'
+import { REPORT_AFTER_MS, type Waiting } from '../../runtime/wait-monitor.js'
+import { currentRun, type ListenerRun } from './incoming.js'
+import { OPEN_REQUESTS_MAX, type Route, type Target } from './route.js'
+
+/** Where a request is: in a queue at its caller, or on its way to a target. */
+export type Place =
+  | { readonly is: 'queued'; readonly queue: { delete(request: OutgoingRequest): void } }
+  | {
+      readonly is: 'sent'
+      readonly target: Target
+      readonly id: number
+      /** Takes the message back while it waits for the window. */
+      withdrawal: AbortController | undefined
+    }
+
+/** A request of this member, from its call until it has ended. `OutgoingRequests` moves it from place to place. */
+export abstract class OutgoingRequest implements AwaitedCall {
+  readonly behind = 'told'
+  /** The content, behind the room for the header. */
+  readonly frame: Uint8Array
+  /** The listener that has made the request, if it is tracked. */
+  readonly run: ListenerRun | undefined = currentRun()
+  /** Null before the request is submitted, and after its end. */
+  place: Place | null = null
+  /** The position among this member's requests, and the time at which it first had to wait. */
+  position = 0
+  queuedAtMs: number | undefined
+  /** Called at the end of the request. */
+  stopReadingAhead = NOTHING
+
+  constructor(frame: Uint8Array) {
+    this.frame = frame
+  }
+
+  /** The targets that can take the request now. */
+  abstract get route(): Route
+
+  /** The reply or the failure that the target has sent. */
+  abstract onAnswer(kind: number, message: Message<'told'>, target: Target): void
+
+  /** The request did not reach that target, and never will. */
+  abstract onUndelivered(error: TuttiError, target: Target): void
+
+  /** The target has declared that it will not run the request. */
+  abstract onRefused(): void
+
+  /** Ends the request at once. */
+  abstract reject(error: TuttiError): void
+
+  /** What to report after the request has been queued for so long. */
+  abstract waiting(waitedMs: number): Waiting | undefined
+
+  awaits(incarnation: string): boolean {
+    if (this.place?.is === 'sent') return this.place.target.callee.member.incarnation === incarnation
+    return this.route.members.some(member => member.incarnation === incarnation)
+  }
+
+  protected behindLimit(call: Waiting['call'], waitedMs: number): Waiting | undefined {
+    if (waitedMs < REPORT_AFTER_MS) return undefined
+    const members = this.route.members.map(({ name }) => name)
+    const remedy =
+      `${OPEN_REQUESTS_MAX} earlier requests to ${members.length > 1 ? 'each of ' : ''}${listed(members)} have no ` +
+      'reply yet, and further ones wait for them. Check whether the replies are slow, or wait for requests in turn'
+    return { call, reason: 'requests', members, remedy }
+  }
+}

@@ -1,0 +1,138 @@
+import type { Message } from '../../base/delivery.js'
+import type { TuttiError } from '../../base/errors.js'
+import type { Member, ViewEvent } from '../../base/types.js'
+import type { MemberContext } from '../../runtime/context.js'
+import { checkSendOptions } from '../../runtime/options.js'
+import { addressee, type TellOptions } from '../../runtime/send-options.js'
+import type { Service } from '../../runtime/service.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { readU32 } from '../../wire/header.js'
+import { Ask } from './ask.js'
+import { Caller, IncomingRequest } from './incoming.js'
+import { FOR_CHANNEL, FOR_RESPONDER, frameOf, HEADER_BYTES } from './messages.js'
+import { OutgoingRequests } from './outgoing.js'
+import { type Reply, Request } from './request.js'
+import { Route, Target } from './route.js'
+
+/** Takes a request, whose content follows the header of the message. */
+export type RequestHandler = (request: IncomingRequest, message: Message<'told'>) => void
+
+/** Requests to single members, and their replies. They are direct messages in a channel of their own. */
+export class Requests implements Service {
+  /** Tags of reserved channels whose requests get an empty reply, which shows that this member has their service. */
+  readonly acknowledged = new Set<number>()
+  /** This member's responders, by id. */
+  readonly handlers = new Map<number, RequestHandler>()
+  readonly outgoing: OutgoingRequests
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #emit: (tag: number, request: Request) => boolean
+  /** By incarnation. */
+  readonly #callers = new Map<string, Caller>()
+  /** Requests that arrived before `join` resolved. Null once it has. */
+  #early: (() => void)[] | null = []
+
+  /**
+   * @param emit  passes a request to the listeners of the group (0) or of the channel with that tag. Returns false if
+   *   there is none
+   */
+  constructor(channel: ServiceChannel, context: MemberContext, emit: (tag: number, request: Request) => boolean) {
+    this.outgoing = new OutgoingRequests(channel, context)
+    this.#channel = channel
+    this.#context = context
+    this.#emit = emit
+  }
+
+  /**
+   * Whether that member's release lacks the service of an `acknowledged` channel, which shows in its having no listener
+   * for a request there. False if either member leaves first.
+   */
+  async lacksService(tag: number, member: Member): Promise<boolean> {
+    try {
+      await this.ask(tag, member, '')
+      return false
+    } catch (error) {
+      const { code } = error as TuttiError
+      return code === 'ERR_TUTTI_UNREAD' ? this.lacksService(tag, member) : code === 'ERR_TUTTI_NO_LISTENER'
+    }
+  }
+
+  /** The number of the last request that has arrived from that member. */
+  lastIdFrom(incarnation: string): number | undefined {
+    return this.#callers.get(incarnation)?.lastId
+  }
+
+  /**
+   * See `Group.ask`.
+   * @param tag  the channel's tag, or 0 for the group itself
+   * @throws TuttiError if the request cannot be made
+   */
+  ask(tag: number, to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
+    if (options !== undefined) checkSendOptions(options, true)
+    const signal = options?.signal
+    this.#context.lifecycle.check(signal)
+    const callee = this.outgoing.calleeOf(addressee(to, this.#context.view))
+    if (!callee.channels.has(tag)) callee.channels.set(tag, new Route([new Target(callee, FOR_CHANNEL, tag)]))
+    const ask = new Ask(this.outgoing, callee.channels.get(tag)!, frameOf(data))
+    this.outgoing.submit(ask)
+    if (signal !== undefined) ask.cancelOn(signal)
+    return ask.reply
+  }
+
+  onView({ view: { members } }: ViewEvent): void {
+    for (const callee of this.outgoing.callees)
+      if (!members.some(({ incarnation }) => incarnation === callee.member.incarnation))
+        this.outgoing.drop(callee, 'the member')
+    for (const [incarnation, caller] of this.#callers) {
+      if (this.#context.member(incarnation) !== undefined) continue
+      this.#callers.delete(incarnation)
+      caller.close()
+    }
+  }
+
+  onTold(message: Message<'told'>): void {
+    if (message.length < HEADER_BYTES) return this.#channel.countMalformed()
+    const { block, start, from } = message
+    const kind = block[start]
+    const id = readU32(block, start + 1)
+    if (kind !== FOR_CHANNEL && kind !== FOR_RESPONDER) return this.outgoing.onAnswer(kind, id, message)
+    const request = new IncomingRequest(from, this.#callerOf(from), id)
+    const address = readU32(block, start + 5)
+    if (kind === FOR_RESPONDER) (this.handlers.get(address) ?? refuse)(request, message)
+    else if (this.#early === null) this.#toListeners(address, request, message)
+    else this.#early.push(() => this.#toListeners(address, request, message))
+  }
+
+  onJoined(): void {
+    const early = this.#early ?? []
+    this.#early = null
+    for (const toListeners of early) toListeners()
+  }
+
+  /** This member's part in the group has ended, so no reply reaches it. */
+  abandon(): void {
+    for (const callee of this.outgoing.callees) this.outgoing.drop(callee, 'this member')
+  }
+
+  close(error: TuttiError): void {
+    for (const request of this.outgoing.queued) request.reject(error)
+    for (const caller of this.#callers.values()) caller.close()
+  }
+
+  #callerOf({ incarnation }: Member): Caller {
+    let caller = this.#callers.get(incarnation)
+    if (caller === undefined) {
+      caller = new Caller(incarnation, this.#channel, this.#context)
+      this.#callers.set(incarnation, caller)
+    }
+    return caller
+  }
+
+  #toListeners(tag: number, incoming: IncomingRequest, message: Message<'told'>): void {
+    if (this.acknowledged.has(tag)) return incoming.reply('')
+    const request = new Request(message.from, message.dataFrom(HEADER_BYTES), incoming)
+    if (!incoming.handle(() => this.#emit(tag, request))) incoming.refuse()
+  }
+}
+
+const refuse: RequestHandler = request => request.refuse()

@@ -1,0 +1,76 @@
+import type { MemberContext } from '../../runtime/context.js'
+import type { RequestHandler, Requests } from '../requests/service.js'
+import type { Notice, Tell } from './messages.js'
+
+/** An announcement can be lost, so it is repeated at intervals that grow between these bounds. */
+const INTERVAL_MS_MIN = 10
+const INTERVAL_MS_MAX = 30_000
+const INTERVAL_GROWTH = 2
+
+/** The responders of this member, and the callers that it keeps informed of them. */
+export class OwnResponders {
+  readonly #context: MemberContext
+  readonly #requests: Requests
+  readonly #tell: Tell
+  readonly #onAnnounced: () => void
+  /** By id. An id is never used again, so a request that has been declared refused cannot run later. */
+  readonly #open = new Map<number, Notice>()
+  /** Incarnations. */
+  readonly #watchers = new Set<string>()
+  #lastId = 0
+  #intervalMs = INTERVAL_MS_MIN
+
+  /** @param onAnnounced  stands in for the announcement at this member, which does not receive its own */
+  constructor(context: MemberContext, requests: Requests, tell: Tell, onAnnounced: () => void) {
+    this.#context = context
+    this.#requests = requests
+    this.#tell = tell
+    this.#onAnnounced = onAnnounced
+  }
+
+  /** Returns a function after whose call the handler gets no more requests. */
+  open(bus: string, pattern: string, handler: RequestHandler): () => void {
+    const id = ++this.#lastId
+    const notice: Notice = ['open', id, bus, pattern]
+    this.#open.set(id, notice)
+    this.#requests.handlers.set(id, handler)
+    for (const watcher of this.#watchers) this.#tell(watcher, notice)
+    if (this.#open.size === 1) this.announceAgain()
+    return () => this.#close(id)
+  }
+
+  onWatch(incarnation: string): void {
+    this.#watchers.add(incarnation)
+    for (const notice of this.#open.values()) this.#tell(incarnation, notice)
+    this.#tell(incarnation, ['listed'])
+  }
+
+  forgetFormerMembers(): void {
+    for (const watcher of this.#watchers)
+      if (this.#context.member(watcher) === undefined) this.#watchers.delete(watcher)
+  }
+
+  /** Some members may not know that this one has responders. */
+  announceAgain(): void {
+    if (this.#open.size === 0) return
+    this.#intervalMs = INTERVAL_MS_MIN
+    this.#announce()
+  }
+
+  readonly #announce = (): void => {
+    const { driver, latestView } = this.#context
+    // The first view of the next stint starts the announcements again.
+    if (this.#open.size === 0 || latestView === null) return
+    driver.announceResponders()
+    this.#onAnnounced()
+    driver.cancel(this.#announce)
+    driver.after(this.#intervalMs, this.#announce)
+    this.#intervalMs = Math.min(this.#intervalMs * INTERVAL_GROWTH, INTERVAL_MS_MAX)
+  }
+
+  #close(id: number): void {
+    if (!this.#open.delete(id)) return
+    this.#requests.handlers.delete(id)
+    for (const watcher of this.#watchers) this.#tell(watcher, ['close', id, this.#requests.lastIdFrom(watcher) ?? null])
+  }
+}
