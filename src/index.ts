@@ -17,6 +17,7 @@ import { openFileLog, timer } from './node/files/file-log.js'
 import { FaultyNetwork, parseFaults } from './node/network/faulty-network.js'
 import { openMovingNetwork } from './node/network/moving-network.js'
 import { watchForThrashing } from './node/process/ballast.js'
+import { exitOnFailure } from './node/process/exit-on-failure.js'
 import { checkSignals, leaveOn } from './node/process/leave-on.js'
 import { NodeClock } from './node/process/node-clock.js'
 import { NodeMemory } from './node/process/node-memory.js'
@@ -62,7 +63,10 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   return openChecked(
     checked,
     { network, clock, random, log, signatures, cipher, memory },
-    group => leaveOn(signals, group),
+    group => {
+      leaveOn(signals, group)
+      if (checked.exitOnFailure) exitOnFailure(group.internals.failed)
+    },
     visited,
   )
 }

@@ -21,9 +21,7 @@ const version = Number(process.env.RULES ?? 1)
 if (!(version >= 1 && version <= VERSION)) throw new Error(`RULES must be from 1 to ${VERSION}`)
 
 const log = { dir: `${process.env.DATA ?? 'data'}/${name}` }
-const group = await join('bookings', { name, servers: 3, log, leaveOn: ['SIGINT', 'SIGTERM'] })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
+const group = await join('bookings', { name, servers: 3, log, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 const show = await group.replicate('show', bookings)
 
 /** Validates the input before it is sent, because a change that makes `apply` throw would throw at every server. */

@@ -14,9 +14,8 @@ const group = await join('ledger', {
   },
   log: { dir: `data/${name}` },
   receive: false, // This program reads no ordinary messages.
+  exitOnFailure: true,
 })
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
 group.on('faulty', ({ member, proof }) => console.log(`${member.name} cheats: ${JSON.stringify(proof)}`))
 
 const accounts = await group.replicate('accounts', {
@@ -40,4 +39,4 @@ for await (const line of createInterface(process.stdin)) {
   const [to, amount] = line.split(' ')
   await accounts.send({ to, amount: Number(amount) })
 }
-await group.off('left', fail).leave()
+await group.leave()

@@ -5,9 +5,7 @@ import { Cacheable } from 'cacheable'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
-const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
+const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 const bus = new TopicBus(group)
 const cache = new Cacheable({ ttl: '1h', sync: { qified: bus.cacheable() } })
 

@@ -2,9 +2,7 @@
 import { createInterface } from 'node:readline'
 import { join } from 'tutti'
 
-const group = await join('chat', { name: process.argv[2] })
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
+const group = await join('chat', { name: process.argv[2], exitOnFailure: true })
 const names = members => members.map(member => member.name).join(', ')
 
 group.on('view', (view, { joined, left }) => {
@@ -19,5 +17,5 @@ process.once('SIGINT', () => lines.close())
 try {
   for await (const line of lines) await group.send(line)
 } finally {
-  await group.off('left', fail).leave()
+  await group.leave()
 }

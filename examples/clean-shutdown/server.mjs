@@ -9,9 +9,7 @@ import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { join } from 'tutti'
 
-const group = await join('orders')
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // after a fatal error
+const group = await join('orders', { exitOnFailure: true })
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))
 
 const server = createServer(async (request, response) => {
@@ -32,7 +30,7 @@ async function stop() {
   server.close() // stops accepting connections and closes idle ones
   setTimeout(() => server.closeAllConnections(), 5_000).unref()
   await once(server, 'close')
-  await group.off('left', fail).leave()
+  await group.leave()
 }
 
 // Repeating the signal stops the process immediately.

@@ -8,9 +8,8 @@ import { runCoordinator } from 'tutti/run-once'
 const group = await join('jobs', {
   servers: 3, // the number of members that vote; a majority of them must run
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
+  exitOnFailure: true,
 })
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
 group.on('view', ({ members }) => console.log(`servers: ${members.map(({ name }) => name).join(', ')}`))
 group.on('error', error => console.error(error.message))
 
@@ -25,6 +24,6 @@ cron.schedule('* * * * * *', ({ date }) => console.log(`report of ${date.toISOSt
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.once(signal, async () => {
     await cron.shutdown() // waits for running jobs, up to five seconds
-    await group.off('left', fail).leave()
+    await group.leave()
   })
 }

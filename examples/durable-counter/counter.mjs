@@ -12,9 +12,13 @@ import { createInterface } from 'node:readline'
 import { join } from 'tutti'
 
 const name = process.argv[2] ?? 'a'
-const group = await join('counter', { name, servers: 3, log: { dir: `./counter-${name}` }, leaveOn: ['SIGINT'] })
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
+const group = await join('counter', {
+  name,
+  servers: 3,
+  log: { dir: `./counter-${name}` },
+  leaveOn: ['SIGINT'],
+  exitOnFailure: true,
+})
 
 const counter = await group.replicate('count', {
   initial: () => 0,
@@ -27,4 +31,4 @@ counter.on('change', () => console.log('count:', counter.state))
 for await (const line of createInterface({ input: process.stdin })) {
   await counter.send(Number(line) || 1) // resolves when a quorum has the change on disk
 }
-await group.off('left', fail).leave()
+await group.leave()

@@ -8,9 +8,12 @@ const nats = await connect({ servers: process.env.NATS_URL ?? '127.0.0.1:4222', 
 const { streams } = await nats.jetstreamManager()
 await streams.info('ORDERS').catch(() => streams.add({ name: 'ORDERS', subjects: ['orders'] }))
 
-const group = await join('orders', { name: process.argv[2], servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
+const group = await join('orders', {
+  name: process.argv[2],
+  servers: 3,
+  leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
+})
 const orders = exportTo(group, jetStream(nats.jetstream(), 'orders'))
 
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))
@@ -23,4 +26,4 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 // Write the backlog before leaving: the remaining members may lack a quorum, and could not write it then.
 await orders.flush({ signal: AbortSignal.timeout(5_000) }).catch(() => console.error('NATS lacks some orders'))
-await group.off('left', fail).leave()
+await group.leave()

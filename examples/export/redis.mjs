@@ -7,9 +7,12 @@ import { exportTo, redisStream } from 'tutti/export'
 const redis = new Redis(process.env.REDIS_URL ?? 'redis://127.0.0.1:6379')
 redis.on('error', error => console.error(`Redis: ${error.message}`))
 
-const group = await join('orders', { name: process.argv[2], servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
+const group = await join('orders', {
+  name: process.argv[2],
+  servers: 3,
+  leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
+})
 const orders = exportTo(group, redisStream(redis, 'orders'))
 
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))
@@ -22,4 +25,4 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 // Write the backlog before leaving: the remaining members may lack a quorum, and could not write it then.
 await orders.flush({ signal: AbortSignal.timeout(5_000) }).catch(() => console.error('Redis lacks some orders'))
-await group.off('left', fail).leave()
+await group.leave()

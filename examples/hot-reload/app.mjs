@@ -6,16 +6,14 @@ import { keep, untilReload } from './reload.mjs'
 const VERSION = 'first' // change this while the server runs
 
 // One member and one copy of each state, however often this module is loaded.
-const group = await keep('group', () => join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] }))
+const group = await keep('group', () => join('shop', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true }))
 const counts = await keep('counts', () => ReplicatedMap.open(group, 'counts'))
 
 // Listeners and leaders would keep running the old code, so this signal stops them at the next reload.
 const signal = untilReload('app')
 const print = message => console.log(`${VERSION} version received ${message.text()}`)
 group.on('message', print)
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
-signal.addEventListener('abort', () => group.off('message', print).off('left', fail))
+signal.addEventListener('abort', () => group.off('message', print))
 leader(group, 'reports', () => console.log(`${VERSION} version leads`), { signal }).catch(console.error)
 
 export async function handle(request, response) {

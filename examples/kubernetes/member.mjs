@@ -18,6 +18,7 @@ const joining = join('orders', {
   confirm: LOG_DIR ? 'majority' : 'all', // with logs, writes do not wait for a stalled or dead pod
   failureTimeoutMs: 3_000, // a busy node can stall a pod for longer than the default
   leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
 })
 // The probes get answers while `join` waits.
 const status = observe(joining)
@@ -28,7 +29,5 @@ const server = createServer((request, response) => {
 server.listen(Number(STATUS_PORT))
 
 const group = await joining
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
 console.log(`${group.self.name} is in the group`)
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))

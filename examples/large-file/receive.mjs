@@ -6,9 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { join } from 'tutti'
 
 const [file] = process.argv.slice(2)
-const group = await join('images', { partition: 'continue', leaveOn: ['SIGINT', 'SIGTERM'] })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
+const group = await join('images', { partition: 'continue', leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 group.on('stream', stream => stream.waitUntil(store(stream)).catch(error => console.error(error.message)))
 console.log(`${group.self.name} waits for an image`)
 

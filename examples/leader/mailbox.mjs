@@ -8,10 +8,9 @@ const group = await join('mail', {
   name: process.argv[2],
   servers: 3, // the number of members that vote; a majority of them must run
   leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
 console.log(`${group.self.name} has joined`)
 
 await leader(group, 'mailbox', ({ signal, token }) => {

@@ -4,11 +4,9 @@ import { observe } from 'tutti/observe'
 
 const [name, port = '7476'] = process.argv.slice(2)
 
-const joining = join('orders', { name, leaveOn: ['SIGINT', 'SIGTERM'] })
+const joining = join('orders', { name, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 createServer(observe(joining)).listen(Number(port), '127.0.0.1')
 
 const group = await joining
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
 console.log(`${group.self.name} is in the group: http://127.0.0.1:${port}/`)
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))

@@ -4,9 +4,7 @@ import { Aedes } from 'aedes'
 import { join } from 'tutti'
 import { MQEmitterTutti } from 'tutti/mqemitter'
 
-const group = await join('factory', { leaveOn: ['SIGINT', 'SIGTERM'], partition: 'continue' })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
+const group = await join('factory', { leaveOn: ['SIGINT', 'SIGTERM'], partition: 'continue', exitOnFailure: true })
 
 const mq = new MQEmitterTutti(group)
 const broker = await Aedes.createBroker({ mq, persistence: mq.persistence })

@@ -10,9 +10,7 @@ const database = postgres(process.env.DATABASE_URL, async (client, { account, ce
   if (rowCount === 0) throw new Error(`no account ${account}`)
 })
 
-const group = await join('bank', { name, servers: 3, log: { dir: `log-${name}` } })
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
+const group = await join('bank', { name, servers: 3, log: { dir: `log-${name}` }, exitOnFailure: true })
 const transfers = await transactions(group, 'transfers', database)
 await transfers.waitFor(['east', 'west'])
 console.log('type an account in east, one in west, and an amount')
@@ -25,5 +23,5 @@ for await (const line of createInterface(process.stdin)) {
     .catch(error => console.log(error.message))
 }
 
-await group.off('left', fail).leave()
+await group.leave()
 await database.close()

@@ -13,10 +13,9 @@ const group = await join('orders', {
   confirm: 'majority', // a write waits for the server that orders it, and for one other server
   failureTimeoutMs: 3_000, // must be longer than any stall of your event loop
   leaveOn: ['SIGINT', 'SIGTERM'], // the others continue at once when this server stops
+  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
 // Without this listener, an exception in another listener would crash the process.
 group.on('error', error => console.error(error))
 // The group has continued without this server. It rejoins by itself, and its maps catch up.

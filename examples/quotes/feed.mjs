@@ -4,9 +4,7 @@ import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
 // `quorumMin: 1` accepts that retained prices may be lost when two groups merge, because new prices follow soon.
-const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'] })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
+const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 const bus = new TopicBus(group)
 const prices = new Map(process.argv.slice(2).map(symbol => [symbol, 100]))
 

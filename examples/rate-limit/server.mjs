@@ -4,9 +4,7 @@ import { rateLimit } from 'express-rate-limit'
 import { join } from 'tutti'
 import { TuttiStore } from 'tutti/rate-limit'
 
-const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
+const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 
 const app = express()
 app.use(rateLimit({ windowMs: 60_000, limit: 100, store: new TuttiStore(group) }))

@@ -17,9 +17,7 @@ import { ReplicatedMap } from 'tutti/map'
 const ttl = Number(process.env.SESSION_MS ?? 30_000)
 const meta = { zone: process.env.ZONE ?? 'local' }
 
-const group = await join('registry', { servers: 3, meta, leaveOn: ['SIGINT', 'SIGTERM'] })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
+const group = await join('registry', { servers: 3, meta, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 const services = await ReplicatedMap.open(group, 'services')
 const sessions = await ReplicatedMap.open(group, 'sessions')
 

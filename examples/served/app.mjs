@@ -13,9 +13,8 @@ const group = await join('orders', {
   peers: PEERS, // the hosts of the dedicated servers
   secret: process.env.TUTTI_SECRET ?? '', // an unset variable is an error, and does not turn encryption off
   leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
 })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
 const orders = await ReplicatedMap.open(group, 'orders')
 
 leader(group, 'mailer', () => console.log('this process leads'))

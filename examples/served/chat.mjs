@@ -16,9 +16,8 @@ const group = await join('orders', {
   peers: PEERS, // the hosts of the dedicated servers
   secret: process.env.TUTTI_SECRET ?? '', // an unset variable is an error, and does not turn encryption off
   leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
 })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
 const logins = rateLimit({ windowMs: 900_000, limit: 5, store: new TuttiStore(group, 'login') })
 const sessions = await ReplicatedMap.open(group, 'sessions')
 

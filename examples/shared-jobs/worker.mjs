@@ -10,10 +10,9 @@ const group = await join('jobs', {
   servers: 3, // the number of members that vote; a majority of them must run
   meta: { pid: process.pid },
   leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
 
 group.on('view', (_, { joined, departures }) => {
   for (const { name, meta } of joined) if (meta) console.log(`${name} is here, as process ${meta.pid}`)

@@ -11,9 +11,7 @@ import { text } from 'node:stream/consumers'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
-const group = await join('settings', { servers: 3, leaveOn: ['SIGINT', 'SIGTERM'] })
-// On SIGINT or SIGTERM, `leaveOn` leaves the group and exits. Any other `left` event is a fatal error: exit with 1.
-group.on('left', () => setImmediate(process.exit, 1))
+const group = await join('settings', { servers: 3, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 const settings = await ReplicatedMap.open(group, 'settings')
 
 settings.on('change', (name, value, from) => console.log(`${from.name} has set ${name} to ${value}`))
@@ -24,13 +22,12 @@ async function answer(request, response) {
     const value = settings.get(name)
     return value === undefined ? response.writeHead(404).end() : response.end(`${value}\n`)
   }
-  // Without this line, the request would wait until the other servers are back.
-  if (!group.hasQuorum) return response.writeHead(503).end('this server has no contact with the others\n')
-  await settings.set(name, await text(request))
+  // Without a deadline, the write would wait for as long as the other servers are missing.
+  await settings.set(name, await text(request), { signal: AbortSignal.timeout(5_000) })
   response.end('saved at all servers\n')
 }
 
 const server = createServer((request, response) => {
-  answer(request, response).catch(error => response.writeHead(500).end(`${error.message}\n`))
+  answer(request, response).catch(error => response.writeHead(503).end(`${error.message}\n`))
 })
 server.listen(Number(process.env.PORT ?? 3000), () => console.log(`settings on port ${server.address().port}`))

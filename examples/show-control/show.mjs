@@ -2,7 +2,6 @@
  * Runs the cues of a live show on three machines. Any of them can start the next cue. One controls the lights and the
  * sound, and if it fails, another goes on with the same cue. README.md in this folder says how to start it.
  */
-import { once } from 'node:events'
 import { createInterface } from 'node:readline/promises'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
@@ -13,10 +12,9 @@ const group = await join('show', {
   name: process.argv[2],
   servers: 3, // only a majority has a leader, so two machines never control the lights at once
   leaveOn: ['SIGINT'],
+  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
 const report = error => console.error(error.message)
 group.on('view', ({ members }) => console.log(`machines: ${members.map(({ name }) => name).join(', ')}`))
 group.on('error', report)
@@ -29,8 +27,6 @@ const stage = await ReplicatedMap.open(group, 'stage')
 // A machine that comes back during the show finds these entries in place, so `add` changes nothing.
 for (const [i, text] of CUE_SHEET.entries()) await cues.add(String(i + 1), text)
 await stage.add('now', { cue: 0, seconds: 0 })
-// A machine has its quorum a moment after `join`, and takes no cues until then.
-if (!group.hasQuorum) await once(group, 'quorum')
 
 const leads = () => group.leader?.incarnation === group.self.incarnation
 const textOf = cue => (cue === 0 ? 'ready' : `cue ${cue}: ${cues.get(String(cue)) ?? 'not in the cue sheet'}`)
@@ -50,13 +46,13 @@ function play() {
 async function obey(line) {
   const { cue } = stage.get('now')
   const [, number, text] = /^(\d+) (.+)$/.exec(line) ?? []
-  // Without this line, a cue that is called while a cable is out would start when the cable is back.
-  if (!group.hasQuorum) console.log('this machine has no contact with the others')
+  // Without a deadline, a cue that is called while a cable is out would start when the cable is back.
+  const deadline = { signal: AbortSignal.timeout(1_000) }
   // `go` writes the cue's number, so two people who type it at the same moment start one cue, not two.
-  else if (line === 'go') await stage.set('now', { cue: cue + 1, seconds: 0 })
-  else if (line === 'back') await stage.set('now', { cue: Math.max(cue - 1, 0), seconds: 0 })
-  else if (line === 'stop') await stage.set('now', { cue: 0, seconds: 0 })
-  else if (number !== undefined) await cues.set(number, text)
+  if (line === 'go') await stage.set('now', { cue: cue + 1, seconds: 0 }, deadline)
+  else if (line === 'back') await stage.set('now', { cue: Math.max(cue - 1, 0), seconds: 0 }, deadline)
+  else if (line === 'stop') await stage.set('now', { cue: 0, seconds: 0 }, deadline)
+  else if (number !== undefined) await cues.set(number, text, deadline)
   else console.log('type go, back or stop, or a number and a text to change that cue: 4 Thunder without lightning')
 }
 
@@ -78,5 +74,7 @@ group.on('leader', () => {
 show()
 play()
 setInterval(tick, 1_000).unref()
-for await (const line of createInterface({ input: process.stdin })) await obey(line.trim()).catch(report)
-await group.off('left', fail).leave()
+const unheard = error =>
+  error.code === 'ERR_TUTTI_ABORTED' ? console.log('this machine has no contact with the others') : report(error)
+for await (const line of createInterface({ input: process.stdin })) await obey(line.trim()).catch(unheard)
+await group.leave()

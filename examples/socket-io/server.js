@@ -11,9 +11,7 @@ const page = readFileSync(new URL('index.html', import.meta.url))
 const http = createServer((_request, response) => response.setHeader('content-type', 'text/html').end(page))
 
 // The web servers find each other by the group's name. If the network between them is cut, each side continues.
-const group = join('chat', { partition: 'continue' })
-const fail = () => setImmediate(process.exit, 1)
-group.then(member => member.on('left', fail)) // exit if a fatal error removes this member from the group
+const group = join('chat', { partition: 'continue', exitOnFailure: true })
 const io = new Server(http, {
   adapter: createAdapter(group),
   connectionStateRecovery: {}, // a browser that was disconnected for up to two minutes receives what it has missed
@@ -29,6 +27,6 @@ http.listen(port, () => console.log(`open http://${hostname()}:${port}`))
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.once(signal, async () => {
     await io.close() // the browsers reconnect to another web server, or to this one after its restart
-    await (await group).off('left', fail).leave()
+    await (await group).leave()
   })
 }

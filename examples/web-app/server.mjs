@@ -18,11 +18,9 @@ import { createAdapter } from 'tutti/socket.io'
 const { PORT = 3000, MONITOR_PORT = 7476, NODE_APP_INSTANCE = 0, PEERS } = process.env
 
 // The monitor listens before `join` resolves, so that it can answer health checks while the member waits.
-const joining = join('web-app', { partition: 'continue', peers: PEERS })
+const joining = join('web-app', { partition: 'continue', peers: PEERS, exitOnFailure: true })
 const monitor = createServer(observe(joining)).listen(Number(MONITOR_PORT) + Number(NODE_APP_INSTANCE), '127.0.0.1')
 const group = await joining
-const fail = () => setImmediate(process.exit, 1)
-group.on('left', fail) // exit if a fatal error removes this member from the group
 const reports = await ReplicatedMap.open(group, 'reports')
 
 const app = express()
@@ -55,7 +53,7 @@ async function stop() {
   await cron.shutdown()
   await coordinator.idle() // a running job still needs the map and Socket.IO
   await io.close() // its Socket.IO clients reconnect to another process
-  await group.off('left', fail).leave()
+  await group.leave()
   monitor.close().closeAllConnections()
   process.disconnect?.() // the channel to pm2 would keep the process alive
 }

@@ -112,6 +112,10 @@ export const hasCode = (error: unknown, ...codes: readonly ErrorCode[]): boolean
 
 export const optionError = (problem: string): TuttiError => new TuttiError('ERR_TUTTI_OPTION', problem)
 
+/** For a class whose objects only tutti creates. @param call  what to write instead */
+export const notConstructible = (name: string, call: string): TuttiError =>
+  optionError(`new ${name}() is not supported. Use \`${call}\``)
+
 /** The failure of a state or its transfer. The text of `cause` follows the problem. */
 export const stateError = (problem: string, cause: unknown): TuttiError =>
   new TuttiError('ERR_TUTTI_STATE', `${problem}: ${messageOf(cause)}`, { cause })

@@ -1,6 +1,6 @@
 import type { Deferred } from '../base/async.js'
 import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
-import { optionError, TuttiError } from '../base/errors.js'
+import { notConstructible, optionError, TuttiError } from '../base/errors.js'
 import { INSPECT, type Inspect, print } from '../base/inspect.js'
 import type { Ports } from '../base/ports.js'
 import type { Endpoint, ExclusionReason, Member, MemberReport, Stats, View, ViewEvent } from '../base/types.js'
@@ -115,6 +115,7 @@ export class Group extends Messenger<GroupEvents> {
 
   /** @internal Use `join`, or `openGroup` with your own ports. */
   constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, mode: Mode) {
+    if (mode === undefined) throw notConstructible('Group', 'await join(name)')
     super(options.group, 0)
     this.name = options.group
     this.#ports = ports
@@ -262,7 +263,9 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   /**
-   * Whether this member and a quorum of its view can reach each other. Without a quorum, nothing is sent or decided.
+   * Whether this member and a quorum of its view can reach each other, so that it may lead or hold a lock. It can be
+   * false for the first two seconds after `join`, while messages and writes already get through. So do not test it
+   * before a write: give the write a `signal` with a deadline.
    */
   get hasQuorum(): boolean {
     return !this.#lifecycle.isClosed && this.#context.engine.status.hasQuorum(this.#ports.clock.now())
@@ -467,6 +470,7 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   #leaveBecause(error: TuttiError): void {
+    this.#lifecycle.onFatalError()
     if (this.#lifecycle.hasJoined) this.#diagnostics.alert(error)
     this.#ready.reject(error)
     // The application has already received the error that matters.

@@ -178,6 +178,23 @@ export class GroupInternals {
     return trusted(this.#services, 'backups').backups.fetch(name)
   }
 
+  /** See `Lifecycle.failed`. */
+  get failed(): Promise<void> {
+    return this.#context.lifecycle.failed
+  }
+
+  /** For `sim.close`: aborts the signals that the application has got from a member whose process has ended. */
+  halt(): void {
+    this.#context.lifecycle.halt()
+    this.#services.trusting?.calls.abortHandlers()
+    this.#services.trusting?.commits.abortHandlers()
+  }
+
+  /** See `Lifecycle.isHalted`. */
+  get isHalted(): boolean {
+    return this.#context.lifecycle.isHalted
+  }
+
   /** For the simulator's checkers: undefined in a Byzantine group. */
   get replicas(): ReplicaManager | undefined {
     return this.#services.trusting?.replicas

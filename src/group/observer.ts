@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { isIP } from 'node:net'
 import { AsyncScope } from '../base/async-scope.js'
+import { notConstructible } from '../base/errors.js'
 import type { ClockPort, NetworkPort, Ports, RandomPort } from '../base/ports.js'
 import type { Endpoint, MemberReport } from '../base/types.js'
 import type { Keyring } from '../protocol/seal/keyring.js'
@@ -55,8 +56,10 @@ export class Observer extends EventEmitter<ObserverEvents> {
   #approved: ((answer: tutti.Approved.$Properties, from: Endpoint) => void) | undefined
 
   /** @internal Use `openObserver`. */
-  constructor(group: string, { network, clock, random, cipher }: Ports, keyring?: Keyring, hasPeers = false) {
+  constructor(group: string, ports: Ports, keyring?: Keyring, hasPeers = false) {
+    if (ports?.network === undefined) throw notConstructible('Observer', 'await openObserver(name)')
     super()
+    const { network, clock, random, cipher } = ports
     this.#hasPeers = hasPeers
     new AsyncScope().adopt(this)
     this.name = group

@@ -33,6 +33,7 @@ export async function openGroup(name: string, options: JoinOptions, ports: Ports
     throw error
   }
   if (options.leaveOn?.length) warnOfIgnoredOption('openGroup', 'leaveOn', 'call group.leave() on these signals')
+  if (checked.exitOnFailure) warnOfIgnoredOption('openGroup', 'exitOnFailure', "listen for 'error' and 'left'")
   if (options.faults !== undefined) warnOfIgnoredOption('openGroup', 'faults', 'inject them in the network port')
   return openChecked(checked, ports)
 }

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { type ChangeOptions, type ChangeOrigin, type Group, type Member, type Replica, TuttiError } from 'tutti'
 import { abortable, checkSignal, throwIfAborted } from '../base/async.js'
-import { hasCode } from '../base/errors.js'
+import { hasCode, notConstructible } from '../base/errors.js'
 import { INSPECT, type Inspect } from '../base/inspect.js'
 import { rejectUnknownOptions, warnOfUnknownOptions } from '../base/unknown-options.js'
 import {
@@ -103,6 +103,8 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   }
 
   private constructor(group: Group, replica: Replica<MapEntries, MapChange>) {
+    if (typeof replica?.on !== 'function')
+      throw notConstructible('ReplicatedMap', 'await ReplicatedMap.open(group, name)')
     super()
     group.internals.scope.adopt(this)
     this.#group = group

@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../base/async.js'
 import { AsyncScope } from '../base/async-scope.js'
-import { optionError } from '../base/errors.js'
+import { notConstructible, optionError } from '../base/errors.js'
 import { warnOfMisspeltOptions } from '../base/unknown-options.js'
 import { type Outcome, PROTOCOLS } from '../protocol/commit/decision.js'
 import { describe, type PendingTransaction } from '../protocol/commit/entry.js'
@@ -70,6 +70,7 @@ export class Transactions {
 
   /** @internal */
   constructor(manager: TransactionManager) {
+    if (manager?.table === undefined) throw notConstructible('Transactions', 'await transactions(group, name)')
     this.name = manager.name
     this.#manager = manager
   }

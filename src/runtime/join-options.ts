@@ -203,6 +203,11 @@ export interface JoinOptions {
    * it too. Not in a worker thread. Default: none.
    */
   leaveOn?: readonly ('SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGBREAK' | 'SIGUSR2' | 'SIGQUIT')[] | undefined
+  /**
+   * Ends the process with code 1 if a fatal error takes this member out of the group, after the listeners for 'error'
+   * and 'left' have run. It has no effect once `leave` has been called. Default: false.
+   */
+  exitOnFailure?: boolean | undefined
   /** `console`, a pino or winston logger, or another object with the methods `info` and `warn`. Default: no logs. */
   logger?: Logger | undefined
   /** Cancels `join`. */

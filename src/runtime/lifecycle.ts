@@ -11,6 +11,11 @@ export class Lifecycle {
   phase: LifecyclePhase = 'joining'
   /** `join` has resolved. */
   hasJoined = false
+  /** The simulator has ended this member's process, and has then aborted its signals. No call settles any more. */
+  isHalted = false
+  /** A fatal error has ended the membership, after `join` had resolved and before any call of `leave`. */
+  #hasFailed = false
+  readonly #failed = deferred<void>()
   readonly #group: string
   readonly #left = deferred<void>()
   #incarnation = newController()
@@ -46,6 +51,11 @@ export class Lifecycle {
     return this.#left.promise
   }
 
+  /** Resolves after `left`, but only if the member has failed. */
+  get failed(): Promise<void> {
+    return this.#failed.promise
+  }
+
   /** The error for calls after `leave`. */
   get error(): TuttiError {
     return new TuttiError('ERR_TUTTI_LEFT', `this member has left ${this.#group}, or is leaving`, {
@@ -74,6 +84,16 @@ export class Lifecycle {
     if (!this.isLeaving) this.#incarnation = newController()
   }
 
+  onFatalError(): void {
+    this.#hasFailed ||= this.phase === 'joined'
+  }
+
+  /** Aborts the signal, although the member neither leaves nor continues. */
+  halt(): void {
+    this.isHalted = true
+    this.#incarnation.abort()
+  }
+
   stop(): void {
     this.phase = 'stopping'
     this.#incarnation.abort()
@@ -85,6 +105,7 @@ export class Lifecycle {
   }
 
   close(cause: TuttiError | undefined): void {
+    this.onFatalError()
     this.phase = 'closed'
     this.#cause = cause
     this.#incarnation.abort(cause && abortedBy(cause))
@@ -94,6 +115,7 @@ export class Lifecycle {
   settle(): void {
     if (this.#cause === undefined) this.#left.resolve()
     else this.#left.reject(this.#cause)
+    if (this.#hasFailed) this.#failed.resolve()
   }
 }
 

@@ -82,6 +82,7 @@ export interface CheckedOptions {
   readonly keyring: Keyring | undefined
   readonly waiting: ((waiting: Waiting) => void) | undefined
   readonly logger: Logger | undefined
+  readonly exitOnFailure: boolean
   readonly signal: AbortSignal | undefined
 }
 
@@ -99,6 +100,7 @@ const KNOWN = new Set([
     'state',
     'waiting',
     'leaveOn',
+    'exitOnFailure',
     'servers',
     'confirm',
     'quorumMin',
@@ -191,6 +193,7 @@ export function checkOptions(
     byzantine: byzantineOf(options),
     confirm: confirmOf(options),
     keyring: secret === undefined && plaintext === undefined ? undefined : checkKeyring(group, secret, plaintext),
+    exitOnFailure: checkFlag('exitOnFailure', options.exitOnFailure ?? false),
     waiting: listener('waiting', options.waiting),
     logger: logger(options.logger),
     signal: signal(options.signal),

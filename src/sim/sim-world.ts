@@ -47,6 +47,11 @@ export class SimWorld {
     })
   }
 
+  /** The waits that have begun never end. */
+  dropWaits(): void {
+    this.#waits = []
+  }
+
   wake(): void {
     if (this.#looping) return
     this.#looping = true

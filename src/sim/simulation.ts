@@ -83,6 +83,8 @@ interface Life {
   readonly audit: AuditedLife | undefined
   /** By name of the state. */
   readonly copies: Map<string, OpenedCopy>
+  /** Undefined until `join` has resolved. */
+  member?: Group
 }
 
 const SCOPE = new Set(['from', 'to'])
@@ -99,7 +101,7 @@ const LIMIT_MS = 60_000
  * awaited directly: `await group.send(…)` works unless the window is closed. For everything else, use
  * `await sim.until(group.send(…))`.
  *
- * Code under test must not wait for real time or real I/O. Use `sim.sleep(ms)` instead of a timer.
+ * Code under test must not wait for real time or real I/O. Use `sim.sleep(ms)` or `sim.timeout(ms)` instead.
  */
 export class Simulation {
   readonly seed: number
@@ -123,6 +125,7 @@ export class Simulation {
   /** By host: see `SimClock.aheadMs`. */
   readonly #aheadMs = new Map<string, number>()
   #outsider: Outsider | undefined
+  #isClosed = false
 
   constructor(options: SimulationOptions = {}) {
     const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, path, processors, ...others } = options
@@ -222,6 +225,7 @@ export class Simulation {
     options: JoinOptions & { name: string },
     name = options.name,
   ): { ports: Ports; attach(group: Group): Group } {
+    if (this.#isClosed) throw new Error('this simulation is closed')
     const signatures = options.byzantine && this.#signatures.open(options.name, checkOptions(group, options).byzantine!)
     const random = this.#random.fork()
     const usualPath = random.chance(0.75) ? 'trains' : 'datagrams'
@@ -236,7 +240,7 @@ export class Simulation {
     const recorder = new Recorder(`${name}#${nth}`, line => this.#record(line), this.#world, options)
     const audit = signatures && this.auditor.add(`${name}#${nth}`, options.name, group, options.log !== undefined)
     const copies = new Map<string, OpenedCopy>()
-    const life = {
+    const life: Life = {
       name,
       process,
       port,
@@ -250,6 +254,7 @@ export class Simulation {
     this.#lives.push(life)
     this.#lifeOf.set(port, life)
     const attach = (opened: Group): Group => {
+      life.member = opened
       this.#recorders.set(opened, recorder)
       audit?.joined(opened)
       const { replicate } = opened
@@ -297,6 +302,15 @@ export class Simulation {
   /** Resolves after `ms` of simulated time. Another call, such as `run`, must advance the time. */
   sleep(ms: number): Promise<void> {
     return new Promise(resolve => this.at(this.nowMs + ms, resolve))
+  }
+
+  /** Like `AbortSignal.timeout`, but in simulated time. */
+  timeout(ms: number): AbortSignal {
+    if (!(ms >= 0) || typeof ms !== 'number') throw new RangeError(`ms must be a number of at least 0, not ${ms}`)
+    const controller = new AbortController()
+    const reason = (): DOMException => new DOMException('The operation was aborted due to timeout', 'TimeoutError')
+    if (Number.isFinite(ms)) this.at(this.nowMs + ms, () => controller.abort(reason()))
+    return controller.signal
   }
 
   /** Calls `act` at a simulated time. Another call, such as `run`, must advance the time. */
@@ -455,11 +469,32 @@ export class Simulation {
     const { isSilent = false, losesPower = false } = options
     if (isSilent || losesPower) this.#network.switchOff(name)
     this.#disks.crash(name, losesPower)
-    for (const { process, port, recorder } of this.#livesOf(name)) {
-      process.stop()
-      this.#network.close(port)
-      recorder.crashed()
-    }
+    for (const life of this.#livesOf(name)) this.#kill(life)
+  }
+
+  /**
+   * Ends all members, and aborts the signals that they have given to the application, such as those of leaders and
+   * locks. That includes crashed members, so that their timers stop too. No member emits 'left', and pending calls
+   * never settle.
+   */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#world.dropWaits()
+    for (const life of this.#lives) if (!life.process.stopped) this.#kill(life)
+    for (const { member } of this.#lives) if (member !== undefined) internalsOf(member).halt?.()
+    // The application's cleanup runs in promises, and a tick comes after all of them.
+    await Promise.resolve()
+    await new Promise(resolve => process.nextTick(resolve))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #kill({ process, port, recorder }: Life): void {
+    process.stop()
+    this.#network.close(port)
+    recorder.crashed()
   }
 
   /**
@@ -513,10 +548,10 @@ export class Simulation {
 }
 
 /**
- * Removes the options that do not apply here. A simulated process receives no signals, so `leaveOn` needs no warning.
- * `faults` does, because a test without its faults would pass for the wrong reason.
+ * Removes the options that do not apply here. A simulated process receives no signals and cannot exit, so `leaveOn`
+ * and `exitOnFailure` need no warning. `faults` does, because a test without its faults would pass for the wrong reason.
  */
-function simulated({ leaveOn: _, faults, ...options }: JoinOptions): JoinOptions {
+function simulated({ leaveOn: _, exitOnFailure: __, faults, ...options }: JoinOptions): JoinOptions {
   if (faults !== undefined) warnOfIgnoredOption('sim.join', 'faults', 'use sim.impair')
   return options
 }

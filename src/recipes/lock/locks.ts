@@ -1,5 +1,5 @@
 import { type Group, type Replica, TuttiError } from 'tutti'
-import { abortable, onAbort } from '../../base/async.js'
+import { abortable, NOTHING, onAbort } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { hasCode } from '../../base/errors.js'
 import { CONTROL, IN_ORDER, type Traffic } from '../../runtime/traffic.js'
@@ -182,6 +182,9 @@ export class Locks {
     this.#held.set(id, { name, lease })
     try {
       return await work({ token, signal: controller.signal })
+    } catch (error) {
+      if (!this.#group.internals.isHalted) throw error
+      return new Promise(NOTHING)
     } finally {
       forget()
       this.#held.delete(id)
@@ -337,6 +340,7 @@ export class Locks {
   }
 
   #left(): void {
+    if (this.#group.internals.isHalted) return
     const { cause } = this.#group.signal.reason
     for (const { name, fail } of this.#waiting.values())
       fail(

@@ -189,6 +189,10 @@ export class Calls implements Service, ResponderHost {
     this.#enrollment = undefined
     enrollment?.ended.abort()
     this.#caller.abandon()
+    this.abortHandlers()
+  }
+
+  abortHandlers(): void {
     for (const { responder } of this.#responders.values()) responder.abandon()
   }
 

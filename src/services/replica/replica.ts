@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events'
 import type { TuttiError } from '../../base/errors.js'
+import { notConstructible } from '../../base/errors.js'
 import { warnOfUnknownChangeOptions } from './option-checks.js'
 import type { AnyResult, ChangeOptions, ChangeOrigin, Machine } from './options.js'
 import type { SnapshotDialect } from './snapshot.js'
@@ -43,6 +44,7 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
 
   /** @internal */
   constructor(name: string, backend: ReplicaBackend<State, Change>) {
+    if (typeof backend?.state !== 'function') throw notConstructible('Replica', 'await group.replicate(name, machine)')
     super()
     this.name = name
     this.#backend = backend

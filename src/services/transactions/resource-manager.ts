@@ -113,6 +113,10 @@ export class ResourceManager {
     for (const branch of this.branches.values()) this.#leaveOrder(branch)
   }
 
+  abortHandlers(): void {
+    for (const { tx } of this.branches.values()) tx.end('this member has ended')
+  }
+
   #add(id: string): Branch {
     const branch: Branch = {
       tx: new Handle(id, this.#scope),

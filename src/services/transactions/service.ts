@@ -114,6 +114,10 @@ export class CommitService implements Service, CommitHost {
     if (session?.id === message[2] && session.phase !== 'ended') session.coordination.receive(from.name, message)
   }
 
+  abortHandlers(): void {
+    for (const manager of this.#managers.values()) manager.resource?.abortHandlers()
+  }
+
   abandon(): void {
     for (const manager of this.#managers.values()) manager.broken()
   }
