@@ -114,6 +114,7 @@ const LAYERS = {
 
   node: {
     layers: [
+      'recent',
       'types',
       'errors',
       'async',

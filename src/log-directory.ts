@@ -48,9 +48,18 @@ export async function* readRemoved(dir: string): AsyncGenerator<RemovedMessage> 
  */
 export async function salvageLog(dir: string, out: string): Promise<Salvaged> {
   out = readPath('out', out)
-  return withDisk(await openExisting(dir), async from =>
-    withDisk(await naming({ path: out }, '', () => openDirectory(out)), to => salvage(from, to, timer)),
-  )
+  return withDisk(await openExisting(dir), async from => {
+    if (await hasFiles(out))
+      throw optionError(`The directory ${out} must be empty, because the saved records go there.`)
+    return createLogDirectory(out, draft =>
+      naming({ path: out }, '', async () => withDisk(await openDirectory(draft), to => salvage(from, to, timer))),
+    )
+  })
+}
+
+async function hasFiles(dir: string): Promise<boolean> {
+  const disk = await readDirectory(dir).catch(() => undefined)
+  return disk !== undefined && (await withDisk(disk, () => disk.list())).length > 0
 }
 
 /**

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import { optionError, TuttiError } from './errors.js'
 
 export interface Deferred<T> {
@@ -21,10 +20,34 @@ export function deferred<T>(): Deferred<T> {
 /** Calls `abort` when the signal is aborted. @returns a function that removes the listener */
 export function onAbort(signal: AbortSignal | undefined, abort: () => void): () => void {
   if (signal === undefined) return NOTHING
-  signal.addEventListener('abort', abort, { once: true })
-  // Any number of sends can share one signal, and Node should not warn of a leak.
-  setMaxListeners(0, signal)
-  return () => signal.removeEventListener('abort', abort)
+  if (signal.aborted) return NOTHING
+  const callbacks = callbacksBySignal.get(signal) ?? new Set()
+  if (callbacks.size === 0) {
+    callbacksBySignal.set(signal, callbacks)
+    signal.addEventListener('abort', callAll, { once: true })
+  }
+  callbacks.add(abort)
+  return () => {
+    if (callbacks.delete(abort) && callbacks.size === 0) signal.removeEventListener('abort', callAll)
+  }
+}
+
+/** Adding a listener to a signal takes linear time, and any number of calls can share a signal. So they share one. */
+const callbacksBySignal = new WeakMap<AbortSignal, Set<() => void>>()
+
+function callAll(this: AbortSignal): void {
+  const callbacks = callbacksBySignal.get(this)!
+  for (const callback of callbacks) {
+    try {
+      callback()
+    } catch (error) {
+      // As for listeners of their own: the error is uncaught, and the others still run.
+      queueMicrotask(() => {
+        throw error
+      })
+    }
+  }
+  callbacks.clear()
 }
 
 export const NOTHING = (): void => {}

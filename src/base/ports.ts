@@ -229,6 +229,8 @@ export interface LogHandler {
    * any more. Without this method, the log fails when a write has found no space for half a minute.
    */
   stalled?(ms: number): void
+  /** @internal Without `stalled`: the log fails as soon as a write finds no space. */
+  readonly failsWhenFull?: boolean
   /** A read has met a damaged or missing file, and rejects with this error. The log can still be written. */
   damaged?(error: TuttiError): void
   /**

@@ -1,8 +1,11 @@
 import { Command, Option } from 'commander'
 import { type Group, TuttiError } from 'tutti'
 import { type BackupSummary, type ByzantineBackupOptions, backupLog } from 'tutti/log'
+import { deferred, onAbort } from '../base/async.js'
+import { hasCode } from '../base/errors.js'
 import { writeBackupFile } from '../node/files/backup-files.js'
 import { thousands, wrapped } from './columns.js'
+import { exitOnInterruption, interruption } from './interruption.js'
 import { readPublicKeys } from './key-files.js'
 import { addNetworkOptions, type NetworkFlags, positiveNumber, wholeNumber } from './member-options.js'
 import { BYZANTINE_REMEDY, backupSources } from './operator/backup-sources.js'
@@ -32,7 +35,7 @@ export function backupCommand(): Command {
     .option('--members <dir>', 'Byzantine mode: a directory with NAME.pub for each member')
     .option('--checkpoint-bytes <n>', 'with --members: the value that the group uses (default: 32 MiB)', wholeNumber)
     .option('--message-bytes-max <bytes>', 'with --members: the value that the group uses', wholeNumber)
-    .option('--timeout <seconds>', 'give up after this time without progress', positiveNumber, 30)
+    .option('--timeout <seconds>', 'try another member after this time without progress', positiveNumber, 30)
     .option('--json', 'print one JSON object')
     .addHelpText(
       'after',
@@ -52,6 +55,7 @@ Examples:
       if (file === undefined || (log !== undefined && second !== undefined))
         throw new TuttiError('ERR_TUTTI_OPTION', USAGE)
       const byzantine = byzantineOf(flags)
+      if (log !== undefined) exitOnInterruption()
       const summary = log === undefined ? await backupGroup(first!, file, flags) : await backupLog(log, file, byzantine)
       const text = `Saved ${summary.group} up to message ${thousands(summary.index)} in ${file}.`
       print(json ? [JSON.stringify(summary)] : [...wrapped(printable(text)), ...caveatOf(summary)])
@@ -79,32 +83,45 @@ function caveatOf({ unprovenCheckpoint }: BackupSummary): string[] {
 
 async function backupGroup(name: string, file: string, flags: BackupFlags): Promise<BackupSummary> {
   const sources = await withOperator(name, flags, operator => backupSources(operator, flags.from))
-  const stop = new AbortController()
-  const abort = (problem: string) => stop.abort(new TuttiError('ERR_TUTTI_ABORTED', `${problem}, and wrote no file`))
-  const timer = setTimeout(
-    () => abort(`the backup made no progress for ${flags.timeout} s`),
-    Math.min(flags.timeout * 1_000, 2 ** 31 - 1),
-  ).unref()
   // Leave gracefully on a signal, so that the group need not wait for its failure timeout.
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => abort('the backup was interrupted'))
+  const interrupted = interruption()
+  const timeoutMs = Math.min(flags.timeout * 1_000, 2 ** 31 - 1)
+  const late = (step: string): string => `the backup made no progress for ${flags.timeout} s, because ${step}`
+  const stop = new AbortController()
+  const abort = (problem: string): void =>
+    stop.abort(new TuttiError('ERR_TUTTI_ABORTED', `${problem}. It wrote no file`))
   const blameSignal = (error: unknown): never => {
     throw stop.signal.reason ?? error
   }
-  const group = await visit(name, flags, stop.signal).catch(blameSignal)
+  onAbort(interrupted, () => abort('the backup was interrupted'))
+  const joinTimer = setTimeout(() => abort(late(`the command could not join ${name}`)), timeoutMs)
+  const group = await visit(name, flags, stop.signal)
+    .catch(blameSignal)
+    .finally(() => clearTimeout(joinTimer))
   // The backup is valid even if leaving fails.
   const leave = () => group.leave().catch(() => {})
-  stop.signal.addEventListener('abort', leave)
+  onAbort(stop.signal, leave)
   async function* bytesFrom(source: string): AsyncGenerator<Uint8Array> {
-    for await (const chunk of group.internals.backupFrom(source)) {
-      timer.refresh()
-      yield chunk
-    }
-    clearTimeout(timer)
+    const silence = new TuttiError('ERR_TUTTI_ABORTED', late(`${source} sent nothing`))
+    yield* withoutStall(group.internals.backupFrom(source), timeoutMs, silence)
     await leave()
   }
   return saveFromAny(group, sources, source => writeBackupFile(file, bytesFrom(source)))
     .catch(blameSignal)
     .finally(leave)
+}
+
+/** Throws `error` if the next chunk takes longer than `timeoutMs`. */
+async function* withoutStall<T>(chunks: AsyncIterable<T>, timeoutMs: number, error: Error): AsyncGenerator<T> {
+  const iterator = chunks[Symbol.asyncIterator]()
+  for (;;) {
+    const next = deferred<IteratorResult<T>>()
+    const timer = setTimeout(next.reject, timeoutMs, error)
+    iterator.next().then(next.resolve, next.reject)
+    const { done, value } = await next.promise.finally(() => clearTimeout(timer))
+    if (done) return
+    yield value
+  }
 }
 
 /** Saves a backup from the first source that succeeds. */
@@ -117,7 +134,7 @@ async function saveFromAny(
   try {
     return await save(source)
   } catch (error) {
-    if (others.length === 0 || signal.aborted || (error as TuttiError).code !== 'ERR_TUTTI_STATE') throw error
+    if (others.length === 0 || signal.aborted || !hasCode(error, 'ERR_TUTTI_STATE', 'ERR_TUTTI_ABORTED')) throw error
     process.stderr.write(`tutti: ${printable(`${(error as Error).message}; trying ${others[0]}`)}\n`)
     return saveFromAny(group, others, save)
   }

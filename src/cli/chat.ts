@@ -15,9 +15,12 @@ import {
   type Waiting,
 } from 'tutti'
 import { abortable } from '../base/async.js'
+import { listed } from '../base/prose.js'
 import { watchForStall } from '../integrations/stall.js'
+import { ChatAbsences, type MissedLines } from './chat-absences.js'
 import { ChatPrompt } from './chat-prompt.js'
 import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags } from './member-options.js'
+import { endProcess, onOutputError } from './output.js'
 import { sendStallMsOf } from './send-stall.js'
 import { NAME_STYLES, printable, type Style, styler } from './terminal.js'
 
@@ -44,7 +47,8 @@ const HELP = [
   'To send a command as text, double its slash.',
 ]
 
-const NO_QUORUM = 'If they are gone, type /reform. A chat that is started with --partition continue needs no /reform.'
+const REFORM = 'If they are gone, type /reform.'
+const CONTINUE = 'A chat that is started with --partition continue needs no /reform.'
 
 const DEPARTURES: Readonly<Record<DepartureReason, string>> = {
   graceful: '',
@@ -86,13 +90,16 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
     const stop = new AbortController()
     const abort = () => stop.abort(WANTED)
     process.on('SIGINT', abort).on('SIGTERM', abort).on('SIGHUP', abort)
-    process.stdout.on('error', error => stop.abort(error))
+    onOutputError(error => stop.abort(error))
     // Standard output joins its backlog into one write, which would hide the progress of a slow reader.
     const output = new PassThrough()
     output.pipe(process.stdout)
     let secretsDiffer = false
+    // Node.js would print a warning into the line that the user is typing.
+    if (IS_TERMINAL) process.removeAllListeners('warning')
     process.on('warning', warning => {
       secretsDiffer ||= (warning as NodeJS.ErrnoException).code === 'TUTTI_SECRET_MISMATCH'
+      if (IS_TERMINAL) print(style('yellow', printable(warning.message)))
     })
     let group: Group
     try {
@@ -107,11 +114,12 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
         waiting: report,
       })
     } catch (error) {
-      if (stop.signal.reason === WANTED) return
+      if (stop.signal.reason === WANTED && process.stdin.isTTY) return
+      if (stop.signal.reason === WANTED) throw unsent('the command was interrupted before it had joined')
       throw stop.signal.aborted ? stop.signal.reason : error
     }
     try {
-      const chat = new Chat(group, output, stop, order)
+      const chat = new Chat(group, output, stop, flags)
       await chat.run()
       if (secretsDiffer && !chat.hadCompany)
         throw new TuttiError('ERR_TUTTI_LEFT', 'nobody received the input, because the secrets of the members differ')
@@ -120,6 +128,7 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
         process.stderr.write(`nobody received ${lines}, because no other member was in the group\n`)
       }
     } finally {
+      if (!stop.signal.aborted) onOutputError(endProcess)
       // Output that is never read would keep the process alive forever. After a signal, a slow reader must not either.
       const progress = () => (stop.signal.aborted ? 0 : output.writableLength)
       watchForStall(progress, READ_MS_MAX, () => process.exit())
@@ -128,6 +137,7 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
 }
 
 const style = styler(process.stdout)
+const IS_TERMINAL = process.stdout.isTTY === true && process.stdin.isTTY === true
 /** Prints a line above the prompt, if there is one. */
 let print = (text: string): void => void process.stdout.write(`${text}\n`)
 const report = ({ remedy }: Waiting): void => print(style('dim', `waiting: ${printable(remedy)}`))
@@ -139,6 +149,11 @@ const STALL_MS_MIN = 3_500
 const READ_MS_MAX = 2_000
 /** With this much unread output, the member leaves messages unread, so that flow control slows their senders. */
 const UNREAD_BYTES_MAX = 64 * 1_048_576
+
+/** 'stopped': the chat was waiting for its next line. 'cut short': a line that it had read was not sent. */
+type InputEnding = 'all sent' | 'stopped' | 'cut short'
+
+const unsent = (why: string): TuttiError => new TuttiError('ERR_TUTTI_LEFT', `not all of the input was sent: ${why}`)
 
 class Chat {
   /** Whether any view has had another member. */
@@ -154,16 +169,20 @@ class Chat {
   #isClosed = false
   #sentLines = 0
   #sendWatch: NodeJS.Timeout | undefined
-  readonly #isTerminal = process.stdout.isTTY === true && process.stdin.isTTY === true
+  readonly #absences: ChatAbsences
+  /** What to do while the others are missing. */
+  readonly #withoutQuorum: string
   /** In total order, the user's own lines appear at their place in that order, so that all screens match. */
   readonly #showsOwnLines: boolean
 
-  constructor(group: Group, output: PassThrough, stop: AbortController, order: Order | undefined) {
-    this.#showsOwnLines = !this.#isTerminal || order === 'total'
+  constructor(group: Group, output: PassThrough, stop: AbortController, { order, partition }: ChatFlags) {
+    this.#absences = new ChatAbsences(group)
+    this.#withoutQuorum = partition === 'continue' ? REFORM : `${REFORM} ${CONTINUE}`
+    this.#showsOwnLines = !IS_TERMINAL || order === 'total'
     this.#group = group
     this.#output = output
     this.#stop = stop
-    this.#lines = createInterface({ input: process.stdin, output: this.#isTerminal ? process.stdout : undefined })
+    this.#lines = createInterface({ input: process.stdin, output: IS_TERMINAL ? process.stdout : undefined })
     this.#prompt = new ChatPrompt(this.#lines)
     print = text => this.#print(text)
     this.#lines.setPrompt(`${this.#coloured(group.self)} `)
@@ -171,15 +190,20 @@ class Chat {
 
   async run(): Promise<void> {
     const group = this.#group
-    group.on('view', (view, change) => this.#viewChanged(view, change))
+    group.on('view', (view, change) => {
+      this.#viewChanged(view, change)
+      for (const missed of this.#absences.onView(view, change)) this.#print(style('yellow', missedText(missed)))
+    })
     group.on('message', message => this.#received(message))
     group.on('rejoining', (_, reason) =>
       this.#print(style('yellow', `excluded, because ${EXCLUSIONS[reason]}; joining again`)),
     )
+    // The chat says what each side has missed, so the group need not warn of it.
+    group.on('merged', () => {})
     group.on('lost', () => this.#print(style('yellow', 'one of your lines may not have reached the others')))
     group.on('blocked', (reason, waiting) => {
       this.#note(`waiting for ${printable(waiting.join(', ')) || 'the group'}`)
-      if (reason === 'no-quorum') this.#note(NO_QUORUM)
+      if (reason === 'no-quorum' && !group.internals.continuesApart) this.#note(this.#withoutQuorum)
     })
     group.on('error', error => this.#print(style('red', printable(error.message))))
     const fail = () => this.#stop.abort(new TuttiError('ERR_TUTTI_LEFT', 'this member has left the group'))
@@ -195,34 +219,33 @@ class Chat {
       const giveUp = () => this.#stop.abort(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
       this.#sendWatch = watchForStall(() => this.#sentLines + group.internals.progress, stallMs, giveUp)
     })
-    if (this.#isTerminal) this.#watchTyping()
-    let isAllSent = false
+    if (IS_TERMINAL) this.#watchTyping()
+    let ending: InputEnding = 'cut short'
     try {
-      isAllSent = await this.#sendLines(signal)
+      ending = await this.#sendLines(signal)
     } finally {
       this.#lines.close()
       clearInterval(this.#sendWatch)
       await group.off('left', fail).leave()
     }
-    if (this.#isTerminal) process.stdout.write('\n')
+    if (IS_TERMINAL) process.stdout.write('\n')
     const { reason } = signal
-    if (!(reason instanceof Error)) return
-    throw isAllSent ? reason : new TuttiError('ERR_TUTTI_LEFT', `not all of the input was sent: ${reason.message}`)
+    if (reason instanceof Error) throw ending === 'all sent' ? reason : unsent(reason.message)
+    if (ending === 'cut short' && !process.stdin.isTTY) throw unsent('the command was interrupted')
   }
 
-  /** Returns whether all of the input was sent. */
-  async #sendLines(signal: AbortSignal): Promise<boolean> {
+  async #sendLines(signal: AbortSignal): Promise<InputEnding> {
     // Each line is sent before the next one is read, so a long pasted text stays in order and needs little memory.
     for await (const line of this.#lines) {
-      if (signal.aborted) return false
+      if (signal.aborted) return 'cut short'
       const text = line.trim()
       if (text === '/quit') break
       if (this.#isMessage(text)) await this.#send(this.#unescaped(line), signal)
-      else if (!this.#isTerminal) this.#obey(text)
-      if (signal.aborted) return false
+      else if (!IS_TERMINAL) this.#obey(text)
+      if (signal.aborted) return 'cut short'
       this.#sentLines++
     }
-    return !signal.aborted
+    return signal.aborted ? 'stopped' : 'all sent'
   }
 
   /** Runs typed commands at once, even while earlier lines wait for the group. */
@@ -238,7 +261,7 @@ class Chat {
 
   /** On a terminal, a mistyped command is not sent. Piped input is, because it may well be a path such as /var. */
   #isMessage(text: string): boolean {
-    return text !== '' && !isCommand(text) && !(this.#isTerminal && COMMAND_LIKE.test(text))
+    return text !== '' && !isCommand(text) && !(IS_TERMINAL && COMMAND_LIKE.test(text))
   }
 
   #unescaped(line: string): string {
@@ -257,7 +280,7 @@ class Chat {
   #received(message: Message): void {
     if (this.#group.view.members.length === 1) this.unheardLines++
     if (message.from.incarnation === this.#group.self.incarnation && !this.#showsOwnLines) return
-    const place = this.#isTerminal && message.index !== undefined ? style('dim', `#${message.index} `) : ''
+    const place = IS_TERMINAL && message.index !== undefined ? style('dim', `#${message.index} `) : ''
     this.#print(`${place}${this.#coloured(message.from)} ${printable(message.text())}`)
     if (this.#output.writableLength > UNREAD_BYTES_MAX) this.#output.once('drain', this.#group.events.pause())
   }
@@ -275,6 +298,7 @@ class Chat {
     try {
       // The signal cannot cancel a partly sent message, so stop waiting for it after an abort.
       await abortable(this.#group.send(line, { signal }), signal)
+      this.#absences.onSent(line)
     } catch (error) {
       if (!signal.aborted) throw error
     }
@@ -284,7 +308,7 @@ class Chat {
     this.hadCompany ||= view.members.length > 1
     const isFirst = joined.some(member => member.incarnation === this.#group.self.incarnation)
     const { address, port } = this.#group.self.endpoint
-    const place = this.#isTerminal ? ` (at ${address}, port ${port})` : ''
+    const place = IS_TERMINAL ? ` (at ${address}, port ${port})` : ''
     const names = (members: readonly Member[]) => members.map(member => printable(member.name)).join(', ')
     if (isFirst) return this.#note(`here: ${names(view.members)}${place}`)
     // A member that was restarted is in both lists.
@@ -302,7 +326,7 @@ class Chat {
   /** Prints above the line that is being typed. */
   #print(text: string): void {
     // Drawing the prompt would reopen a closed interface.
-    if (!this.#isTerminal || this.#isClosed) this.#output.write(`${text}\n`)
+    if (!IS_TERMINAL || this.#isClosed) this.#output.write(`${text}\n`)
     else this.#prompt.printAbove(text)
   }
 
@@ -310,6 +334,12 @@ class Chat {
     const colour: Style = NAME_STYLES[Number.parseInt(incarnation.slice(0, 8), 16) % NAME_STYLES.length]
     return style(colour, `${printable(name)}:`)
   }
+}
+
+function missedText({ names, count, lines }: MissedLines): string {
+  const which = count === 1 ? 'this line' : count === lines.length ? 'these lines' : `${count} lines`
+  const head = `${listed(names)} may have missed ${which} of yours${count > lines.length ? '. The last ones are' : ''}:`
+  return [head, ...lines.map(line => `  ${line}`)].map(printable).join('\n')
 }
 
 function whoLines({ view, self, internals }: Group): string[] {

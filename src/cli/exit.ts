@@ -7,13 +7,6 @@ export const WRONG_USAGE = 2
 
 const USAGE_CODES = ['ERR_TUTTI_OPTION', 'ERR_TUTTI_UNSUPPORTED']
 
-/** Ends the process when the reader closes standard output, as `| head` does. For commands that need no cleanup. */
-export function endWithReader(): void {
-  process.stdout.off('error', end).on('error', end)
-}
-
-const end = (error: Error): never => process.exit(report(error))
-
 /** Writes the error to standard error as one line, and returns the exit code. */
 export function report(error: unknown): number {
   if (!(error instanceof Error)) throw error

@@ -1,6 +1,6 @@
 // A directory of keys has NAME.pub for each member. NAME.key belongs on that member's host alone.
 import { generateKeyPairSync } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { TuttiError } from 'tutti'
 
@@ -13,7 +13,7 @@ export const keyPaths = (dir: string, name: string): [privateKey: string, public
   join(dir, name + PUBLIC),
 ]
 
-/** Creates a pair for each name, or none if one exists already. Returns the paths. */
+/** Creates a pair for each name, or none if one exists already or cannot be written. Returns the paths. */
 export function writeKeyPairs(dir: string, names: readonly string[]): string[] {
   for (const [i, name] of names.entries()) {
     if (!/^[^/\\\p{Cc}]+$/u.test(name)) throw wrong(`${JSON.stringify(name)} cannot be the name of a file`)
@@ -25,15 +25,31 @@ export function writeKeyPairs(dir: string, names: readonly string[]): string[] {
   const existing = paths.find(path => existsSync(path))
   if (existing !== undefined) throw wrong(`${existing} exists already, and a key is never overwritten`)
   mkdirSync(dir, { recursive: true })
-  for (const name of names) {
-    const { privateKey, publicKey } = generateKeyPairSync('ec', {
-      namedCurve: 'P-256',
-      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-      publicKeyEncoding: { type: 'spki', format: 'pem' },
-    })
-    const [privatePath, publicPath] = keyPaths(dir, name)
-    writeFileSync(privatePath, privateKey, { flag: 'wx', mode: 0o600 })
-    writeFileSync(publicPath, publicKey, { flag: 'wx' })
+  const created: string[] = []
+  const create = (path: string, text: string, mode?: number): void => {
+    const fd = openSync(path, 'wx', mode)
+    created.push(path)
+    try {
+      writeFileSync(fd, text)
+    } finally {
+      closeSync(fd)
+    }
+  }
+  try {
+    for (const name of names) {
+      const { privateKey, publicKey } = generateKeyPairSync('ec', {
+        namedCurve: 'P-256',
+        privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+        publicKeyEncoding: { type: 'spki', format: 'pem' },
+      })
+      const [privatePath, publicPath] = keyPaths(dir, name)
+      create(privatePath, privateKey, 0o600)
+      create(publicPath, publicKey)
+    }
+  } catch (error) {
+    // A key that is cut short would keep the next attempt from writing a whole one.
+    for (const path of created) rmSync(path)
+    throw error
   }
   return paths
 }

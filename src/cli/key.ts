@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { Command, Option } from 'commander'
 import { type FaultProof, TuttiError, verifyProof } from 'tutti'
 import { decoded } from '../base/input/text.js'
-import { endWithReader, FAILED } from './exit.js'
+import { FAILED } from './exit.js'
 import { readBytes, readPublicKeys, writeKeyPairs } from './key-files.js'
 import { printable } from './terminal.js'
 
@@ -30,7 +30,6 @@ Examples:
 Every member needs all .pub files. A .key file stays on its member's host.`,
     )
     .action((names: string[], { dir, verify, secret }: KeyFlags) => {
-      endWithReader()
       if (secret && names.length > 0)
         throw new TuttiError('ERR_TUTTI_OPTION', '--secret takes no name: redirect its output to a file')
       if (secret) return void process.stdout.write(`${randomBytes(32).toString('base64url')}\n`)

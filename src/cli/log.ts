@@ -1,4 +1,3 @@
-import { once } from 'node:events'
 import { Command } from 'commander'
 import {
   inspectLog,
@@ -14,8 +13,10 @@ import {
 import { columns } from '../base/columns.js'
 import { sizeText } from '../base/prose.js'
 import { shortened, thousands, wrapped } from './columns.js'
-import { endWithReader, FAILED } from './exit.js'
+import { FAILED } from './exit.js'
+import { exitOnInterruption } from './interruption.js'
 import { addExclusiveOptions } from './member-options.js'
+import { writeLine } from './output.js'
 import { removalLines, removedLine } from './removed-lines.js'
 import { print, printable, styler } from './terminal.js'
 
@@ -55,8 +56,8 @@ Examples:
 Exit codes: 0 the log is intact or was saved, 1 it is damaged, 2 wrong usage.`,
     )
     .action(async (dir: string, flags: LogFlags) => {
-      endWithReader()
       if (flags.salvage !== undefined) {
+        exitOnInterruption()
         const salvaged = await salvageLog(dir, flags.salvage)
         print(flags.json ? [JSON.stringify(salvaged)] : wrapped(salvageText(salvaged, flags.salvage)))
         return
@@ -87,7 +88,7 @@ async function printRemoved(dir: string, isJson: boolean): Promise<void> {
   print(removals.length > 0 ? notes : ['The log has no removed messages.'], process.stderr)
   for await (const message of readRemoved(dir)) {
     const line = removedLine(message, isJson)
-    if (line !== undefined && !process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
+    if (line !== undefined) await writeLine(line)
   }
 }
 

@@ -1,4 +1,6 @@
 #!/usr/bin/env node
+import { guardOutput } from './output.js'
 import { run } from './program.js'
 
+guardOutput()
 void run(process.argv.slice(2))

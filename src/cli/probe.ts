@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os'
 import { Command } from 'commander'
 import { type InterfaceReport, type ProbeReport, probe } from 'tutti'
-import { endWithReader, FAILED } from './exit.js'
+import { FAILED } from './exit.js'
 import { positiveNumber, wholeNumber } from './member-options.js'
 import { print, styler } from './terminal.js'
 
@@ -38,7 +38,6 @@ Example:
   tutti probe --interface eth0 --seconds 20`,
     )
     .action(async (flags: ProbeFlags) => {
-      endWithReader()
       const { interface: interfaces, address, port, seconds } = flags
       const isLive = process.stdout.isTTY && !flags.json && seconds === undefined
       const listenMs = isLive ? GLANCE_MS : seconds && seconds * 1000

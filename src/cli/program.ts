@@ -1,7 +1,7 @@
 import { Command, CommanderError } from 'commander'
 import { version } from '../base/version.js'
 import { addArgumentRules } from './arguments.js'
-import { endWithReader, report, WRONG_USAGE } from './exit.js'
+import { report, WRONG_USAGE } from './exit.js'
 
 /**
  * The commands, under their headings in the help. Each is loaded only when it is used, because loading all of them
@@ -14,6 +14,9 @@ const GROUPS: Record<string, Record<string, () => Promise<Command>>> = {
     chat: async () => (await import('./chat.js')).chatCommand(),
   },
   'Send and receive:': {
+    pub: async () => (await import('./topics/pub.js')).pubCommand(),
+    sub: async () => (await import('./topics/sub.js')).subCommand(),
+    request: async () => (await import('./topics/request.js')).requestCommand(),
     send: async () => (await import('./files/send.js')).sendCommand(),
     receive: async () => (await import('./files/receive.js')).receiveCommand(),
     pipe: async () => (await import('./pipe/command.js')).pipeCommand(),
@@ -66,10 +69,6 @@ async function programFor(wanted: string | undefined): Promise<Command> {
     .version(version)
     .exitOverride()
     .configureOutput({
-      writeOut: text => {
-        endWithReader()
-        process.stdout.write(text)
-      },
       // The value of an unknown option may be a secret, as in --secret=TEXT.
       outputError: (text, write) => write(text.replace(/^(error: unknown option '[^=']*)=.*'/s, "$1'")),
     })

@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { type BackupSummary, inspectBackup, type Restored, type RestoreOptions, restoreLog } from 'tutti/log'
 import { thousands, wrapped } from './columns.js'
+import { exitOnInterruption } from './interruption.js'
 import { readPublicKeys } from './key-files.js'
 import { slowMemberPolicy, wholeNumber } from './member-options.js'
 import { print, printable } from './terminal.js'
@@ -65,6 +66,7 @@ async function runRestore(file: string, dir: string | undefined, flags: RestoreF
     return show(summary, `The backup is intact. It has ${summary.group} ${extentOf(summary)}.`)
   }
   const byzantine = keys && { name: name ?? '', members: keys, oldMembers: oldKeys, label, trustCheckpoint }
+  exitOnInterruption()
   const restored = await restoreLog(file, dir, { ...options, byzantine })
   show(restored, restoredText(restored, dir))
 }

@@ -35,7 +35,7 @@ import {
   type Workload,
 } from 'tutti/sim'
 import { columns } from '../base/columns.js'
-import { endWithReader, FAILED } from './exit.js'
+import { FAILED } from './exit.js'
 import { atLeast, listOf, positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, print, styler } from './terminal.js'
 
@@ -152,7 +152,6 @@ docs/reference/simulator.md describes the guarantees and the format of a trace.
 Exit codes: 0 all guarantees held, 1 one was broken, 2 wrong usage.`,
     )
     .action(async (flags: SimFlags) => {
-      endWithReader()
       const held = flags.check === undefined ? await simulate(flags) : await judge(flags.check, flags)
       process.exitCode = held ? 0 : FAILED
     })

@@ -1,4 +1,3 @@
-import { once } from 'node:events'
 import { Command } from 'commander'
 import { type Group, type Health, type Member, type MemberReport, type StateInfo, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
@@ -12,12 +11,13 @@ import { SHARD_LOCK_PREFIX, SHARDS_MACHINE, SHARDS_STATE } from '../services/mac
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../services/machines/transactions.js'
 import { dismiss, forget, hasHeuristic, withoutHeuristic } from '../services/transactions/operator.js'
 import { table, wrapped } from './columns.js'
-import { endWithReader, FAILED } from './exit.js'
+import { FAILED } from './exit.js'
 import { healthTable } from './health-table.js'
 import { addExclusiveOptions, addNetworkOptions, type NetworkFlags, positiveNumber } from './member-options.js'
 import { visit, withOperator } from './operator/open.js'
 import { memberTable, silentIn } from './operator/reports.js'
 import { requireSeats, seatTable } from './operator/seats.js'
+import { writeLine } from './output.js'
 import { checkRetainedFlags, type RetainedFlags, retainedLines } from './retained.js'
 import { shardLines, shardsIn } from './shard-lines.js'
 import { print, printable } from './terminal.js'
@@ -57,7 +57,7 @@ export function stateCommand(): Command {
     '--dismiss <transaction>': 'finish a transaction with a heuristic outcome',
     '--seats': 'list only the seats, without joining',
     '--topics [pattern]': 'print the retained values of all topics, or of those that match',
-    '--verify': 'compare the copies of all maps and state machines; exit with 1 if they differ',
+    '--verify': 'compare the copies of all maps and state machines; exit with 1 if they differ or a server is absent',
   })
     .option('--bus <name>', 'with --topics: name of the bus (default: bus)')
     .option('--timeout <seconds>', 'give up after this time without progress', positiveNumber, 30)
@@ -102,7 +102,6 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
       ? new TuttiError('ERR_TUTTI_ABORTED', `no result from the group ${name} within ${flags.timeout} s`)
       : error
   }
-  endWithReader()
   if (flags.seats) return showSeats(name, map, flags)
   const isOverview = (map ?? target ?? flags.topics ?? flags.verify) === undefined
   const reports = isOverview || flags.verify ? await surveyed(name, flags, signal) : []
@@ -120,7 +119,7 @@ async function runState(name: string, map: string | undefined, flags: StateFlags
   const lines = await query(group, map, flags, seatsIn(reports), signal)
     .catch(timedOut)
     .finally(() => group.leave())
-  for (const line of lines) if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
+  for (const line of lines) await writeLine(line)
 }
 
 function surveyed(name: string, flags: NetworkFlags, signal: AbortSignal): Promise<MemberReport[]> {
@@ -164,12 +163,14 @@ async function query(
   seats: readonly SeatInfo[],
   signal: AbortSignal,
 ): Promise<Iterable<string>> {
+  const states = await group.states({ signal })
   if (verify) {
-    const { isEqual, lines } = verificationReport(await group.internals.verifyStates({ signal }), json === true)
-    if (!isEqual) process.exitCode = FAILED
+    const verification = await group.internals.verifyStates({ signal })
+    const scope = { states, seats, missingServers: group.internals.missingServers }
+    const { hasPassed, lines } = verificationReport(verification, scope, json === true)
+    if (!hasPassed) process.exitCode = FAILED
     return lines
   }
-  const states = await group.states({ signal })
   if (topics !== undefined) return retainedLines(group, states, { topics, bus, json }, signal)
   const has = (name: string): boolean => states.some(state => state.name === name)
   // Accept the name of a map with or without the prefix that the list shows.

@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { type Group, type JoinOptions, join, type Waiting } from 'tutti'
 import { FAILED } from './exit.js'
 import { addMemberOptions, joinOptionsOf, type MemberFlags } from './member-options.js'
+import { onOutputError } from './output.js'
 import { printable } from './terminal.js'
 
 export interface WitnessFlags extends MemberFlags {
@@ -33,7 +34,7 @@ export async function runWitness(
   onJoining?: (group: Promise<Group>) => void,
 ): Promise<void> {
   // The group depends on this member, so it keeps running if nobody reads its output.
-  process.stdout.on('error', () => {})
+  onOutputError(() => {})
   const print = (line: string): void => void process.stdout.write(`${printable(line)}\n`)
   const stop = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())

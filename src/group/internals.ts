@@ -13,7 +13,8 @@ import type { ReplicaManager } from '../services/replica/manager.js'
 import type { CommitService } from '../services/transactions/service.js'
 import { follows } from '../wire/ancestry.js'
 import { mayConfirm } from '../wire/minority.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import { distance } from '../wire/seqno.js'
+import { type AgreedView, headcount } from '../wire/view-codec.js'
 import { type ModeServices, type TrustingServices, trusted } from './mode.js'
 import type { WindDown } from './wind-down.js'
 
@@ -166,6 +167,22 @@ export class GroupInternals {
   /** For commands: the group's setting, which may differ from this member's option. */
   get failureTimeoutMs(): number {
     return (this.#context.latestView ?? this.#context.options.rules).failureTimeoutMs
+  }
+
+  /** For `tutti chat`. The result says whether all members of this view have what this member has sent so far. */
+  trackArrival(): () => boolean {
+    const sent = this.#context.engine.progress(null)
+    return () => {
+      const now = this.#context.engine.progress(null)
+      const isSameView = sent !== undefined && now?.lineage === sent.lineage && now.view === sent.view
+      return isSameView && distance(now.stable, sent.takenUpTo) >= 0
+    }
+  }
+
+  /** For `tutti state --verify`: by how many the voters of the view fall short of `servers`. */
+  get missingServers(): number {
+    const view = this.#context.latestView
+    return view?.servers === undefined ? 0 : Math.max(0, view.servers - headcount(view))
   }
 
   /** For `tutti state --verify`. */

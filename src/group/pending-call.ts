@@ -12,6 +12,9 @@ import { holdsSeat } from '../wire/seats.js'
 import { awaitsSeat } from '../wire/topology.js'
 import { type AgreedView, headcount, lacksVoters } from '../wire/view-codec.js'
 
+/** A firewall can keep even the members of one host apart, and each then believes that it is the first. */
+const IF_RUNNING = 'If the other members are already running, check the network and the firewall with `tutti probe`'
+
 /** Returns the application's call that is waiting now, or null. An excluded member counts as waiting in `join`. */
 export function pendingCall(
   context: MemberContext,
@@ -81,19 +84,19 @@ function tooFewVoters(call: Waiting['call'], { options, engine }: MemberContext)
     const remedy =
       `this member's group has only ${headcount(engine.view)} of ${engine.view.servers} \`servers\`, so it has no ` +
       'leader. Safe messages, locks and writes wait until more servers are present. ' +
-      'Start or reconnect the other servers'
+      `Start or reconnect the other servers. ${IF_RUNNING}`
     return { call, reason: lacksVoters(engine.view) ? 'voters' : 'members', members: [], remedy }
   }
   if (!lacksVoters(engine.view)) {
     const remedy =
       `this member is in a new group with fewer than ${engine.view.expect} members ` +
       `(\`${sizeOption(options, engine.view.expect)}\`), so it has no leader. ` +
-      'Locks and writes wait until more members are present. Start or reconnect the other members'
+      `Locks and writes wait until more members are present. Start or reconnect the other members. ${IF_RUNNING}`
     return engine.view.expect > 0 ? { call, reason: 'members', members: [], remedy } : null
   }
   const remedy =
     `the group has fewer than ${engine.view.quorumMin} voters (\`quorumMin\`), so it has no leader. ` +
-    'Locks and writes wait until more voters are present. Start or reconnect the other voters'
+    `Locks and writes wait until more voters are present. Start or reconnect the other voters. ${IF_RUNNING}`
   return { call, reason: 'voters', members: [], remedy }
 }
 
@@ -130,10 +133,7 @@ function blocked(
     const advice = mayServe
       ? `a new group needs all ${options.servers} servers. Start the other servers, each with its own name`
       : `${who} does not create a group. Start a member that can create it`
-    const remedy =
-      `no group has answered, and ${advice}. ` +
-      'If the other members are already running, check the network with `tutti probe`'
-    return { call, ...blocker, remedy }
+    return { call, ...blocker, remedy: `no group has answered, and ${advice}. ${IF_RUNNING}` }
   }
   if (blocker.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
     // This member does not wait for its own earlier incarnation, because it has that one's log.
@@ -174,7 +174,7 @@ function withoutSeat({ view, self }: MemberEngine): Pending | null {
       call: 'join',
       reason: 'members',
       members: [],
-      remedy: `${problem}. Start the other servers, or lower \`servers\``,
+      remedy: `${problem}. Start the other servers, or lower \`servers\`. ${IF_RUNNING}`,
     }
   }
   const members = view.members
@@ -303,7 +303,7 @@ function remedyFor(
     case 'members':
       return (
         `the group has fewer than ${expect} members. ` +
-        `Start the other members, or lower \`${sizeOption(options, expect)}\``
+        `Start the other members, or lower \`${sizeOption(options, expect)}\`. ${IF_RUNNING}`
       )
     case 'search':
       return 'no member that can admit this one has answered yet. If this lasts, check the network with `tutti probe`'

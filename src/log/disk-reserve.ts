@@ -4,13 +4,11 @@ import type { TimedDisk } from './timed-disk.js'
 const RESERVE_NAME = 'reserve'
 const ZEROS = new Uint8Array(65_536)
 const RETRY_MS = 1_000
-/** How often a write is tried, once every RETRY_MS, if the disk is still full after the reserve has been given up. */
-const ATTEMPTS_MAX = 30
 
 /** Handles a full disk: gives up the reserve, tries again, and recreates the reserve once there is room. */
 export class DiskReserve {
-  /** Whether a write waits for disk space without a time limit. */
-  toleratesStalls = false
+  /** How often a write is tried, once every RETRY_MS, if the disk is still full after the reserve has been given up. */
+  retriesMax = 30
   readonly #disk: TimedDisk
   readonly #timer: StartTimer
   readonly #reserveBytes: number
@@ -80,7 +78,7 @@ export class DiskReserve {
       if (this.#hasReserve) {
         this.#hasReserve = false
         await this.#disk.remove(RESERVE_NAME)
-      } else if (this.#isClosed || !isNeeded() || (!this.toleratesStalls && ++attempts > ATTEMPTS_MAX)) throw error
+      } else if (this.#isClosed || !isNeeded() || ++attempts > this.retriesMax) throw error
       else await new Promise<void>(resolve => void this.#timer(RETRY_MS, resolve))
       try {
         return await this.#inRoom(write)

@@ -104,7 +104,8 @@ export class LogWriter {
     this.#handler = handler
     this.#disk.onStall = ms => handler.stalled?.(ms)
     this.damagedLogs.handler = handler.damagedLogs
-    this.room.toleratesStalls = handler.stalled !== undefined
+    if (handler.stalled !== undefined) this.room.retriesMax = Number.POSITIVE_INFINITY
+    else if (handler.failsWhenFull) this.room.retriesMax = 0
     this.room.start().catch(error => this.#fail(error))
     // With this block after it, a damaged last block does not look like a torn write at the next start.
     this.#markSoon()

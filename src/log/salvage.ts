@@ -1,4 +1,4 @@
-import { optionError, TuttiError } from '../base/errors.js'
+import { TuttiError } from '../base/errors.js'
 import { validBlocks } from './block.js'
 import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import type { Disk, StartTimer } from './disk.js'
@@ -23,14 +23,12 @@ export interface Salvaged {
 const LOST_MAX = 10_000
 
 /**
- * Copies the readable records and checkpoints of a damaged log to an empty directory. Records keep their numbers,
+ * Copies the readable records and checkpoints of a damaged log to an empty directory. The copy looks intact until
+ * it is finished, so the directory must be a draft. Records keep their numbers,
  * because checkpoints refer to them: an empty record of the type `lost` takes the place of each one that cannot be
  * read. One more ends the log, because later records may be missing too.
  */
 export async function salvage(from: Disk, to: Disk, timer: StartTimer): Promise<Salvaged> {
-  if ((await to.list()).length > 0) {
-    throw optionError(`The directory ${to.path} must be empty, because the saved records go there.`)
-  }
   const entries = await from.list()
   const segments = numbered(entries, 'segment')
   const all = [...segments, ...numbered(entries, 'checkpoint')]
@@ -64,18 +62,21 @@ export async function salvage(from: Disk, to: Disk, timer: StartTimer): Promise<
   }
   let lost = 0
   let saved = 0
-  for (const { name, bytes } of segments) {
-    for (const block of validBlocks(await from.read(name, 0, bytes), FILE_HEADER_BYTES, salt)) {
-      if (block.first < next || block.records.length === 0) continue
-      await writeLost(block.first - next)
-      await write(block.records.map(({ type, body }) => ({ type, body: [body] })))
-      lost += block.first - next
-      saved += block.records.length
-      next = block.first + block.records.length
+  try {
+    for (const { name, bytes } of segments) {
+      for (const block of validBlocks(await from.read(name, 0, bytes), FILE_HEADER_BYTES, salt)) {
+        if (block.first < next || block.records.length === 0) continue
+        await writeLost(block.first - next)
+        await write(block.records.map(({ type, body }) => ({ type, body: [body] })))
+        lost += block.first - next
+        saved += block.records.length
+        next = block.first + block.records.length
+      }
     }
+    await writeLost(1 + Math.max(0, (checkpoints.at(-1) ?? 0) - next))
+  } finally {
+    await finish().finally(() => disk.release())
   }
-  await writeLost(1 + Math.max(0, (checkpoints.at(-1) ?? 0) - next))
-  await finish().finally(() => disk.release())
   return { group, saved, lost, checkpoints }
 }
 

@@ -15,6 +15,7 @@ export function toolWriter(log: Pick<LogPort, 'start' | 'append' | 'close'>): To
     written: () => settle(),
     synced: () => {},
     full: () => {},
+    failsWhenFull: true,
     failed: error => {
       failure = error
       settle()

@@ -19,6 +19,6 @@ export const emitWarning = (code: string, text: string): void =>
   process.emitWarning(text.replace(/\p{Cc}/gu, ''), { type: 'TuttiWarning', code })
 
 /** Warns that `input` has more than one plausible meaning. `text` says which one applies, and what to write instead. */
-export function warnOfAmbiguity(kind: 'path' | 'address' | 'number', input: string, text: string): void {
+export function warnOfAmbiguity(kind: 'path' | 'address' | 'number' | 'data', input: string, text: string): void {
   if (isFirst(kind, input)) emitWarning('TUTTI_AMBIGUOUS_INPUT', text)
 }

@@ -2,7 +2,6 @@ import { writeFile } from 'node:fs/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { reportPicture, SCALE_SIZES } from 'tutti/bench'
 import { version } from '../../base/version.js'
-import { endWithReader } from '../exit.js'
 import { atLeast, listOf, positiveNumber, wholeNumber } from '../member-options.js'
 import { feedCommand } from './feed.js'
 import { allWithin, membersOf, SIZE_MAX, takeFlagsOfParent, within } from './flags.js'
@@ -83,7 +82,6 @@ Examples:
     )
     .hook('preAction', (bench, command) => {
       if (command !== bench) takeFlagsOfParent(command)
-      endWithReader()
     })
     .action(runBench)
 }

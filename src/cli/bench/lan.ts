@@ -4,7 +4,7 @@ import { type LanFigures, type LanResult, runLan } from 'tutti/bench'
 import { version } from '../../base/version.js'
 import { thousands, wrapped } from '../columns.js'
 import { FAILED } from '../exit.js'
-import { interruption } from '../files/interruption.js'
+import { interruption } from '../interruption.js'
 import {
   addMemberOptions,
   atLeast,

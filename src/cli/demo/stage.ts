@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command } from 'commander'
-import { endWithReader, FAILED } from '../exit.js'
+import { FAILED } from '../exit.js'
 import { print } from '../terminal.js'
 import { PipeChild, type PipeEvent } from './pipe-child.js'
 import { causeAt } from './view-line.js'
@@ -53,7 +53,6 @@ export class DemoStage {
   static async run(perform: (stage: DemoStage) => Promise<boolean>): Promise<void> {
     const stage = new DemoStage()
     const interrupt = (): void => stage.#stop(new Error('interrupted'))
-    endWithReader()
     process.once('SIGINT', interrupt).once('SIGTERM', interrupt)
     process.once('exit', () => {
       interrupt()

@@ -2,6 +2,7 @@ import { hostname } from 'node:os'
 import { Command } from 'commander'
 import { type Group, join, TuttiError } from 'tutti'
 import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { onOutputError } from '../output.js'
 import { printable, styler } from '../terminal.js'
 import { Board, NAME_CHARS_MAX } from './board.js'
 import { DrawSite } from './site.js'
@@ -47,7 +48,7 @@ async function draw(groupName: string, flags: DrawFlags): Promise<void> {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort())
   const stopped = new Promise<void>(resolve => stop.signal.addEventListener('abort', () => resolve()))
   // Ignore errors of the output, because the page works without a terminal.
-  process.stdout.on('error', () => {})
+  onOutputError(() => {})
   const waiting = ({ remedy }: { readonly remedy: string }) => print(style('dim', `waiting: ${printable(remedy)}`))
   let group: Group
   try {

@@ -1,4 +1,6 @@
 import { shortened } from '../columns.js'
+import { report } from '../exit.js'
+import { onOutputError } from '../output.js'
 import { rateText } from '../rates.js'
 import { LiveBlock, printable } from '../terminal.js'
 
@@ -30,8 +32,12 @@ export class TransferProgress {
   #timer: NodeJS.Timeout | undefined
 
   constructor() {
-    // A transfer outlives the reader of its output.
-    for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
+    // A transfer outlives its output. A reader that has gone wanted no more results, but a full disk has lost some.
+    onOutputError(error => {
+      if (error.code === 'EPIPE') return
+      process.exitCode = report(error)
+      onOutputError(() => {})
+    })
   }
 
   /** Shows the task until `work` settles. */

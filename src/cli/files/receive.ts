@@ -1,12 +1,12 @@
 import { Command } from 'commander'
 import { type JoinOptions, join, TuttiError } from 'tutti'
 import { FAILED } from '../exit.js'
+import { interruption } from '../interruption.js'
 import { addMemberOptions, joinOptionsOf, type MemberFlags, positiveNumber, wholeNumber } from '../member-options.js'
 import { DiskWatchdog } from './disk-watchdog.js'
 import { FileCount } from './file-count.js'
 import { type Ending, FileReceiver } from './file-receiver.js'
 import { FileStore } from './file-store.js'
-import { interruption } from './interruption.js'
 import { TransferProgress } from './progress.js'
 import { RECEIVER, TIMEOUT_SECONDS } from './roles.js'
 

@@ -1,6 +1,7 @@
 import { Command } from 'commander'
 import { type Group, join, TuttiError, type Waiting } from 'tutti'
 import { onAbort } from '../../base/async.js'
+import { interruption } from '../interruption.js'
 import {
   addNetworkOptions,
   type MemberFlags,
@@ -12,7 +13,6 @@ import { bytesPerSecond } from '../rates.js'
 import { Checksums } from './checksums.js'
 import { DiskWatchdog } from './disk-watchdog.js'
 import { FileSender } from './file-sender.js'
-import { interruption } from './interruption.js'
 import { TransferProgress } from './progress.js'
 import { isSender, SENDER, TIMEOUT_SECONDS } from './roles.js'
 import { sourcesOf } from './source-files.js'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Group, join, openObserver } from 'tutti'
+import { type Group, join, openObserver, type Waiting } from 'tutti'
 import { type NetworkFlags, networkOptionsOf } from '../member-options.js'
 import { printable } from '../terminal.js'
 import { Operator } from './operator.js'
@@ -25,5 +25,11 @@ export const visit = (group: string, flags: NetworkFlags, signal: AbortSignal): 
     voter: false,
     receive: false,
     signal,
-    waiting: ({ remedy }) => process.stderr.write(`tutti: waiting: ${printable(remedy)}\n`),
+    waiting: waiting => process.stderr.write(`tutti: waiting: ${printable(remedyOf(waiting, group))}\n`),
   })
+
+/** The group's own remedy for a search is meant for programmers. */
+const remedyOf = ({ reason, remedy }: Waiting, group: string): string =>
+  reason === 'search'
+    ? `no group has answered. Start a member of ${group}, or check the network with \`tutti probe\``
+    : remedy

@@ -4,9 +4,10 @@ import pino from 'pino'
 import { type JoinOptions, type LogOptions, type Order, TuttiError } from 'tutti'
 import { warnOfAmbiguity } from '../../base/input/warnings.js'
 import { wrapped } from '../columns.js'
-import { report } from '../exit.js'
+import { FAILED, report } from '../exit.js'
 import { parseJson } from '../json.js'
 import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { onOutputError } from '../output.js'
 import { OPS } from './command-fields.js'
 import { EventOutput } from './event-output.js'
 import { EXTENSIONS } from './extensions.js'
@@ -65,6 +66,8 @@ docs/reference/pipe.md describes every field.`,
 }
 
 async function runPipe(group: string, flags: PipeFlags): Promise<never> {
+  // `EventOutput` watches for these errors.
+  onOutputError(() => {})
   const output = new EventOutput(process.stdout)
   const member = new PipeMember(output, flags)
   try {
@@ -76,14 +79,21 @@ async function runPipe(group: string, flags: PipeFlags): Promise<never> {
     output.event('left')
     // Exit explicitly, because a write to a pipe that nobody reads never ends, and a late signal would kill the
     // process.
-    if (await output.flushed(READ_MS_MAX)) process.exit(0)
-    const message = 'this member has left, but its last events were not read from standard output'
-    process.exit(report(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message)))
+    const failure = (await unread(output)) ?? member.unfinished
+    if (failure !== undefined) report(failure)
+    process.exit(failure === undefined ? 0 : FAILED)
   } catch (error) {
     await member.fail(error)
     // Exit explicitly, because the failure may keep a socket or a pipe open forever.
     process.exit(report(output.error === null ? error : unwritten(output.error)))
   }
+}
+
+/** Waits until the last events are written. A reader that has closed the output does not want them. */
+async function unread(output: EventOutput): Promise<TuttiError | undefined> {
+  const message = 'this member has left, but its last events were not read from standard output'
+  if (!(await output.flushed(READ_MS_MAX))) return new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', message)
+  return output.error === null || output.error.code === 'EPIPE' ? undefined : unwritten(output.error)
 }
 
 /** `join` checks the value. */

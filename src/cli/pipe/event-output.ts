@@ -30,7 +30,8 @@ export class EventOutput {
   #senders = new Map<Member, string>()
   #sendersView = 0
   readonly #flush = () => this.#write()
-  readonly #onRead = () => {
+  readonly #onRead = (error?: Error | null): void => {
+    this.#error ??= error ?? null
     this.#readAtMs = performance.now()
   }
 
@@ -82,7 +83,7 @@ export class EventOutput {
   }
 
   /** The error after which nothing can be written any more. */
-  get error(): Error | null {
+  get error(): NodeJS.ErrnoException | null {
     return this.#error
   }
 

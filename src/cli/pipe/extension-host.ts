@@ -3,9 +3,11 @@ import type { ExtensionCommand } from './codec.js'
 import type { Pipe, PipeCommands } from './extension.js'
 import { commandError } from './fields.js'
 
-/** Bounds on the running operations. Further ones are refused: pausing the input would also hold back responses. */
+/** Bounds on the running operations. */
 const RUNNING_MAX = 10_000
 const RUNNING_BYTES_MAX = 64 * 1_048_576
+
+type OnFailure = (error: Pick<TuttiError, 'code' | 'message'>, id: string | undefined) => void
 
 export type OpenExtensions = (pipe: Omit<Pipe, 'group'>) => readonly PipeCommands[]
 
@@ -13,10 +15,13 @@ export type OpenExtensions = (pipe: Omit<Pipe, 'group'>) => readonly PipeCommand
 export class ExtensionHost {
   readonly #pipe: Omit<Pipe, 'group'>
   readonly #commands: readonly PipeCommands[]
+  readonly #onFailure: OnFailure
   readonly #running = new Set<ExtensionCommand>()
   #runningBytes = 0
 
-  constructor(pipe: Omit<Pipe, 'group'>, open: OpenExtensions) {
+  /** @param onFailure  called when an operation has failed, after its event */
+  constructor(pipe: Omit<Pipe, 'group'>, open: OpenExtensions, onFailure: OnFailure) {
+    this.#onFailure = onFailure
     this.#pipe = pipe
     this.#commands = open(pipe)
   }
@@ -26,13 +31,22 @@ export class ExtensionHost {
     return this.#running
   }
 
+  /** Whether `run` would refuse another operation. */
+  get isFull(): boolean {
+    return this.#running.size >= RUNNING_MAX || this.#runningBytes >= RUNNING_BYTES_MAX
+  }
+
+  get awaitsResponses(): boolean {
+    return this.#commands.some(commands => commands.awaitsResponses?.())
+  }
+
   /** Returns false if the command is not a response. */
   respond({ name, fields, id }: ExtensionCommand): boolean {
     const respond = this.#commands.find(({ responses }) => responses?.[name])?.responses?.[name]
     try {
       respond?.(fields)
     } catch (error) {
-      this.#fail(error, id)
+      this.#writeError(error, id)
     }
     return respond !== undefined
   }
@@ -41,7 +55,7 @@ export class ExtensionHost {
   async run(command: ExtensionCommand, signal: AbortSignal): Promise<void> {
     if (this.respond(command)) return
     const { name, fields, id, bytes } = command
-    if (this.#running.size >= RUNNING_MAX || this.#runningBytes >= RUNNING_BYTES_MAX) {
+    if (this.isFull) {
       const message = `${RUNNING_MAX} commands or ${RUNNING_BYTES_MAX} bytes have no result yet: wait for some of them`
       return this.#fail(new TuttiError('ERR_TUTTI_OVERFLOW', message), id)
     }
@@ -55,6 +69,7 @@ export class ExtensionHost {
         )
       const { event, ...result } = await operation(fields, signal)
       if (this.#running.has(command)) this.#pipe.event(event, { id, ...result })
+      if (event === 'error') this.#onFailure(result as Pick<TuttiError, 'code' | 'message'>, id)
     } catch (error) {
       const isGivenUp = signal.aborted && (error as Error).name === 'AbortError'
       if (this.#running.has(command)) this.#fail(isGivenUp ? unfinished() : error, id)
@@ -70,6 +85,11 @@ export class ExtensionHost {
   }
 
   #fail(error: unknown, id: string | undefined): void {
+    this.#writeError(error, id)
+    this.#onFailure(commandError(error), id)
+  }
+
+  #writeError(error: unknown, id: string | undefined): void {
     const { code, message } = commandError(error)
     this.#pipe.event('error', { code, message, id })
   }

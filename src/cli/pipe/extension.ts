@@ -20,6 +20,8 @@ export interface Pipe {
   unreadBytes(): number
   /** Aborts when the program has asked to leave, so that no response can be expected of it any more. */
   readonly leaving: AbortSignal
+  /** Aborts at the end of the input, after which no response can come. */
+  readonly inputEnd: AbortSignal
 }
 
 /** The event that ends a command. The pipe adds the command's `id`. */
@@ -35,6 +37,8 @@ export interface PipeCommands {
   readonly operations?: Readonly<Record<string, PipeOperation>>
   /** The program's responses to events. They run at once, even while the member leaves. */
   readonly responses?: Readonly<Record<string, (fields: Fields) => void>>
+  /** Like the extension's method of this name, for what a command has begun. */
+  awaitsResponses?(): boolean
 }
 
 /** A feature of `tutti pipe` with options, commands and events of its own. `extensions.ts` lists them. */
@@ -44,6 +48,8 @@ export interface PipeExtension<Flags = object> {
   addOptions?(command: Command): void
   /** Further options for `join`. Throws ERR_TUTTI_OPTION for wrong usage. */
   joinOptions?(flags: Flags): JoinOptions
+  /** Whether the group may come to wait for a response of the program. The pipe must then keep reading its input. */
+  awaitsResponses?(flags: Flags): boolean
   /** Called when `join` has resolved. */
   open(pipe: Pipe, flags: Flags): PipeCommands
 }

@@ -1,4 +1,5 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { fstatSync } from 'node:fs'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { type Group, type JoinOptions, join, TuttiError, type Waiting } from 'tutti'
 import { deferred } from '../../base/async.js'
@@ -29,7 +30,7 @@ const LEFT_CODES = ['ERR_TUTTI_LEFT', 'ERR_TUTTI_ABORTED']
 /** The process around a session: it joins the group, reads standard input, handles signals, and leaves in time. */
 export class PipeMember {
   readonly #output: EventOutput
-  readonly #flags: object
+  readonly #flags: { readonly state?: boolean }
   readonly #input = process.stdin
   readonly #splitter = new LineSplitter(LINE_BYTES_MAX)
   readonly #early = new EarlyInput()
@@ -39,10 +40,11 @@ export class PipeMember {
   #awaitsLargeMessage = false
   #isLeaving = false
   #isWaitingForReader = false
+  #isInterrupted = false
   readonly #failed = deferred<never>()
 
   /** @param flags  the command-line flags, for the extensions */
-  constructor(output: EventOutput, flags: object) {
+  constructor(output: EventOutput, flags: { readonly state?: boolean }) {
     this.#flags = flags
     this.#output = output
   }
@@ -62,6 +64,7 @@ export class PipeMember {
     this.#input.on('data', (chunk: Buffer) => this.#read(this.#splitter.push(chunk)))
     this.#input.on('end', () => {
       this.#read(this.#splitter.end())
+      this.#session?.onInputEnd()
       if (!stays) this.#leave()
     })
     this.#input.on('error', error => this.#failed.reject(error))
@@ -78,6 +81,18 @@ export class PipeMember {
     )
     const shortfall = this.#session?.shortfall
     if (shortfall) throw shortfall
+  }
+
+  /** After `run`: the part of the input that has had no effect, if the program may not know of it. */
+  get unfinished(): TuttiError | undefined {
+    const input = this.#input
+    if (this.#isInterrupted && !input.readableEnded && (input.readableLength > 0 || fstatSync(input.fd).isFile()))
+      return new TuttiError('ERR_TUTTI_ABORTED', 'interrupted before the end of the input')
+    if (this.#session?.untracked === undefined) return undefined
+    const { count, first } = this.#session.untracked
+    const which =
+      count === 1 ? 'a command without an `id` has failed' : `${count} commands without an \`id\` have failed`
+    return new TuttiError(first.code, `${which}: ${first.message}`)
   }
 
   /**
@@ -118,9 +133,11 @@ export class PipeMember {
 
   #meet(group: Group, state: PipeState | undefined): void {
     if (this.#session !== null) return
-    this.#session = new PipeSession(group, this.#output, state, () => this.#readOn())
+    const isPrompting = this.#flags.state === true || EXTENSIONS.some(each => each.awaitsResponses?.(this.#flags))
+    this.#session = new PipeSession(group, this.#output, state, () => this.#readOn(), isPrompting)
     this.#met.resolve(group)
     this.#early.handTo(this.#session)
+    if (this.#input.readableEnded) this.#session.onInputEnd()
     if (this.#isLeaving) this.#session.leave()
     this.#readOn()
   }
@@ -169,6 +186,7 @@ export class PipeMember {
 
   /** Handles a signal. A member that has not joined yet stops joining, even if commands wait to be sent. */
   readonly #stop = (): void => {
+    this.#isInterrupted = true
     this.#leave()
     if (this.#session === null) this.#stopJoining.abort()
     setTimeout(() => this.#giveUp(SEND_MS_MAX), SEND_MS_MAX)

@@ -36,25 +36,34 @@ export type PipeGroup = Pick<Group, 'self' | 'view' | 'send' | 'tell' | 'leave' 
   Pick<EventEmitter<GroupEvents>, 'on'> &
   AsyncIterable<GroupEvent>
 
-/** Bounds on the commands held before the first view. Further ones are refused. */
+/** Bounds on the commands held before the first view. */
 export const HELD_COMMANDS_MAX = 10_000
 export const HELD_BYTES_MAX = 64 * 1_048_576
 /** Bounds on the messages that were passed to the group and not accepted yet. */
 const OUTSTANDING_MAX = 1_024
 const OUTSTANDING_BYTES_MAX = 1_048_576
 
+type Failure = Pick<TuttiError, 'code' | 'message'>
 type Transmission = SendCommand | TellCommand
 
 /**
  * Connects a member to a pipe: passes commands to the group and writes the group's events. All queues are bounded.
  * While `isBusy`, the caller reads no more input. Messages that the reader has not read yet stay in the group, where
  * flow control then slows the senders.
+ *
+ * A response of the program, such as a snapshot or a vote, may lie behind any number of commands. So a pipe that can
+ * wait for one does not pause for commands that may wait for it in turn. It refuses those beyond the bounds.
  */
 export class PipeSession {
   readonly #group: PipeGroup
   readonly #output: EventOutput
   readonly #state: PipeState | undefined
   readonly #onIdle: () => void
+  /** The flags of the pipe ask for responses. */
+  readonly #isPrompting: boolean
+  readonly #inputEnd = new AbortController()
+  /** The commands without an `id` that have failed. A script that sends such commands sees only the exit code. */
+  untracked: { count: number; readonly first: Failure } | undefined
   /** Whether this member has its first view. */
   hasBegun = false
   #queue: Queued[] = []
@@ -88,8 +97,16 @@ export class PipeSession {
    * @param group  may still be waiting for its first view
    * @param state  the program's state, if it has one
    * @param onIdle  called when the caller may read more input
+   * @param isPrompting  whether the group may come to wait for a response of the program
    */
-  constructor(group: PipeGroup, output: EventOutput, state: PipeState | undefined, onIdle: () => void) {
+  constructor(
+    group: PipeGroup,
+    output: EventOutput,
+    state: PipeState | undefined,
+    onIdle: () => void,
+    isPrompting: boolean,
+  ) {
+    this.#isPrompting = isPrompting
     this.#group = group
     this.#state = state
     this.#asides = new PipeAsides(group)
@@ -113,7 +130,16 @@ export class PipeSession {
   }
 
   get isBusy(): boolean {
-    return this.#output.isFull || (this.hasBegun && this.#queueAt < this.#queue.length)
+    if (this.#output.isFull) return true
+    return this.hasBegun ? this.#queueAt < this.#queue.length : this.#mayPause && this.#holdsTooMuch(0)
+  }
+
+  get #mayPause(): boolean {
+    return !this.#isPrompting && !this.#extensions?.awaitsResponses
+  }
+
+  #holdsTooMuch(moreBytes: number): boolean {
+    return this.#queue.length >= HELD_COMMANDS_MAX || this.#queueBytes + moreBytes > HELD_BYTES_MAX
   }
 
   get isLeaving(): boolean {
@@ -122,7 +148,11 @@ export class PipeSession {
 
   read(line: InputLine): void {
     if ('text' in line) this.#execute(parseCommand(line.text, this.#output.numbers.has))
-    else this.#output.failure(badCommand(line.fault))
+    else this.#fail(badCommand(line.fault), undefined)
+  }
+
+  onInputEnd(): void {
+    this.#inputEnd.abort()
   }
 
   /** Opens the extensions. Call it when `join` has resolved, and before `follow`. */
@@ -133,7 +163,9 @@ export class PipeSession {
     const event = (name: string, fields?: object): void => this.#asides.add(() => eventNow(name, fields))
     const drained = (): Promise<void> => this.#output.drained()
     const unreadBytes = (): number => this.#output.unreadBytes
-    this.#extensions = new ExtensionHost({ event, eventNow, drained, unreadBytes, leaving: this.#leaving.signal }, open)
+    const signals = { leaving: this.#leaving.signal, inputEnd: this.#inputEnd.signal }
+    const pipe = { event, eventNow, drained, unreadBytes, ...signals }
+    this.#extensions = new ExtensionHost(pipe, open, (error, id) => this.#noteFailure(error, id))
   }
 
   /** Writes the group's events, from the first view until this member has left. Rejects if the output is closed. */
@@ -174,7 +206,7 @@ export class PipeSession {
   }
 
   #lost(sent: Sent, error: TuttiError): void {
-    this.#output.failure(error, this.#ids.get(sent))
+    this.#fail(error, this.#ids.get(sent))
     // The error was the final event of this message, so drop its `sent` event.
     const held = this.#heldSent.find(held => held.sent === sent)
     if (held === undefined) return
@@ -218,9 +250,9 @@ export class PipeSession {
   }
 
   #execute(command: MessageCommand): void {
-    if (command.op === 'refused') return this.#output.failure(command, command.id)
+    if (command.op === 'refused') return this.#fail(command, command.id)
     if (command.op === 'leave') return this.leave()
-    if (command.op === 'reform') return this.#attempt(async () => this.#group.reform())
+    if (command.op === 'reform') return this.#reform()
     if (command.op === 'snapshot') {
       const fault = this.#state
         ? this.#state.answer(command)
@@ -228,16 +260,17 @@ export class PipeSession {
       return fault && this.#output.failure(fault)
     }
     if (command.op === 'extension' && this.#extensions?.respond(command)) return
-    if (command.op === 'checkpoint') return this.#attempt(() => this.#checkpoint(command), command.id)
+    if (command.op === 'checkpoint')
+      return void this.#checkpoint(command).catch(error => this.#fail(commandError(error), command.id))
     if (this.isLeaving) {
       const message = 'this member is leaving the group and accepts no more commands'
-      return this.#output.failure({ code: 'ERR_TUTTI_LEFT', message }, command.id)
+      return this.#fail({ code: 'ERR_TUTTI_LEFT', message }, command.id)
     }
     const bytes = sizeOf(command)
-    if (!this.hasBegun && (this.#queue.length >= HELD_COMMANDS_MAX || this.#queueBytes + bytes > HELD_BYTES_MAX)) {
+    if (!this.hasBegun && !this.#mayPause && this.#holdsTooMuch(bytes)) {
       const bounds = `${HELD_COMMANDS_MAX} commands or ${HELD_BYTES_MAX} bytes`
       const message = `more than ${bounds} before the first view: wait for the \`view\` event before sending more`
-      return this.#output.failure({ code: 'ERR_TUTTI_OVERFLOW', message }, command.id)
+      return this.#fail({ code: 'ERR_TUTTI_OVERFLOW', message }, command.id)
     }
     this.#queue.push(command)
     this.#queueBytes += bytes
@@ -248,13 +281,14 @@ export class PipeSession {
     if (!this.hasBegun) return
     while (this.#queueAt < this.#queue.length) {
       if (this.#outstanding.size >= OUTSTANDING_MAX || this.#outstandingBytes >= OUTSTANDING_BYTES_MAX) return
+      if (this.#queue[this.#queueAt].op === 'extension' && this.#extensions!.isFull && this.#mayPause) return
       const command = this.#queue[this.#queueAt++]
       this.#queueBytes -= sizeOf(command)
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
       else if (command.op === 'extension')
         this.#extensions!.run(command, this.#cancellation.signal).then(() => {
           this.results++
-          this.#leaveIfDrained()
+          this.#pump()
         })
       else this.#transmit(command)
     }
@@ -297,7 +331,7 @@ export class PipeSession {
     const write = () => {
       if (!this.#outstanding.has(command)) return
       if (isGivenUp) this.#unsent(command, this.#cancellation.signal.reason)
-      else this.#output.failure(error, command.id)
+      else this.#fail(error, command.id)
       this.#settle(command)
     }
     // The cause is written first, for example the view without the receiver, or the exclusion of this member.
@@ -368,8 +402,23 @@ export class PipeSession {
     this.#output.event('checkpointed', { index, id })
   }
 
-  #attempt(act: () => Promise<void>, id?: string): void {
-    act().catch(error => this.#output.failure(commandError(error), id))
+  #reform(): void {
+    try {
+      this.#group.reform()
+    } catch (error) {
+      this.#output.failure(commandError(error))
+    }
+  }
+
+  #fail(error: Failure, id: string | undefined): void {
+    this.#output.failure(error, id)
+    this.#noteFailure(error, id)
+  }
+
+  #noteFailure(error: Failure, id: string | undefined): void {
+    if (id !== undefined) return
+    this.untracked ??= { count: 0, first: error }
+    this.untracked.count++
   }
 }
 

@@ -19,7 +19,7 @@ export const topicsExtension: PipeExtension<TopicFlags> = {
   },
 
   addOptions(command) {
-    command.option('--bus <name>', 'name of the bus for publish and subscribe (default: bus)')
+    command.option('--bus <name>', 'name of the bus for topics and their requests (default: bus)')
   },
 
   open(pipe, flags) {

@@ -50,6 +50,8 @@ export const transactionsExtension: PipeExtension<TransactionFlags> = {
     return {}
   },
 
+  awaitsResponses: ({ participant }) => participant === true,
+
   open(pipe, { transactions: name, participant, protocol, prepareTimeout: prepareMsMax }) {
     if (name === undefined) return {}
     const program = new ProgramParticipant(pipe)

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { Command } from 'commander'
 import { type Observer, openObserver } from 'tutti'
 import { type Overview, observePage, watch } from 'tutti/observe'
-import { endWithReader, FAILED } from '../exit.js'
+import { FAILED } from '../exit.js'
 import { isAddress } from '../host-header.js'
 import { addNetworkOptions, type NetworkFlags, networkOptionsOf, wholeNumber } from '../member-options.js'
 import { LiveBlock, printable } from '../terminal.js'
@@ -39,7 +39,6 @@ Example:
   tutti top orders`,
     )
   return addNetworkOptions(command).action(async (group: string, flags: TopFlags) => {
-    endWithReader()
     const observer = await openObserver(group, networkOptionsOf(flags))
     if (flags.web !== undefined) return serve(observer, flags.web === true ? WEB_PORT : flags.web)
     if (process.stdout.isTTY && !flags.json) return showLive(observer)

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { createReadStream } from 'node:fs'
+import { createReadStream, readdirSync, rmSync } from 'node:fs'
 import { lstat, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { optionError, TuttiError } from '../../base/errors.js'
@@ -9,7 +9,7 @@ import { isLogFile } from '../../log/segment.js'
 import { openDirectory, readDirectory } from './file-disk.js'
 
 const READ_BYTES = 1_048_576
-/** The folder in a log's directory in which a restored log is built. */
+/** The folder in a log's directory in which a restored or salvaged log is built. */
 const DRAFT = 'restoring'
 
 export async function* readBackupFile(path: string): AsyncGenerator<Uint8Array> {
@@ -32,8 +32,8 @@ export async function writeBackupFile(
 ): Promise<BackupSummary> {
   await refuseExisting(path)
   const draft = `${path}.${randomBytes(4).toString('hex')}.tmp`
-  const file = await open(draft, 'wx', 0o600).catch(cause => Promise.reject(unwritable(path, cause)))
-  try {
+  const write = async (): Promise<BackupSummary> => {
+    const file = await open(draft, 'wx', 0o600)
     await writeFile(file, bytes)
       .then(() => file.sync())
       .finally(() => file.close())
@@ -43,10 +43,10 @@ export async function writeBackupFile(
     const parent = await readDirectory(dirname(path))
     await parent.sync().finally(() => parent.release())
     return summary
-  } catch (error) {
-    await rm(draft, { force: true })
-    throw (error as NodeJS.ErrnoException).syscall === undefined ? error : unwritable(path, error)
   }
+  return undoingOnFailure(() => removeNow(draft), write).catch(error => {
+    throw (error as NodeJS.ErrnoException).syscall === undefined ? error : unwritable(path, error)
+  })
 }
 
 async function refuseExisting(path: string): Promise<void> {
@@ -63,24 +63,46 @@ const unwritable = (path: string, cause: unknown): TuttiError =>
  * Creates a log in a directory that has none. `fill` writes it in a folder there, so a failure leaves no part of it.
  * @throws TuttiError  ERR_TUTTI_OPTION if there is a log, ERR_TUTTI_LOG_LOCKED if a member uses it
  */
-export async function createLogDirectory(dir: string, fill: (draft: string) => Promise<void>): Promise<void> {
+export async function createLogDirectory<T>(dir: string, fill: (draft: string) => Promise<T>): Promise<T> {
   const disk = await naming({ path: dir }, '', () => openDirectory(dir))
   const draft = join(disk.path, DRAFT)
+  const removeAll = (): void => {
+    for (const name of [...readdirSync(disk.path).filter(isLogFile).sort(), DRAFT]) removeNow(join(disk.path, name))
+  }
   try {
     if ((await readdir(disk.path)).some(isLogFile)) {
       const remedy = `Use another directory, or move that log aside with \`tutti log ${dir} --adopt\`.`
       throw optionError(`${dir} has a log already, which is never overwritten. ${remedy}`)
     }
-    // An earlier attempt may have been killed.
-    await rm(draft, { recursive: true, force: true })
-    await mkdir(draft)
-    await fill(draft)
-      .then(() => moveUp(disk, draft))
-      .finally(() => rm(draft, { recursive: true, force: true }))
+    return await undoingOnFailure(removeAll, async () => {
+      // An earlier attempt may have been killed.
+      await rm(draft, { recursive: true, force: true })
+      await mkdir(draft)
+      const result = await fill(draft)
+      await moveUp(disk, draft)
+      await rm(draft, { recursive: true, force: true })
+      return result
+    })
   } finally {
     await disk.release()
   }
 }
+
+/** Calls `undo` if `act` fails, or if the process exits before `act` has ended. */
+async function undoingOnFailure<T>(undo: () => void, act: () => Promise<T>): Promise<T> {
+  process.once('exit', undo)
+  try {
+    return await act()
+  } catch (error) {
+    undo()
+    throw error
+  } finally {
+    process.off('exit', undo)
+  }
+}
+
+/** A write that is still under way may add a file to the folder, hence the retries. */
+const removeNow = (path: string): void => rmSync(path, { recursive: true, force: true, maxRetries: 5 })
 
 /**
  * The first segment comes last. Until then the log counts as damaged, so a crash meanwhile leaves none that looks

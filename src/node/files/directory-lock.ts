@@ -13,6 +13,9 @@ const LOCK = /^lock-[0-9a-f]{16}$/
 /** libuv's flag for a file that Windows shares with no other handle. Node.js passes it on, but does not export it. */
 const UV_FS_O_EXLOCK = 0x10000000
 
+/** How a file system refuses a socket. Linux answers EPERM for FAT and exFAT. */
+const NO_SOCKETS = ['ENOTSUP', 'EOPNOTSUPP', 'EPERM']
+
 type Unlock = () => Promise<void>
 
 /**
@@ -56,7 +59,9 @@ async function lockWithFile(path: string): Promise<Unlock> {
  * @param base  a path of the same directory that is short enough for sockets
  */
 async function lockWithSocket(path: string, base: string, name: string): Promise<Unlock> {
-  const close = await listen(join(base, `${name}.new`))
+  const close = await listen(join(base, `${name}.new`)).catch(error => {
+    throw NO_SOCKETS.includes(error.code) ? withoutSockets(path, error) : error
+  })
   const unlock = async (): Promise<void> => {
     await unlink(join(path, name)).catch(ignoreMissing)
     await close()
@@ -82,6 +87,14 @@ async function listen(path: string): Promise<Unlock> {
   await once(server.listen({ path, exclusive: true }), 'listening')
   return () => new Promise(resolve => server.close(() => resolve()))
 }
+
+const withoutSockets = (path: string, cause: NodeJS.ErrnoException): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_LOG',
+    `The log in ${path} cannot be locked, because no Unix socket can be created there (${cause.code}). ` +
+      'Put the log on another file system. Windows drives in WSL, exFAT and some shared folders have no sockets.',
+    { cause },
+  )
 
 const locked = (path: string): TuttiError =>
   new TuttiError(

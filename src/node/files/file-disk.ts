@@ -1,6 +1,7 @@
 import { constants } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { TuttiError } from '../../base/errors.js'
 import { type Disk, type DiskEntry, type DiskFile, logError } from '../../log/disk.js'
 import { isLogFile } from '../../log/segment.js'
 import { lockDirectory } from './directory-lock.js'
@@ -20,12 +21,22 @@ export async function openDirectory(dir: string, wantsThread = false): Promise<F
   try {
     await mkdir(path, { recursive: true })
     fd = await calls.call('open', path, constants.O_DIRECTORY)
+    if (wantsThread && calls === POOL_CALLS && 'permission' in process) await checkMaySync(path, fd)
     return new FileDisk(path, fd, await lockDirectory(path, fd), calls)
   } catch (error) {
     if (fd !== undefined) await calls.call('close', fd)
     await calls.end()
     throw error
   }
+}
+
+/** The permission model of recent Node.js versions refuses every sync, except on the log's own thread. */
+async function checkMaySync(path: string, fd: number): Promise<void> {
+  await POOL_CALLS.call('fsync', fd).catch(cause => {
+    if (cause.code !== 'ERR_ACCESS_DENIED') return
+    const problem = `The log in ${path} cannot be synced to disk under the permission model of this Node.js version`
+    throw new TuttiError('ERR_TUTTI_LOG', `${problem}. Start Node.js with --allow-worker.`, { cause })
+  })
 }
 
 /** Opens a directory to read the log in it, which another process may be writing. */

@@ -9,7 +9,7 @@ const SHORT_LIVED = ['large-file/send.mjs', 'transactions/shop.mjs', 'voting/quo
 
 test('every example that keeps running exits when its member ends', () => {
   const members = filesIn('examples', /\.m?js$/).filter(path => /\bjoin\b.* from 'tutti'/.test(textOf(path)))
-  const others = members.filter(path => !textOf(path).includes('setImmediate(process.exit, 1)'))
+  const others = members.filter(path => !textOf(path).includes('exitOnFailure: true'))
   expect(others.sort()).toEqual(SHORT_LIVED.map(file => `examples/${file}`))
 })
 

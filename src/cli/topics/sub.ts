@@ -1,0 +1,68 @@
+import { Command } from 'commander'
+import { TuttiError } from 'tutti'
+import type { TopicMessage } from 'tutti/bus'
+import { abortable } from '../../base/async.js'
+import { hasCode } from '../../base/errors.js'
+import { checkPattern } from '../../integrations/bus/patterns.js'
+import { FAILED, report } from '../exit.js'
+import { atLeast } from '../member-options.js'
+import { writeLine } from '../output.js'
+import { print, printable } from '../terminal.js'
+import { toJson } from '../values.js'
+import { addBusOptions, type BusFlags, JOINS_WITHOUT_VOTE, withBus } from './visitor.js'
+
+interface SubFlags extends BusFlags {
+  readonly count?: number
+  readonly json?: boolean
+}
+
+export function subCommand(): Command {
+  const command = new Command('sub')
+    .description('print the messages of the topics that match a pattern')
+    .argument('<group>', 'name of the group')
+    .argument('<pattern>', "a topic, in which * matches one token, and a final > the rest; quote it, as in 'orders.>'")
+    .option('--count <n>', 'exit after this many messages (default: run until Ctrl-C or SIGTERM)', atLeast(1))
+    .option('--json', 'print one JSON object for each message')
+    .addHelpText(
+      'after',
+      `
+${JOINS_WITHOUT_VOTE}
+Publishers wait while the output is not read.
+
+Example:
+  tutti sub shop 'prices.*'`,
+    )
+  return addBusOptions(command).action(subscribe)
+}
+
+async function subscribe(group: string, pattern: string, flags: SubFlags): Promise<void> {
+  const { count, json } = flags
+  checkPattern(pattern)
+  let printed = 0
+  const missed = (): void => {
+    print(['tutti: this member was cut off from the group, and may have missed messages'], process.stderr)
+    process.exitCode = FAILED
+  }
+  try {
+    await withBus(group, flags, Number.POSITIVE_INFINITY, async ({ bus, stopped }) => {
+      const subscription = bus.subscribe(pattern, { missed, signal: stopped })
+      print([`tutti: subscribed to ${printable(pattern)}`], process.stderr)
+      for await (const message of subscription) {
+        await abortable(writeLine(json ? jsonLine(message) : textLine(message)), stopped)
+        if (++printed === count) return
+      }
+      throw new TuttiError('ERR_TUTTI_LEFT', `this member has had to leave the group ${group}`)
+    })
+  } catch (error) {
+    if (!hasCode(error, 'ERR_TUTTI_ABORTED')) throw error
+    // Exit explicitly, because output that nobody reads would keep the process alive.
+    const isDone = count === undefined && process.stdout.writableLength === 0
+    const shortfall = `${(error as Error).message} after ${printed}${count === undefined ? '' : ` of ${count}`} messages`
+    process.exit(isDone ? undefined : report(new TuttiError('ERR_TUTTI_ABORTED', shortfall)))
+  }
+}
+
+const textLine = ({ topic, data }: TopicMessage): string => `${printable(topic)} ${toJson(data ?? null)}`
+
+const jsonLine = ({ topic, data, from, retained }: TopicMessage): string =>
+  toJson({ topic, data: data ?? null, from: from.name, retained })
