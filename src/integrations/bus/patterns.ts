@@ -20,7 +20,11 @@ export function checkRetainedTopic(topic: string): void {
     throw wrong(`a retained topic cannot have a wildcard: ${inspect(topic)}`)
 }
 
+/** A token that is empty or a wildcard. */
+const UNFIT_TOKEN = /(?:^|\.)[*>]?(?:\.|$)/
+
 export function checkRequestTopic(topic: string): void {
+  if (typeof topic === 'string' && !UNFIT_TOKEN.test(topic)) return
   if (tokensOf('the topic of a request', topic).some(isWildcard))
     throw wrong(`the topic of a request cannot have a wildcard: ${inspect(topic)}`)
 }

@@ -32,7 +32,7 @@ import { Membership } from '../membership/membership.js'
 import { highestBallot } from '../membership/restart/restart-rules.js'
 import { Sightings } from '../membership/sightings.js'
 import { NO_STATES } from '../membership/state-port.js'
-import { APPLICATION, type Lane } from '../multicast/lane.js'
+import { APPLICATION, type Lane, SERVICE } from '../multicast/lane.js'
 import { environmentOf } from '../view/environment.js'
 import type { EventLoopMonitor } from '../view/event-loop-monitor.js'
 import { ParkedBytes } from '../view/parked-bytes.js'
@@ -285,7 +285,8 @@ export class Engine {
   #submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
     if (to !== null) this.#shortPath = null
     if (to === this.self.incarnation) return this.#direct.sendToSelf(data, messageClass, lane) ? TAKEN : REFUSED
-    const out = to === null ? this.#views.current?.out : this.#direct.to(to)?.out
+    const stream = to === null ? undefined : this.#direct.to(to)
+    const out = to === null ? this.#views.current?.out : stream?.out
     if (out === undefined) {
       if (to === null) this.#views.onRefused()
       return REFUSED
@@ -293,6 +294,7 @@ export class Engine {
     const wasHeld = out.isHeld
     const fate = out.submit(data, messageClass, lane)
     if (fate !== REFUSED) this.counters.messagesOut++
+    if (fate === TAKEN && lane === SERVICE) stream?.onServiceMessage()
     if (fate !== TAKEN && out.isHeld && !wasHeld && !out.isWedged) this.counters.windowClosings++
     return fate
   }

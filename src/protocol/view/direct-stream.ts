@@ -45,6 +45,12 @@ const BUFFER_SHARE = 8
 /** Matches the time for which a member of a view may NACK one packet before it is excluded. */
 const STARVED_MS = 3_500
 
+/**
+ * So many requests or replies leave before the turn ends. The peer then works on them while this member makes the next
+ * ones. Otherwise all open requests would travel together, and each of the two members would be idle half of the time.
+ */
+const BURST_MESSAGES = 32
+
 /** A direct stream has two members: this one and its peer. In frames the sender's packets always have rank 0. */
 const SELF = 0
 const PEER = 1
@@ -88,6 +94,8 @@ export class DirectStream {
   readonly #tailProbe = new TailProbe()
   /** The last packet that the tail probe knows of. */
   #probed: number
+  /** The messages of services that have been accepted since the last packets left. */
+  #burst = 0
   /** A packet has requested a report on its arrival. */
   #isRequested = false
   /** At the peer's last tail probe: the packet before the first gap, and for how long the peer has probed it. */
@@ -173,6 +181,11 @@ export class DirectStream {
     return Math.min(this.#tailProbe.deadlineMs, this.#recovery.deadlineMs, this.out.deadlineMs)
   }
 
+  /** A message of a service has been accepted. */
+  onServiceMessage(): void {
+    if (++this.#burst >= BURST_MESSAGES) this.#emit()
+  }
+
   onData(slab: Slab, at: number, nowMs: number): void {
     const { bytes } = slab
     const { incoming } = this
@@ -215,8 +228,7 @@ export class DirectStream {
     const { out, incoming } = this
     const { control, bulkStreams, eventLoop } = this.#environment
     if (out.beginTurn(nowMs)) this.#onPacked()
-    out.closePacket()
-    out.emit()
+    this.#emit()
     if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
       const packets = distance(out.window.last, this.#probed)
       this.#probed = out.window.last
@@ -242,6 +254,12 @@ export class DirectStream {
       if (out.consumed.min === out.window.last && !out.isFlowHeld) this.#tailProbe.stop()
       else control(this.peer.endpoint, this.outTag, { announce: { last: out.window.last } })
     }
+  }
+
+  #emit(): void {
+    this.#burst = 0
+    this.out.closePacket()
+    this.out.emit()
   }
 
   #watchGap(nowMs: number): void {
