@@ -134,6 +134,7 @@ const LAYERS = {
   sim: {
     layers: [
       ...BELOW_RUNTIME,
+      'pattern-tree',
       'seal',
       'paxos',
       'commit',

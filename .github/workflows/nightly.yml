@@ -25,6 +25,7 @@ jobs:
           - calls
           - streams
           - topics
+          - requests
           - transactions
           - shards
           - entries

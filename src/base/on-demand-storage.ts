@@ -4,8 +4,8 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 const IDLE_MS = 500
 
 /**
- * An `AsyncLocalStorage` that is enabled only while some code needs it. Before Node.js 24, an enabled storage slows down
- * every promise of the process.
+ * An `AsyncLocalStorage` that is enabled only while some code needs it. Before Node.js 24, an enabled storage slows
+ * down every promise of the process.
  */
 export class OnDemandStorage<Value> {
   readonly #storage = new AsyncLocalStorage<Value>()

@@ -24,6 +24,7 @@ import {
   replayOf,
   runWorkload,
   type ScheduleOptions,
+  requestsWorkload,
   shardsWorkload,
   stateWorkload,
   streamsWorkload,
@@ -47,6 +48,7 @@ const WORKLOAD_OF = {
   calls: callsWorkload,
   streams: streamsWorkload,
   topics: topicsWorkload,
+  requests: requestsWorkload,
   transactions: transactionsWorkload,
   shards: shardsWorkload,
   entries: entriesWorkload,
@@ -144,6 +146,7 @@ Examples:
   tutti sim --workload streams --seeds 100     streams that are cut short
   tutti sim --workload shards --seeds 100      shards, ifAvailable and metadata
   tutti sim --workload topics --seeds 100      patterns and retained values
+  tutti sim --workload requests --seeds 100    requests by topic
   tutti sim --workload backpressure            backlogs and slow readers
   tutti sim --check trace.jsonl                check a recorded trace
 

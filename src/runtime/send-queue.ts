@@ -115,7 +115,7 @@ export class SendQueue {
     })
   }
 
-  /** Submits a message that is not safe, without a promise. Returns false, and does nothing, if it would have to wait. */
+  /** Submits a message that is not safe, without a promise. Returns false if it would have to wait. */
   offer(data: Uint8Array, messageClass: number, lane: Lane): boolean {
     if (this.length > 0 || this.#partial.length > 0) return false
     const result = this.#submit(data, messageClass, lane)

@@ -549,7 +549,8 @@ export class Simulation {
 
 /**
  * Removes the options that do not apply here. A simulated process receives no signals and cannot exit, so `leaveOn`
- * and `exitOnFailure` need no warning. `faults` does, because a test without its faults would pass for the wrong reason.
+ * and `exitOnFailure` need no warning. `faults` does, because a test without its faults would pass for the wrong
+ * reason.
  */
 function simulated({ leaveOn: _, exitOnFailure: __, faults, ...options }: JoinOptions): JoinOptions {
   if (faults !== undefined) warnOfIgnoredOption('sim.join', 'faults', 'use sim.impair')

@@ -39,7 +39,7 @@ interface Job {
 }
 
 /** Runs the handler of one channel: one request at a time, each after the messages that precede it. */
-export class Responder {
+export class CallResponder {
   /** Resolves when this member is in the electorate. */
   readonly opened = deferred<void>()
   readonly #handler: CallHandler

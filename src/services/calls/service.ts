@@ -19,7 +19,7 @@ import { Call, type DissentListener } from './call.js'
 import { Caller } from './caller.js'
 import { waitingChannels } from './nesting.js'
 import { ANSWER_OVERHEAD_BYTES, AnswerStatus, decode, encode, type RequestPayload } from './payload.js'
-import { Responder, type ResponderHost } from './responder.js'
+import { CallResponder, type ResponderHost } from './responder.js'
 import { CallRoster } from './roster.js'
 import type { Answer, AnswerOptions, CallHandler, CallOptions, CallReply } from './types.js'
 
@@ -40,7 +40,7 @@ interface Enrollment {
   hasAskedCensus: boolean
   lastList: number
   /** This member's lists of handlers that are not delivered yet, by number. */
-  readonly announcing: Map<number, Responder[]>
+  readonly announcing: Map<number, CallResponder[]>
   /** This member has had the state, so it may be an elector. */
   isEligible: boolean
 }
@@ -54,7 +54,7 @@ export class Calls implements Service, ResponderHost {
   readonly #roster = new CallRoster()
   readonly #caller: Caller
   /** By tag. */
-  readonly #responders = new Map<number, { readonly responder: Responder; readonly detach: () => void }>()
+  readonly #responders = new Map<number, { readonly responder: CallResponder; readonly detach: () => void }>()
   #enrollment: Enrollment | undefined
   #lastId = 0
   #isWatching = false
@@ -102,7 +102,7 @@ export class Calls implements Service, ResponderHost {
     if (typeof handler !== 'function') throw optionError('the handler must be a function')
     if (this.#responders.has(tag))
       throw optionError('there is a handler already. Abort its signal first, or use another channel')
-    const responder = new Responder(handler, events, this)
+    const responder = new CallResponder(handler, events, this)
     this.#responders.set(tag, { responder, detach: onAbort(signal, () => this.stopAnswering(tag, aborted(signal!))) })
     this.#enroll(this.#enrollment)
     return responder.opened.promise

@@ -7,18 +7,18 @@ import { HEADER_BYTES, NO_LISTENER, REPLY } from './messages.js'
 import type { OutgoingRequests } from './outgoing.js'
 import { OutgoingRequest } from './outgoing-request.js'
 import { Reply } from './request.js'
-import type { Route } from './route.js'
+import type { RequestRoute } from './route.js'
 
 /** A call of `ask`: a request to one channel of one member. */
 export class Ask extends OutgoingRequest {
   readonly reply: Promise<Reply>
-  readonly route: Route
+  readonly route: RequestRoute
   readonly #outgoing: OutgoingRequests
   #resolve!: (reply: Reply) => void
   #reject!: (error: TuttiError) => void
   #detach = NOTHING
 
-  constructor(outgoing: OutgoingRequests, route: Route, frame: Uint8Array) {
+  constructor(outgoing: OutgoingRequests, route: RequestRoute, frame: Uint8Array) {
     super(frame)
     this.route = route
     this.#outgoing = outgoing

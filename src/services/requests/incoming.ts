@@ -21,7 +21,7 @@ const runs = new OnDemandStorage<ListenerRun>()
 export const currentRun = (): ListenerRun | undefined => runs.current
 
 /** A member that sends requests to this one. */
-export class Caller {
+export class RemoteCaller {
   /** The number of its last request that has arrived. */
   lastId: number | undefined
   /** How many of its requests have not been answered. */
@@ -71,11 +71,11 @@ export class Caller {
 /** A request of another member, until its answer. */
 export class IncomingRequest implements RequestEnding {
   readonly from: Member
-  readonly #caller: Caller
+  readonly #caller: RemoteCaller
   readonly #id: number
   #run: ListenerRun | undefined
 
-  constructor(from: Member, caller: Caller, id: number) {
+  constructor(from: Member, caller: RemoteCaller, id: number) {
     this.from = from
     this.#caller = caller
     this.#id = id

@@ -5,14 +5,14 @@ import { listed } from '../../base/prose.js'
 import type { AwaitedCall } from '../../runtime/unread/loop-calls.js'
 import { REPORT_AFTER_MS, type Waiting } from '../../runtime/wait-monitor.js'
 import { currentRun, type ListenerRun } from './incoming.js'
-import { OPEN_REQUESTS_MAX, type Route, type Target } from './route.js'
+import { OPEN_REQUESTS_MAX, type RequestRoute, type RequestTarget } from './route.js'
 
 /** Where a request is: in a queue at its caller, or on its way to a target. */
 export type Place =
   | { readonly is: 'queued'; readonly queue: { delete(request: OutgoingRequest): void } }
   | {
       readonly is: 'sent'
-      readonly target: Target
+      readonly target: RequestTarget
       readonly id: number
       /** Takes the message back while it waits for the window. */
       withdrawal: AbortController | undefined
@@ -38,13 +38,13 @@ export abstract class OutgoingRequest implements AwaitedCall {
   }
 
   /** The targets that can take the request now. */
-  abstract get route(): Route
+  abstract get route(): RequestRoute
 
   /** The reply or the failure that the target has sent. */
-  abstract onAnswer(kind: number, message: Message<'told'>, target: Target): void
+  abstract onAnswer(kind: number, message: Message<'told'>, target: RequestTarget): void
 
   /** The request did not reach that target, and never will. */
-  abstract onUndelivered(error: TuttiError, target: Target): void
+  abstract onUndelivered(error: TuttiError, target: RequestTarget): void
 
   /** The target has declared that it will not run the request. */
   abstract onRefused(): void

@@ -9,7 +9,7 @@ import type { ListenerRun } from './incoming.js'
 import { writeHeader } from './messages.js'
 import type { OutgoingRequest, Place } from './outgoing-request.js'
 import { RequestQueue } from './request-queue.js'
-import { Callee, type Route, type Target } from './route.js'
+import { Callee, type RequestRoute, type RequestTarget } from './route.js'
 
 const POLL_MS = 500
 
@@ -24,7 +24,7 @@ export class OutgoingRequests {
   readonly #context: MemberContext
   /** By incarnation. */
   readonly #callees = new Map<string, Callee>()
-  readonly #queues = new Map<Route, Map<ListenerRun | undefined, RequestQueue>>()
+  readonly #queues = new Map<RequestRoute, Map<ListenerRun | undefined, RequestQueue>>()
   /** The requests that wait for `#reroute`. */
   readonly #returned = new Set<OutgoingRequest>()
   #areRoutesStale = false
@@ -114,7 +114,7 @@ export class OutgoingRequests {
     return [...this.#returned, ...queued].sort((a, b) => a.position - b.position)
   }
 
-  #queuedOn(route: Route): OutgoingRequest[] {
+  #queuedOn(route: RequestRoute): OutgoingRequest[] {
     return [...(this.#queues.get(route)?.values() ?? [])].flatMap(({ requests }) => [...requests])
   }
 
@@ -146,7 +146,7 @@ export class OutgoingRequests {
   }
 
   /** Gives a free place at the target to a request that waits. Routes that share the target take turns. */
-  #refill(target: Target, run: ListenerRun | undefined): void {
+  #refill(target: RequestTarget, run: ListenerRun | undefined): void {
     if (this.#areRoutesStale) return
     for (const [route, queues] of this.#queues) {
       const queue = queues.get(run)
@@ -156,7 +156,7 @@ export class OutgoingRequests {
     }
   }
 
-  #send(request: OutgoingRequest, target: Target): void {
+  #send(request: OutgoingRequest, target: RequestTarget): void {
     const { callee, kind, address } = target
     this.#lastId = (this.#lastId + 1) >>> 0
     const place: Sent = { is: 'sent', target, id: this.#lastId, withdrawal: undefined }

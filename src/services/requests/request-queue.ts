@@ -1,10 +1,10 @@
 import type { ListenerRun } from './incoming.js'
 import type { OutgoingRequest } from './outgoing-request.js'
-import type { Route } from './route.js'
+import type { RequestRoute } from './route.js'
 
 /** The requests that wait until a target of their route has room, in the order of the calls. It is never empty. */
 export class RequestQueue {
-  readonly route: Route
+  readonly route: RequestRoute
   readonly run: ListenerRun | undefined
   /** The application has been told that these requests wait. */
   isReported = false
@@ -13,7 +13,7 @@ export class RequestQueue {
   readonly #cursor = this.requests.values()
   readonly #onEmpty: (queue: RequestQueue) => void
 
-  constructor(route: Route, run: ListenerRun | undefined, onEmpty: (queue: RequestQueue) => void) {
+  constructor(route: RequestRoute, run: ListenerRun | undefined, onEmpty: (queue: RequestQueue) => void) {
     this.route = route
     this.run = run
     this.#onEmpty = onEmpty

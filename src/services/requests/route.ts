@@ -16,7 +16,7 @@ export class Callee {
   /** The requests that were sent and have not ended, by number. */
   readonly open = new Map<number, OutgoingRequest>()
   /** The routes of `ask`, by the tag of their channel. */
-  readonly channels = new Map<number, Route>()
+  readonly channels = new Map<number, RequestRoute>()
   /** When each request that was given up stops counting. */
   readonly #givenUp = new Fifo<number>()
 
@@ -39,7 +39,7 @@ export class Callee {
 }
 
 /** Where a request can go: a channel of a member, or one of its responders. */
-export class Target {
+export class RequestTarget {
   readonly callee: Callee
   readonly kind: typeof FOR_CHANNEL | typeof FOR_RESPONDER
   readonly address: number
@@ -47,7 +47,7 @@ export class Target {
   #open = 0
   #openByRun: WeakMap<ListenerRun, number> | undefined
 
-  constructor(callee: Callee, kind: Target['kind'], address: number) {
+  constructor(callee: Callee, kind: RequestTarget['kind'], address: number) {
     this.callee = callee
     this.kind = kind
     this.address = address
@@ -67,16 +67,16 @@ export class Target {
 }
 
 /** The targets among which a request can choose. A route never changes: it is replaced. */
-export class Route {
-  readonly targets: ReadonlySet<Target>
+export class RequestRoute {
+  readonly targets: ReadonlySet<RequestTarget>
   /** The targets of each member. */
-  readonly #byCallee: Target[][]
+  readonly #byCallee: RequestTarget[][]
   /** The index of the member that is next among equals. */
   #turn: number
 
   /** @param turn  any whole number. If all callers began with the same member, short-lived ones would use no other */
-  constructor(targets: readonly Target[], turn = 0) {
-    const byCallee = new Map<Callee, Target[]>()
+  constructor(targets: readonly RequestTarget[], turn = 0) {
+    const byCallee = new Map<Callee, RequestTarget[]>()
     for (const target of targets) byCallee.set(target.callee, [...(byCallee.get(target.callee) ?? []), target])
     this.targets = new Set(targets)
     this.#byCallee = [...byCallee.values()]
@@ -88,10 +88,10 @@ export class Route {
   }
 
   /** Picks a target with room, at the member with the fewest open requests. Equals take turns. */
-  pick(run: ListenerRun | undefined, clock: { now(): number }): Target | undefined {
+  pick(run: ListenerRun | undefined, clock: { now(): number }): RequestTarget | undefined {
     const byCallee = this.#byCallee
     const nowMs = byCallee.length > 1 ? clock.now() : 0
-    let best: Target | undefined
+    let best: RequestTarget | undefined
     let bestAt = 0
     for (let i = 0; i < byCallee.length; i++) {
       const at = (this.#turn + i) % byCallee.length
@@ -109,7 +109,7 @@ export class Route {
   }
 }
 
-function firstWithRoom(targets: readonly Target[], run: ListenerRun | undefined): Target | undefined {
+function firstWithRoom(targets: readonly RequestTarget[], run: ListenerRun | undefined): RequestTarget | undefined {
   for (let i = 0; i < targets.length; i++) if (targets[i].hasRoom(run)) return targets[i]
   return undefined
 }

@@ -8,27 +8,27 @@ import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { readU32 } from '../../wire/header.js'
 import { Ask } from './ask.js'
-import { Caller, IncomingRequest } from './incoming.js'
+import { RemoteCaller, IncomingRequest } from './incoming.js'
 import { FOR_CHANNEL, FOR_RESPONDER, frameOf, HEADER_BYTES } from './messages.js'
 import { OutgoingRequests } from './outgoing.js'
 import { type Reply, Request } from './request.js'
-import { Route, Target } from './route.js'
+import { RequestRoute, RequestTarget } from './route.js'
 
 /** Takes a request, whose content follows the header of the message. */
-export type RequestHandler = (request: IncomingRequest, message: Message<'told'>) => void
+export type RequestSink = (request: IncomingRequest, message: Message<'told'>) => void
 
 /** Requests to single members, and their replies. They are direct messages in a channel of their own. */
 export class Requests implements Service {
   /** Tags of reserved channels whose requests get an empty reply, which shows that this member has their service. */
   readonly acknowledged = new Set<number>()
   /** This member's responders, by id. */
-  readonly handlers = new Map<number, RequestHandler>()
+  readonly handlers = new Map<number, RequestSink>()
   readonly outgoing: OutgoingRequests
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #emit: (tag: number, request: Request) => boolean
   /** By incarnation. */
-  readonly #callers = new Map<string, Caller>()
+  readonly #callers = new Map<string, RemoteCaller>()
   /** Requests that arrived before `join` resolved. Null once it has. */
   #early: (() => void)[] | null = []
 
@@ -72,7 +72,7 @@ export class Requests implements Service {
     const signal = options?.signal
     this.#context.lifecycle.check(signal)
     const callee = this.outgoing.calleeOf(addressee(to, this.#context.view))
-    if (!callee.channels.has(tag)) callee.channels.set(tag, new Route([new Target(callee, FOR_CHANNEL, tag)]))
+    if (!callee.channels.has(tag)) callee.channels.set(tag, new RequestRoute([new RequestTarget(callee, FOR_CHANNEL, tag)]))
     const ask = new Ask(this.outgoing, callee.channels.get(tag)!, frameOf(data))
     this.outgoing.submit(ask)
     if (signal !== undefined) ask.cancelOn(signal)
@@ -119,10 +119,10 @@ export class Requests implements Service {
     for (const caller of this.#callers.values()) caller.close()
   }
 
-  #callerOf({ incarnation }: Member): Caller {
+  #callerOf({ incarnation }: Member): RemoteCaller {
     let caller = this.#callers.get(incarnation)
     if (caller === undefined) {
-      caller = new Caller(incarnation, this.#channel, this.#context)
+      caller = new RemoteCaller(incarnation, this.#channel, this.#context)
       this.#callers.set(incarnation, caller)
     }
     return caller
@@ -135,4 +135,4 @@ export class Requests implements Service {
   }
 }
 
-const refuse: RequestHandler = request => request.refuse()
+const refuse: RequestSink = request => request.refuse()

@@ -4,22 +4,22 @@ import type { MemberContext } from '../../runtime/context.js'
 import { distance } from '../../wire/seqno.js'
 import { FOR_RESPONDER } from '../requests/messages.js'
 import type { OutgoingRequests } from '../requests/outgoing.js'
-import { Route, Target } from '../requests/route.js'
-import type { Tell } from './messages.js'
+import { RequestRoute, RequestTarget } from '../requests/route.js'
+import type { SendNotice } from './messages.js'
 
 /** How long a caller collects responders before its first request goes out, so that a first burst is spread out. */
 export const COLLECT_MS = 100
 /** The cache of routes is cleared when it reaches this many topics. */
 const TOPICS_MAX = 65_536
 
-const NO_ROUTE = new Route([])
+const NO_ROUTE = new RequestRoute([])
 
 /** A responder of any member, including this one. */
-class Listing extends Target {
+class Listing extends RequestTarget {
   readonly bus: string
   readonly pattern: string
 
-  constructor(callee: Target['callee'], id: number, bus: string, pattern: string) {
+  constructor(callee: RequestTarget['callee'], id: number, bus: string, pattern: string) {
     super(callee, FOR_RESPONDER, id)
     this.bus = bus
     this.pattern = pattern
@@ -36,9 +36,9 @@ interface Announcer {
 /** The responders on one bus, and the routes that have been found among them. */
 class BusRoutes {
   readonly patterns = new PatternTree<Listing>(TOPIC_PATTERNS)
-  readonly byTopic = new Map<string, Route>()
+  readonly byTopic = new Map<string, RequestRoute>()
   /** Topics with the same responders share a route, and so their turns and their queue. */
-  readonly byListings = new Map<string, Route>()
+  readonly byListings = new Map<string, RequestRoute>()
 
   forgetRoutes(): void {
     this.byTopic.clear()
@@ -50,7 +50,7 @@ class BusRoutes {
 export class ResponderDirectory {
   readonly #context: MemberContext
   readonly #outgoing: OutgoingRequests
-  readonly #tell: Tell
+  readonly #tell: SendNotice
   /** By incarnation. */
   readonly #announcers = new Map<string, Announcer>()
   /** By name of the bus. */
@@ -59,7 +59,7 @@ export class ResponderDirectory {
   /** When this member got the first view of its stint. The announcements follow that view. */
   #enteredAtMs = Number.POSITIVE_INFINITY
 
-  constructor(context: MemberContext, outgoing: OutgoingRequests, tell: Tell) {
+  constructor(context: MemberContext, outgoing: OutgoingRequests, tell: SendNotice) {
     this.#context = context
     this.#outgoing = outgoing
     this.#tell = tell
@@ -71,7 +71,7 @@ export class ResponderDirectory {
   }
 
   /** @param isInHurry  the request cannot wait until the responders have been collected */
-  routeOf(bus: string, topic: string, isInHurry: boolean): Route {
+  routeOf(bus: string, topic: string, isInHurry: boolean): RequestRoute {
     const routes = this.#phase === 'ready' || isInHurry ? this.#buses.get(bus) : undefined
     if (routes === undefined) return NO_ROUTE
     return routes.byTopic.get(topic) ?? this.#findRoute(routes, topic)
@@ -116,7 +116,7 @@ export class ResponderDirectory {
   }
 
   /** That responder has refused a request, or cannot be reached. */
-  forget({ callee, address }: Target): void {
+  forget({ callee, address }: RequestTarget): void {
     const listing = this.#announcers.get(callee.member.incarnation)?.listings.get(address)
     if (listing !== undefined) this.#remove(listing)
   }
@@ -150,12 +150,12 @@ export class ResponderDirectory {
     this.#outgoing.onRoutesChanged()
   }
 
-  #findRoute(routes: BusRoutes, topic: string): Route {
+  #findRoute(routes: BusRoutes, topic: string): RequestRoute {
     if (routes.byTopic.size >= TOPICS_MAX) routes.byTopic.clear()
     const listings = routes.patterns.match(topic)
     const key = listings.map(({ callee, address }) => `${callee.member.incarnation}:${address}`).join()
     const firstTurn = Number.parseInt(this.#context.engine.self.incarnation.slice(0, 6), 16)
-    const route = routes.byListings.get(key) ?? new Route(listings, firstTurn)
+    const route = routes.byListings.get(key) ?? new RequestRoute(listings, firstTurn)
     routes.byListings.set(key, route)
     routes.byTopic.set(topic, route)
     return route

@@ -3,7 +3,7 @@ import { count, MessageFormat, orNull, text } from '../formats.js'
 /** Only members that have announced a responder, or have asked for the list of one, get messages on this channel. */
 export const RESPONDERS_CHANNEL = 'tutti:responders'
 
-export type Notice =
+export type ResponderNotice =
   /** From a caller: send your responders, and all later changes. */
   | readonly ['watch']
   | readonly ['open', id: number, bus: string, pattern: string]
@@ -12,11 +12,11 @@ export type Notice =
   /** The responder will run none of the caller's requests after that one. Null: none has arrived. */
   | readonly ['close', id: number, lastRequest: number | null]
 
-export const NOTICES = new MessageFormat<Notice>({
+export const NOTICES = new MessageFormat<ResponderNotice>({
   watch: [],
   open: [count, text, text],
   listed: [],
   close: [count, orNull(count)],
 })
 
-export type Tell = (incarnation: string, notice: Notice) => void
+export type SendNotice = (incarnation: string, notice: ResponderNotice) => void

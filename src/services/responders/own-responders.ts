@@ -1,6 +1,6 @@
 import type { MemberContext } from '../../runtime/context.js'
-import type { RequestHandler, Requests } from '../requests/service.js'
-import type { Notice, Tell } from './messages.js'
+import type { RequestSink, Requests } from '../requests/service.js'
+import type { ResponderNotice, SendNotice } from './messages.js'
 
 /** An announcement can be lost, so it is repeated at intervals that grow between these bounds. */
 const INTERVAL_MS_MIN = 10
@@ -11,17 +11,17 @@ const INTERVAL_GROWTH = 2
 export class OwnResponders {
   readonly #context: MemberContext
   readonly #requests: Requests
-  readonly #tell: Tell
+  readonly #tell: SendNotice
   readonly #onAnnounced: () => void
   /** By id. An id is never used again, so a request that has been declared refused cannot run later. */
-  readonly #open = new Map<number, Notice>()
+  readonly #open = new Map<number, ResponderNotice>()
   /** Incarnations. */
   readonly #watchers = new Set<string>()
   #lastId = 0
   #intervalMs = INTERVAL_MS_MIN
 
   /** @param onAnnounced  stands in for the announcement at this member, which does not receive its own */
-  constructor(context: MemberContext, requests: Requests, tell: Tell, onAnnounced: () => void) {
+  constructor(context: MemberContext, requests: Requests, tell: SendNotice, onAnnounced: () => void) {
     this.#context = context
     this.#requests = requests
     this.#tell = tell
@@ -29,9 +29,9 @@ export class OwnResponders {
   }
 
   /** Returns a function after whose call the handler gets no more requests. */
-  open(bus: string, pattern: string, handler: RequestHandler): () => void {
+  open(bus: string, pattern: string, handler: RequestSink): () => void {
     const id = ++this.#lastId
-    const notice: Notice = ['open', id, bus, pattern]
+    const notice: ResponderNotice = ['open', id, bus, pattern]
     this.#open.set(id, notice)
     this.#requests.handlers.set(id, handler)
     for (const watcher of this.#watchers) this.#tell(watcher, notice)

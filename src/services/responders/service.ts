@@ -14,9 +14,9 @@ import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { IN_ORDER } from '../../runtime/traffic.js'
 import { pack } from '../msgpack/index.js'
-import type { RequestHandler, Requests } from '../requests/service.js'
+import type { RequestSink, Requests } from '../requests/service.js'
 import { ResponderDirectory } from './directory.js'
-import { NOTICES, type Notice, type Tell } from './messages.js'
+import { NOTICES, type ResponderNotice, type SendNotice } from './messages.js'
 import { OwnResponders } from './own-responders.js'
 
 export class Responders implements Service {
@@ -27,7 +27,7 @@ export class Responders implements Service {
 
   constructor(channel: ServiceChannel, context: MemberContext, requests: Requests) {
     // A notice must not overtake the replies, nor they the notice.
-    const tell: Tell = (to, notice) => void channel.tell(to, pack(notice), IN_ORDER).catch(context.onSendError)
+    const tell: SendNotice = (to, notice) => void channel.tell(to, pack(notice), IN_ORDER).catch(context.onSendError)
     const onAnnounced = (): void => this.directory.onAnnounced(context.engine.self.incarnation)
     this.directory = new ResponderDirectory(context, requests.outgoing, tell)
     this.#own = new OwnResponders(context, requests, tell, onAnnounced)
@@ -36,8 +36,8 @@ export class Responders implements Service {
   }
 
   /** See `OwnResponders.open`. @throws TuttiError if the pattern does not fit into a message */
-  open(bus: string, pattern: string, handler: RequestHandler): () => void {
-    bytesOf(pack(['open', 2 ** 31, bus, pattern] satisfies Notice), this.#channel.payloadBytesMax)
+  open(bus: string, pattern: string, handler: RequestSink): () => void {
+    bytesOf(pack(['open', 2 ** 31, bus, pattern] satisfies ResponderNotice), this.#channel.payloadBytesMax)
     return this.#own.open(bus, pattern, handler)
   }
 

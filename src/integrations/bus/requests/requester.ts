@@ -6,7 +6,7 @@ import type { Waiting } from '../../../runtime/wait-monitor.js'
 import { NO_LISTENER, REPLY } from '../../../services/requests/messages.js'
 import type { OutgoingRequests } from '../../../services/requests/outgoing.js'
 import { OutgoingRequest } from '../../../services/requests/outgoing-request.js'
-import type { Route, Target } from '../../../services/requests/route.js'
+import type { RequestRoute, RequestTarget } from '../../../services/requests/route.js'
 import { COLLECT_MS, type ResponderDirectory } from '../../../services/responders/directory.js'
 import { errorOf, readerOf } from './codec.js'
 
@@ -101,7 +101,7 @@ class PendingRequest extends OutgoingRequest implements Timer {
     })
   }
 
-  get route(): Route {
+  get route(): RequestRoute {
     const { topic, timeoutMs } = this.#call
     return this.requester.directory.routeOf(this.requester.channel.name, topic, timeoutMs < 2 * COLLECT_MS)
   }
@@ -120,7 +120,7 @@ class PendingRequest extends OutgoingRequest implements Timer {
     )
   }
 
-  onAnswer(kind: number, message: Message<'told'>, target: Target): void {
+  onAnswer(kind: number, message: Message<'told'>, target: RequestTarget): void {
     if (kind === NO_LISTENER) return this.#retryWithout(target)
     if (kind !== REPLY) return this.reject(handlerThrew(this.#call.topic, message))
     try {
@@ -134,7 +134,7 @@ class PendingRequest extends OutgoingRequest implements Timer {
     this.#end()
   }
 
-  onUndelivered(error: TuttiError, target: Target): void {
+  onUndelivered(error: TuttiError, target: RequestTarget): void {
     if (error.code === 'ERR_TUTTI_NOT_MEMBER') this.#retryWithout(target)
     else this.reject(error)
   }
@@ -157,7 +157,7 @@ class PendingRequest extends OutgoingRequest implements Timer {
     return `${request} has found no responder${this.route.targets.size > 0 ? ' with room for it' : ''}`
   }
 
-  #retryWithout(target: Target): void {
+  #retryWithout(target: RequestTarget): void {
     this.requester.directory.forget(target)
     this.onRefused()
   }

@@ -1,0 +1,69 @@
+import { PatternTree, TOPIC_PATTERNS } from '../../../base/pattern-tree.js'
+import type { Violation } from '../../checkers/index.js'
+import { type Finding, forEachSubject, judge } from '../../cluster/checker.js'
+import type { RequestRecord } from './history.js'
+
+/** A timer fires on a later tick, and a busy process takes its turn late. */
+const LATE_MS = 50
+
+const subjectsOf = (history: readonly RequestRecord[]): readonly RequestRecord[] => history
+const findingOf = ({ process, name, topic }: RequestRecord, what: string): Finding => ({
+  process,
+  what: `${name} to ${topic} ${what}`,
+})
+
+function matches(pattern: string, topic: string): boolean {
+  const tree = new PatternTree<true>(TOPIC_PATTERNS)
+  tree.add(pattern, true)
+  return tree.match(topic).length > 0
+}
+
+export const REQUEST_CHECKERS = forEachSubject(subjectsOf, findingOf, {
+  /** A request runs at most once, in a handler whose pattern matches, and with its own topic and caller. */
+  *'request-at-most-once'({ topic, host, runs }) {
+    if (runs.length > 1) yield `ran at ${runs.map(({ process }) => process).join(' and ')}`
+    for (const run of runs) {
+      if (!matches(run.pattern, topic)) yield `went to a handler for ${run.pattern}`
+      if (run.topic !== topic || run.from !== host) yield `appeared as one of ${run.from} to ${run.topic}`
+    }
+  },
+
+  /** A reply or an error of a handler is that of the request's run, and every other code has its stated cause. */
+  *'request-outcome'({ outcome, runs, timeoutMs, isAborted, isLeaving }) {
+    if (outcome === undefined || outcome === 'crashed') return
+    const { reply, code, causeCode, afterMs } = outcome
+    const results = runs.flatMap(({ result }) => result ?? [])
+    const isEarly = afterMs < timeoutMs
+    if (code === undefined) {
+      if (!results.some(result => 'reply' in result && result.reply === reply)) yield `got ${reply}, which no run gave`
+    } else if (code === 'ERR_TUTTI_ANSWER') {
+      if (!results.some(result => 'thrown' in result && result.thrown === causeCode))
+        yield `failed with the cause ${causeCode}, which no run threw`
+    } else if (code === 'ERR_TUTTI_NO_LISTENER' || code === 'ERR_TUTTI_TIMEOUT') {
+      if (code === 'ERR_TUTTI_NO_LISTENER' && runs.length > 0) yield `failed with ${code}, but ran at ${runs[0].process}`
+      if (isEarly) yield `failed with ${code} after only ${afterMs} ms`
+    } else {
+      const reasons = { ERR_TUTTI_ABORTED: isAborted, ERR_TUTTI_LEFT: isLeaving, ERR_TUTTI_FATE_UNKNOWN: true }
+      if (!Reflect.get(reasons, code)) yield `failed with ${code} without a reason`
+    }
+  },
+
+  /** No handler begins after `close`, or runs after `closed`. So the handlers of two leaders do not overlap. */
+  *'request-closing'({ runs }) {
+    for (const { process, beganLate, outlasted } of runs) {
+      if (beganLate) yield `began at ${process} after its responder was closed`
+      if (outlasted) yield `was still running at ${process} when \`closed\` resolved`
+    }
+  },
+
+  /** Every request settles within `timeoutMs`. Once the faults have ended, it succeeds even in a rolling restart. */
+  *'request-termination'({ outcome, timeoutMs, isCalm }) {
+    if (outcome === undefined) yield 'still waits'
+    if (outcome === undefined || outcome === 'crashed') return
+    if (outcome.afterMs > timeoutMs + outcome.pausedMs + LATE_MS) yield `settled only after ${outcome.afterMs} ms`
+    if (isCalm && outcome.code !== undefined) yield `failed with ${outcome.code} in a healthy group`
+  },
+})
+
+export const checkRequests = (history: readonly RequestRecord[]): Violation[] =>
+  judge(REQUEST_CHECKERS, history).violations
