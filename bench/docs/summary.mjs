@@ -5,6 +5,7 @@ import { runsOf } from './tables.mjs'
 const HEADINGS = {
   'fan-out': 'fan-out',
   stores: 'map-writes',
+  requests: 'requests',
   peers: 'packet-loss-and-other-systems',
   links: 'real-links',
   files: 'large-files',
@@ -23,6 +24,10 @@ const WORKLOADS = {
     ['stores', 'writesPerSecond', 'rate', /^tutti$/, { 'NATS KV': /^NATS/, 'one Redis server': /^Redis/ }],
   'One durable write at a time, warmed up':
     ['stores', 'p50Ms', 'median latency', /^tutti with logs/, { etcd: /^etcd/ }],
+  'Requests to a topic, 100 in flight':
+    ['requests', 'perSecond', 'rate', /bus.request/, { NATS: /^NATS/ }],
+  'One request to a topic at a time':
+    ['requests', 'p50Ms', 'median latency', /bus.request/, { NATS: /^NATS/ }],
   'FIFO order without packet loss':
     ['peers', 'loss0', 'rate', /^tutti.*FIFO/, { 'Cyclone DDS': /^Cyclone/, JGroups: /^JGroups.*FIFO/ }],
   'Total order without packet loss':

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { callsExtension } from '../../src/cli/pipe/calls.js'
+import { requestsExtension } from '../../src/cli/pipe/requests.js'
 
 const MIB = 1_048_576
 
@@ -9,7 +9,7 @@ const MIB = 1_048_576
 async function failuresOf(sizes: number[], unreadBytes: number): Promise<string[]> {
   const group = new EventEmitter()
   const failures: string[] = []
-  callsExtension.open({ group, eventNow() {}, unreadBytes: () => unreadBytes } as never, { reply: true })
+  requestsExtension.open({ group, eventNow() {}, unreadBytes: () => unreadBytes } as never, { reply: true })
   for (const [i, size] of sizes.entries()) {
     const fail = ({ message }: Error) => failures.push(`${i}: ${message}`)
     group.emit('request', { from: {}, data: Buffer.alloc(size), fail })

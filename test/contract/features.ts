@@ -107,6 +107,26 @@ export const FEATURES: Row[] = [
     },
   },
   {
+    promise:
+      '[Requests to a topic](../guides/requests.md) are spread over its responders, and survive a restart of one',
+    except: BY_REPLICATE,
+    async play(site) {
+      const [a, b, c] = await site.open()
+      const caller = new TopicBus(a)
+      const respond = group => new TopicBus(group).respond('name', () => group.self.name)
+      const names = async () => (await site.until(Promise.all([1, 2].map(() => caller.request('name'))))).sort()
+      for (const group of [b, c]) respond(group)
+      const before = await names()
+      await site.until(c.leave())
+      const meanwhile = await names()
+      site.kill('c')
+      await site.until(site.boot('c'))
+      respond(site.groups.c)
+      await site.run(500)
+      return equal([before, meanwhile, await names()].map(String), ['b,c', 'b,b', 'b,c'])
+    },
+  },
+  {
     promise: '[`tell` and `ask`](../guides/messaging.md) reach a single member',
     except: BY_SEND,
     async play(site) {

@@ -104,6 +104,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
   'the workload entries': simulator.entriesWorkload,
   'the workload streams': simulator.streamsWorkload,
   'the workload topics': simulator.topicsWorkload,
+  'the workload requests': simulator.requestsWorkload,
   runW0: withoutRun(bench.runW0, `bytes ${LENGTH}`),
   runW1: withoutRun(bench.runW1, `bytes trains ${LENGTH}`),
   runOneToOne: withoutRun(bench.runOneToOne, `bytes trains ${LENGTH}`),

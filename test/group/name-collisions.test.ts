@@ -94,7 +94,9 @@ describe('two groups whose names have the same tag', () => {
 
 describe('channels', () => {
   const COLLIDING = `room10486iHx room1006oLZz room1605CDZM room1043RozR room1189h1GQ room1262woWE room122380yI
-    room1007IT3z room1569VYYK room1059rdi2 room1009Giyo room15569hEc room1302HTXZ room1661fJLt`.split(/\s+/)
+    room1007IT3z room1569VYYK room1059rdi2 room1009Giyo room1383GSSy room15569hEc room1302HTXZ room1661fJLt`.split(
+    /\s+/,
+  )
 
   test('cannot have the hash of a reserved channel, even of one that this member does not use', async () => {
     const group = await new Simulation({ seed: 1 }).join('orders', { name: 'a' })

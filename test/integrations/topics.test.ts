@@ -438,7 +438,7 @@ describe('mistakes', () => {
     await sim.until(Promise.all([bus.publish('q.a', 1), bus.publish('q.*', 2)]))
     expect(log).toEqual([2])
     expect(await warningsOf('TUTTI_LITERAL_TOPIC')).toEqual([
-      expect.stringContaining("for await (const { topic, data } of bus.subscribe('q.*'))"),
+      expect.stringContaining("bus.subscribe('q.*', { callback:"),
     ])
   })
 })

@@ -138,7 +138,7 @@ describe('a request rejects', () => {
 
   test('if this member leaves', async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
-    b.on('request', () => {})
+    for (const group of [a, b]) group.on('request', () => {})
     const replies = [a.ask('b', ''), a.ask('a', '')].map(outcomeOf)
     void a.leave()
     expect(await outcomeOf(a.ask('b', ''))).toBe('ERR_TUTTI_LEFT')

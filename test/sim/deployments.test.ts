@@ -9,6 +9,7 @@ import {
   outagesWorkload,
   recoveryWorkload,
   replayOf,
+  requestsWorkload,
   runWorkload,
   stateWorkload,
   streamsWorkload,
@@ -29,6 +30,7 @@ const WORKLOADS = Object.entries({
     recovery: recoveryWorkload,
     streams: streamsWorkload,
     topics: topicsWorkload,
+    requests: requestsWorkload,
   }),
 })
 
@@ -63,6 +65,7 @@ test('the workloads also run the checkers of messages', () => {
     transactionsWorkload,
     stateWorkload,
     topicsWorkload,
+    requestsWorkload,
     outagesWorkload,
     backpressureWorkload,
   ])

@@ -9,12 +9,9 @@ import type { MemberContext } from '../../runtime/context.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { IN_ORDER } from '../../runtime/traffic.js'
+import { type ListenerRun, OPEN_REQUESTS_MAX } from './limit.js'
 import { FAILED, frameOf, NO_LISTENER, REASON_CHARACTERS_MAX, REPLY, writeHeader } from './messages.js'
 import type { RequestEnding } from './request.js'
-import { OPEN_REQUESTS_MAX } from './route.js'
-
-/** Stands for one call of a listener or a handler, and for all the work that it starts. */
-export type ListenerRun = object
 
 const runs = new OnDemandStorage<ListenerRun>()
 

@@ -4,8 +4,9 @@ import type { TuttiError } from '../../base/errors.js'
 import { listed } from '../../base/prose.js'
 import type { AwaitedCall } from '../../runtime/unread/loop-calls.js'
 import { REPORT_AFTER_MS, type Waiting } from '../../runtime/wait-monitor.js'
-import { currentRun, type ListenerRun } from './incoming.js'
-import { OPEN_REQUESTS_MAX, type RequestRoute, type RequestTarget } from './route.js'
+import { currentRun } from './incoming.js'
+import { type ListenerRun, OPEN_REQUESTS_MAX } from './limit.js'
+import type { OpenRequest, RequestRoute, RequestTarget } from './route.js'
 
 /** Where a request is: in a queue at its caller, or on its way to a target. */
 export type Place =
@@ -19,7 +20,7 @@ export type Place =
     }
 
 /** A request of this member, from its call until it has ended. `OutgoingRequests` moves it from place to place. */
-export abstract class OutgoingRequest implements AwaitedCall {
+export abstract class OutgoingRequest implements OpenRequest, AwaitedCall {
   readonly behind = 'told'
   /** The content, behind the room for the header. */
   readonly frame: Uint8Array
@@ -37,26 +38,27 @@ export abstract class OutgoingRequest implements AwaitedCall {
     this.frame = frame
   }
 
+  get target(): RequestTarget | undefined {
+    return this.place?.is === 'sent' ? this.place.target : undefined
+  }
+
   /** The targets that can take the request now. */
   abstract get route(): RequestRoute
 
-  /** The reply or the failure that the target has sent. */
   abstract onAnswer(kind: number, message: Message<'told'>, target: RequestTarget): void
 
   /** The request did not reach that target, and never will. */
   abstract onUndelivered(error: TuttiError, target: RequestTarget): void
 
-  /** The target has declared that it will not run the request. */
   abstract onRefused(): void
 
-  /** Ends the request at once. */
   abstract reject(error: TuttiError): void
 
   /** What to report after the request has been queued for so long. */
   abstract waiting(waitedMs: number): Waiting | undefined
 
   awaits(incarnation: string): boolean {
-    if (this.place?.is === 'sent') return this.place.target.callee.member.incarnation === incarnation
+    if (this.target !== undefined) return this.target.callee.member.incarnation === incarnation
     return this.route.members.some(member => member.incarnation === incarnation)
   }
 

@@ -5,7 +5,7 @@ import type { MemberContext } from '../../runtime/context.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { REQUEST } from '../../runtime/traffic.js'
-import type { ListenerRun } from './incoming.js'
+import type { ListenerRun } from './limit.js'
 import { writeHeader } from './messages.js'
 import type { OutgoingRequest, Place } from './outgoing-request.js'
 import { RequestQueue } from './request-queue.js'
@@ -73,7 +73,7 @@ export class OutgoingRequests {
 
   /** Like `remove`, for a request whose handler may still be running. */
   giveUp(request: OutgoingRequest): void {
-    if (request.place?.is === 'sent') request.place.target.callee.onGivenUp(this.#context.clock.now())
+    request.target?.callee.onGivenUp(this.#context.clock.now())
     this.remove(request)
   }
 
@@ -94,7 +94,7 @@ export class OutgoingRequests {
   /** A request has been answered. */
   onAnswer(kind: number, id: number, message: Message<'told'>): void {
     const request = this.#callees.get(message.from.incarnation)?.open.get(id)
-    request?.onAnswer(kind, message, (request.place as Sent).target)
+    request?.onAnswer(kind, message, request.target!)
   }
 
   /** Ends the requests to that member. @param leaver  which of the two members has left */

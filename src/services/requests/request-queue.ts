@@ -1,4 +1,4 @@
-import type { ListenerRun } from './incoming.js'
+import type { ListenerRun } from './limit.js'
 import type { OutgoingRequest } from './outgoing-request.js'
 import type { RequestRoute } from './route.js'
 

@@ -1,20 +1,30 @@
+import type { Message } from '../../base/delivery.js'
+import type { TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
 import { Fifo } from '../../runtime/fifo.js'
-import type { ListenerRun } from './incoming.js'
+import { type ListenerRun, OPEN_REQUESTS_MAX } from './limit.js'
 import type { FOR_CHANNEL, FOR_RESPONDER } from './messages.js'
-import type { OutgoingRequest } from './outgoing-request.js'
-
-/** How many requests to one target can be open at once. Each run of a listener has that many for itself. */
-export const OPEN_REQUESTS_MAX = 256
 
 /** How long a request that its caller has given up still counts against its member, whose handler may hang. */
 const GIVEN_UP_MS = 30_000
+
+/** A request that waits for the answer of a callee. */
+export interface OpenRequest {
+  /** Undefined unless the request has been sent. */
+  readonly target: RequestTarget | undefined
+  /** The reply or the failure that the target has sent. */
+  onAnswer(kind: number, message: Message<'told'>, target: RequestTarget): void
+  /** The target has declared that it will not run the request. */
+  onRefused(): void
+  /** Ends the request at once. */
+  reject(error: TuttiError): void
+}
 
 /** A member to which this one sends requests. */
 export class Callee {
   readonly member: Member
   /** The requests that were sent and have not ended, by number. */
-  readonly open = new Map<number, OutgoingRequest>()
+  readonly open = new Map<number, OpenRequest>()
   /** The routes of `ask`, by the tag of their channel. */
   readonly channels = new Map<number, RequestRoute>()
   /** When each request that was given up stops counting. */

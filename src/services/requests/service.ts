@@ -8,7 +8,7 @@ import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { readU32 } from '../../wire/header.js'
 import { Ask } from './ask.js'
-import { RemoteCaller, IncomingRequest } from './incoming.js'
+import { IncomingRequest, RemoteCaller } from './incoming.js'
 import { FOR_CHANNEL, FOR_RESPONDER, frameOf, HEADER_BYTES } from './messages.js'
 import { OutgoingRequests } from './outgoing.js'
 import { type Reply, Request } from './request.js'
@@ -72,7 +72,8 @@ export class Requests implements Service {
     const signal = options?.signal
     this.#context.lifecycle.check(signal)
     const callee = this.outgoing.calleeOf(addressee(to, this.#context.view))
-    if (!callee.channels.has(tag)) callee.channels.set(tag, new RequestRoute([new RequestTarget(callee, FOR_CHANNEL, tag)]))
+    if (!callee.channels.has(tag))
+      callee.channels.set(tag, new RequestRoute([new RequestTarget(callee, FOR_CHANNEL, tag)]))
     const ask = new Ask(this.outgoing, callee.channels.get(tag)!, frameOf(data))
     this.outgoing.submit(ask)
     if (signal !== undefined) ask.cancelOn(signal)

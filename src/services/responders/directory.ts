@@ -109,10 +109,8 @@ export class ResponderDirectory {
     const listing = this.#announcers.get(incarnation)?.listings.get(id)
     if (listing === undefined) return
     this.#remove(listing)
-    for (const [number, request] of listing.callee.open) {
-      const isToListing = request.place?.is === 'sent' && request.place.target === listing
-      if (isToListing && (lastRequest === null || distance(number, lastRequest) > 0)) request.onRefused()
-    }
+    for (const [number, request] of listing.callee.open)
+      if (request.target === listing && (lastRequest === null || distance(number, lastRequest) > 0)) request.onRefused()
   }
 
   /** That responder has refused a request, or cannot be reached. */

@@ -11,11 +11,11 @@ export const SETUPS: Record<string, Setup> = {
     lastNumber: async () => 41,
     write: async () => {},
   }),
+  'docs/guides/requests.md': group => ({ bus: group && new TopicBus(group) }),
   'docs/guides/shared-jobs.md': () => ({ poll: async () => {} }),
   'docs/guides/topics.md': group => ({ bus: group && new TopicBus(group) }),
   'docs/integrations/caches.md': group => ({ bus: new TopicBus(group) }),
   'docs/integrations/cron.md': () => ({ backup: async () => {} }),
   'docs/integrations/socket-io.md': () => ({ http: createServer() }),
-  'docs/operations/clean-shutdown.md': () => ({ process: { exit: () => {} } }),
   'docs/reference/api/lock.md': () => ({ work: async () => {}, takeOver: () => {} }),
 }

@@ -1,5 +1,5 @@
 /** The package with other defaults: see loopback.mjs. */
-import { join as joinGroup } from 'tutti'
+import { join as joinGroup, openObserver } from 'tutti'
 
 export * from 'tutti'
 
@@ -7,9 +7,16 @@ const defaults = JSON.parse(process.env.TUTTI_TEST_JOIN)
 
 export async function join(name, options) {
   if (!process.env.TUTTI_TEST_FATAL) return joinGroup(name, { ...defaults, ...options })
-  // The member runs alone, and then leaves without the program's request, as it does after a fatal error.
-  const group = await joinGroup(name, { ...defaults, ...options, servers: 1 })
-  group.on('left', () => console.log('the member has ended'))
-  setTimeout(() => group.leave(), 500)
+  await joinGroup(name, { ...defaults, receive: false })
+  const group = await joinGroup(name, { ...defaults, ...options, servers: undefined })
+  group.on('error', () => {}).on('left', () => console.log('the member has ended'))
+  setTimeout(remove, 500, group)
   return group
+}
+
+/** Does what `tutti remove` does, which is a fatal error for the member. */
+async function remove(group) {
+  const observer = await openObserver(group.name, defaults)
+  observer.on('report', report => report.name === group.self.name && observer.instruct(report, { action: 'leave' }))
+  observer.survey()
 }

@@ -125,7 +125,23 @@ export async function topics(group: Group): Promise<void> {
   for await (const each of bus.subscribe('*.eu')) if (each.topic === 'news.eu') expectTypeOf(each.data).toBeString()
   bus.subscribe('news.eu', data => expectTypeOf(data).toBeString())
 
+  bus.subscribe('quotes.*', { callback: ({ data }) => expectTypeOf(data).toEqualTypeOf<{ price: number }>() }).close()
+
+  const shop = new TopicBus<object, { [topic: `price.${string}`]: (count: number) => number; ping: () => string }>(
+    group,
+  )
+  expectTypeOf(await shop.request('price.pear', 2, { timeoutMs: 100 })).toBeNumber()
+  expectTypeOf(await shop.request('ping')).toBeString()
+  await shop.respond('price.*', async (count, { topic }) => count * topic.length).close()
+  // @ts-expect-error the count is missing
+  await shop.request('price.pear')
+  // @ts-expect-error the reply has the wrong type
+  shop.respond('price.*', count => `${count}`)
+  // @ts-expect-error no request matches
+  shop.respond('stock.*', () => 1)
+
   const untyped = new TopicBus(group)
+  expectTypeOf(await untyped.request('any', 1)).toBeUnknown()
   await untyped.publish('any', 1, async () => {})
   untyped.subscribe<number>('any', data => expectTypeOf(data).toBeNumber())
   untyped.subscribe('any', (data: number) => data)

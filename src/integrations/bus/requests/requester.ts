@@ -153,7 +153,7 @@ class PendingRequest extends OutgoingRequest implements Timer {
 
   get #state(): string {
     const request = `the request to ${inspect(this.#call.topic)}`
-    if (this.place?.is === 'sent') return `${request} has had no reply from ${this.place.target.callee.member.name}`
+    if (this.target !== undefined) return `${request} has had no reply from ${this.target.callee.member.name}`
     return `${request} has found no responder${this.route.targets.size > 0 ? ' with room for it' : ''}`
   }
 

@@ -40,7 +40,8 @@ export const REQUEST_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       if (!results.some(result => 'thrown' in result && result.thrown === causeCode))
         yield `failed with the cause ${causeCode}, which no run threw`
     } else if (code === 'ERR_TUTTI_NO_LISTENER' || code === 'ERR_TUTTI_TIMEOUT') {
-      if (code === 'ERR_TUTTI_NO_LISTENER' && runs.length > 0) yield `failed with ${code}, but ran at ${runs[0].process}`
+      if (code === 'ERR_TUTTI_NO_LISTENER' && runs.length > 0)
+        yield `failed with ${code}, but ran at ${runs[0].process}`
       if (isEarly) yield `failed with ${code} after only ${afterMs} ms`
     } else {
       const reasons = { ERR_TUTTI_ABORTED: isAborted, ERR_TUTTI_LEFT: isLeaving, ERR_TUTTI_FATE_UNKNOWN: true }

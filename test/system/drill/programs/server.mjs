@@ -15,6 +15,7 @@ export const group = await join('orders', {
   confirm: 'majority',
   failureTimeoutMs: 3_000,
   leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 watch(group)
