@@ -7,8 +7,9 @@ import { BoxOffice } from './box-office.mjs'
 const SEATS = Array.from({ length: 50 }, (_, i) => `seat ${i + 1}`)
 
 for (let seed = 1; seed <= 10; seed++) {
-  test(`three counters sell no seat twice, even during a partition (seed ${seed})`, async () => {
+  test(`three counters sell no seat twice, even during a partition (seed ${seed})`, async t => {
     const sim = new Simulation({ seed, loss: 0.05 })
+    t.after(() => sim.close())
     const counters = ['a', 'b', 'c']
     const groups = await Promise.all(counters.map(name => sim.join('cinema', { name, expect: 3 })))
     const offices = await sim.until(Promise.all(groups.map(group => BoxOffice.open(group))))

@@ -2,7 +2,6 @@ import { Command, Option } from 'commander'
 import { type Group, TuttiError } from 'tutti'
 import { type BackupSummary, type ByzantineBackupOptions, backupLog } from 'tutti/log'
 import { deferred, onAbort } from '../base/async.js'
-import { hasCode } from '../integrations/reporter.js'
 import { writeBackupFile } from '../node/files/backup-files.js'
 import { thousands, wrapped } from './columns.js'
 import { exitOnInterruption, interruption } from './interruption.js'
@@ -134,7 +133,8 @@ async function saveFromAny(
   try {
     return await save(source)
   } catch (error) {
-    if (others.length === 0 || signal.aborted || !hasCode(error, 'ERR_TUTTI_STATE', 'ERR_TUTTI_ABORTED')) throw error
+    const isOfSource = ['ERR_TUTTI_STATE', 'ERR_TUTTI_ABORTED'].includes((error as TuttiError).code)
+    if (others.length === 0 || signal.aborted || !isOfSource) throw error
     process.stderr.write(`tutti: ${printable(`${(error as Error).message}; trying ${others[0]}`)}\n`)
     return saveFromAny(group, others, save)
   }

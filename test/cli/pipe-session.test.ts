@@ -9,12 +9,12 @@ import { FakeGroup } from './fake-group.js'
 
 type Line = Record<string, unknown>
 
-function open({ highWaterMark = 1 << 20 } = {}) {
+function open({ highWaterMark = 1 << 20, isPrompting = false } = {}) {
   const stream = new PassThrough({ highWaterMark })
   const group = new FakeGroup()
   const output = new EventOutput(stream)
   const idle: number[] = []
-  const session = new PipeSession(group, output, undefined, () => idle.push(group.given.length))
+  const session = new PipeSession(group, output, undefined, () => idle.push(group.given.length), isPrompting)
   const events = async (): Promise<Line[]> => {
     await turn()
     await turn()
@@ -96,8 +96,15 @@ describe('pipe session', () => {
     expect((await events()).filter(line => line.event === 'sent')).toMatchObject([{ id: '1', view: 1 }])
   })
 
-  it('holds a bounded number of sends before the first view, and refuses further ones', { tags: 'slow' }, async () => {
-    const { group, session, events, send } = open()
+  it('stops reading once it holds 10,000 sends before the first view', { tags: 'slow' }, () => {
+    const { session, send } = open()
+    let held = 0
+    while (!session.isBusy) send(`m${held++}`)
+    expect(held).toBe(10_000)
+  })
+
+  it('refuses further sends instead if it can wait for a response', { tags: 'slow' }, async () => {
+    const { group, session, events, send } = open({ isPrompting: true })
     for (let i = 0; i < 10_003; i++) send(`m${i}`, String(i))
     const refused = (await events()).filter(line => line.event === 'error')
     expect(refused.map(line => [line.code, line.id])).toEqual(

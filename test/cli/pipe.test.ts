@@ -160,8 +160,8 @@ describe('tutti pipe with real processes', () => {
     const input =
       '\ufeff{"op":"send","data":"1","id":"a"}\r\n\r\n \t\n\nrubbish\n\ufeff{"op":"fly","id":"b"}\n{"op":"checkpoint","id":"c"}\n{"op":"send","data":"2"}'
     const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--name', 'a'], { input })
-    expect(stderr).toBe('')
-    expect(code).toBe(0)
+    expect(stderr).toBe('tutti: a command without an `id` has failed: the line is not valid JSON (ERR_TUTTI_COMMAND)\n')
+    expect(code).toBe(1)
     const lines = linesOf(stdout)
     expect(lines.filter(line => line.event === 'message').map(line => line.data)).toEqual(['1', '2'])
     expect(lines.filter(line => line.event === 'error').map(line => [line.code, line.id])).toEqual([

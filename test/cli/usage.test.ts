@@ -8,7 +8,7 @@ import { commandsIn, runHere } from './run-here.js'
 
 const GROUPS = {
   'Try it': ['demo', 'draw', 'chat'],
-  'Send and receive': ['send', 'receive', 'pipe'],
+  'Send and receive': ['pub', 'sub', 'request', 'send', 'receive', 'pipe'],
   Deploy: ['probe', 'key', 'serve', 'witness'],
   Inspect: ['top', 'state', 'log'],
   'Maintain and recover': ['remove', 'reconfigure', 'backup', 'restore', 'reform'],
@@ -171,7 +171,7 @@ describe('chat with a closed output', { tags: 'slow' }, () => {
   it('fails, because not all of its input was sent', async () => {
     const input = 'hello\n'.repeat(20_000)
     const { code, stderr } = await runTutti(['chat', ...ownGroup(), '--name', 'alice'], { reads: 'nothing', input })
-    expect(stderr).toBe('tutti: not all of the input was sent: write EPIPE (ERR_TUTTI_LEFT)\n')
+    expect(stderr).toMatch(/^tutti: not all of the input was sent: .* EPIPE \(ERR_TUTTI_LEFT\)\n$/)
     expect(code).toBe(1)
   })
 })

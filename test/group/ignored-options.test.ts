@@ -152,14 +152,16 @@ describe('a misplaced option', () => {
     const warnings = await optionWarningsOf(async () => {
       const network = { interface: '127.0.0.1', port: Number(ownGroup().at(-1)) }
       await (await openObserver('orders', { ...network, expect: 2 } as never)).close()
-      await sim.join('x', { name: 'b', faults: 'loss=0.1', leaveOn: ['SIGTERM'] })
-      const options = { faults: 'loss=0.1', leaveOn: ['SIGTERM'], signal: AbortSignal.abort() } as const
+      const ofProcess = { faults: 'loss=0.1', leaveOn: ['SIGTERM'], exitOnFailure: true }
+      await sim.join('x', { name: 'b', ...ofProcess })
+      const options = { ...ofProcess, signal: AbortSignal.abort() } as const
       await expect(openGroup('x', options, noPorts)).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
     })
     expect(warnings.map(text => /^[^:;]+/.exec(text)![0])).toEqual([
       'openObserver ignores the unknown option expect',
       'sim.join ignores the option faults',
       'openGroup ignores the option leaveOn',
+      'openGroup ignores the option exitOnFailure',
       'openGroup ignores the option faults',
     ])
   })

@@ -455,3 +455,24 @@ test('a wildcard matches an empty token, which a retained topic still cannot hav
   expect(logs).toEqual([[middle, end], [middle, end], [middle], [end], []])
   await expect(shop.publish('orders..new', 1, RETAIN)).rejects.toThrow('none of them empty')
 })
+
+test('the option `callback` gets what a loop would, one message at a time, and survives its errors', async () => {
+  const { groups, buses } = await busesOf('ab')
+  const log: string[] = []
+  groups[1].on('error', error => log.push(error.cause.message))
+  await sim.until(buses[0].publish('q.a', 0, RETAIN))
+  const subscription = buses[1].subscribe('q.*', {
+    async callback(message) {
+      log.push(textOf(message))
+      await sim.sleep(10)
+      if (message.data === 1) throw new Error('wrong')
+      log.push('done')
+    },
+  })
+  await sim.until(Promise.all([1, 2].map(i => buses[0].publish('q.b', i))))
+  await sim.run(200)
+  subscription.close()
+  await sim.until(buses[0].publish('q.b', 3))
+  await sim.run(50)
+  expect(log).toEqual(['q.a=0 (retained)', 'done', 'q.b=1', 'wrong', 'q.b=2', 'done'])
+})

@@ -1,6 +1,7 @@
 import { Socket } from 'node:dgram'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import { Server } from 'node:net'
 import os from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
@@ -12,6 +13,7 @@ import { openMovingNetwork } from '../../src/node/network/moving-network.js'
 import { sockFprog } from '../../src/node/sockets/native-socket.js'
 import { explain } from '../../src/node/sockets/socket-errors.js'
 import { multicastInterface, openSocket } from '../../src/node/sockets/udp-socket.js'
+import { temporaryDirectory } from '../compat/loopback.js'
 import { freePort } from '../ports.js'
 
 /** These tests imitate other systems, after the sources of libuv and of the macOS kernel. */
@@ -161,6 +163,29 @@ test('on macOS, a failed send names the permission', () => {
   const report = vi.fn()
   new FailureReports(report, () => '').add(failure('EHOSTUNREACH'))
   expect(report.mock.calls[0][0].message).toContain('Local Network')
+})
+
+test('a host that is switched off is reported once, with both possible causes', () => {
+  pretend('darwin')
+  vi.useFakeTimers({ toFake: ['performance'] })
+  const messages: string[] = []
+  const reports = new FailureReports(
+    ({ message }) => messages.push(message),
+    () => '',
+  )
+  for (const code of ['EHOSTDOWN', 'EHOSTUNREACH', 'EHOSTDOWN', 'EHOSTUNREACH']) {
+    reports.add(Object.assign(failure(code), { address: '10.0.0.7' }))
+    vi.advanceTimersByTime(2_000)
+  }
+  expect(messages).toEqual([expect.stringMatching(/switched off.*Local Network/)])
+})
+
+test.runIf(platform !== 'win32')('a log on a file system without sockets names the cause', async () => {
+  vi.spyOn(Server.prototype, 'listen').mockImplementationOnce(function () {
+    process.nextTick(() => this.emit('error', failure('ENOTSUP')))
+    return this
+  })
+  await expect(openDirectory(temporaryDirectory())).rejects.toThrow('Put the log on another file system')
 })
 
 test.runIf(os.endianness() === 'LE')('the description of a filter follows the size of a pointer', () => {

@@ -242,3 +242,37 @@ test('replies that wait behind tells do not count towards `waitingSendsMax`', { 
   await sim.until(Promise.all(tells))
   expect(await sim.until(Promise.all(replies))).toEqual(['pong', 'pong', 'pong'])
 })
+
+describe('the limit of 256 open requests', () => {
+  const many = (length: number, ask: () => Promise<{ text(): string }>) =>
+    Promise.all(Array.from({ length }, () => outcomeOf(ask())))
+
+  test('applies to each channel, and a request behind it reports that it waits', async () => {
+    const reports: unknown[] = []
+    const [a, b] = await membersOf(sim, ['a', 'b'], { waiting: report => reports.push(report) })
+    b.channel('polls').on('request', () => {})
+    b.on('request', echo)
+    void many(600, () => a.channel('polls').ask('b', ''))
+    expect(await sim.until(outcomeOf(a.ask('b', 'health')), 500)).toBe('a asks health')
+    await sim.run(1_400)
+    expect(reports).toEqual([])
+    await sim.run(5_000)
+    expect(reports).toMatchObject([{ call: 'ask', reason: 'requests', members: ['b'] }])
+  })
+
+  test('lets two members ask each other back', async () => {
+    const [a, b] = await membersOf(sim, ['a', 'b'])
+    for (const group of [a, b])
+      group.on('request', async request => {
+        const depth = request.json<number>()
+        request.reply(depth === 0 ? 'done' : (await group.ask(request.from, `${depth - 1}`)).data)
+      })
+    expect(await sim.until(many(600, () => a.ask('b', '3')))).toEqual(Array(600).fill('done'))
+  })
+})
+
+test('an aborted request names the call and the member', async () => {
+  const [a, b] = await membersOf(sim, ['a', 'b'])
+  b.on('request', () => {})
+  await expect(sim.until(a.ask('b', '', { signal: sim.timeout(100) }))).rejects.toThrow('`ask` has had no reply from b')
+})

@@ -3,7 +3,6 @@ import { TuttiError } from 'tutti'
 import type { TopicMessage } from 'tutti/bus'
 import { abortable } from '../../base/async.js'
 import { checkPattern } from '../../integrations/bus/patterns.js'
-import { hasCode } from '../../integrations/reporter.js'
 import { FAILED, report } from '../exit.js'
 import { atLeast } from '../member-options.js'
 import { writeLine } from '../output.js'
@@ -54,7 +53,7 @@ async function subscribe(group: string, pattern: string, flags: SubFlags): Promi
       throw new TuttiError('ERR_TUTTI_LEFT', `this member has had to leave the group ${group}`)
     })
   } catch (error) {
-    if (!hasCode(error, 'ERR_TUTTI_ABORTED')) throw error
+    if ((error as TuttiError).code !== 'ERR_TUTTI_ABORTED') throw error
     // Exit explicitly, because output that nobody reads would keep the process alive.
     const isDone = count === undefined && process.stdout.writableLength === 0
     const shortfall = `${(error as Error).message} after ${printed}${count === undefined ? '' : ` of ${count}`} messages`

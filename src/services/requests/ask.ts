@@ -29,6 +29,7 @@ export class Ask extends OutgoingRequest {
   }
 
   cancelOn(signal: AbortSignal): void {
+    this.signal = signal
     this.#detach = onAbort(signal, () => this.reject(askAborted(this.route.members[0], signal)))
   }
 

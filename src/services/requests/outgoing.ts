@@ -163,6 +163,8 @@ export class OutgoingRequests {
     request.place = place
     callee.open.set(place.id, request)
     target.count(request.run, 1)
+    // It has got the place of a request with the same signal, and is about to be rejected too.
+    if (request.signal?.aborted) return
     writeHeader(request.frame, kind, place.id, address)
     const { incarnation } = callee.member
     if (this.#context.lifecycle.acceptsCalls && this.#channel.offer(incarnation, request.frame, REQUEST)) return

@@ -19,6 +19,7 @@ import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
 import { rateLimitMutants } from './rate-limit-mutants.mjs'
+import { requestMutants } from './request-mutants.mjs'
 import { restartMutants } from './restart-mutants.mjs'
 import { restoreMutants } from './restore-mutants.mjs'
 import { scalingMutants } from './scaling-mutants.mjs'
@@ -60,6 +61,7 @@ export const mutants = [
   ...streamMutants,
   ...seatMutants,
   ...topicMutants,
+  ...requestMutants,
   ...staleMutants,
   ...silenceMutants,
   ...deliveryMutants,

@@ -131,7 +131,9 @@ describe('copies that differ', { tags: 'slow' }, () => {
     const [a] = await world.startAll(machine)
     await world.sim.until(a.send(1, { id: 'x' }))
     await world.sim.run(100)
-    const verify = async () => verificationReport(await world.sim.until(world.groups.b.internals.verifyStates()), false)
+    const scope = { states: [], seats: [], missingServers: 0 }
+    const verify = async () =>
+      verificationReport(await world.sim.until(world.groups.b.internals.verifyStates()), scope, false)
     return { ...world, a, verify }
   }
 
@@ -139,12 +141,12 @@ describe('copies that differ', { tags: 'slow' }, () => {
     const { sim, verify } = await changed(UNSTEADY)
     const violation = { checker: 'deterministic-apply', what: expect.stringContaining('state.draws[0] is') }
     expect(sim.check()).toMatchObject([violation, violation])
-    expect(await verify()).toMatchObject({ isEqual: false })
+    expect(await verify()).toMatchObject({ hasPassed: false })
   })
 
   test('only in their results are found by their digests', async () => {
     const { verify } = await changed({ ...SHOP, apply: (_state, _change, { reply }) => reply(++calls) })
-    expect(await verify()).toMatchObject({ isEqual: false })
+    expect(await verify()).toMatchObject({ hasPassed: false })
   })
 
   test.each([
@@ -163,8 +165,8 @@ describe('copies that differ', { tags: 'slow' }, () => {
     const [map] = await sim.until(Promise.all([...'ad'].map(name => ReplicatedMap.open(groups[name], 'prices'))))
     await sim.until(map.set('k', 1, { ttl: 60_000 }))
     for (let i = 0; i < 20; i++) sim.at(sim.nowMs + i / 4, () => void a.send(1))
-    const { isEqual, lines } = await verify()
-    expect([isEqual, lines.filter(line => /^(shop|map prices) /.test(line)).length]).toEqual([true, 6])
+    const { hasPassed, lines } = await verify()
+    expect([hasPassed, lines.filter(line => /^(shop|map prices) /.test(line)).length]).toEqual([true, 6])
     await sim.run(100)
     expect(sim.check()).toEqual([])
   })

@@ -61,7 +61,7 @@ test('bookings: keys and rules hold through an upgrade and the death of all', as
     `${port}`,
   ]
   const { stdout } = await promisify(execFile)(process.execPath, verify)
-  expect(stdout).toMatch(/(show +[abc] +[0-9a-f]{16}\n){3}\nAll copies are equal/)
+  expect(stdout).toMatch(/(show +[abc] +[0-9a-f]{16}\n){3}\nThe copies in this table are equal/)
 
   await Promise.all(Object.values(servers).map(server => server.kill()))
   await Promise.all([...'abc'].map(name => start(name, { RULES: '2', SEATS: '5' })))

@@ -7,7 +7,7 @@ const defaults = JSON.parse(process.env.TUTTI_TEST_JOIN)
 
 export async function join(name, options) {
   if (!process.env.TUTTI_TEST_FATAL) return joinGroup(name, { ...defaults, ...options })
-  await joinGroup(name, { ...defaults, receive: false })
+  await joinGroup(name, { ...defaults, partition: options?.partition, receive: false })
   const group = await joinGroup(name, { ...defaults, ...options, servers: undefined })
   group.on('error', () => {}).on('left', () => console.log('the member has ended'))
   setTimeout(remove, 500, group)

@@ -133,12 +133,9 @@ export async function topics(group: Group): Promise<void> {
   expectTypeOf(await shop.request('price.pear', 2, { timeoutMs: 100 })).toBeNumber()
   expectTypeOf(await shop.request('ping')).toBeString()
   await shop.respond('price.*', async (count, { topic }) => count * topic.length).close()
-  // @ts-expect-error the count is missing
-  await shop.request('price.pear')
-  // @ts-expect-error the reply has the wrong type
-  shop.respond('price.*', count => `${count}`)
-  // @ts-expect-error no request matches
-  shop.respond('stock.*', () => 1)
+  expectTypeOf<Parameters<typeof shop.request<'price.pear'>>[1]>().toBeNumber()
+  expectTypeOf<(count: number) => string>().not.toExtend<Parameters<typeof shop.respond<'price.*'>>[1]>()
+  expectTypeOf<Parameters<typeof shop.respond<'stock.*'>>[1]>().toBeNever()
 
   const untyped = new TopicBus(group)
   expectTypeOf(await untyped.request('any', 1)).toBeUnknown()

@@ -107,6 +107,7 @@ class PendingRequest extends OutgoingRequest implements Timer {
   }
 
   cancelOn(signal: AbortSignal): void {
+    this.signal = signal
     this.#detach = onAbort(signal, () => this.#giveUp(aborted(signal, this.#state)))
   }
 

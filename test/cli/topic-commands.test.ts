@@ -1,0 +1,82 @@
+// @module-tag slow
+
+import { join } from 'tutti'
+import { TopicBus } from 'tutti/bus'
+import { afterEach, expect, onTestFinished, test } from 'vitest'
+import { loopback } from '../compat/loopback.js'
+import { killAll, PipeProcess, runTutti } from './pipe-process.js'
+
+afterEach(killAll)
+
+async function shop() {
+  const options = loopback()
+  const group = await join('shop', { ...options, name: 'a' })
+  onTestFinished(() => group.leave())
+  const where = ['shop', '--interface', '127.0.0.1', '--port', `${options.port}`]
+  const tutti = (command: string, args: string[], input = '') => runTutti([command, ...where, ...args], { input })
+  return { bus: new TopicBus(group), where, tutti }
+}
+
+test('tutti pub sends JSON as a value, and other text as a string', async () => {
+  const { bus, tutti } = await shop()
+  const seen: unknown[] = []
+  bus.subscribe('>', { callback: ({ topic, data }) => seen.push([topic, data]) })
+  for (const [args, input] of [[['a', '{"n":1}']], [['b', 'two words']], [['c', '-'], '[1]\n']])
+    expect(await tutti('pub', args, input)).toEqual({ code: 0, stdout: '', stderr: '' })
+  expect(seen).toEqual([
+    ['a', { n: 1 }],
+    ['b', 'two words'],
+    ['c', [1]],
+  ])
+})
+
+test('tutti sub prints retained values and then messages, and keeps control characters from the terminal', async () => {
+  const { bus, tutti } = await shop()
+  await tutti('pub', ['q.old', '1', '--retain'])
+  const feed = setInterval(() => bus.publish('q.\x1b[2J', { cents: 3n }), 50)
+  onTestFinished(() => clearInterval(feed))
+  const { code, stdout } = await tutti('sub', ['q.*', '--count', '2'])
+  expect([code, stdout.includes('\x1b')]).toEqual([0, false])
+  expect(stdout).toMatch(/^q\.old 1\nq\.\S+ \{"cents":"3"\}\n$/)
+  const [line] = (await tutti('sub', ['q.old', '--count', '1', '--json'])).stdout.split('\n')
+  expect(JSON.parse(line)).toMatchObject({ topic: 'q.old', data: 1, retained: true })
+})
+
+test('tutti request prints the reply, or fails with one line', async () => {
+  const { bus, tutti } = await shop()
+  bus.respond('price.pear', count => ({ cents: 30 * count }))
+  bus.respond('price.fig', () => Promise.reject(new Error('sold out')))
+  expect(await tutti('request', ['price.pear', '2'])).toEqual({ code: 0, stdout: '{"cents":60}\n', stderr: '' })
+  for (const [args, code, text] of [
+    [['price.fig'], 1, 'sold out.*ERR_TUTTI_ANSWER'],
+    [['price.kiwi', '--timeout', '3'], 1, 'ERR_TUTTI_NO_LISTENER'],
+    [['price.*'], 2, 'wildcard'],
+  ])
+    expect(await tutti('request', args)).toEqual({ code, stdout: '', stderr: expect.stringMatching(text) })
+})
+
+test('tutti pub fails if no group is running, and creates none', async () => {
+  const args = ['pub', 'shop', 'a', '1', '--interface', '127.0.0.1', '--port', `${loopback().port}`, '--timeout', '1']
+  expect(await runTutti(args)).toMatchObject({ code: 1, stdout: '' })
+})
+
+test('a pipe makes and answers requests', async () => {
+  const { bus, where } = await shop()
+  const pipe = new PipeProcess('p', where)
+  bus.respond('double', n => 2 * n)
+  pipe.command({ op: 'request', topic: 'double', data: 21, id: '1' })
+  expect(await pipe.first('replied')).toMatchObject({ id: '1', data: 42 })
+  pipe.command({ op: 'request', topic: 'nobody', timeoutMs: 50, id: '2' })
+  expect(await pipe.first('error')).toMatchObject({ id: '2', code: 'ERR_TUTTI_NO_LISTENER' })
+
+  pipe.command({ op: 'respond', pattern: 'price.*' })
+  const replies = ['pear', 'fig', 'kiwi'].map(fruit => bus.request(`price.${fruit}`, [2]).catch(e => e.cause.message))
+  await pipe.until(() => pipe.of('request').length === 3)
+  const [pear, fig] = pipe.of('request')
+  expect(pear).toMatchObject({ from: 'a', pattern: 'price.*', topic: 'price.pear', data: [2] })
+  pipe.command({ op: 'reply', request: pear.request, data: { cents: 60 } })
+  pipe.command({ op: 'reply', request: fig.request, error: 'sold out' })
+  pipe.endInput()
+  expect(await Promise.all(replies)).toEqual([{ cents: 60 }, 'sold out', "the program's input has ended"])
+  expect(await pipe.ended).toBe(0)
+})

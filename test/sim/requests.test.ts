@@ -1,0 +1,49 @@
+import { requestsWorkload, runWorkload } from 'tutti/sim'
+import { expect, test } from 'vitest'
+import { checkRequests } from '../../src/sim/workloads/requests/checkers.js'
+
+const RUN = { process: 'b', pattern: 'x.*', topic: 'x.y', from: 'a', result: { reply: 'b 1' } }
+const TIMES = { afterMs: 5, pausedMs: 0 }
+const REQUEST = { name: '1', process: 'a', host: 'a', topic: 'x.y', timeoutMs: 100, runs: [RUN] }
+
+const failed = (code: string, more = {}) => ({ outcome: { ...TIMES, code: `ERR_TUTTI_${code}`, ...more } })
+const ran = (more: object) => ({ runs: [{ ...RUN, ...more }] })
+
+function brokenBy(change: object) {
+  const request = { ...REQUEST, outcome: { ...TIMES, reply: 'b 1' }, ...change }
+  return checkRequests([request as never]).map(({ checker }) => checker)
+}
+
+test.each([
+  ['a reply', {}],
+  ['the error of the handler', { ...failed('ANSWER', { causeCode: 'E' }), ...ran({ result: { thrown: 'E' } }) }],
+  ['no responder', { ...failed('NO_LISTENER', { afterMs: 100 }), runs: [] }],
+  ['a timeout of a paused caller', failed('TIMEOUT', { afterMs: 500, pausedMs: 400 })],
+  ['an abort', { ...failed('ABORTED'), isAborted: true }],
+  ['a crash of the caller', { outcome: 'crashed' }],
+])('a history with %s passes', (_, change) => {
+  expect(brokenBy(change)).toEqual([])
+})
+
+test.each([
+  ['request-at-most-once', 'two runs', { runs: [RUN, RUN] }],
+  ['request-at-most-once', 'a wrong handler', ran({ pattern: 'z.*' })],
+  ['request-at-most-once', 'a wrong caller', ran({ from: 'c' })],
+  ['request-outcome', 'the reply to another request', ran({ result: { reply: 'b 2' } })],
+  ['request-outcome', 'an error that no handler threw', failed('ANSWER', { causeCode: 'E' })],
+  ['request-outcome', 'a run in spite of ERR_TUTTI_NO_LISTENER', failed('NO_LISTENER', { afterMs: 100 })],
+  ['request-outcome', 'an early timeout', failed('TIMEOUT')],
+  ['request-outcome', 'an abort without a signal', failed('ABORTED')],
+  ['request-outcome', 'an undocumented code', failed('NOT_MEMBER')],
+  ['request-closing', 'a run after `close`', ran({ beganLate: true })],
+  ['request-closing', 'a run after `closed`', ran({ outlasted: true })],
+  ['request-termination', 'a request that never settles', { outcome: undefined }],
+  ['request-termination', 'a late timeout', failed('TIMEOUT', { afterMs: 500 })],
+  ['request-termination', 'a failure in a healthy group', { ...failed('FATE_UNKNOWN'), isCalm: true }],
+])('%s catches %s', (checker, _, change) => {
+  expect(brokenBy(change)).toEqual([checker])
+})
+
+test('requests keep their guarantees under faults', { tags: 'slow', timeout: 120_000 }, async () => {
+  expect((await runWorkload(requestsWorkload(), 1, 4)).failed).toEqual([])
+})
