@@ -2,7 +2,7 @@ import { measure } from '../../requests/bystanders.mjs'
 
 export default {
   isSimulated: true,
-  roundSeconds: 40,
+  roundSeconds: 75,
   settings: { members: 100, idleSeconds: 60 },
   smoke: { members: 13, idleSeconds: 1 },
   columns: { megabytes: 'memory of all members, MB', packets: 'idle packets/s', kilobytes: 'idle traffic, kB/s' },
