@@ -23,6 +23,11 @@ test('tutti pub sends JSON as a value, and other text as a string', async () => 
   bus.subscribe('>', { callback: ({ topic, data }) => seen.push([topic, data]) })
   for (const [args, input] of [[['a', '{"n":1}']], [['b', 'two words']], [['c', '-'], '[1]\n']])
     expect(await tutti('pub', args, input)).toEqual({ code: 0, stdout: '', stderr: '' })
+  for (const args of [
+    ['d', '{n:1}'],
+    ['d.*', '1'],
+  ])
+    expect(await tutti('pub', args)).toMatchObject({ code: 2 })
   expect(seen).toEqual([
     ['a', { n: 1 }],
     ['b', 'two words'],

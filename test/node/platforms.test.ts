@@ -7,7 +7,9 @@ import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { chooseInterface, scoped } from '../../src/node/addresses/interfaces.js'
 import { isTaken } from '../../src/node/addresses/port-range.js'
+import { POOL_CALLS } from '../../src/node/files/file-calls.js'
 import { openDirectory } from '../../src/node/files/file-disk.js'
+import { FileThread } from '../../src/node/files/file-thread.js'
 import { FailureReports } from '../../src/node/network/failure-reports.js'
 import { openMovingNetwork } from '../../src/node/network/moving-network.js'
 import { sockFprog } from '../../src/node/sockets/native-socket.js'
@@ -186,6 +188,17 @@ test.runIf(platform !== 'win32')('a log on a file system without sockets names t
     return this
   })
   await expect(openDirectory(temporaryDirectory())).rejects.toThrow('Put the log on another file system')
+})
+
+test('a log names --allow-worker if the permission model refuses to sync it', async () => {
+  vi.spyOn(FileThread, 'start').mockResolvedValue(undefined)
+  const { call } = POOL_CALLS
+  vi.spyOn(POOL_CALLS, 'call').mockImplementation((name, ...args) =>
+    name === 'fsync' ? Promise.reject(failure('ERR_ACCESS_DENIED')) : call(name, ...args),
+  )
+  Object.assign(process, { permission: {} })
+  onTestFinished(() => void delete process.permission)
+  await expect(openDirectory(temporaryDirectory(), true)).rejects.toThrow('Start Node.js with --allow-worker')
 })
 
 test.runIf(os.endianness() === 'LE')('the description of a filter follows the size of a pointer', () => {

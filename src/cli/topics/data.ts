@@ -1,24 +1,19 @@
 import { TuttiError } from 'tutti'
-import { warnOfAmbiguity } from '../../base/input/warnings.js'
 import { parseJson } from '../json.js'
 
 export const DATA_HELP = 'JSON, or any other text as a string; - reads it from standard input'
 
 const INPUT_BYTES_MAX = 64 * 1_048_576
+const BROKEN_OBJECT = `the data begins with { but is not valid JSON. In the shell, quote it as in '{"cents":30}'`
 const AS_FILE = 'To send a file, use `tutti send`'
 
-/** The value that an argument stands for. @throws TuttiError if standard input is not text */
+/** The value that an argument stands for. @throws TuttiError if it is a broken object, or if the input is not text */
 export async function dataOf(argument: string): Promise<unknown> {
   const text = argument === '-' ? textOf(await readInput()) : argument
   try {
     return parseJson(text)
   } catch {
-    if (text.trimStart().startsWith('{'))
-      warnOfAmbiguity(
-        'data',
-        text,
-        'the data is not valid JSON, so it is sent as a string. Quote JSON as in \'{"a":1}\'',
-      )
+    if (text.trimStart().startsWith('{')) throw new TuttiError('ERR_TUTTI_OPTION', BROKEN_OBJECT)
     return text
   }
 }

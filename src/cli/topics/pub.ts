@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { abortable } from '../../base/async.js'
-import { checkRetainedTopic } from '../../integrations/bus/patterns.js'
+import { checkPlainTopic } from '../../integrations/bus/patterns.js'
 import { positiveNumber } from '../member-options.js'
 import { DATA_HELP, dataOf } from './data.js'
 import { addBusOptions, type BusFlags, JOINS_WITHOUT_VOTE, withBus } from './visitor.js'
@@ -33,7 +33,7 @@ Examples:
 
 async function publish(group: string, topic: string, text: string, flags: PubFlags): Promise<void> {
   const { retain, timeout } = flags
-  if (retain) checkRetainedTopic(topic)
+  checkPlainTopic('the topic', topic)
   const data = await dataOf(text)
   await withBus(group, flags, timeout * 1_000, async ({ bus, stopped, leftMs }) => {
     const signal = AbortSignal.timeout(Math.min(leftMs, 2 ** 31 - 1))

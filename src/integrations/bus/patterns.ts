@@ -14,20 +14,18 @@ export function checkPattern(pattern: string): void {
   if (tokens.slice(0, -1).includes('>')) throw wrong(`'>' must be the last token of a pattern: ${inspect(pattern)}`)
 }
 
-/** Rejects wildcards and empty tokens, because no pattern could select just such a topic. */
-export function checkRetainedTopic(topic: string): void {
-  if (tokensOf('a retained topic', topic).some(isWildcard))
-    throw wrong(`a retained topic cannot have a wildcard: ${inspect(topic)}`)
-}
-
 /** A token that is empty or a wildcard. */
 const UNFIT_TOKEN = /(?:^|\.)[*>]?(?:\.|$)/
 
-export function checkRequestTopic(topic: string): void {
+/** Rejects wildcards and empty tokens, because no pattern could select just such a topic. */
+export function checkPlainTopic(what: string, topic: string): void {
   if (typeof topic === 'string' && !UNFIT_TOKEN.test(topic)) return
-  if (tokensOf('the topic of a request', topic).some(isWildcard))
-    throw wrong(`the topic of a request cannot have a wildcard: ${inspect(topic)}`)
+  if (tokensOf(what, topic).some(isWildcard)) throw wrong(`${what} cannot have a wildcard: ${inspect(topic)}`)
 }
+
+export const checkRetainedTopic = (topic: string): void => checkPlainTopic('a retained topic', topic)
+
+export const checkRequestTopic = (topic: string): void => checkPlainTopic('the topic of a request', topic)
 
 /** For testing many retained topics against one pattern. */
 export function matcherOf(pattern: string): RegExp {

@@ -97,13 +97,13 @@ export class OutgoingRequests {
     request?.onAnswer(kind, message, request.target!)
   }
 
-  /** Ends the requests to that member. @param leaver  which of the two members has left */
+  /** Ends the requests to that member. @param leaver  which of the two members is out of the group */
   drop(callee: Callee, leaver: string): void {
     this.#callees.delete(callee.member.incarnation)
-    const notSent = `${leaver} has left the group before the request was sent`
+    const notSent = `${leaver} dropped out of the group before the request was sent`
     for (const route of callee.channels.values())
       for (const request of this.#queuedOn(route)) request.reject(new TuttiError('ERR_TUTTI_NOT_MEMBER', notSent))
-    const unknown = `${leaver} has left the group before the reply came; whether the request was processed is unknown`
+    const unknown = `${leaver} dropped out of the group before the reply came, so the request may or may not have run`
     this.onRoutesChanged()
     for (const request of callee.open.values()) request.reject(new TuttiError('ERR_TUTTI_FATE_UNKNOWN', unknown))
   }

@@ -83,7 +83,7 @@ export class Requests implements Service {
   onView({ view: { members } }: ViewEvent): void {
     for (const callee of this.outgoing.callees)
       if (!members.some(({ incarnation }) => incarnation === callee.member.incarnation))
-        this.outgoing.drop(callee, 'the member')
+        this.outgoing.drop(callee, callee.member.name)
     for (const [incarnation, caller] of this.#callers) {
       if (this.#context.member(incarnation) !== undefined) continue
       this.#callers.delete(incarnation)

@@ -66,7 +66,7 @@ describe('the published figures', () => {
   })
 
   it('stand beside a peer in the README, which leaves out a section without results', () => {
-    expect(headlineTable(readResults()).match(/\| \w+: \d.* \|$/gm)).toHaveLength(7)
+    expect(headlineTable(readResults()).match(/\| \w+: \d.* \|$/gm)).toHaveLength(9)
     expect(headlineTable({ wire }).split('\n')[2]).toMatch(/100 Mbit\/s.* \| 20 \| TCP: 25 \|$/)
     expect(sectionTable('wire', undefined)).toBe('No results: run `npm run bench:docs -- wire`.\n')
   })
@@ -115,7 +115,7 @@ describe('the published figures', () => {
   })
 
   it('have a result for every comparison of the summary', () => {
-    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(25)
+    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(27)
   })
 })
 

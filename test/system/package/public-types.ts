@@ -135,7 +135,7 @@ export async function topics(group: Group): Promise<void> {
   await shop.respond('price.*', async (count, { topic }) => count * topic.length).close()
   expectTypeOf<Parameters<typeof shop.request<'price.pear'>>[1]>().toBeNumber()
   expectTypeOf<(count: number) => string>().not.toExtend<Parameters<typeof shop.respond<'price.*'>>[1]>()
-  expectTypeOf<Parameters<typeof shop.respond<'stock.*'>>[1]>().toBeNever()
+  expectTypeOf<() => number>().not.toExtend<Parameters<typeof shop.respond<'stock.*'>>[1]>()
 
   const untyped = new TopicBus(group)
   expectTypeOf(await untyped.request('any', 1)).toBeUnknown()

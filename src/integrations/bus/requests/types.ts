@@ -49,9 +49,9 @@ type DataOf<Signature> = Signature extends (...args: infer Args) => unknown
 
 export type ReplyOf<Signature> = Signature extends (...args: never[]) => infer Reply ? Awaited<Reply> : never
 
-/** The handler for those `Requests` that the pattern can match. If it matches none, no function is one. */
+/** The handler for those `Requests` that the pattern can match. If there are none, the type error says so. */
 export type HandlerOf<Requests, Pattern extends string, Topic = Matching<Requests, Pattern>> = [Topic] extends [never]
-  ? never
+  ? { readonly error: `no topic of the bus's requests matches ${Pattern}` }
   : RequestHandler<DataOf<Requests[Topic & keyof Requests]>, ReplyOf<Requests[Topic & keyof Requests]>, Topic & string>
 
 type Matching<Requests, Pattern extends string, Topic = keyof Requests> = Topic extends string
