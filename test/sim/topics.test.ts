@@ -26,7 +26,7 @@ function history() {
     const options = { pattern: '*', overflow: 'wait', highWaterMark: 2 } as const
     const result = { yields: [got(1, true), got(5), got(6)], dropped: 0, unreadMax: 2, isComplete: true }
     const subscription: SubscriptionRecord = { ...options, begin: 4, segment: 0, isStartCalm: true, ...result }
-    return { id, isPlain: false, receipts, subscriptions: [subscription], life: 0, isFinal: true }
+    return { id, isPlain: false, receipts, subscriptions: [subscription], life: 0, mergesWon: 0, isFinal: true }
   })
   const [subscription] = b.subscriptions
   return { calls, processes: [a, b], got, receipts: b.receipts, subscription, yields: subscription.yields }
@@ -59,28 +59,29 @@ test.each([
     trace.push(...events.map(event => ({ event })))
     split.calls.push({ ...split.calls[6], id: 7, process: 'c', isCalm: false, awaitsQuorum: true })
     const receipts = [{ id: 7, topic: 'x', token: 3n, view: 3, life: 0, segment: 0 }]
-    split.processes.push({ id: 'c', isPlain: false, receipts, subscriptions: [], life: 1, isFinal: false })
+    split.processes.push({ id: 'c', isPlain: false, receipts, subscriptions: [], life: 1, mergesWon: 0, isFinal: false })
     markUndone()
     expect([...new Set(checkTopics(split).map(({ checker }) => checker))]).toEqual(broken)
   },
 )
 
 /** b reads from the start, is separated at the end, and has dropped one message. */
-function dropAtGap(id: number, gaps: SubscriptionRecord['gaps'], life = 1) {
+function dropAtGap(id: number, gaps: SubscriptionRecord['gaps'], life = 1, mergesWon = 0) {
   const spoiled = history()
   const yields = [0, 1, 2, 4, 5, 6].filter(each => each !== id).map(each => spoiled.got(each))
   assign(spoiled.subscription, { begin: 0, dropped: 1, gaps, yields })
-  spoiled.processes[1].life = life
+  assign(spoiled.processes[1], { life, mergesWon })
   return checkTopics(spoiled).some(({ checker }) => checker === 'subscription-stream')
 }
 
 test("with 'wait', only the retained message of a cleared topic may be dropped, at a gap that is not marked", () => {
-  expect(dropAtGap(2, 'event')).toBe(false)
+  expect([dropAtGap(2, 'event'), dropAtGap(2, 'event', 0, 1)]).toEqual([false, false])
   expect([
     dropAtGap(1, 'event'),
     dropAtGap(4, 'event'),
     dropAtGap(2, 'option'),
     dropAtGap(2, 'event', 0),
+    dropAtGap(1, 'event', 0, 1),
   ]).not.toContain(false)
 })
 

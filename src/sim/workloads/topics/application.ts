@@ -81,6 +81,7 @@ export class TopicsApplication implements Application {
       receipts: [],
       subscriptions: [],
       life: 0,
+      mergesWon: 0,
       isFinal: false,
     }
     process
@@ -161,6 +162,9 @@ export class TopicsApplication implements Application {
     // After a pause, the event for one separation can come when the next has begun already.
     group.channel('bus').prependListener('view', (_, { stayed }) => {
       this.#isSeparated ||= this.#hasOptions && stayed.length === 0
+    })
+    group.channel('bus').on('merged', (_, won) => {
+      if (won) this.record.mergesWon++
     })
     bus.on('missed', () => {
       this.#segment++

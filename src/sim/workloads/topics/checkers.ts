@@ -75,9 +75,9 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
    * A subscription yields the messages of its pattern from its beginning on, except for those that it counts as
    * dropped. With 'wait' and without the option `missed`, those are retained ones whose topic is gone after a gap.
    */
-  *'subscription-stream'({ receipts, subscriptions, life }, { calls }) {
+  *'subscription-stream'({ receipts, subscriptions, life, mergesWon }, { calls }) {
     const mayBeGone = ({ id, topic, segment }: TopicReceipt): boolean =>
-      segment < life &&
+      segment < life + mergesWon &&
       calls[id].kind === 'retain' &&
       (!calls[id].safe || calls.some(call => call.kind === 'clear' && call.topic === topic))
     for (const subscription of subscriptions) {

@@ -102,6 +102,8 @@ export interface ProcessRecord {
   readonly subscriptions: SubscriptionRecord[]
   /** How many separations have begun. */
   life: number
+  /** How many merges its side has won. Its bus reports each as a gap, although its life continues. */
+  mergesWon: number
   /** Whether the process was running at the end. */
   isFinal: boolean
 }
