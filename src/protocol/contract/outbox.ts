@@ -1,4 +1,5 @@
 import type { DeliveredEvent, StateEvent } from '../../base/delivery.js'
+import type { Slab } from '../../base/slab.js'
 import type { Endpoint } from '../../base/types.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { DataTally } from './data-tally.js'
@@ -45,11 +46,20 @@ export class Outbox {
   readonly tally = new DataTally()
   /** Some datagrams contain control frames. */
   #hasFrames = false
+  /** The slabs in which the trains lie. */
+  readonly #slabs: Slab[] = []
 
   /** Sends a packet or a train of packets. The bytes must not change until the turn ends. */
   send(to: Endpoint | null, bytes: Uint8Array, offset: number, length: number): void {
     this.datagrams.push({ to, bytes, offset, length })
     this.tally.add(to === null, bytes, offset, length)
+  }
+
+  /** Like `send`, and holds the slab. A member that is alone acknowledges its packets before they have left. */
+  sendTrain(to: Endpoint | null, slab: Slab, offset: number, length: number): void {
+    slab.hold()
+    this.#slabs.push(slab)
+    this.send(to, slab.bytes, offset, length)
   }
 
   /** Sends a packet with a control frame. */
@@ -70,6 +80,7 @@ export class Outbox {
     this.#hasFrames = false
     this.repairs = this.repeatedRepairs = 0
     this.datagrams = []
+    while (this.#slabs.length > 0) this.#slabs.pop()!.release()
   }
 
   /** Returns the deliveries so far, and begins a new batch. */

@@ -242,9 +242,6 @@ class RepairTrains {
   readonly #outbox: Outbox
   readonly #pool: SlabPool
   readonly #trains = new Map<Endpoint | null, RepairTrain>()
-  /** The slabs sent in this turn, and those of the previous turn, which can be released. */
-  #leaving: Slab[] = []
-  #left: Slab[] = []
 
   constructor({ packetBytes, outbox, pool, hasShortStrides }: LossRecoveryOptions) {
     this.#strideBytesMin = hasShortStrides ? strideBytesMin(packetBytes) : packetBytes
@@ -274,18 +271,13 @@ class RepairTrains {
 
   /** Sends the collected trains. Called at the end of every turn. */
   flush(): void {
-    if (this.#trains.size + this.#left.length + this.#leaving.length === 0) return
-    for (const slab of this.#left) slab.release()
-    this.#left.length = 0
+    if (this.#trains.size === 0) return
     for (const train of this.#trains.values()) this.#send(train)
     this.#trains.clear()
-    const emptied = this.#left
-    this.#left = this.#leaving
-    this.#leaving = emptied
   }
 
   #send({ to, slab, length }: RepairTrain): void {
-    this.#outbox.send(to, slab.bytes, 0, length)
-    this.#leaving.push(slab)
+    this.#outbox.sendTrain(to, slab, 0, length)
+    slab.release()
   }
 }

@@ -389,7 +389,7 @@ export class SendStream {
   emit(): void {
     const packer = this.#packer
     const length = packer.packetAt - packer.trainAt
-    if (length > 0) this.#outbox.send(this.to, packer.slab.bytes, packer.trainAt, length)
+    if (length > 0) this.#outbox.sendTrain(this.to, packer.slab, packer.trainAt, length)
     packer.trainAt = packer.packetAt
   }
 

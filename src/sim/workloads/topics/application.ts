@@ -163,11 +163,9 @@ export class TopicsApplication implements Application {
     group.channel('bus').prependListener('view', (_, { stayed }) => {
       this.#isSeparated ||= this.#hasOptions && stayed.length === 0
     })
-    group.channel('bus').on('merged', (_, won) => {
-      if (won) this.record.mergesWon++
-    })
     bus.on('missed', () => {
       this.#segment++
+      if (!this.#isSeparated) this.record.mergesWon++
       this.#isSeparated = false
       scene.timeline.count(id, 'separations')
     })
