@@ -236,7 +236,7 @@ export class TopicBus<
     handler: HandlerOf<Requests, Pattern>,
     options?: RespondOptions,
   ): Responder
-  respond(pattern: string, handler: RequestHandler<never, unknown, never>, options: RespondOptions = {}): Responder {
+  respond(pattern: string, handler: object, options: RespondOptions = {}): Responder {
     checkPattern(pattern)
     checkRespondArguments(handler, options)
     this.#checkOpen()
