@@ -59,7 +59,15 @@ test.each([
     trace.push(...events.map(event => ({ event })))
     split.calls.push({ ...split.calls[6], id: 7, process: 'c', isCalm: false, awaitsQuorum: true })
     const receipts = [{ id: 7, topic: 'x', token: 3n, view: 3, life: 0, segment: 0 }]
-    split.processes.push({ id: 'c', isPlain: false, receipts, subscriptions: [], life: 1, mergesWon: 0, isFinal: false })
+    split.processes.push({
+      id: 'c',
+      isPlain: false,
+      receipts,
+      subscriptions: [],
+      life: 1,
+      mergesWon: 0,
+      isFinal: false,
+    })
     markUndone()
     expect([...new Set(checkTopics(split).map(({ checker }) => checker))]).toEqual(broken)
   },
