@@ -26,6 +26,14 @@ export const SESSIONS: Record<string, (shell: UserShell) => Promise<void>> = {
     expect(await pipe.prints(/"event":"message".*\n/)).toMatch(/"from":"ann".*hello/)
   },
 
+  'pub sub request': async shell => {
+    const worker = shell.start('node_modules/tutti/examples/requests/worker.mjs anna', 'node')
+    await worker.prints(/is ready/)
+    await shell.run('pub shop news.today open --retain')
+    expect(await shell.run('sub shop news.* --count 1')).toContain('news.today "open"')
+    expect(await shell.run('request shop price.pear 2')).toContain('{"cents":60,"worker":"anna"}')
+  },
+
   'send receive': async shell => {
     const image = randomBytes(10_000_000)
     writeFileSync(join(shell.folder, 'image.iso'), image)
