@@ -54,8 +54,10 @@ Examples:
       if (file === undefined || (log !== undefined && second !== undefined))
         throw new TuttiError('ERR_TUTTI_OPTION', USAGE)
       const byzantine = byzantineOf(flags)
-      if (log !== undefined) exitOnInterruption()
-      const summary = log === undefined ? await backupGroup(first!, file, flags) : await backupLog(log, file, byzantine)
+      const summary =
+        log === undefined
+          ? await backupGroup(first!, file, flags)
+          : await exitOnInterruption(backupLog(log, file, byzantine))
       const text = `Saved ${summary.group} up to message ${thousands(summary.index)} in ${file}.`
       print(json ? [JSON.stringify(summary)] : [...wrapped(printable(text)), ...caveatOf(summary)])
     },

@@ -57,8 +57,7 @@ Exit codes: 0 the log is intact or was saved, 1 it is damaged, 2 wrong usage.`,
     )
     .action(async (dir: string, flags: LogFlags) => {
       if (flags.salvage !== undefined) {
-        exitOnInterruption()
-        const salvaged = await salvageLog(dir, flags.salvage)
+        const salvaged = await exitOnInterruption(salvageLog(dir, flags.salvage))
         print(flags.json ? [JSON.stringify(salvaged)] : wrapped(salvageText(salvaged, flags.salvage)))
         return
       }

@@ -66,8 +66,7 @@ async function runRestore(file: string, dir: string | undefined, flags: RestoreF
     return show(summary, `The backup is intact. It has ${summary.group} ${extentOf(summary)}.`)
   }
   const byzantine = keys && { name: name ?? '', members: keys, oldMembers: oldKeys, label, trustCheckpoint }
-  exitOnInterruption()
-  const restored = await restoreLog(file, dir, { ...options, byzantine })
+  const restored = await exitOnInterruption(restoreLog(file, dir, { ...options, byzantine }))
   show(restored, restoredText(restored, dir))
 }
 
