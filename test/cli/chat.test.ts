@@ -81,6 +81,7 @@ test.each([
   const typing = setInterval(() => alice.child.stdin.write('anybody?\n'), 200)
   onTestFinished(() => clearInterval(typing))
   await expect.poll(alice.output).toMatch(expected)
+  expect(alice.output().includes('--partition continue')).toBe(choice === 'majority')
 })
 
 /** Starts a chat whose output nobody reads yet. */
