@@ -72,7 +72,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: 'The [shards](../guides/shared-jobs.md) of a crashed member move to the survivors',
+    promise: 'The [shards](../guides/leader-and-lock.md#shared-jobs) of a crashed member move to the survivors',
     except: BY_REPLICATE,
     async play(site) {
       await site.open()
@@ -108,7 +108,7 @@ export const FEATURES: Row[] = [
   },
   {
     promise:
-      '[Requests to a topic](../guides/requests.md) are spread over its responders, and survive a restart of one',
+      '[Requests to a topic](../guides/topics.md#requests) are spread over its responders, and survive a restart of one',
     except: BY_REPLICATE,
     async play(site) {
       const [a, b, c] = await site.open()
@@ -177,7 +177,7 @@ export const FEATURES: Row[] = [
     },
   },
   {
-    promise: "Each member sees the other members' [`meta`](../guides/presence.md)",
+    promise: "Each member sees the other members' [`meta`](../guides/messaging.md#presence)",
     except: { byzantine: refused('a map') },
     async play(site) {
       const [a] = await site.open({ meta: { zone: 1 } })

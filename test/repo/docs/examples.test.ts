@@ -24,7 +24,29 @@ test('the index lists every example', () => {
   expect(listed.sort()).toEqual([...names].sort())
 })
 
-test('a guide shows the present text of an example: a block of code after a line with only a link to its file', () => {
+/** Whether `shown` is a part of `file`, whatever its indentation. A line `// ...` or `# ...` stands for omitted lines. */
+function isExcerpt(shown: string, file: string): boolean {
+  const unindented = (text: string) => `\n${text.trim().replace(/^ +/gm, '')}\n`
+  let rest = unindented(file)
+  return shown.split(/^ *(?:\/\/|#) \.\.\.$/m).every(part => {
+    if (part.trim() === '') return true
+    const start = rest.indexOf(unindented(part))
+    rest = rest.slice(start + unindented(part).length - 1)
+    return start >= 0
+  })
+}
+
+test.each([
+  ['b()\nc()', true],
+  ['a()\n// ...\nd()', true],
+  ['a()\nd()', false],
+  ['d()\n// ...\na()', false],
+  ['b(', false],
+])('%j is an excerpt: %s', (shown, expected) => {
+  expect(isExcerpt(shown, 'a()\n  b()\n  c()\nd()\n')).toBe(expected)
+})
+
+test('a guide quotes the present text of an example: a block of code after a line with only a link to its file', () => {
   const blocks = ['README.md', ...filesIn('docs', /\.md$/)].flatMap(path =>
     [...textOf(path).matchAll(/^\[[^\]]+\]\(([^\s)]+)\):\n\n```\w+\n([\s\S]*?)^```$/gm)].map(([, link, code]) => ({
       path,
@@ -33,5 +55,6 @@ test('a guide shows the present text of an example: a block of code after a line
     })),
   )
   expect(blocks.length).toBeGreaterThan(0)
-  for (const { path, file, code } of blocks) expect(code, `${file} in ${path}`).toBe(textOf(file))
+  const outdated = blocks.filter(({ file, code }) => !isExcerpt(code, textOf(file)))
+  expect(outdated.map(({ path, file }) => `${file} in ${path}`)).toEqual([])
 })

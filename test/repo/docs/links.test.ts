@@ -72,8 +72,7 @@ test('paths in the documents, and pages that the source cites, exist', () => {
   ]).toEqual([])
 })
 
-test('docs/README.md has a link to every document', () => {
-  const map = 'docs/README.md'
-  const linked = new Set(linksIn(map).map(({ to }) => to))
-  expect(filesIn('docs', /\.md$/).filter(path => path !== map && !linked.has(path))).toEqual([])
+test('the index of the manual, or that of the internals, has a link to every page', () => {
+  const linked = new Set(['docs/README.md', 'docs/internals/README.md'].flatMap(linksIn).map(({ to }) => to))
+  expect(filesIn('docs', /\.md$/).filter(path => path !== 'docs/README.md' && !linked.has(path))).toEqual([])
 })

@@ -10,9 +10,8 @@ export const SETUPS: Record<string, Setup> = {
   'docs/guides/leader-and-lock.md': () => ({
     lastNumber: async () => 41,
     write: async () => {},
+    poll: async () => {},
   }),
-  'docs/guides/requests.md': group => ({ bus: group && new TopicBus(group) }),
-  'docs/guides/shared-jobs.md': () => ({ poll: async () => {} }),
   'docs/guides/topics.md': group => ({ bus: group && new TopicBus(group) }),
   'docs/integrations/caches.md': group => ({ bus: new TopicBus(group) }),
   'docs/integrations/cron.md': () => ({ backup: async () => {} }),

@@ -19,7 +19,7 @@ test('two workers take turns, and one of them answers alone once the other has s
   const { output } = await ask('pear')
   const [first, second] = output.match(/\w+$/gm)!
   expectShown(
-    'docs/guides/requests.md',
+    'docs/guides/topics.md',
     'prices',
     output.replace(/\w+$/gm, name => (name === first ? 'anna' : 'bruno')),
   )

@@ -40,5 +40,5 @@ test('testing: the tests of the application pass', async () => {
   const run = examples({ node: ['--test', '--test-reporter', 'tap'] })
   const tests = run('testing/box-office.test.mjs')
   expect([await tests.ended, tests.output]).toEqual([0, expect.stringContaining('# pass 10')])
-  expectShown('docs/guides/testing.md', 'box-office', tests.output)
+  expectShown('docs/guides/developing.md', 'box-office', tests.output)
 })

@@ -53,7 +53,7 @@ class OutagesRun {
       // The checkers demand no liveness of crashed members.
       if (waitsRightly(site.history)) cluster.crash(cluster.hosts)
       const { history } = site
-      // Nor of one that waits for a silent host, as quorum.md says, beside a group that has begun anew.
+      // Nor of one that waits for a silent host, as failures.md says, beside a group that has begun anew.
       const waiting = cluster.processes.filter(({ id }) => awaitsSilentHost(history, id))
       cluster.crash(waiting.map(({ host }) => host))
       return {
