@@ -8,6 +8,8 @@ import { FILE_HEADER_BYTES } from './segment.js'
  * block is read whole.
  */
 const CHUNK_BYTES = 4_194_304
+/** The first read is short, and nothing is read ahead of it, because many callers want only the first record. */
+const FIRST_CHUNK_BYTES = 65_536
 
 /**
  * Reads the blocks of a file in sequence, and ends before the first one that is damaged or incomplete.
@@ -22,13 +24,14 @@ export async function* blocksIn(
 ): AsyncGenerator<Block> {
   const read = (at: number, length: number): Promise<Uint8Array> =>
     naming(disk, name, () => disk.read(name, at, Math.min(length, end() - at)))
-  let wanted = chunkBytes
+  let wanted = Math.min(chunkBytes, FIRST_CHUNK_BYTES)
   let ahead: Promise<Uint8Array> | undefined
   for (let at = FILE_HEADER_BYTES; at < end(); ) {
     const bytes = await (ahead ?? read(at, wanted))
     const whole = wholeBlockBytes(bytes)
     // The disk reads the next chunk while this one is checked. If the caller never gets there, its error is no matter.
-    ahead = whole > 0 && at + whole + chunkBytes <= end() ? read(at + whole, chunkBytes) : undefined
+    const readsAhead = whole > 0 && at > FILE_HEADER_BYTES && at + whole + chunkBytes <= end()
+    ahead = readsAhead ? read(at + whole, chunkBytes) : undefined
     const settled = ahead?.catch(NOTHING)
     try {
       for (let used = 0; used < whole; ) {

@@ -82,7 +82,7 @@ export class MemoryBudget {
   /** Undefined if the member cannot measure its memory. */
   use: MemoryUse | undefined
   readonly cache = new ValueCache(bytes => this.#warnOfDecoding(bytes))
-  /** What closed states may take while a checkpoint computes one more. */
+  /** What closed states may take while a checkpoint computes one more, or while they wait to be opened. */
   readonly rebuiltBytesMax: number
   readonly states: BudgetedStates
   readonly stop: (() => void) | undefined

@@ -23,7 +23,7 @@ export class HeldStates implements BudgetedStates {
     const { log } = this.#registry
     if (log === undefined) return 0
     const isReplaying = log.isCompacting || this.#registry.copies().some(({ isLoading }) => isLoading)
-    return isReplaying ? Number.POSITIVE_INFINITY : log.closedCopies.bytes
+    return isReplaying ? Number.POSITIVE_INFINITY : log.closedCopies.bytes + log.stash.bytes
   }
 
   get hasCopies(): boolean {

@@ -42,6 +42,7 @@ import { unservable, unservedAdapter } from './servable.js'
 import { SnapshotSender } from './snapshot-exchange.js'
 import { StateCollector } from './state-collector.js'
 import { StateReads } from './state-reads.js'
+import { StateStash } from './state-stash.js'
 import { UnstableTails } from './unstable-tails.js'
 import { WriteQueues } from './write-queues.js'
 
@@ -114,7 +115,8 @@ export class ReplicaManager implements Service, StateRegistry {
     this.loads = new Loads(context.clock)
     this.pace = { budget: context.budget, pauses: new PauseAnnouncer(channel, context) }
     this.reads = new StateReads(this.pace, () => context.driver.requestRelease())
-    this.log = context.journal && new ReplicaLog(context.journal, context, this.pace)
+    const stash = new StateStash(context, this.memory.rebuiltBytesMax, name => this.copy(name)?.isCurrent === true)
+    this.log = context.journal && new ReplicaLog(context.journal, context, this.pace, stash)
     this.#notices = new NoticeStream(channel, error => this.close(error))
     this.directory = new DirectoryLocator(this, this.#notices)
     this.collector = this.log && new StateCollector(this, this.log, this.directory, this.#borrowed)
@@ -270,10 +272,9 @@ export class ReplicaManager implements Service, StateRegistry {
     this.#position!.index = index
     if (content[0] === 'change') this.#onChange(content[1], content[2], message)
     else if (content[0] === 'barrier') this.#onBarrier(content[1], message)
-    else if (content[0] === 'initial') {
-      this.log?.onDelivered(content[1], index, 'initial')
-      this.log?.fitInitial(content[2])
-    } else if (content[0] === 'drop') this.#onDrop(content[1], index)
+    else if (content[0] === 'initial')
+      this.log?.onInitial(content[1], index, content[2], this.copy(content[1])?.isLoading === true)
+    else if (content[0] === 'drop') this.#onDrop(content[1], index)
     else if (content[0] === 'search') {
       if (this.locator === this.#search) this.#search.onSearch(from, content[1], content[2])
     } else {

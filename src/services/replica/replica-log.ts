@@ -28,15 +28,17 @@ import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from './messages.js'
 import type { Machine } from './options.js'
 import { FOLLOWS, NeedsHolder } from './options.js'
 import type { Pace } from './pause-announcer.js'
+import { ReplayBatcher, type ReplaySource } from './replay-batcher.js'
 import { isRequest } from './request.js'
 import { featuresNeededBy } from './snapshot.js'
 import type { LoggedState } from './state-builder.js'
 import { StateBuilder } from './state-builder.js'
+import type { StashedState, StashPass, StateStash } from './state-stash.js'
 
 const TAG = channelTag(REPLICAS_CHANNEL)
 /** How long the result of `#search` stays valid. A joiner repeats its request several times in this period. */
 const SEARCH_VALID_MS = 2_000
-/** Each state costs a pass through the log, so a member with more of them fetches the others. */
+/** A state can cost a pass through the log, so a member with more of them fetches the others. */
 const CONTINUED_STATES_MAX = 16
 
 interface LogVisitor {
@@ -52,12 +54,18 @@ export class ReplicaLog {
   /** The features that a replay of the log is known to need. */
   features = 0
   readonly closedCopies = new ClosedCopies()
+  readonly stash: StateStash
+  readonly #replays = new ReplayBatcher(read => this.#read(checkpoint => read(this.#replaySource(checkpoint))))
   readonly #journal: Journal
   readonly #context: MemberContext
   readonly #pace: Pace
   /** By name. Complete only if `#isScanned`; deliveries keep it up to date. */
   #lastEvents = new Map<string, LastEvent>()
   #isScanned = false
+  /** The states in the last checkpoint, and the number of the newest checkpoint when that was read. */
+  #saved: { readonly checkpoint: number | undefined; readonly names: ReadonlySet<string> } | undefined
+  /** By name: the record of an initial state that is all of its state, and that a load is about to ask for. */
+  readonly #initials = new Map<string, LoggedEvent>()
   /** The last `#search`: the last record that it covers, and when it ended. */
   #searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
   #isSearching = false
@@ -67,10 +75,11 @@ export class ReplicaLog {
   #requests = 0
   #compaction: Promise<unknown> | undefined
 
-  constructor(journal: Journal, context: MemberContext, pace: Pace) {
+  constructor(journal: Journal, context: MemberContext, pace: Pace, stash: StateStash) {
     const { persisted } = journal
     this.#found = persisted.last && { persisted, lastCut: persisted.lastCut }
     this.#pace = pace
+    this.stash = stash
     this.#journal = journal
     this.#context = context
   }
@@ -88,7 +97,17 @@ export class ReplicaLog {
 
   onDelivered(name: string, index: number, kind: LastEvent['kind']): void {
     if (kind === 'drop') this.closedCopies.delete(name)
+    if (kind !== 'initial' && this.#initials.size > 0) this.#initials.delete(name)
+    this.stash.onDelivered(name, index)
     noteEvent(this.#lastEvents, name, { kind, index })
+  }
+
+  /** @param isAwaited  this member is loading the state */
+  onInitial(name: string, index: number, parts: readonly Uint8Array[], isAwaited: boolean): void {
+    if (isAwaited && this.#isAbsent(name))
+      this.#initials.set(name, { kind: 'initial', name, index, parts: parts.map(part => Buffer.from(part)) })
+    this.onDelivered(name, index, 'initial')
+    this.fitInitial(parts)
   }
 
   /** The log has, or is about to get, the record of an initial state. */
@@ -119,6 +138,9 @@ export class ReplicaLog {
   /** The member has lost its view, so its log may be truncated and continued from that of another member. */
   invalidate(): void {
     this.closedCopies.clear()
+    this.stash.clear()
+    this.#initials.clear()
+    this.#saved = undefined
     this.#lastEvents = new Map()
     this.#isScanned = false
     this.#searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
@@ -187,18 +209,69 @@ export class ReplicaLog {
   async load(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
     await this.#compaction
     const builder = this.builderOf(machine, faults)
+    const fromLog = (pass?: StashPass): Promise<void> => this.#build(name, builder, upTo, pass)
+    const fromStash = (state: StashedState): Promise<void> => this.#buildFromMemory(builder, state, upTo)
+    const initial = this.#initials.get(name)
+    if (machine[FOLLOWS]) await fromLog()
+    else if (initial === undefined) {
+      if (!this.#isAbsent(name)) await this.stash.load(name, upTo, { fromStash, fromLog })
+    } else if (initial.index <= upTo) {
+      this.#initials.delete(name)
+      await builder.take(initial)
+    }
+    return builder.end()
+  }
+
+  /** @param pass  takes the other states */
+  #build(name: string, builder: StateBuilder, upTo: number, pass: StashPass | undefined): Promise<void> {
+    // Only then does the scan meet every event that was delivered.
+    if (!this.#isFinal) pass?.void()
     return this.#read(async last => {
+      // Each state may need another checkpoint of an earlier release.
+      if (last !== undefined && !last.states.features) pass?.void()
       const checkpoint = await this.#baseOf([name], last)
-      const saved = savedReplicas(checkpoint).get(name)
-      if (saved !== undefined) await builder.begin({ ...saved, chunks: this.fitting(saved.chunks) })
-      const hasNoNews = this.#isScanned && (this.#lastEvents.get(name)?.index ?? -1) <= (saved?.index ?? -1)
-      if (checkpoint !== last || !hasNoNews)
-        await this.#survey(checkpoint, event =>
-          event.name === name && event.index <= upTo ? builder.take(event) : undefined,
-        )
-      await machine[FOLLOWS]?.take(this.#messagesOf(machine[FOLLOWS].tag, upTo))
-      return builder.end()
+      const saved = savedReplicas(checkpoint)
+      for (const each of saved.values()) {
+        if (each.name === name) await builder.begin({ ...each, chunks: this.fitting(each.chunks) })
+        else if (pass !== undefined) await pass.keepSaved(each)
+      }
+      const hasNews = (name: string): boolean =>
+        (this.#lastEvents.get(name)?.index ?? -1) > (saved.get(name)?.index ?? -1)
+      const stashed = pass === undefined ? [] : [...this.#lastEvents.keys()].filter(other => pass.wants(other))
+      if (checkpoint !== last || !this.#isScanned || [name, ...stashed].some(hasNews))
+        await this.#survey(checkpoint, event => {
+          if (event.name !== name) return pass?.keepEvent(event)
+          return event.index <= upTo ? builder.take(event) : undefined
+        })
+      pass?.complete()
+      const follows = builder.machine[FOLLOWS]
+      await follows?.take(this.#messagesOf(follows.tag, upTo))
     })
+  }
+
+  async #buildFromMemory(builder: StateBuilder, { saved, events }: StashedState, upTo: number): Promise<void> {
+    const { budget } = this.#context
+    if (saved !== undefined) await builder.begin({ ...saved, chunks: this.fitting(saved.chunks) })
+    for (const event of events) {
+      if (event.index > upTo) return
+      if (event.kind !== 'change') await builder.take(event)
+      else {
+        builder.take(event)
+        if (budget.spend(stepsOf(event.change.bytes))) await budget.renewed()
+      }
+    }
+  }
+
+  /** Whether the log is known to have no trace of a state. */
+  #isAbsent(name: string): boolean {
+    const saved = this.#saved
+    if (saved === undefined || saved.checkpoint !== this.#journal.port.checkpoints.at(-1)) return false
+    return this.#isScanned && !this.#lastEvents.has(name) && !saved.names.has(name)
+  }
+
+  /** Whether the log has the group's history, and deliveries will continue it. */
+  get #isFinal(): boolean {
+    return !this.#journal.isIncomplete && this.#context.latestView !== null
   }
 
   builderOf(machine: Machine, faults: ChangeFaults): StateBuilder {
@@ -221,8 +294,7 @@ export class ReplicaLog {
   ): Promise<ReadonlyMap<string, LastEvent>> {
     const journal = this.#journal
     const upTo = Math.min(journal.persisted.index, this.#context.deliveredIndex)
-    const isFinal = !journal.isIncomplete && this.#context.latestView !== null
-    const events = isFinal ? this.#lastEvents : new Map(this.#lastEvents)
+    const events = this.#isFinal ? this.#lastEvents : new Map(this.#lastEvents)
     await journal.whenWritten(journal.last)
     await this.#scan(firstRecordAfter(checkpoint), upTo, event => {
       noteEvent(events, event.name, { kind: event.kind, index: event.index })
@@ -244,19 +316,18 @@ export class ReplicaLog {
 
   /** Visits the changes of a state after index `after`. Returns false if they do not bring such a copy up to date. */
   replay(name: string, after: number, upTo: number, apply: (change: EncodedChange) => void): Promise<boolean> {
-    return this.#read(async checkpoint => {
-      const { trimmedIndex } = this.#journal.persisted
-      const savedIndex = savedReplicas(checkpoint).get(name)?.index ?? Number.POSITIVE_INFINITY
+    return this.#replays.add({ name, after, upTo, apply })
+  }
+
+  #replaySource(checkpoint: LoadedState | undefined): ReplaySource {
+    const journal = this.#journal
+    const { trimmedIndex } = journal.persisted
+    const saved = savedReplicas(checkpoint)
+    return {
       // The trimmed records matter only if they had changes of this state.
-      if (after < trimmedIndex && after < savedIndex) return false
-      let isRestarted = false
-      await this.#scan(this.#journal.recordOf(Math.max(after, trimmedIndex)) + 1, upTo, event => {
-        if (event.name !== name || event.index <= after || isRestarted) return
-        if (event.kind === 'change') apply(event.change)
-        else isRestarted = true
-      })
-      return !isRestarted
-    })
+      continues: ({ name, after }) => after >= Math.min(trimmedIndex, saved.get(name)?.index ?? trimmedIndex),
+      scan: (after, upTo, visit) => this.#scan(journal.recordOf(Math.max(after, trimmedIndex)) + 1, upTo, visit),
+    }
   }
 
   /** The states in the log, as of this member's last delivery. */
@@ -332,9 +403,15 @@ export class ReplicaLog {
   }
 
   async #read<T>(read: (checkpoint: LoadedState | undefined) => Promise<T>): Promise<T> {
+    const { port, persisted } = this.#journal
+    const [checkpoint, events] = [port.checkpoints.at(-1), this.#isFinal && this.#lastEvents]
     const release = this.#journal.retain()
     try {
-      return await read(await lastState(this.#journal.port, this.#journal.persisted))
+      const last = await lastState(port, persisted)
+      // An earlier release may have left states out of its checkpoint.
+      if (events === this.#lastEvents && (last === undefined || last.states.features))
+        this.#saved = { checkpoint, names: new Set(last?.states.replicas.map(({ name }) => name)) }
+      return await read(last)
     } finally {
       release()
     }
