@@ -4,6 +4,7 @@ import { bound } from '../../base/async-scope.js'
 import { hasCode } from '../../base/errors.js'
 import { CONTROL, IN_ORDER, type Traffic } from '../../runtime/traffic.js'
 import {
+  claimIn,
   LOCK_BARRIER,
   LOCK_MACHINE,
   LOCK_STATE,
@@ -66,6 +67,8 @@ export class Locks {
   readonly #replica: Replica<LockQueues, LockChange>
   /** By id of the claim. */
   readonly #waiting = new Map<string, Waiting>()
+  /** By name: the ids of the calls with `ifAvailable` that have entered the queue. All but one are soon turned away. */
+  readonly #impatient = new Map<string, Set<string>>()
   readonly #held = new Map<string, { readonly name: string; readonly lease: Pick<AbortController, 'abort'> }>()
   readonly #releasing = new Set<string>()
   readonly #reaper: Reaper
@@ -80,9 +83,10 @@ export class Locks {
     this.#reaper = new Reaper(group, replica, 'cannot release the locks of a former member', incarnation =>
       [...replica.state.values()].some(({ claims }) => claims.some(({ by }) => by === incarnation)),
     )
-    replica.on('change', change => {
-      if ('gone' in change) this.#review()
-      else for (const name of spellingsOf(change.name)) this.#grant(name)
+    replica.on('change', (change, { from }) => {
+      if ('gone' in change) return this.#review()
+      if (!change.isFree) this.#reaper.watch(from.incarnation)
+      for (const name of spellingsOf(change.name)) this.#grant(name)
     })
     replica.on('replaced', () => this.#replaced())
     group.on('quorum', hasQuorum => hasQuorum && this.#review())
@@ -139,6 +143,8 @@ export class Locks {
       })
       const unwatch = isReported ? this.#monitor.watch(name, id) : undefined
       const forget = () => {
+        const impatient = this.#impatient.get(name)
+        if (impatient?.delete(id) && impatient.size === 0) this.#impatient.delete(name)
         unwatch?.()
         detach()
         end()
@@ -215,6 +221,8 @@ export class Locks {
       return waiting.fail(error)
     }
     waiting.isClaiming = false
+    if (waiting.turnAway !== undefined && this.#waiting.has(id))
+      this.#impatient.set(name, (this.#impatient.get(name) ?? new Set<string>()).add(id))
     this.#grant(name)
   }
 
@@ -237,7 +245,8 @@ export class Locks {
   }
 
   #isQueued(name: string, id: string): boolean {
-    return this.#replica.state.get(name)?.claims.some(claim => claim.id === id && this.#isOwn(claim)) ?? false
+    const claim = claimIn(this.#replica.state.get(name), id)
+    return claim !== undefined && this.#isOwn(claim)
   }
 
   #isOwn({ by }: LockClaim): boolean {
@@ -255,12 +264,13 @@ export class Locks {
 
   /** Ends this member's calls with `ifAvailable` that have another call ahead of them. */
   #turnAway(name: string, queue: LockQueue): void {
-    for (const [place, { id }] of queue.claims.entries()) {
-      const waiting = this.#waiting.get(id)
-      if (waiting?.turnAway === undefined || waiting.isClaiming || waiting.confirmedIn !== this.#group.signal) continue
+    for (const id of this.#impatient.get(name) ?? []) {
+      const waiting = this.#waiting.get(id)!
+      if (waiting.isClaiming || waiting.confirmedIn !== this.#group.signal || !claimIn(queue, id)) continue
+      const isLive = (claim: LockClaim) => this.#isLive(claim)
       const rivals = this.#queuesOf(name).filter(({ token }) => token < queue.token)
-      const ahead = [...queue.claims.slice(0, place), ...rivals.flatMap(({ claims }) => claims)]
-      if (ahead.some(claim => this.#isLive(claim))) waiting.turnAway()
+      const first = queue.claims.find(claim => claim.id === id || isLive(claim))!
+      if (first.id !== id || rivals.some(({ claims }) => claims.some(isLive))) waiting.turnAway!()
     }
   }
 
@@ -268,9 +278,10 @@ export class Locks {
   #grant(name: string): void {
     const queue = this.#replica.state.get(name)
     if (queue === undefined) return
-    for (const { by } of queue.claims) this.#reaper.watch(by)
     this.#turnAway(name, queue)
     const [first] = queue.claims
+    // Again, in case an attempt to remove this claim has failed.
+    this.#reaper.watch(first.by)
     if (!this.#isOwn(first) || this.#group.signal.aborted || this.#held.has(first.id)) return
     const waiting = this.#waiting.get(first.id)
     if (waiting === undefined) return void this.#release(name, first.id, CONTROL)
@@ -307,7 +318,10 @@ export class Locks {
       waiting.hasProbed = false
       void this.#claim(id, waiting)
     }
-    for (const name of this.#replica.state.keys()) this.#grant(name)
+    for (const [name, { claims }] of this.#replica.state) {
+      for (const { by } of claims) this.#reaper.watch(by)
+      this.#grant(name)
+    }
   }
 
   #replaced(): void {

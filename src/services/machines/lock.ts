@@ -11,9 +11,9 @@ export interface LockClaim {
 
 /** A lock that is in use. The first claim holds it. */
 export interface LockQueue {
-  readonly claims: readonly LockClaim[]
+  claims: LockClaim[]
   /** Token of the message that gave it to the first claim. */
-  readonly token: bigint
+  token: bigint
 }
 
 export type LockQueues = Map<string, LockQueue>
@@ -32,26 +32,52 @@ export const LOCK_MACHINE: ReplicaOptions<LockQueues, LockChange> = {
   barrier: LOCK_BARRIER,
 }
 
+/** By the claims of a queue: the same claims by id. It is no part of the state, so a restored queue builds its own. */
+const indexes = new WeakMap<readonly LockClaim[], Map<string, LockClaim>>()
+
+function indexOf({ claims }: LockQueue): Map<string, LockClaim> {
+  let index = indexes.get(claims)
+  if (index === undefined) {
+    index = new Map(claims.map(claim => [claim.id, claim]))
+    indexes.set(claims, index)
+  }
+  return index
+}
+
+export const claimIn = (queue: LockQueue | undefined, id: string): LockClaim | undefined =>
+  queue && indexOf(queue).get(id)
+
 function apply(queues: LockQueues, change: LockChange, { from, token }: ChangeOrigin): undefined {
-  const update = (name: string, next: (claims: readonly LockClaim[]) => readonly LockClaim[]) => {
-    const before = queues.get(name)
-    const claims = next(before?.claims ?? [])
-    const isSameHolder = before !== undefined && before.claims[0] === claims[0]
-    if (claims.length === 0) queues.delete(name)
-    else queues.set(name, { claims, token: isSameHolder ? before.token : token })
+  const update = (name: string, edit: (queue: LockQueue) => void): void => {
+    const queue = queues.get(name) ?? { claims: [], token }
+    const [holder] = queue.claims
+    edit(queue)
+    if (queue.claims[0] !== holder) queue.token = token
+    if (queue.claims.length === 0) queues.delete(name)
+    else queues.set(name, queue)
   }
-  if ('gone' in change) {
-    for (const name of queues.keys()) update(name, claims => claims.filter(({ by }) => by !== change.gone))
-  } else {
-    const { name, id, isFree } = change
-    const claim = { id, by: from.incarnation }
-    update(name, claims => {
-      if (isFree) return claims.filter(other => other.id !== id)
-      // A member that was excluded keeps its place.
-      const place = claims.findIndex(other => other.id === id)
-      return place === -1 ? [...claims, claim] : claims.with(place, claim)
-    })
-  }
+  if ('gone' in change) for (const name of queues.keys()) update(name, queue => removeMember(queue, change.gone))
+  else if (change.isFree) update(change.name, queue => remove(queue, change.id))
+  else update(change.name, queue => enqueue(queue, { id: change.id, by: from.incarnation }))
+}
+
+function enqueue(queue: LockQueue, claim: LockClaim): void {
+  const earlier = claimIn(queue, claim.id)
+  // A member that was excluded keeps its place.
+  if (earlier === undefined) queue.claims.push(claim)
+  else queue.claims[queue.claims.indexOf(earlier)] = claim
+  indexOf(queue).set(claim.id, claim)
+}
+
+function remove(queue: LockQueue, id: string): void {
+  const claim = claimIn(queue, id)
+  if (claim === undefined) return
+  queue.claims.splice(queue.claims.indexOf(claim), 1)
+  indexOf(queue).delete(id)
+}
+
+function removeMember(queue: LockQueue, incarnation: string): void {
+  queue.claims = queue.claims.filter(({ by }) => by !== incarnation)
 }
 
 /**
