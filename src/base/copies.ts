@@ -11,6 +11,7 @@ const BLOCK_BYTES_MIN = 16_384
 const BLOCK_BYTES_MAX = 65_536
 /** Between these two sizes, a block holds at most this many messages. */
 const BLOCK_MESSAGES = 45
+const UTF8_BYTES_PER_UNIT_MAX = 3
 
 /** Node's class for a view of existing memory. `Buffer.from` and `subarray` take three times as long. */
 export const FastBuffer: new (memory: ArrayBufferLike, offset: number, length: number) => Buffer =
@@ -47,6 +48,20 @@ export function reserve(length: number): MessageMemory {
   if (length > shared.bytes.length - shared.used) shared = new MessageMemory(Math.max(length, BLOCK_BYTES_MIN))
   shared.used += length
   return shared
+}
+
+/**
+ * Encodes text as UTF-8 into a shared block, which is never written again. A lone surrogate becomes U+FFFD.
+ * @param headBytes  room to leave before the text
+ */
+export function encodeText(text: string, headBytes = 0): Buffer {
+  // Measuring the text takes as long as encoding it.
+  const lengthMax = headBytes + UTF8_BYTES_PER_UNIT_MAX * text.length
+  const length = lengthMax <= shared.bytes.length - shared.used ? lengthMax : headBytes + Buffer.byteLength(text)
+  const block = reserve(length)
+  const start = block.used - length
+  block.used = start + headBytes + block.bytes.write(text, start + headBytes)
+  return new FastBuffer(block.buffer, start, block.used - start)
 }
 
 /** The most bytes to reserve at once for messages of that average size, if at least `lengthMin` are needed. */

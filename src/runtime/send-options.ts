@@ -1,3 +1,4 @@
+import { encodeText } from '../base/copies.js'
 import { optionError, TuttiError } from '../base/errors.js'
 import type { Member, Order, View } from '../base/types.js'
 import { ORDERS, orderOfClass, SAFE_CLASS } from '../wire/order.js'
@@ -54,11 +55,10 @@ export function classWith(
 
 export const orderNameOf = (messageClass: number): Order => ORDERS[orderOfClass(messageClass)]
 
-const encoder = new TextEncoder()
-
 /** The bytes of a message. @throws TuttiError if `data` has another type, or more than `bytesMax` bytes */
 export function bytesOf(data: Uint8Array | string, bytesMax: number): Uint8Array {
-  const bytes = typeof data === 'string' ? encoder.encode(data) : data
+  if (typeof data === 'string' && data.length > bytesMax) throw tooLarge(Buffer.byteLength(data), bytesMax)
+  const bytes = typeof data === 'string' ? encodeText(data) : data
   if (!(bytes instanceof Uint8Array)) {
     throw optionError('a message must be a string or a Uint8Array: encode other values with pack or JSON.stringify')
   }
@@ -66,7 +66,8 @@ export function bytesOf(data: Uint8Array | string, bytesMax: number): Uint8Array
   throw tooLarge(bytes.length, bytesMax)
 }
 
-export function tooLarge(bytes: number, bytesMax: number): TuttiError {
+/** @param bytes  the size, or words such as "at least 100" */
+export function tooLarge(bytes: number | string, bytesMax: number): TuttiError {
   const advice = 'send it in parts, or create the group with a larger limits.messageBytesMax'
   return new TuttiError(
     'ERR_TUTTI_MESSAGE_SIZE',

@@ -1,4 +1,4 @@
-import { FastBuffer, reserve } from '../../base/copies.js'
+import { encodeText, FastBuffer, reserve } from '../../base/copies.js'
 import { bytesOf } from '../../runtime/send-options.js'
 import { writeU32 } from '../../wire/header.js'
 
@@ -22,12 +22,11 @@ export const REASON_CHARACTERS_MAX = 1_000
 
 /** Returns a copy of the content, with room for the header. @throws TuttiError if the content has another type */
 export function frameOf(content: Uint8Array | string): Buffer {
-  const source = typeof content === 'string' ? content : bytesOf(content, Number.POSITIVE_INFINITY)
-  const length = HEADER_BYTES + Buffer.byteLength(source)
+  if (typeof content === 'string') return encodeText(content, HEADER_BYTES)
+  const length = HEADER_BYTES + bytesOf(content, Number.POSITIVE_INFINITY).length
   const { buffer, used } = reserve(length)
   const frame = new FastBuffer(buffer, used - length, length)
-  if (typeof source === 'string') frame.write(source, HEADER_BYTES)
-  else frame.set(source, HEADER_BYTES)
+  frame.set(content, HEADER_BYTES)
   return frame
 }
 
