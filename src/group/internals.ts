@@ -67,6 +67,10 @@ export class GroupInternals {
     return this.#context.budget
   }
 
+  get messageBytesMax(): number {
+    return this.#context.engine.messageBytesMax
+  }
+
   get memory(): MemoryBudget {
     return this.#services.replicas.memory
   }

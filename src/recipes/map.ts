@@ -254,7 +254,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     checkWrite(key, signal)
     const lifetime = lifetimeOf(this.#group, options)
     // A second attempt must not see what the caller has done to the value since.
-    const original = copyValue({ value })
+    const original = copyValue({ value }, this.#group.internals.messageBytesMax)
     for (;;) {
       // This copy may lack a deletion that was confirmed before the call.
       if (this.has(key)) await this.sync({ signal })

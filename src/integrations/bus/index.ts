@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
-import { type Channel, type Group, pack, TuttiError } from 'tutti'
+import { type Channel, type Group, TuttiError } from 'tutti'
 import { deferred } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
-import { MESSAGE, withWriter } from '../../services/msgpack/index.js'
+import { encodeValue, MESSAGE, withWriter } from '../../services/msgpack/index.js'
 import { hasCode, type ReportFailure, reporter } from '../reporter.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, type ChangeFeed, cacheableSync } from './cacheable.js'
@@ -219,7 +219,7 @@ export class TopicBus<
       checkRequestOptions(options)
       this.#checkOpen()
       const { timeoutMs = TIMEOUT_MS, signal } = options
-      const call = { topic, frame: requestFrame(topic, data), timeoutMs, signal }
+      const call = { topic, frame: requestFrame(topic, data, this.#messageBytesMax), timeoutMs, signal }
       if (this.#receiver !== undefined) return this.#openRequester().request(call)
       return requestAfterJoin(call, this.#joining.promise, () => this.#openRequester())
     } catch (error) {
@@ -320,6 +320,11 @@ export class TopicBus<
     process.emitWarning(error)
   }
 
+  /** Undefined until the member has joined. */
+  get #messageBytesMax(): number | undefined {
+    return this.#receiver?.channel.group.internals.messageBytesMax
+  }
+
   #checkOpen(): void {
     if (this.#ended !== undefined) throw this.#ended.error
   }
@@ -332,10 +337,11 @@ export class TopicBus<
     if (retain) {
       checkRetainedTopic(topic)
       this.#checkOpen()
-      return this.#publisher.send({ content: ['retain', topic, pack(data)], delivery, queue, lost }, signal)
+      const value = encodeValue(data, MESSAGE, this.#messageBytesMax)
+      return this.#publisher.send({ content: ['retain', topic, value], delivery, queue, lost }, signal)
     }
     return withWriter(writer => {
-      writer.write([topic, data], MESSAGE)
+      writer.write([topic, data], MESSAGE, this.#messageBytesMax)
       const offered = delivery.safe ? undefined : this.#publisher.offer(writer.view(), delivery)
       return offered ?? this.#publisher.send({ content: writer.sharedBytes(), delivery, queue, lost }, signal)
     })

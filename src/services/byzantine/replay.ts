@@ -21,7 +21,8 @@ import type { CopyBasis, SourceChange } from './snapshot-keeper.js'
 /** A change is decoded, encoded again and applied. */
 const APPLY_SLOWDOWN = 2
 
-export const encodeChange = (change: unknown): Uint8Array => packChange(change, { forOldMembers: false })
+export const encodeChange = (change: unknown, bytesMax?: number): Uint8Array =>
+  packChange(change, { forOldMembers: false, bytesMax })
 
 export const costOfApplying = ([, , { length }]: SourceChange): number => APPLY_SLOWDOWN * (length + ITEM_COST)
 

@@ -280,7 +280,8 @@ export class ByzantineReplicas implements BudgetedStates {
     if (this.#open.get(name) !== copy)
       throw new TuttiError('ERR_TUTTI_LEFT', `this member has closed the replicated state ${name}`)
     const id = ++this.#lastId
-    const message = pack(['change', name, id, encodeChange(change)] satisfies StateMessage)
+    const bytes = encodeChange(change, this.channel.payloadBytesMax)
+    const message = pack(['change', name, id, bytes] satisfies StateMessage)
     if (this.memory.isFull && copy.size !== undefined && traitsOf(name).grows?.(copy.replica.state, change))
       throw refusal(name, [this.#context.options.name])
     const write: Write = { copy, result: undefined }

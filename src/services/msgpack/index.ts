@@ -7,6 +7,8 @@ export { STATE }
 export interface PackOptions {
   /** Whether members of release 0.1 have to decode the bytes. */
   readonly forOldMembers: boolean
+  /** See `Writer.write`. */
+  readonly bytesMax?: number | undefined
 }
 
 /** The sender of a message does not know the releases of its receivers, so `undefined` in a list remains null. */
@@ -30,9 +32,9 @@ export function withWriter<T>(use: (writer: Writer) => T): T {
   }
 }
 
-const encode = (value: unknown, dialect: Dialect): Uint8Array =>
+export const encodeValue = (value: unknown, dialect: Dialect, bytesMax?: number): Uint8Array =>
   withWriter(writer => {
-    writer.write(value, dialect)
+    writer.write(value, dialect, bytesMax)
     return writer.bytes()
   })
 
@@ -42,7 +44,7 @@ const encode = (value: unknown, dialect: Dialect): Uint8Array =>
  * As in JSON, `undefined` is omitted in an object and becomes null elsewhere.
  * @throws ERR_TUTTI_OPTION, with the path of the part that cannot be encoded
  */
-export const pack = (value: unknown): Uint8Array => encode(value, MESSAGE)
+export const pack = (value: unknown): Uint8Array => encodeValue(value, MESSAGE)
 
 /**
  * Decodes a value that `pack` has encoded. The result shares no memory with `bytes`.
@@ -61,24 +63,24 @@ export function unpackFirst(bytes: Uint8Array): [value: unknown, size: number] {
 export const unpackInPlace = <T>(bytes: Uint8Array): T => new ValueReader(bytes, 'view').readAll() as T
 
 /** Encodes a change of a replicated state. Whatever it accepts also fits into a snapshot. */
-export const packChange = (change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
-  encode(change, forOldMembers ? OLD_CHANGE : CHANGE)
+export const packChange = (change: unknown, { forOldMembers, bytesMax }: PackOptions): Uint8Array =>
+  encodeValue(change, forOldMembers ? OLD_CHANGE : CHANGE, bytesMax)
 
 /**
  * `head`, followed by `pack(packChange(change, options))`. For a message that is sent soon: it shares its memory with
  * others.
  */
-export const packEnvelope = (head: Uint8Array, change: unknown, { forOldMembers }: PackOptions): Uint8Array =>
+export const packEnvelope = (head: Uint8Array, change: unknown, options: PackOptions): Uint8Array =>
   withWriter(writer => {
-    writer.write(change, forOldMembers ? OLD_CHANGE : CHANGE)
+    writer.write(change, options.forOldMembers ? OLD_CHANGE : CHANGE, options.bytesMax)
     return writer.asBinaryAfter(head)
   })
 
-export const packState = (state: unknown): Uint8Array => encode(state, STATE)
+export const packState = (state: unknown): Uint8Array => encodeValue(state, STATE)
 
 /** Decodes a change or a state. The result is the same at every member, whether it has the bytes in a Buffer or not. */
 export const unpackState = <T>(bytes: Uint8Array): T => new ValueReader(bytes, 'exact').readAll() as T
 
 /** A deep copy, as another member would receive it. */
-export const copyValue = <T>(value: T): T =>
-  typeof value === 'object' && value !== null ? unpackState(packState(value)) : value
+export const copyValue = <T>(value: T, bytesMax?: number): T =>
+  typeof value === 'object' && value !== null ? unpackState(encodeValue(value, STATE, bytesMax)) : value

@@ -1,7 +1,8 @@
 import { types } from 'node:util'
 import { ExtData, encode, encodeDateToTimeSpec, encodeTimeSpecToTimestamp } from '@msgpack/msgpack'
 import { FastBuffer, isBuffer, reserve } from '../../base/copies.js'
-import { messageOf, TuttiError } from '../../base/errors.js'
+import { hasCode, messageOf, TuttiError } from '../../base/errors.js'
+import { tooLarge } from '../../runtime/send-options.js'
 import { hidesContents } from './instances.js'
 import { DEPTH_MAX, EXACT_TEXT_BYTES_MAX, Extension, RESERVED, Tag, VIEWS } from './types.js'
 
@@ -26,6 +27,8 @@ const EXACT_TEXT_LENGTH_MAX = 50
 const LONE_SURROGATE = /\p{Surrogate}/u
 const FIXED_EXTENSION_SIZES = [1, 2, 4, 8, 16]
 const EXTENSION_HEADER_BYTES_MAX = 6
+/** The headers of the containers around a part may still become shorter, by this much at most. */
+const HEADER_SLACK_BYTES = DEPTH_MAX * EXTENSION_HEADER_BYTES_MAX
 
 /**
  * Checks and encodes values in one pass, so it reads each getter once. A general encoder would silently alter the
@@ -35,6 +38,7 @@ export class Writer {
   #buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
   #at = 0
   #dialect = STATE
+  #bytesMax = Number.POSITIVE_INFINITY
   /**
    * The containers around the current part, and the keys that lead to it. After an error they still describe that part.
    */
@@ -83,18 +87,24 @@ export class Writer {
 
   reset(): void {
     this.#dialect = STATE
+    this.#bytesMax = Number.POSITIVE_INFINITY
     this.#at = 0
     if (this.#parents.length > 0) this.#parents.length = this.#path.length = 0
     if (this.#buffer.length > IDLE_BYTES_MAX) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
   }
 
-  /** Appends a value. After an error, call `reset`. */
-  write(value: unknown, dialect: Dialect): void {
+  /**
+   * Appends a value. After an error, call `reset`.
+   * @param bytesMax  the size limit of the message. Encoding stops beyond it, but only once that saves time, so the
+   *   caller must still check the size
+   */
+  write(value: unknown, dialect: Dialect, bytesMax = Number.POSITIVE_INFINITY): void {
     this.#dialect = dialect
+    this.#bytesMax = bytesMax
     try {
       this.#value(value)
     } catch (cause) {
-      throw unencodable(this.#path, cause)
+      throw hasCode(cause, 'ERR_TUTTI_MESSAGE_SIZE') ? cause : unencodable(this.#path, cause)
     }
   }
 
@@ -190,6 +200,8 @@ export class Writer {
 
   #array(items: readonly unknown[]): void {
     const { length } = items
+    // A sparse array can be far longer than the memory that it takes.
+    this.#checkSize(this.#at + length)
     this.arrayHeader(length)
     for (let i = 0; i < length; i++) {
       this.#path.push(i)
@@ -356,12 +368,23 @@ export class Writer {
     this.#buffer.set(bytes, at)
   }
 
+  /** The buffer never exceeds this, so only its growth needs a check. */
+  get #stopBytes(): number {
+    return Math.max(this.#bytesMax + HEADER_SLACK_BYTES, IDLE_BYTES_MAX)
+  }
+
+  #checkSize(bytes: number): void {
+    if (bytes > this.#stopBytes) throw tooLarge(`at least ${bytes - HEADER_SLACK_BYTES}`, this.#bytesMax)
+  }
+
   /** Returns the offset of `size` more bytes. It may replace `#buffer`, so read that afterwards. */
   #advance(size: number): number {
     const at = this.#at
     this.#at += size
     if (this.#at > this.#buffer.length) {
-      const larger = Buffer.allocUnsafeSlow(Math.max(this.#at + INITIAL_BYTES, 2 * this.#buffer.length))
+      this.#checkSize(this.#at)
+      const length = Math.max(this.#at + INITIAL_BYTES, 2 * this.#buffer.length)
+      const larger = Buffer.allocUnsafeSlow(Math.min(length, this.#stopBytes))
       this.#buffer.copy(larger, 0, 0, at)
       this.#buffer = larger
     }

@@ -22,8 +22,8 @@ export class ChangeEnvelope {
     return packEnvelope(this.#head, change, options)
   }
 
-  wrapRequest(request: ChangeRequest): Uint8Array {
-    return packRequest(this.#head, request)
+  wrapRequest(request: ChangeRequest, bytesMax: number): Uint8Array {
+    return packRequest(this.#head, request, bytesMax)
   }
 
   /** The packed change; undefined if the message is anything else. */

@@ -235,8 +235,8 @@ export class OpenState implements CopyListener {
     const { name, machine } = this.copy
     const id = idOf(options)
     if (id !== undefined && machine instanceof CustomMachine) {
-      const request = this.envelope.wrapRequest({ id, resultsMax: machine.resultsMax, change })
       const bytesMax = channel.payloadBytesMax - REPETITION_BYTES
+      const request = this.envelope.wrapRequest({ id, resultsMax: machine.resultsMax, change }, bytesMax)
       if (request.length > bytesMax) throw tooLarge(request.length, bytesMax)
       return this.writes.add(request, {
         id,
@@ -247,8 +247,11 @@ export class OpenState implements CopyListener {
     }
     const isSync = change !== undefined && change === machine.barrier
     const isBarrier = isSync && hasFeature(position.view, MACHINES)
-    const message = isBarrier ? pack(['barrier', name] satisfies ToAll) : this.envelope.wrap(change, { forOldMembers })
-    if (message.length > channel.payloadBytesMax) throw tooLarge(message.length, channel.payloadBytesMax)
+    const bytesMax = channel.payloadBytesMax
+    const message = isBarrier
+      ? pack(['barrier', name] satisfies ToAll)
+      : this.envelope.wrap(change, { forOldMembers, bytesMax })
+    if (message.length > bytesMax) throw tooLarge(message.length, bytesMax)
     // What may not fail is tutti's own, such as the return of an ephemeral entry.
     const mayRefuse = quota.isExceeded && machine.sizeOf && options.traffic?.mayFail !== false
     if (mayRefuse && this.copy.traits.grows?.(this.copy.state, change)) throw quota.refusal(name)

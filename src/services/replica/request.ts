@@ -38,12 +38,16 @@ export function idOf({ id, safe }: ChangeOptions): string | undefined {
 }
 
 /** `head`, followed by the request as a byte array. */
-export const packRequest = (head: Uint8Array, { id, resultsMax, change }: ChangeRequest): Uint8Array =>
+export const packRequest = (
+  head: Uint8Array,
+  { id, resultsMax, change }: ChangeRequest,
+  bytesMax?: number,
+): Uint8Array =>
   withWriter(writer => {
     writer.reserved()
     writer.primitive(id)
     writer.primitive(resultsMax)
-    writer.write(change, CHANGE)
+    writer.write(change, CHANGE, bytesMax)
     return writer.asBinaryAfter(head)
   })
 

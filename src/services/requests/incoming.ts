@@ -80,6 +80,10 @@ export class IncomingRequest implements RequestEnding {
     caller.held++
   }
 
+  get answerBytesMax(): number {
+    return this.#caller.answerBytesMax
+  }
+
   /** Calls the application's listener or handler. */
   handle<T>(listener: () => T): T {
     return this.#caller.handle(this, listener)
@@ -116,6 +120,6 @@ export class IncomingRequest implements RequestEnding {
 
   /** Sends as much of a failure's description as fits into a message. */
   fail(frame: Uint8Array): void {
-    this.answer(FAILED, frame.subarray(0, this.#caller.answerBytesMax))
+    this.answer(FAILED, frame.subarray(0, this.answerBytesMax))
   }
 }

@@ -1,5 +1,5 @@
 import { attempt, optionError, TuttiError } from '../../base/errors.js'
-import { pack, unpack } from '../msgpack/index.js'
+import { encodeValue, MESSAGE, unpack } from '../msgpack/index.js'
 
 /** What a sender says about its stream, such as a name and a size. */
 export type StreamMeta = Readonly<Record<string, unknown>>
@@ -13,7 +13,7 @@ export function packMeta(meta: unknown, bytesMax: number): Uint8Array {
   if (!isMeta(meta)) throw optionError("the meta of a stream must be an object, such as { name: 'image.iso' }")
   if (meta.signal instanceof AbortSignal)
     throw optionError('the signal is an option: call createWriteStream(meta, { signal })')
-  const bytes = pack(meta)
+  const bytes = encodeValue(meta, MESSAGE, bytesMax)
   if (bytes.length <= Math.min(bytesMax, META_BYTES_MAX)) return bytes
   const limit = bytesMax < META_BYTES_MAX ? 'what limits.messageBytesMax allows' : `the maximum of ${META_BYTES_MAX}`
   throw new TuttiError('ERR_TUTTI_MESSAGE_SIZE', `the meta of the stream has ${bytes.length} bytes, more than ${limit}`)

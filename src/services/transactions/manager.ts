@@ -9,7 +9,7 @@ import { tooLarge } from '../../runtime/send-options.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { OUTCOMES } from '../../wire/features.js'
 import { needsUpgrade } from '../compat/releases.js'
-import { packState } from '../msgpack/index.js'
+import { encodeValue, packState, STATE } from '../msgpack/index.js'
 import type { Replica } from '../replica/replica.js'
 import { TransactionCaller } from './caller.js'
 import { Heuristics } from './heuristics.js'
@@ -159,7 +159,7 @@ export class TransactionManager implements SessionOwner {
         'ERR_TUTTI_OVERFLOW',
         `too many transactions are unfinished (${PENDING_MAX}). Call pending() to see what they wait for`,
       )
-    const bytes = packState(parts)
+    const bytes = encodeValue(parts, STATE, this.changeBytesMax)
     let size = bytes.length + (id?.length ?? 0) + BEGIN_ENVELOPE_BYTES
     for (const name of participants) size += 3 * name.length + 3
     if (size > this.changeBytesMax) throw tooLarge(size, this.changeBytesMax)

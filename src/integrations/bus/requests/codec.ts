@@ -8,19 +8,19 @@ import { frameOf, HEADER_BYTES, REASON_CHARACTERS_MAX } from '../../../services/
 const ROOM_FOR_HEADER = new Uint8Array(HEADER_BYTES)
 
 /** @throws TuttiError if the data cannot be encoded */
-export const requestFrame = (topic: string, data: unknown): Uint8Array =>
+export const requestFrame = (topic: string, data: unknown, bytesMax: number | undefined): Uint8Array =>
   withWriter(writer => {
     writer.packed(ROOM_FOR_HEADER)
     writer.primitive(topic)
-    writer.write(data, STATE)
+    writer.write(data, STATE, bytesMax)
     return writer.sharedBytes()
   })
 
 /** @throws TuttiError if the reply cannot be encoded */
-export const replyFrame = (reply: unknown): Uint8Array =>
+export const replyFrame = (reply: unknown, bytesMax: number): Uint8Array =>
   withWriter(writer => {
     writer.packed(ROOM_FOR_HEADER)
-    writer.write(reply, STATE)
+    writer.write(reply, STATE, bytesMax)
     return writer.sharedBytes()
   })
 

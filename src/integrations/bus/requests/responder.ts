@@ -104,7 +104,7 @@ export class TopicResponder implements Responder {
 
   #reply(request: IncomingRequest, reply: unknown): void {
     try {
-      request.answer(REPLY, replyFrame(reply))
+      request.answer(REPLY, replyFrame(reply, request.answerBytesMax))
     } catch (error) {
       return this.#fail(request, error)
     }
