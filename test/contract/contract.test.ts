@@ -37,15 +37,15 @@ for (const row of [...GUARANTEES, ...FEATURES])
       })
   })
 
-function textOf(cell: Cell): string {
-  if (cell.is === 'refused') return `Refused: use ${cell.alternative}`
+function textOf(cell: Cell, { needs }: Row): string {
+  if (cell.is === 'refused') return `Refused${needs ? ` (no ${needs})` : ''}: use ${cell.alternative}`
   if (cell.is === 'reported') return `No: \`${cell.code}\``
   return 'Yes'
 }
 
 function tableOf(rows: Row[]): string {
   const head = ['', ...NAMES.map(form => FORMS[form].title)]
-  const body = rows.map(row => [row.promise, ...NAMES.map(form => textOf(cellOf(row, form)))])
+  const body = rows.map(row => [row.promise, ...NAMES.map(form => textOf(cellOf(row, form), row))])
   return [head, head.map(() => '---'), ...body].map(cells => `| ${cells.join(' | ')} |\n`).join('')
 }
 

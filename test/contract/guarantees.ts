@@ -112,6 +112,7 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'Topic messages and changes of a state machine share one order, even while a member takes a snapshot',
+    needs: 'state machines',
     except: { serve: refused('a map') },
     async play(site) {
       await site.open()
@@ -186,6 +187,7 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A lock has only one holder, even if a firewall rejects packets',
+    needs: 'locks',
     except: { default: POSSIBLE_LOSS, byzantine: refused('`replicate`') },
     async play(site) {
       const [a, , c] = await site.open()
@@ -256,6 +258,7 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A paused member keeps its application state (the `state` option) while all others restart',
+    needs: '`state` option',
     except: { servers: POSSIBLE_LOSS, serve: refused('a map', 'ERR_TUTTI_OPTION') },
     async play(site) {
       await site.open({ hasState: true })
@@ -275,6 +278,7 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A member that was paused never aborts a transaction that the others have committed',
+    needs: 'transactions',
     except: { byzantine: refused('`replicate`') },
     async play(site) {
       await site.open()
@@ -316,6 +320,7 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A client keeps its map if all servers crash and start again with empty disks',
+    needs: 'clients',
     except: { logs: POSSIBLE_LOSS, serve: POSSIBLE_LOSS, byzantine: refused('a listed member') },
     async play(site) {
       allowWarnings('TUTTI_STATE_DISCARDED')

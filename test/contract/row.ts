@@ -19,6 +19,8 @@ export const reported = (code: string): Cell => ({ is: 'reported', code })
 export interface Row {
   /** In Markdown, as the manual's table has it. */
   readonly promise: string
+  /** The feature that a form refuses. The table names it where the promise itself does not make that obvious. */
+  readonly needs?: string
   /** It holds in all other forms. */
   readonly except?: Partial<Record<FormName, Cell>>
   /** Returns whether the promise was kept. What every form must do, the scenario asserts itself. */
