@@ -1,8 +1,8 @@
-import { readFileSync } from 'node:fs'
 import { loadRelease } from 'tutti/sim'
 import { describe, expect, test, vi } from 'vitest'
 import { THIS_RELEASE } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease, type Release, ROOT, V0_5, V0_6 } from '../release.js'
+import { ACCEPTED, type Accepted } from './accepted.js'
 import { Deployment } from './deployment.js'
 import { REAL_PROGRAMS } from './real-programs.js'
 import {
@@ -47,9 +47,8 @@ if (process.env.RECORD_EVERYDAY !== undefined)
   })
 
 test.each(PROGRAMS)('%s costs at most a quarter more than in the best release', { tags: 'slow' }, async program => {
-  const changelog = readFileSync(`${ROOT}/CHANGELOG.md`, 'utf8')
-  const objections = objectionsTo(program, await measure(program), readRecords().programs[program], changelog)
-  expect(objections, 'fix it, or give the reason in the changelog as test/compat/README.md shows').toEqual([])
+  const objections = objectionsTo(program, await measure(program), readRecords().programs[program], ACCEPTED)
+  expect(objections, 'fix it, or give the reason in accepted.ts').toEqual([])
 })
 
 describe('the records', () => {
@@ -70,16 +69,18 @@ describe('the records', () => {
   )
 })
 
+const PARITY: Accepted = { program: 'feed', count: 'datagrams', most: 1_500, reason: 'Parity' }
+
 test.each([
-  [{ datagrams: 1_250, warnings: 0 }, '', 0],
-  [{ datagrams: 1_251, warnings: 1 }, '', 2],
-  [{ unrecorded: 0 }, '', 1],
-  [{ datagrams: 1_500 }, 'The everyday program `feed` counts up to\n  1,500 `datagrams`, because of parity.', 0],
-  [{ datagrams: 1_501 }, 'The everyday program `feed` counts up to 1,500 `datagrams`, because of parity.', 1],
-  [{ datagrams: 1_500 }, 'The everyday program `feed` counts up to 1,500 `datagrams`.', 1],
-  [{ datagrams: 1_500 }, 'The everyday program `games` counts up to 1,500 `datagrams`, because of parity.', 1],
-  [{ warnings: 1 }, 'The everyday program `feed` counts up to 1,500 `datagrams`, because of parity.', 1],
-])('%j with the changelog %j meets %i objections', (counts, changelog, objections) => {
+  [{ datagrams: 1_250, warnings: 0 }, [], 0],
+  [{ datagrams: 1_251, warnings: 1 }, [], 2],
+  [{ unrecorded: 0 }, [], 1],
+  [{ datagrams: 1_500 }, [PARITY], 0],
+  [{ datagrams: 1_501 }, [PARITY], 1],
+  [{ datagrams: 1_500 }, [{ ...PARITY, reason: '' }], 1],
+  [{ datagrams: 1_500 }, [{ ...PARITY, program: 'games' }], 1],
+  [{ warnings: 1 }, [PARITY], 1],
+])('%j with the accepted costs %j meets %i objections', (counts, accepted, objections) => {
   const recorded = { [V0_5]: { datagrams: 1_000, warnings: 2 }, [V0_6]: { datagrams: 2_000, warnings: 0 } }
-  expect(objectionsTo('feed', counts, recorded, changelog)).toHaveLength(objections)
+  expect(objectionsTo('feed', counts, recorded, accepted)).toHaveLength(objections)
 })

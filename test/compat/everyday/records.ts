@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { RELEASES, type Release, V0_5 } from '../release.js'
+import type { Accepted } from './accepted.js'
 
 /** What the everyday programs cost in the releases, and the rule by which the current code is held against that. */
 
@@ -13,7 +14,6 @@ export const COMPARED = RELEASES.slice(RELEASES.indexOf(V0_5))
 const TOLERANCE = 1.25
 const FILE = new URL('records.json', import.meta.url)
 const SOURCES = ['deployment.ts', 'simulated-programs.ts', 'real-programs.ts', 'member.mjs']
-const REASON = /everyday program `([^`]+)` counts up to ([\d,]+) `(\w+)`, because \S/g
 
 export const readRecords = (): { digest: string; programs: Record<string, Recorded> } =>
   JSON.parse(readFileSync(FILE, 'utf8'))
@@ -26,11 +26,16 @@ export function digestOfPrograms(): string {
   return createHash('sha256').update(text.replace(/\s/g, '')).digest('hex').slice(0, 8)
 }
 
-export function objectionsTo(program: string, counts: Counts, recorded: Recorded, changelog: string): string[] {
-  const reasons = [...changelog.replace(/\s+/g, ' ').matchAll(REASON)].filter(([, name]) => name === program)
+export function objectionsTo(
+  program: string,
+  counts: Counts,
+  recorded: Recorded,
+  accepted: readonly Accepted[],
+): string[] {
+  const costs = accepted.filter(cost => cost.program === program && cost.reason.trim() !== '')
   return Object.entries(counts).flatMap(([name, count]) => {
     const best = Math.min(...Object.values(recorded).map(theirs => theirs[name]))
-    const explained = reasons.flatMap(([, , most, of]) => (of === name ? Number(most.replaceAll(',', '')) : []))
+    const explained = costs.filter(cost => cost.count === name).map(({ most }) => most)
     return count <= Math.max(TOLERANCE * best, ...explained) ? [] : `${count} ${name}, and the best release has ${best}`
   })
 }

@@ -1,0 +1,26 @@
+/** The costs of everyday programs that are more than a quarter above those of the best release, and why. */
+
+export interface Accepted {
+  readonly program: string
+  readonly count: string
+  /** The highest value that is accepted. */
+  readonly most: number
+  readonly reason: string
+}
+
+export const ACCEPTED: readonly Accepted[] = [
+  {
+    program: 'games',
+    count: 'bytesSent',
+    most: 550_000,
+    reason:
+      'A restarted server fetches each state machine from a member that has it. That keeps the copies equal if `apply` has changed',
+  },
+  {
+    program: 'daily maps',
+    count: 'checkpoints',
+    most: 6,
+    reason:
+      'Closing maps brings the next checkpoint forward. A later checkpoint would have to rebuild the closed maps, and by then other states may have taken their memory',
+  },
+]
