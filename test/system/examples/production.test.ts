@@ -58,9 +58,9 @@ test('a server that has waited for a majority reports its exclusion, and no warn
 })
 
 describe.runIf(whyNoNamespaces() === undefined)('the commands of "Deploy three servers" (root)', () => {
-  const blocks = [...textOf('docs/operations/production.md').matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(
-    ([, commands]) => commands,
-  )
+  // served.test.ts covers the rest of the page.
+  const [ownServers] = textOf('docs/operations/production.md').split(/^## Dedicated servers$/m)
+  const blocks = [...ownServers.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, commands]) => commands)
   const [install, version, createSecret, addProgram, setPeers, ...fromStep5] = blocks
   const [startA, startB, startC, top, backUp, verify, setLocalPeers, ...untested] = fromStep5
   const env = { ...process.env, NO_COLOR: '1', npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
