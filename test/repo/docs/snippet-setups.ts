@@ -6,15 +6,14 @@ import { TopicBus } from 'tutti/bus'
 type Setup = (group: Group) => object | Promise<object>
 
 export const SETUPS: Record<string, Setup> = {
-  'docs/guides/developing.md': () => ({ globalThis: {} }),
   'docs/guides/leader-and-lock.md': () => ({
     lastNumber: async () => 41,
     write: async () => {},
-    poll: async () => {},
   }),
   'docs/guides/topics.md': group => ({ bus: group && new TopicBus(group) }),
   'docs/integrations/caches.md': group => ({ bus: new TopicBus(group) }),
   'docs/integrations/cron.md': () => ({ backup: async () => {} }),
   'docs/integrations/socket-io.md': () => ({ http: createServer() }),
+  'docs/reference/api/bus.md': group => ({ bus: new TopicBus(group) }),
   'docs/reference/api/lock.md': () => ({ work: async () => {}, takeOver: () => {} }),
 }

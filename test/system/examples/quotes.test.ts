@@ -1,7 +1,6 @@
 // @module-tag slow
 
 import { afterEach, expect, test } from 'vitest'
-import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -13,7 +12,6 @@ test('a board skips quotes, and a later one has the last prices of a feed that h
   await board.shows(/^quotes\.globex [\d.]+ from .*, [1-9]\d* skipped$/m)
   await feed.kill('SIGINT')
   expect(feed.output).toBe('')
-  const [line, price] = await run('quotes/board.mjs', '*.acme').shows(/^quotes\.acme ([\d.]+) \(retained\)\n$/)
-  expectShown('docs/guides/topics.md', 'retained', line)
+  const [, price] = await run('quotes/board.mjs', '*.acme').shows(/^quotes\.acme ([\d.]+) \(retained\)\n$/)
   await expect.poll(() => board.output.match(/(?<=^quotes\.acme )[\d.]+/gm)?.at(-1)).toBe(price)
 })

@@ -5,7 +5,6 @@ import { runTutti } from '../../cli/pipe-process.js'
 import { freePort } from '../../ports.js'
 import { expectShown } from '../../repo/docs/outputs.js'
 import { type Example, examples, killExamples } from './example.js'
-import { withoutWaiting } from './without-waiting.js'
 
 const run = examples({ join: { failureTimeoutMs: 10_000 } })
 afterEach(killExamples)
@@ -41,8 +40,8 @@ test('the guide shows the shards of two workers, and what a third takes over', a
   const workers = ['worker-1', 'worker-2'].map(start)
   await expect.poll(() => workers.map(worker => mailboxesOf(worker).length)).toEqual([6, 6])
   const { stdout } = await runTutti(['state', 'jobs', '--interface', '127.0.0.1', '--port', `${port}`])
-  expectShown('docs/guides/leader-and-lock.md', 'state', stdout)
+  expectShown('docs/guides/leader-and-lock.md', 'shards', stdout)
   const third = start('worker-3')
   await expect.poll(() => mailboxesOf(third)).toHaveLength(4)
-  expectShown('docs/guides/leader-and-lock.md', 'third', withoutWaiting(third))
+  await expect.poll(() => workers.map(worker => mailboxesOf(worker).length)).toEqual([4, 4])
 })

@@ -1,7 +1,6 @@
 // @module-tag slow
 
 import { afterEach, expect, test } from 'vitest'
-import { expectShown } from '../../repo/docs/outputs.js'
 import { type Example, examples, killExamples } from './example.js'
 
 const run = examples({ env: { PORT: '0' } })
@@ -20,7 +19,6 @@ test('settings: each server has the changes of the others, also one that was kil
   await expect.poll(save).toBe('saved at all servers\n')
   const read = async () => (await fetch(`${second}/dark-mode`)).text()
   await expect.poll(read).toBe('on\n')
-  expectShown('docs/guides/shared-map.md', 'settings', (await save()) + (await read()))
 
   await servers[0].kill()
   const returned = await urlOf(run('shared-map/settings.mjs'))

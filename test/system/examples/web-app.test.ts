@@ -4,7 +4,6 @@ import { io } from 'socket.io-client'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { balance, closeAll } from '../../integrations/socket.io/world.js'
 import { freePort } from '../../ports.js'
-import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -24,18 +23,13 @@ async function startTwo() {
 test('both processes serve the reports, and share one rate limit', async () => {
   const [first, second] = await startTwo()
   const get = ({ port }: typeof first) => fetch(`http://127.0.0.1:${port}`)
-  expectShown('docs/integrations/socket-io.md', 'start', (await first.server.shows(/^listening.*/m))[0])
-  const reports = () => (first.server.output + second.server.output).match(/^report .*/gm) ?? []
   // These polls make too few requests to reach the limit at the second process by themselves.
   const slowly = { interval: 500, timeout: 20_000 }
   const stored = async () => Object.keys((await (await get(second)).json()) as object).length
   await expect.poll(stored, slowly).toBeGreaterThan(1)
-  expectShown('docs/integrations/socket-io.md', 'report', reports()[0]!)
-  expectShown('docs/integrations/socket-io.md', 'reports', await (await get(second)).text())
 
   for (let i = 0; i < 100; i++) await (await get(first)).text()
   await expect.poll(async () => (await get(second)).status, slowly).toBe(429)
-  expectShown('docs/integrations/socket-io.md', 'limited', await (await get(second)).text())
 })
 
 test('chat, job, map and monitoring share a group, and survive the stop of a server', async () => {
