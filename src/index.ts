@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { totalBlockBytes } from './base/copies.js'
 import { readPath } from './base/input/paths.js'
 import type { NetworkPort } from './base/ports.js'
 import { warnOfUnknownOptions } from './base/unknown-options.js'
@@ -16,7 +15,6 @@ import { openSignatures } from './node/crypto/signatures.js'
 import { openFileLog, timer } from './node/files/file-log.js'
 import { FaultyNetwork, parseFaults } from './node/network/faulty-network.js'
 import { openMovingNetwork } from './node/network/moving-network.js'
-import { watchForThrashing } from './node/process/ballast.js'
 import { exitOnFailure } from './node/process/exit-on-failure.js'
 import { checkSignals, leaveOn } from './node/process/leave-on.js'
 import { NodeClock } from './node/process/node-clock.js'
@@ -59,7 +57,6 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
     throw error
   })
   const memory = new NodeMemory()
-  watchForThrashing(memory, totalBlockBytes)
   return openChecked(
     checked,
     { network, clock, random, log, signatures, cipher, memory },

@@ -20,23 +20,23 @@ export const FastBuffer: new (memory: ArrayBufferLike, offset: number, length: n
 /** `Buffer.isBuffer`, without the calls of the global getter `Buffer` and the lookup in its properties. */
 export const isBuffer = (value: unknown): value is Buffer => value instanceof FastBuffer
 
-let blockBytes = 0
-
-/** The size of all blocks that this thread has ever allocated. */
-export const totalBlockBytes = (): number => blockBytes
+/** `toString` and `write` end in these methods, after checks that show in the cost of a short message. */
+interface TextBuffer extends Buffer {
+  utf8Slice(start: number, end: number): string
+  utf8Write(text: string, offset: number, lengthMax: number): number
+}
 
 /** A block of memory for messages that the application may keep. */
 export class MessageMemory {
   readonly buffer: ArrayBuffer
-  readonly bytes: Buffer
+  readonly bytes: TextBuffer
   used = 0
 
   constructor(length: number) {
-    this.bytes = Buffer.allocUnsafeSlow(length)
+    this.bytes = Buffer.allocUnsafeSlow(length) as TextBuffer
     this.buffer = this.bytes.buffer as ArrayBuffer
     // Transferring one message to a worker would detach the other messages in the block.
     markAsUntransferable(this.buffer)
-    blockBytes += length
   }
 }
 
@@ -60,7 +60,7 @@ export function encodeText(text: string, headBytes = 0): Buffer {
   const length = lengthMax <= shared.bytes.length - shared.used ? lengthMax : headBytes + Buffer.byteLength(text)
   const block = reserve(length)
   const start = block.used - length
-  block.used = start + headBytes + block.bytes.write(text, start + headBytes)
+  block.used = start + headBytes + block.bytes.utf8Write(text, start + headBytes, length - headBytes)
   return new FastBuffer(block.buffer, start, block.used - start)
 }
 

@@ -192,7 +192,7 @@ export class Message<Type extends 'message' | 'told' = 'message' | 'told'> {
 
   /** The data as UTF-8 text. Malformed sequences become U+FFFD. */
   text(): string {
-    return this.#memory.bytes.toString('utf8', this.#offset, this.#offset + this.length)
+    return this.#memory.bytes.utf8Slice(this.#offset, this.#offset + this.length)
   }
 
   /** The data parsed as JSON. Throws a SyntaxError if it is malformed. */

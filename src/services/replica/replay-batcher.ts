@@ -2,7 +2,7 @@ import { type Deferred, deferred } from '../../base/async.js'
 import type { EncodedChange, LoggedEvent } from './machine.js'
 
 /** The changes that a suspended copy has missed: those after index `after`, and up to `upTo`. */
-export interface Replay {
+export interface MissedChanges {
   readonly name: string
   readonly after: number
   readonly upTo: number
@@ -12,11 +12,11 @@ export interface Replay {
 /** What a batch needs of the log, which must keep its records while the batch runs. */
 export interface ReplaySource {
   /** Whether the log still has all changes of that replay. */
-  continues(replay: Replay): boolean
+  continues(replay: MissedChanges): boolean
   scan(after: number, upTo: number, visit: (event: LoggedEvent) => void): Promise<void>
 }
 
-interface Pending extends Replay {
+interface Pending extends MissedChanges {
   readonly result: Deferred<boolean>
 }
 
@@ -31,7 +31,7 @@ export class ReplayBatcher {
   }
 
   /** Resolves to false if the log's changes do not bring the copy up to date. */
-  add(replay: Replay): Promise<boolean> {
+  add(replay: MissedChanges): Promise<boolean> {
     const result = deferred<boolean>()
     this.#waiting.push({ ...replay, result })
     if (!this.#isRunning) void this.#run()
