@@ -24,6 +24,7 @@ function read(firstByte) {
 
 const READERS = {
   message: () => group.on('message', message => read(message.data[0])),
+  text: () => group.on('message', message => read(message.text().charCodeAt(0))),
   batch: () => group.on('batch', batch => batch.forEach((bytes, offset) => void read(bytes[offset]))),
   async iterator() {
     for await (const event of group) if (event.type === 'message') read(event.data[0])
@@ -56,7 +57,8 @@ const commands = {
   },
   /** Sends as fast as flow control permits. */
   async send({ bytes, seconds }) {
-    const data = new Uint8Array(bytes).fill(FILL)
+    const filled = new Uint8Array(bytes).fill(FILL)
+    const data = reader === 'text' ? new TextDecoder().decode(filled) : filled
     const endMs = performance.now() + seconds * 1_000
     let sent = 0
     while (performance.now() < endMs) sent += await (bus ? publishBurst : offerBurst)(data)

@@ -36,6 +36,7 @@ const WORKLOADS = {
   iterator: reading({ reader: 'iterator' }),
   'small-message': reading({ reader: 'message', bytes: 100 }),
   'small-batch': reading({ reader: 'batch', bytes: 100 }),
+  strings: reading({ reader: 'text', bytes: 100 }),
   topics: reading({ reader: 'topics', members: 3, bytes: 100 }),
   production: reading({ reader: 'message', members: 3, isProduction: true }),
   'map.set': calling('set'),

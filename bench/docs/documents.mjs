@@ -2,14 +2,16 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { pictureOf, scalePictureOf } from './picture.mjs'
 import { summaryTable } from './summary.mjs'
-import { headlineTable, sectionTable } from './tables.mjs'
+import { headlineTable, machineText, sectionTable, usualMachine } from './tables.mjs'
 
 const at = path => new URL(path, import.meta.url)
 const textOf = path => readFileSync(at(`../../${path}`), 'utf8')
 
 /** A section's table goes to the main page, unless a further page has its markers. */
 const MAIN_PAGE = 'docs/performance.md'
-const FURTHER_PAGES = ['bench/results.md', 'docs/operations/platforms.md']
+const RESULTS_PAGE = 'bench/results.md'
+const PLATFORMS_PAGE = 'docs/operations/platforms.md'
+const FURTHER_PAGES = [RESULTS_PAGE, PLATFORMS_PAGE]
 
 export const RESULTS = at('results.json')
 /** The URL of each section's module, by name. */
@@ -22,10 +24,14 @@ export const readResults = () => JSON.parse(readFileSync(RESULTS, 'utf8'))
 /** Yields the URL of each document, its text as generated from `results`, and any markers that it lacks. */
 export function* documents(results) {
   const pageOf = name => FURTHER_PAGES.find(path => textOf(path).includes(`<!-- ${name} -->`)) ?? MAIN_PAGE
-  const tablesOf = path =>
-    [...SECTIONS.keys()].filter(name => pageOf(name) === path).map(name => [name, sectionTable(name, results[name])])
-  yield filled(MAIN_PAGE, [['summary', summaryTable(results)], ...tablesOf(MAIN_PAGE)])
-  for (const path of FURTHER_PAGES) yield filled(path, tablesOf(path))
+  const tablesOf = (path, machine) =>
+    [...SECTIONS.keys()]
+      .filter(name => pageOf(name) === path)
+      .map(name => [name, sectionTable(name, results[name], machine)])
+  const machine = usualMachine(results)
+  yield filled(MAIN_PAGE, [['machine', machineText(results)], ...tablesOf(MAIN_PAGE, machine)])
+  yield filled(RESULTS_PAGE, [['summary', summaryTable(results)], ...tablesOf(RESULTS_PAGE, machine)])
+  yield filled(PLATFORMS_PAGE, tablesOf(PLATFORMS_PAGE))
   yield [at('../../docs/performance.svg'), pictureOf(results), []]
   yield [at('../../docs/scale.svg'), scalePictureOf(results), []]
   yield filled('README.md', [['headline', headlineTable(results)]])

@@ -18,7 +18,7 @@ const ORDERS = {
 /** Draws the medians of the sections that have results. */
 export function pictureOf({ throughput, latency, peers }) {
   return picture({
-    title: 'Four members on one machine: medians of the tables in docs/performance.md',
+    title: 'Four members on one machine: medians of the published tables',
     programs: throughput && [100, 1_000].map(bytes => bars(throughput.rows, APIS, bytes)),
     throughput: throughput && [bars(throughput.rows, ORDERS, 1_000)],
     latency: latency && latencies(latency.rows),

@@ -1,16 +1,18 @@
 import { median } from '../../build/bench/harness/figures.js'
 import { runsOf } from './tables.mjs'
 
-/** The heading in docs/performance.md under which each compared section stands. */
-const HEADINGS = {
-  'fan-out': 'fan-out',
-  stores: 'map-writes',
-  requests: 'requests',
-  peers: 'packet-loss-and-other-systems',
-  links: 'real-links',
-  files: 'large-files',
-  'feed-cost': 'the-cost-of-a-modest-feed',
-  outages: 'outages',
+const MAIN_PAGE = '../docs/performance.md'
+
+/** The link from bench/results.md to each compared section. */
+const LINKS = {
+  'fan-out': `${MAIN_PAGE}#fan-out`,
+  stores: `${MAIN_PAGE}#map-writes`,
+  requests: `${MAIN_PAGE}#requests`,
+  peers: `${MAIN_PAGE}#packet-loss-and-other-systems`,
+  links: `${MAIN_PAGE}#real-links`,
+  files: '#large-files',
+  'feed-cost': `${MAIN_PAGE}#the-cost-of-a-modest-feed`,
+  outages: '#outages',
 }
 
 /** For each workload: section, column, what that column measures, the row of tutti, and the other systems' rows. */
@@ -54,13 +56,13 @@ const WORKLOADS = {
     ['outages', 'firstWriteMs', 'time to the next write', /^one reboots: tutti/, { etcd: /^one reboots: etcd/ }],
 }
 
-/** The table at the top of docs/performance.md. It leaves out a comparison if either system has no successful run. */
+/** The table at the top of bench/results.md. It leaves out a comparison if either system has no successful run. */
 export function summaryTable(results) {
   const lines = Object.entries(WORKLOADS).flatMap(([workload, [section, column, measure, ownRow, otherRows]]) =>
     Object.entries(otherRows).flatMap(([system, otherRow]) => {
       const [own, other] = [ownRow, otherRow].map(row => successful(runsOf(results[section], row, column)))
       if (own.length === 0 || other.length === 0) return []
-      return `| [${workload}](#${HEADINGS[section]}) | ${system} | ${comparison(own, other, measure)} |\n`
+      return `| [${workload}](${LINKS[section]}) | ${system} | ${comparison(own, other, measure)} |\n`
     }),
   )
   return `| Workload | Compared with | Result |\n| --- | --- | --- |\n${lines.join('')}`

@@ -5,6 +5,8 @@ import { median } from '../../build/bench/harness/figures.js'
 const HEADLINE = [
   ['Messages/s at each of four members that all send (1 kB each), FIFO order', 'throughput', 'messagesPerSecond', /^FIFO, 1,000 B$/],
   ['The same in total order', 'throughput', 'messagesPerSecond', /^total, 1,000 B$/],
+  ['FIFO order, with a `batch` listener and large packets on one host', 'throughput', 'messagesPerSecond', /packetBytes/],
+  ['FIFO order, with strings of 100 B', 'throughput', 'messagesPerSecond', /^FIFO, strings/],
   ['Messages/s at each of eight subscribers (1 kB each, 50 Mbit/s links)', 'fan-out', 'eight', /^tutti/, /^NATS/],
   ['Goodput at 1 % loss, % of a 100 Mbit/s link', 'links', 'loss1', /^tutti$/, /^TCP/],
   ['Receiving from a full 100 Mbit/s link: CPU, % of a core', 'wire', 'receiverPercent', /^tutti, 100 M/, /^TCP, 100 M/],
@@ -18,15 +20,26 @@ const HEADLINE = [
 
 export const HEADLINE_SECTIONS = new Set(HEADLINE.map(([, name]) => name))
 
-export function sectionTable(name, result) {
+/** The machine of most sections. */
+export function usualMachine(results) {
+  const machines = Object.values(results).map(({ machine }) => machine)
+  const count = machine => machines.filter(each => each === machine).length
+  return machines.toSorted((a, b) => count(b) - count(a))[0]
+}
+
+export const machineText = results =>
+  wrapped(`Unless a table says otherwise, it was measured on ${usualMachine(results)}.`)
+
+/** @param knownMachine  the page names it already */
+export function sectionTable(name, result, knownMachine) {
   const command = `\`npm run bench:docs -- ${name}\``
   if (result === undefined) return `No results: run ${command}.\n`
-  const { columns, rows, method, rounds, failedRounds, isSimulated, version, date, machine } = result
+  const { columns, rows, method, rounds, failedRounds, isSimulated, version, machine } = result
   const lines = Object.entries(rows).map(([label, row]) => [label, ...Object.keys(columns).map(key => cell(row[key]))])
   const count = `${isSimulated ? 'One run' : `${rounds} ${rounds === 1 ? 'round' : 'rounds'}`} of ${command}`
   const failed = failedRounds > 0 ? `; ${failedRounds} more did not finish` : ''
-  const conditions = `${wrapped(`Measured with tutti ${version} on ${date}, on ${machine}.`)}${count}${failed}.\n`
-  return [table(['', ...Object.values(columns)], lines), wrapped(method), conditions].join('\n')
+  const conditions = `${count}, with tutti ${version}${machine === knownMachine ? '' : ` on ${machine}`}${failed}.`
+  return [table(['', ...Object.values(columns)], lines), wrapped(method) + wrapped(conditions)].join('\n')
 }
 
 /** The runs of one figure, in the first row whose label matches. */

@@ -4,6 +4,7 @@ import { type Group, type JoinOptions, join, openGroup } from 'tutti'
 import { openMovingNetwork } from '../../src/node/network/moving-network.js'
 import { NodeClock } from '../../src/node/process/node-clock.js'
 import { NodeRandom } from '../../src/node/process/node-random.js'
+import { loadNative } from '../../src/node/sockets/native-socket.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { type Program, programOf, type RunSettings, type Sample } from './settings.js'
 
@@ -23,6 +24,7 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
     expect: members,
     port,
     peers: settings.unicast ? settings.interface : undefined,
+    packetBytes: settings.packetBytes,
     trains,
     order,
     safe,
@@ -35,12 +37,16 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
   const counted = { messages: 0, bytes: 0, touched: 0 }
   const stalls = monitorEventLoopDelay()
   stalls.enable()
-  receive(group, program, (bytes, offset, length) => {
+  const count = (length: number, byte: number): void => {
     counted.messages++
     counted.bytes += length
-    counted.touched ^= bytes[offset]
-  })
-  const payload = new Uint8Array(bytes).fill(rank + 1)
+    counted.touched ^= byte
+  }
+  if (settings.isText) group.on('message', message => count(message.length, message.text().charCodeAt(0)))
+  else receive(group, program, (bytes, offset, length) => count(length, bytes[offset]))
+  const filled = new Uint8Array(bytes).fill(rank + 1)
+  const payload = settings.isText ? new TextDecoder().decode(filled) : filled
+  const isNative = (await loadNative()) !== undefined
   const sample = (): Sample & { readonly touched: number } => {
     const { user, system } = process.cpuUsage()
     const stallMs = stalls.max / 1e6
@@ -52,6 +58,7 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
       rssBytes: process.memoryUsage.rss(),
       youngBytes: getHeapSpaceStatistics().find(space => space.space_name === 'new_space')!.physical_space_size,
       stallMs,
+      isNative,
       stats: group.stats(),
     }
   }
@@ -89,7 +96,7 @@ async function iterate(group: Group, read: Read): Promise<void> {
 }
 
 /** Sends copies of `payload` as fast as flow control permits, until the command `stop`. */
-function send(group: Group, program: Program, payload: Uint8Array): void {
+function send(group: Group, program: Program, payload: Uint8Array | string): void {
   isStopped = false
   if (program === 'awaited') return void sendAwaited(group, payload)
   const offerAll = () => {
@@ -99,7 +106,7 @@ function send(group: Group, program: Program, payload: Uint8Array): void {
   offerAll()
 }
 
-async function sendAwaited(group: Group, payload: Uint8Array): Promise<void> {
+async function sendAwaited(group: Group, payload: Uint8Array | string): Promise<void> {
   while (!isStopped) await group.send(payload)
 }
 

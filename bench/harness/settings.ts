@@ -42,6 +42,9 @@ export interface Way extends ApiOption {
    * `secret`.
    */
   readonly receiveBufferBytes?: number
+  readonly packetBytes?: number
+  /** If true, the members send strings, and a `message` listener reads them with `text()`. */
+  readonly isText?: boolean
 }
 
 export const programOf = ({ program, api }: Way): Program => program ?? api ?? 'batch'
@@ -75,6 +78,8 @@ export interface Sample {
   readonly youngBytes: number
   /** Longest delay of the event loop since the previous sample. */
   readonly stallMs: number
+  /** Whether the member makes its system calls through koffi. */
+  readonly isNative: boolean
   readonly stats: Stats
 }
 

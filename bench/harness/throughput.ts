@@ -6,6 +6,13 @@ import { Forked } from './forked.js'
 import { freeGroup } from './ports.js'
 import type { Api, RunSettings, Sample, Shape, Way } from './settings.js'
 
+/** After this time at full rate, V8 has optimized the code of four members on two cores, and their rate is steady. */
+export const PLATEAU_SECONDS = 10
+
+/** The group and the periods of the published throughput table. */
+export const PUBLISHED_SHAPE: Shape = { members: 4, senders: 4, bytes: 1_000, trains: true }
+export const PUBLISHED_PERIODS = { warmUpSeconds: PLATEAU_SECONDS, seconds: 2 } satisfies Periods
+
 export interface Periods {
   /** Duration of the measurement, after the warm-up. Default 5. */
   readonly seconds?: number
@@ -101,18 +108,31 @@ export async function runInTurn(
 export async function runTutti(
   shape: Shape,
   way: Way,
-  { seconds = 5, warmUpSeconds = 3 }: Periods,
+  periods: Periods,
   hosts?: Hosts,
 ): Promise<ThroughputFigures & { readonly stats: readonly Stats[] }> {
+  const [before, after] = await sampleRun(shape, way, periods, 1, hosts)
+  return { ...rates(shape, before, after), stats: after.map(sample => sample.stats) }
+}
+
+/** The samples of all members after the warm-up, and after each of `count` periods. */
+export async function sampleRun(
+  shape: Shape,
+  way: Way,
+  { seconds = 5, warmUpSeconds = 3 }: Periods,
+  count: number,
+  hosts?: Hosts,
+): Promise<Sample[][]> {
   const members = forkMembers(shape, way, hosts)
   try {
     await Promise.all(members.map(member => member.next()))
     for (const member of members) member.tell('send')
-    await sleep(warmUpSeconds * 1000)
-    const before = await Promise.all(members.map(member => member.ask('sample')))
-    await sleep(seconds * 1000)
-    const after = await Promise.all(members.map(member => member.ask('sample')))
-    return { ...rates(shape, before, after), stats: after.map(sample => sample.stats) }
+    const samples: Sample[][] = []
+    for (let i = 0; i <= count; i++) {
+      await sleep((i === 0 ? warmUpSeconds : seconds) * 1000)
+      samples.push(await Promise.all(members.map(member => member.ask('sample'))))
+    }
+    return samples
   } finally {
     await Promise.all(members.map(member => member.stop()))
   }

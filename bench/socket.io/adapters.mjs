@@ -1,10 +1,18 @@
 // Runs a cluster for each adapter. They take turns in short slices, so that a change in the machine's speed hits all.
+
 import { BrokerProcess } from '../../build/bench/feed/brokers.js'
 import { latencyOf } from '../../build/bench/harness/figures.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
+import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { BroadcastCluster, sum } from './cluster.mjs'
 
-export const SETTINGS = { coldSamples: 120, warmUpSamples: 2_000, warmUpSeconds: 3, samples: 360, seconds: 1.2 }
+export const SETTINGS = {
+  coldSamples: 120,
+  warmUpSamples: 2_000,
+  warmUpSeconds: PLATEAU_SECONDS,
+  samples: 360,
+  seconds: 1.2,
+}
 const ADAPTERS = ['tutti', 'fifo', 'redis']
 const SLICES = 4
 /** The pause between single broadcasts, so that each finds the processes asleep. */

@@ -1,8 +1,9 @@
 import { latencyOf, median } from '../../build/bench/harness/figures.js'
+import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { cpuMicros } from '../peers/line-process.mjs'
 import { RunningStore } from './running-store.mjs'
 
-export const SETTINGS = { seconds: 0.9, warmUpSeconds: 3, inFlight: 300, keys: 1_000, valueBytes: 100 }
+export const SETTINGS = { seconds: 0.9, warmUpSeconds: PLATEAU_SECONDS, inFlight: 300, keys: 1_000, valueBytes: 100 }
 
 /**
  * Starts stores of stores.mjs with their clients, and measures them in turns until the caller stops. Yields a list of

@@ -1,10 +1,11 @@
 import { BrokerProcess } from '../../build/bench/feed/brokers.js'
 import { Forked } from '../../build/bench/harness/forked.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
+import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { Workspace } from '../harness/workspace.mjs'
 import { aptLine } from '../peers/packages.mjs'
 
-export const SETTINGS = { seconds: 1.2, warmUpSeconds: 2, topics: 1_000, valueBytes: 100 }
+export const SETTINGS = { seconds: 1.2, warmUpSeconds: PLATEAU_SECONDS, topics: 1_000, valueBytes: 100 }
 
 const HOST = '127.0.0.1'
 const NAMES = ['a', 'b', 'c']

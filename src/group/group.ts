@@ -272,8 +272,8 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   /**
-   * Resolves when that member can no longer act for the group: it is out of the view, and either it has noticed that or
-   * its process has ended.
+   * Resolves when that member can no longer act for the group: it is out of the view, and either it has left or its
+   * lease has ended.
    */
   async gone({ incarnation }: Pick<Member, 'incarnation'>): Promise<void> {
     return trusted(this.#services, 'gone').leases.gone(incarnation)

@@ -33,7 +33,7 @@ export interface LogOptions {
   dir: string
   /**
    * The log is always synced when other members rely on it. This option says when else: after each write ('always'),
-   * every 200 ms ('interval', the default), or when the system does it ('never'). See docs/guides/replicated-state.md.
+   * every 200 ms ('interval', the default), or when the system does it ('never'). See docs/reference/options.md.
    */
   sync?: 'always' | 'interval' | 'never' | undefined
   /** How many bytes the log grows between automatic checkpoints. `Infinity` turns them off. */

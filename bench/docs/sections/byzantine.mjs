@@ -1,11 +1,13 @@
+import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
 import { runW8 } from '../../../build/bench/workloads/byzantine.js'
 
 export default {
-  roundSeconds: 14,
-  settings: { seconds: 1.5, warmUpSeconds: 1 },
+  roundSeconds: 50,
+  settings: { seconds: 1.5, warmUpSeconds: PLATEAU_SECONDS },
   smoke: { seconds: 0.4, warmUpSeconds: 0.2 },
   columns: { rate: 'messages/s', percent: 'rate, % of the row above', gapMs: 'longest gap, ms' },
-  method: ({ seconds }) => `Four members send messages of 1,000 B, without logs; each run lasts ${seconds} s.`,
+  method: ({ seconds, warmUpSeconds }) =>
+    `Four members send messages of 1,000 B, without logs. Each run lasts ${seconds} s after a warm-up of ${warmUpSeconds} s.`,
   async *round(settings) {
     const results = await runW8({ ...settings, members: 4, repetitions: 1 })
     for (const [i, { name, messagesPerSecond: rate, gapMs }] of results.entries()) {

@@ -1,14 +1,15 @@
 import { randomBytes } from 'node:crypto'
 import { Contest } from '../../../build/bench/harness/contest.js'
+import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
 
 const SHAPE = { members: 2, senders: 2, bytes: 1_000, trains: true }
 const FIFO = { order: 'fifo', safe: false, program: 'batch' }
 const ADDONS = { 'with koffi': true, 'without koffi': false }
 
 export default {
-  setUpSeconds: 11,
+  setUpSeconds: 45,
   roundSeconds: 5,
-  settings: { seconds: 1.2, warmUpSeconds: 2 },
+  settings: { seconds: 1.2, warmUpSeconds: PLATEAU_SECONDS },
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },
   columns: {
     percent: 'rate, % of unencrypted',

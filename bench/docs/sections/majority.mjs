@@ -1,13 +1,14 @@
+import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
 import { measure } from '../../majority/measure.mjs'
 import { SETTINGS } from '../../stores/measure.mjs'
 
 export default {
-  setUpSeconds: 25,
+  setUpSeconds: 60,
   roundSeconds: 40,
   settings: {
     ...SETTINGS,
     seconds: 2,
-    warmUpSeconds: 4,
+    warmUpSeconds: PLATEAU_SECONDS,
     pauseMs: 400,
     delayMs: 200,
     failureTimeoutMs: 3_000,
@@ -20,8 +21,8 @@ export default {
     longestMs: 'longest, ms',
     writesPerSecond: `${SETTINGS.inFlight} in flight: writes/s`,
   },
-  method: ({ seconds, pauseMs, delayMs, failureTimeoutMs, perSecond }) =>
-    `The caller makes one write at a time for ${seconds} s. The third server pauses for ${pauseMs} ms in each second, or is
+  method: ({ seconds, warmUpSeconds, pauseMs, delayMs, failureTimeoutMs, perSecond }) =>
+    `After a warm-up of ${warmUpSeconds} s, the caller makes one write at a time for ${seconds} s. The third server pauses for ${pauseMs} ms in each second, or is
     ${delayMs} ms away in each direction. When its host dies, the caller starts ${perSecond} writes a second until after
     tutti's \`failureTimeoutMs\` of ${failureTimeoutMs.toLocaleString('en-US')}.`,
   warmRounds: measure,

@@ -1,4 +1,5 @@
 import { Contest } from '../../../build/bench/harness/contest.js'
+import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
 
 const SHAPE = { members: 3, senders: 3, bytes: 1_000, trains: true }
 const FIFO = { order: 'fifo', safe: false, program: 'message' }
@@ -11,9 +12,9 @@ const PATHS = [
 const SENDERS = { 'all send': SHAPE.senders, 'one sends': 1 }
 
 export default {
-  setUpSeconds: 27,
+  setUpSeconds: 45,
   roundSeconds: 8,
-  settings: { seconds: 0.9, warmUpSeconds: 6 },
+  settings: { seconds: 0.9, warmUpSeconds: PLATEAU_SECONDS },
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },
   columns: { percent: 'rate, % of the fast path', cpuRatio: 'CPU per delivery, relative to the fast path' },
   method: ({ seconds, warmUpSeconds }) =>

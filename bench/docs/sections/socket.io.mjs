@@ -5,7 +5,7 @@ import { compareAdapters, SETTINGS } from '../../socket.io/adapters.mjs'
 const { devDependencies: versions } = createRequire(import.meta.url)('../../../package.json')
 
 export default {
-  setUpSeconds: 22,
+  setUpSeconds: 45,
   roundSeconds: 15,
   settings: SETTINGS,
   smoke: { coldSamples: 8, warmUpSamples: 3, warmUpSeconds: 0.01, samples: 8, seconds: 0.04 },

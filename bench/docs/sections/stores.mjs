@@ -2,7 +2,7 @@ import { measure, SETTINGS } from '../../stores/measure.mjs'
 import { labelOf, requireServers, STORES } from '../../stores/stores.mjs'
 
 export default {
-  setUpSeconds: 36,
+  setUpSeconds: 106,
   roundSeconds: 9,
   settings: SETTINGS,
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },

@@ -2,7 +2,7 @@ import { labelOf, requireServers } from '../../stores/stores.mjs'
 import { measure, SETTINGS, SYSTEMS } from '../../topics/measure.mjs'
 
 export default {
-  setUpSeconds: 6,
+  setUpSeconds: 25,
   roundSeconds: 5,
   settings: SETTINGS,
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },

@@ -1,9 +1,10 @@
+import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
 import { transactionRounds } from '../../../build/bench/workloads/transactions.js'
 
 export default {
-  setUpSeconds: 13,
+  setUpSeconds: 42,
   roundSeconds: 6,
-  settings: { seconds: 1, warmUpSeconds: 3 },
+  settings: { seconds: 1, warmUpSeconds: PLATEAU_SECONDS },
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },
   columns: { perSecond: 'calls/s', percent: '% of `map.set`', cpuMicros: 'CPU µs', latencyMs: 'one at a time, ms' },
   method: ({ seconds, warmUpSeconds }) =>

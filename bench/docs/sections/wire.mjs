@@ -1,4 +1,5 @@
 import { runWire, whyNoWire } from 'tutti/bench'
+import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
 
 const CASES = [
   ['tutti, 100 Mbit/s', { system: 'tutti', mbit: 100, receivers: 1 }],
@@ -9,8 +10,8 @@ const CASES = [
 ]
 
 export default {
-  roundSeconds: 29,
-  settings: { bytes: 1_000, warmUpSeconds: 3, seconds: 2 },
+  roundSeconds: 64,
+  settings: { bytes: 1_000, warmUpSeconds: PLATEAU_SECONDS, seconds: 2 },
   smoke: { warmUpSeconds: 0.3, seconds: 0.5 },
   columns: {
     goodput: 'goodput, %',

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { documents, readResults, SECTIONS } from '../../../bench/docs/documents.mjs'
 import { measureSections } from '../../../bench/docs/measure.mjs'
 import { summaryTable } from '../../../bench/docs/summary.mjs'
-import { headlineTable, sectionTable } from '../../../bench/docs/tables.mjs'
+import { headlineTable, machineText, sectionTable, usualMachine } from '../../../bench/docs/tables.mjs'
 
 const latency = {
   version: '1.0.0',
@@ -45,7 +45,7 @@ describe('the published figures', () => {
   it('differ in the page, the picture and the README once a result differs', { tags: 'slow' }, () => {
     const changed = [...documents({ ...readResults(), latency, wire })]
     const names = changed.flatMap(([url, text]) => (readFileSync(url, 'utf8') === text ? [] : basename(url.pathname)))
-    expect(names).toEqual(['performance.md', 'performance.svg', 'README.md'])
+    expect(names).toEqual(['results.md', 'performance.svg', 'README.md'])
   })
 
   it('keep a range of negative figures readable', () => {
@@ -59,10 +59,15 @@ describe('the published figures', () => {
       '| no load | 0.2 (0.123–0.9) | 12,300 |',
       '',
       'Timed.',
-      '',
-      'Measured with tutti 1.0.0 on 2030-01-01, on a laptop.',
-      '3 rounds of `npm run bench:docs -- latency`; 1 more did not finish.',
+      '3 rounds of `npm run bench:docs -- latency`, with tutti 1.0.0 on a laptop; 1 more did not finish.',
     ])
+  })
+
+  it('name the usual machine once, and any other one below its table', () => {
+    const results = { idle: { ...latency, machine: 'a server' }, latency, wire }
+    expect(machineText(results)).toContain('on a laptop.')
+    expect(sectionTable('latency', latency, usualMachine(results))).not.toContain('laptop')
+    expect(sectionTable('idle', results.idle, usualMachine(results))).toContain('on a server')
   })
 
   it('stand beside a peer in the README, which leaves out a section without results', () => {
@@ -110,7 +115,7 @@ describe('the published figures', () => {
     const rows = { tutti: { eight: own }, 'NATS 2.9.10': { eight: other } }
     const lines = summaryTable({ 'fan-out': { rows } }).split('\n')
     expect(lines.slice(2, -1)).toEqual(
-      results.map(text => `| [Fan-out to eight subscribers](#fan-out) | NATS | ${text} |`),
+      results.map(text => `| [Fan-out to eight subscribers](../docs/performance.md#fan-out) | NATS | ${text} |`),
     )
   })
 
