@@ -203,4 +203,25 @@ export const stateMutants = [
     replace: 'true',
     tests: ['test/services/loading-member.test.ts'],
   },
+  {
+    name: 'stash: serves a state that has changed since',
+    file: 'src/services/replica/replica-log.ts',
+    find: 'this.stash.onDelivered(name, index)',
+    replace: '',
+    tests: ['test/services/replica/many-states.test.ts'],
+  },
+  {
+    name: 'stash: keeps the rest of a state that did not fit',
+    file: 'src/services/replica/state-stash.ts',
+    find: 'this.#states.set(name, null)',
+    replace: 'this.#states.delete(name)',
+    tests: ['test/services/replica/many-states.test.ts'],
+  },
+  {
+    name: 'locks: keeps the claim of a dead member until it is the first',
+    file: 'src/recipes/lock/locks.ts',
+    find: 'if (!change.isFree) this.#reaper.watch(from.incarnation)',
+    replace: '',
+    tests: ['test/recipes/lock/many-callers.test.ts'],
+  },
 ]
