@@ -87,7 +87,7 @@ const LAYERS = {
   },
 
   runtime: {
-    layers: [...BELOW_RUNTIME, 'seal', 'multicast', 'membership/leases/pledges', 'engine', 'byzantine'],
+    layers: [...BELOW_RUNTIME, 'copies', 'seal', 'multicast', 'membership/leases/pledges', 'engine', 'byzantine'],
     node: true,
   },
   compat: { layers: [...BASICS, 'runtime', 'services/msgpack', 'services/replica'] },
@@ -149,7 +149,7 @@ const LAYERS = {
     packages: ['pino'],
   },
   index: {
-    layers: [...BELOW_RUNTIME, 'copies', 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'],
+    layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'],
     node: true,
   },
   'byzantine-backups': {

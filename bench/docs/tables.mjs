@@ -63,14 +63,15 @@ export function headlineTable(results) {
 
 /** Sections can be measured separately, so the rows may differ in their conditions. */
 function conditionsOfRows(results) {
-  const conditions = results.map(({ version, machine }) => `tutti ${version} on ${machine}`)
+  const isOneMachine = results.every(({ machine }) => machine === results[0].machine)
+  const conditions = results.map(({ version, machine }) => `tutti ${version}${isOneMachine ? '' : ` on ${machine}`}`)
   const distinct = [...new Set(conditions)]
-  if (distinct.length === 1) return wrapped(`Measured with ${distinct[0]}.`)
+  if (distinct.length === 1) return wrapped(`Measured with ${distinct[0]} on ${results[0].machine}.`)
   const items = distinct.map(text => {
     const rows = conditions.flatMap((each, i) => (each === text ? i + 1 : []))
     return wrapped(`- ${rows.length === 1 ? 'Row' : 'Rows'} ${rows.join(', ')}: ${text}.`)
   })
-  return items.join('')
+  return `${isOneMachine ? `${wrapped(`Measured on ${results[0].machine}.`)}\n` : ''}${items.join('')}`
 }
 
 /** Median and range. `null` stands for a run that failed. */

@@ -83,7 +83,10 @@ describe('the published figures', () => {
   it('name the conditions of each row in the README, if they differ', () => {
     expect(headlineTable({ wire, 'feed-cost': feed })).toContain('\nMeasured with tutti 1.0.0 on a laptop.\n')
     expect(headlineTable({ wire, 'feed-cost': { ...feed, version: '2.0.0' } })).toContain(
-      '\n- Row 1: tutti 1.0.0 on a laptop.\n- Rows 2, 3: tutti 2.0.0 on a laptop.\n',
+      '\nMeasured on a laptop.\n\n- Row 1: tutti 1.0.0.\n- Rows 2, 3: tutti 2.0.0.\n',
+    )
+    expect(headlineTable({ wire, 'feed-cost': { ...feed, machine: 'a server' } })).toContain(
+      '\n- Row 1: tutti 1.0.0 on a laptop.\n- Rows 2, 3: tutti 1.0.0 on a server.\n',
     )
   })
 
