@@ -228,6 +228,12 @@ export class Flight {
     if (this.seen.min === packets.last) this.#seenRepairedBytes = this.#repairedBytes
   }
 
+  /** Takes every receiver to have seen packet `seq`, whatever it has reported. */
+  onSeenByAll(seq: number): void {
+    if (distance(seq, this.seen.min) <= 0) return
+    for (let receiver = 0; receiver < this.#missed.length; receiver++) this.onReport(receiver, seq, undefined, UNTIMED)
+  }
+
   #sample(receiver: number, before: number, seen: number, answeredAtMs: number): void {
     const request = this.#requests[this.#countUpTo(seen) - 1]
     if (request === undefined || distance(request.seq, before) <= 0) return

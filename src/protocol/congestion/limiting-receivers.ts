@@ -1,6 +1,7 @@
 import { distance, earlier, later, plus } from '../../wire/seqno.js'
 import type { Topology } from '../../wire/topology.js'
 import type { FlowControl } from '../multicast/flow-control.js'
+import type { LowWater } from '../multicast/stability.js'
 import type { Flight, ReportDetails, SentPackets } from './flight.js'
 import { UNTIMED } from './host-delay.js'
 
@@ -34,6 +35,7 @@ const STALE_PACKETS = 2 ** 24
 interface PolledStream {
   readonly window: SentPackets
   readonly flow: FlowControl
+  readonly received: LowWater
 }
 
 interface Poll {
@@ -146,8 +148,7 @@ export class LimitingReceivers {
       promptAtMs,
     )
     if (ranks === undefined) return
-    const reached = ranks.reduce((least, rank) => earlier(least, flight.seen.of(rank)), seen)
-    for (let rank = 0; rank < size; rank++) flight.onReport(rank, reached, undefined, UNTIMED)
+    flight.onSeenByAll(ranks.reduce((least, rank) => earlier(least, flight.seen.of(rank)), seen))
   }
 
   #noteBacklog(receiver: number, seen: number): void {
@@ -180,6 +181,15 @@ export class LimitingReceivers {
   onNack(receiver: number, packets: number): void {
     if (this.ranks === undefined || this.#fixed !== undefined) return
     if (packets >= OVERFLOW_PACKETS + 2 * NACK_SPAN * highest(this.#lossRates, this.ranks)) this.#add([receiver])
+  }
+
+  /**
+   * Removes the stable packets from the flight. The reports of the limiting receivers do not always do that, because a
+   * receiver can become limiting after its last report. The window would then stay closed, so no new packet would bring
+   * another report.
+   */
+  beginTurn(): void {
+    this.#flight.onSeenByAll(this.#stream.received.min)
   }
 
   /** Returns the ranks if they must be announced: when they change, and with each poll, since that may be lost. */

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { Flight } from '../../../src/protocol/congestion/flight.js'
 import { LimitingReceivers } from '../../../src/protocol/congestion/limiting-receivers.js'
 import { Topology } from '../../../src/wire/topology.js'
+import { BareView } from './bare-view.js'
 
 const MEMBERS = 10
 const SLOW = 9
@@ -51,4 +52,27 @@ describe('the limiting receivers', () => {
     const ranks = Array.from({ length: 12 }, () => poll({ 4: 4 }))
     expect([ranks[2], ranks[11]]).toEqual([[SLOW], [4]])
   })
+})
+
+test('a packet that all members have is not in flight, although a receiver becomes limiting after its report', () => {
+  const view = new BareView(MEMBERS, undefined)
+  view.hosts[SLOW].port = { bytesPerMs: 1_250, queueBytes: 1_000_000 }
+  view.run(500)
+  view.transfer(0, 1_000)
+  const [sender] = view.hosts
+  const { out } = sender.streams
+  const { flight, limiting } = out.throttle.congestion!
+  expect(limiting!.ranks).toEqual([SLOW])
+
+  // From now on, the test reports in place of the receivers.
+  for (const host of view.hosts) host.loss = 1
+  view.transfer(0, 4, 10)
+  const { last, packedBytes } = out.window
+  for (let rank = 1; rank < SLOW; rank++) out.acknowledge(rank, last, last)
+  limiting!.onNack(4, 100)
+  expect(limiting!.ranks).toEqual([SLOW, 4])
+  out.acknowledge(SLOW, last, last)
+  sender.isTurnDue = true
+  view.run(1)
+  expect(flight.seenBytes).toBe(packedBytes)
 })

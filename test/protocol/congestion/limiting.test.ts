@@ -1,7 +1,7 @@
 // @module-tag slow
 
 import { LINK_SCENARIOS, simulateLinks } from 'tutti/bench'
-import { Simulation } from 'tutti/sim'
+import { ORDERS, SeededRandom, Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { median } from '../../../bench/harness/figures.js'
 import { EVERY_CASE } from '../../tier.js'
@@ -30,6 +30,30 @@ describe.each([undefined, 3])('among ten members with votersMax %s', votersMax =
       expect(median(runs.map(({ packets }) => packets!.controlPerData))).toBeLessThan(1.2)
     },
   )
+
+  test('every send completes while all members send, lose packets and wait for a processor', async () => {
+    for (let seed = 1; seed <= (EVERY_CASE ? 40 : 6); seed++) {
+      const random = new SeededRandom(seed)
+      await using sim = new Simulation({
+        seed,
+        loss: 0.1,
+        processors: { cores: 2, turnMs: [0.3, 1, 2][seed % 3], kilobyteMs: 0.1 },
+      })
+      const groups = await Promise.all([...'abcdefghij'].map(name => sim.join('g', { name, expect: 10, votersMax })))
+      for (const group of groups) group.on('message', () => {}).on('waiting', () => {})
+      await sim.runUntil(() =>
+        groups.every(({ view }) => view.members.filter(({ voter }) => voter).length === (votersMax ?? 10)),
+      )
+      const sends = []
+      for (let tick = 0; tick < 25; tick++) {
+        for (const group of [...groups, ...groups])
+          sends.push(group.send('x'.repeat(60), { order: ORDERS[sends.length % 3], safe: random.chance(0.25) }))
+        if (random.chance(0.3)) sim.pause(groups[random.below(10)].self.name, random.below(250))
+        await sim.run(20)
+      }
+      expect(await sim.until(Promise.all(sends), 20_000)).toHaveLength(500)
+    }
+  })
 
   test('a dozing member does not delay a feed', async () => {
     expect((await play('feed-doze')).feed!.p99Ms).toBeLessThan(5)

@@ -211,6 +211,13 @@ export const congestionMutants = [
     tests: ['test/protocol/congestion/limiting-receivers.test.ts'],
   },
   {
+    name: 'congestion: keeps a stable packet in flight',
+    file: 'src/protocol/congestion/congestion-control.ts',
+    find: 'this.limiting?.beginTurn()',
+    replace: '',
+    tests: ['test/protocol/congestion/limiting-receivers.test.ts'],
+  },
+  {
     name: 'congestion: overlooks the NACKs of a polled receiver',
     file: 'src/protocol/congestion/limiting-receivers.ts',
     find: 'OVERFLOW_PACKETS = 8',
