@@ -75,7 +75,7 @@ async function repeat(part: Part): Promise<void> {
     }
   }
   if (isLong) print([summary(part, outcomes, failures.length), ...failures, ...notes].join('\n'))
-  expect(failures).toEqual([])
+  expect(failures, failures.join('\n')).toEqual([])
 }
 
 function summary({ scenario, place, size, rounds }: Part, outcomes: readonly Outcome[], failures: number): string {
