@@ -112,7 +112,7 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
     replicas.memory.stop?.()
     return journal?.close()
   }
-  return { transfer, replicas, reconfigurer, trusting: undefined, close }
+  return { transfer, replicas, reconfigurer, crashTolerant: undefined, close }
 }
 
 function reportDamage(journal: ByzantineJournal, roster: Roster, { context, disk, logFailed }: ModeHost): void {

@@ -126,7 +126,7 @@ export class CrashTolerantMode implements Mode {
     return {
       transfer,
       replicas,
-      trusting: {
+      crashTolerant: {
         durability,
         replicas,
         requests,

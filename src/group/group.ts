@@ -44,7 +44,7 @@ import { warnOfUnknownReplicaOptions } from '../services/replica/option-checks.j
 import type { AnyResult, StateMachine } from '../services/replica/options.js'
 import type { Replica } from '../services/replica/replica.js'
 import { channelTag, isReservedTag } from '../wire/channel-tags.js'
-import { awaitsSeat, isEnrolled } from '../wire/topology.js'
+import { awaitsSeat, isFullMember } from '../wire/topology.js'
 import { headcount, lacksVoters } from '../wire/view-codec.js'
 import { Channel, type ChannelOptions } from './channel.js'
 import { ClientHistory } from './client-history.js'
@@ -55,7 +55,7 @@ import { GroupInternals } from './internals.js'
 import type { GroupEvents } from './listeners.js'
 import { MergeLosses } from './merge-losses.js'
 import { type Messaging, Messenger } from './messenger.js'
-import { type Mode, type ModeServices, trusted } from './mode.js'
+import { type Mode, type ModeServices, requireCrashTolerant } from './mode.js'
 import { blamingDamage, blamingLink, blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
 import { WindDown } from './wind-down.js'
@@ -111,7 +111,7 @@ export class Group extends Messenger<GroupEvents> {
   /** The stint has no view yet, or too few members for `join` to resolve. */
   #lacksMembers = true
   /** The installed view gives this member a vote, or makes it a follower. */
-  #isEnrolled = false
+  #isFullMember = false
 
   /** @internal Use `join`, or `openGroup` with your own ports. */
   constructor(options: CheckedOptions, ports: Ports, ready: Deferred<Group>, mode: Mode) {
@@ -189,7 +189,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#registry = registry
     this.#mergeLosses = new MergeLosses({
       isReserved: channel => registry.has(channel),
-      hasGranted: () => this.#services.trusting?.replicas.hasGranted === true,
+      hasGranted: () => this.#services.crashTolerant?.replicas.hasGranted === true,
       onLoss: view => this.#lifecycle.hasJoined && this.#diagnostics.gaveWay(view),
       onMissed: () => this.#diagnostics.returned(),
     })
@@ -211,14 +211,14 @@ export class Group extends Messenger<GroupEvents> {
     this.internals = new GroupInternals(context, this.#services, sends, readAhead, this.#windDown)
     this.#transfer = this.#services.transfer
     this.#dispatcher = new Dispatcher(context, this.#queues, readAhead, registry, this.#transfer)
-    const { trusting } = this.#services
+    const { crashTolerant } = this.#services
     this.#gate =
-      trusting &&
-      new EventGate(context, trusting.durability, trusting.replicas, {
+      crashTolerant &&
+      new EventGate(context, crashTolerant.durability, crashTolerant.replicas, {
         passToStates: (batch, next) => this.#deliverToStates(batch, next),
         pass: (batch, hasView, next, decided) => this.#deliver(batch, hasView, next, decided),
         isRelayed: channel => this.#dispatcher.isRelayed(channel),
-        onGap: () => trusting.replicas.abandon(),
+        onGap: () => crashTolerant.replicas.abandon(),
       })
     this.#messaging = {
       context,
@@ -228,7 +228,7 @@ export class Group extends Messenger<GroupEvents> {
       dispatcher: this.#dispatcher,
       parking,
       releases,
-      trusting,
+      crashTolerant,
     }
     this.connect(this.#messaging)
     context.waits.begin()
@@ -276,7 +276,7 @@ export class Group extends Messenger<GroupEvents> {
    * lease has ended.
    */
   async gone({ incarnation }: Pick<Member, 'incarnation'>): Promise<void> {
-    return trusted(this.#services, 'gone').leases.gone(incarnation)
+    return requireCrashTolerant(this.#services, 'gone').leases.gone(incarnation)
   }
 
   /**
@@ -304,8 +304,8 @@ export class Group extends Messenger<GroupEvents> {
       this.#queues.delete(tag)
       this.#messaging.drains.closed(channel.outlet)
       const error = new TuttiError('ERR_TUTTI_LEFT', `the channel ${name} is closed`)
-      this.#services.trusting?.calls.stopAnswering(tag, error)
-      this.#services.trusting?.streams.closeChannel(tag, error)
+      this.#services.crashTolerant?.calls.stopAnswering(tag, error)
+      this.#services.crashTolerant?.streams.closeChannel(tag, error)
     })
     this.#diagnostics.channelOpened(tag)
     this.#channels.set(tag, channel)
@@ -322,14 +322,14 @@ export class Group extends Messenger<GroupEvents> {
     options: StateMachine<State, Change, Result>,
   ): Promise<Replica<State, Change, Result>> {
     warnOfUnknownReplicaOptions(name, options)
-    this.#services.trusting?.sizeWarnings.opened(name)
+    this.#services.crashTolerant?.sizeWarnings.opened(name)
     return this.#services.replicas.open(name, options)
   }
 
   /** Lists the replicated states of the group, whether this member has opened them or not. */
   async states(options: StateCallOptions = {}): Promise<StateInfo[]> {
     warnOfUnknownOptions('group.states', options, STATE_CALL_OPTIONS)
-    return trusted(this.#services, 'states').replicas.administration.list(options)
+    return requireCrashTolerant(this.#services, 'states').replicas.administration.list(options)
   }
 
   /**
@@ -338,13 +338,13 @@ export class Group extends Messenger<GroupEvents> {
    */
   async acceptLoss(name: string, options: StateCallOptions = {}): Promise<void> {
     warnOfUnknownOptions('group.acceptLoss', options, STATE_CALL_OPTIONS)
-    return trusted(this.#services, 'acceptLoss').replicas.administration.acceptLoss(name, options)
+    return requireCrashTolerant(this.#services, 'acceptLoss').replicas.administration.acceptLoss(name, options)
   }
 
   /** Deletes a replicated state from the logs and the witnesses. Rejects while an application has it open. */
   async dropState(name: string, options: StateCallOptions = {}): Promise<void> {
     warnOfUnknownOptions('group.dropState', options, STATE_CALL_OPTIONS)
-    return trusted(this.#services, 'dropState').replicas.administration.drop(name, options)
+    return requireCrashTolerant(this.#services, 'dropState').replicas.administration.drop(name, options)
   }
 
   /** Whether this member keeps a message log. */
@@ -360,7 +360,7 @@ export class Group extends Messenger<GroupEvents> {
    */
   async checkpoint(state?: Checkpoint): Promise<{ readonly index: number }> {
     this.#lifecycle.checkOpen()
-    const { logTransfer } = trusted(this.#services, 'a manual checkpoint')
+    const { logTransfer } = requireCrashTolerant(this.#services, 'a manual checkpoint')
     if (logTransfer === undefined) throw optionError('this member keeps no log')
     return logTransfer.checkpoints.save(state)
   }
@@ -389,7 +389,7 @@ export class Group extends Messenger<GroupEvents> {
    */
   reform(): void {
     this.#lifecycle.checkOpen()
-    trusted(this.#services, 'reform')
+    requireCrashTolerant(this.#services, 'reform')
     this.#driver.reform()
   }
 
@@ -451,7 +451,7 @@ export class Group extends Messenger<GroupEvents> {
       onResize: () => this.#driver.resize(packetBytesOf(options, this.#ports.network)),
       disk: this.#disk,
       onDrop: watchStrangers(options, this.#ports, this.#mismatches),
-      onLogDamage: error => this.#services.trusting?.healer?.onDamage(error) ?? false,
+      onLogDamage: error => this.#services.crashTolerant?.healer?.onDamage(error) ?? false,
       onDamagedLogInTheWay: outcome => warnOfDamagedLog(this.#diagnostics, outcome),
       onLogError: error => this.#close(error),
     }
@@ -490,7 +490,7 @@ export class Group extends Messenger<GroupEvents> {
   /** See `GateOutlet.pass`. */
   #deliver(batch: (DeliveredEvent | StateEvent)[], hasView: boolean, next?: Delivery, decided = batch): void {
     this.#sends.settle(decided, next)
-    const calls = this.#services.trusting?.calls
+    const calls = this.#services.crashTolerant?.calls
     if (calls?.isAnswering) for (const part of calls.split(batch)) this.#dispatch(part, hasView)
     else this.#dispatch(batch, hasView)
     this.#parking.onDelivered(hasView)
@@ -517,11 +517,11 @@ export class Group extends Messenger<GroupEvents> {
     if (this.#lifecycle.hasJoined || this.#lifecycle.isClosed) return
     // In a group with logs, a member without one never votes.
     const neverVotes = !this.#context.options.voter || (this.#context.engine.isLogged && !this.hasLog)
-    const hasRights = this.#isEnrolled || (this.#context.view !== null && neverVotes)
+    const hasRights = this.#isFullMember || (this.#context.view !== null && neverVotes)
     // Before 0.3: the reports that this member needs for its vote wait behind messages that the application cannot read
     // until `join` resolves.
     const isHeldUp =
-      !hasRights && this.#services.trusting?.replicas.directory.awaitsReports && !this.#context.hasParking
+      !hasRights && this.#services.crashTolerant?.replicas.directory.awaitsReports && !this.#context.hasParking
     if (isHeldUp) this.#messaging.readAhead.countUnbounded(this.events)
     const isMissing = this.#transfer.provider !== undefined || !hasRights
     if (isMissing || this.#lacksMembers) return
@@ -546,22 +546,24 @@ export class Group extends Messenger<GroupEvents> {
     this.#context.install(view)
     this.#context.reachability.onView(this.#ports.clock.now())
     const { rank } = this.#context
-    this.#isEnrolled = rank >= 0 && isEnrolled(agreed, rank) && !awaitsSeat(agreed, rank)
+    this.#isFullMember = rank >= 0 && isFullMember(agreed, rank) && !awaitsSeat(agreed, rank)
     this.#diagnostics.view(view, change)
     this.#meta.onView(agreed)
-    const { trusting } = this.#services
-    if (trusting !== undefined) {
+    const { crashTolerant } = this.#services
+    if (crashTolerant !== undefined) {
       this.#diagnostics.compareOptions(agreed)
-      trusting.confirmWarnings.onView(agreed)
-      trusting.sizeWarnings.installed(agreed)
-      trusting.leases.poll()
+      crashTolerant.confirmWarnings.onView(agreed)
+      crashTolerant.sizeWarnings.installed(agreed)
+      crashTolerant.leases.poll()
     }
     this.#sends.onView()
   }
 
   #handle(event: EngineEvent): void {
-    if (event.type === 'stored') return this.#services.trusting!.durability.onStored(event.tag, event.rank, event.index)
-    if (event.type === 'responds') return this.#services.trusting!.responders.directory.onAnnounced(event.incarnation)
+    if (event.type === 'stored')
+      return this.#services.crashTolerant!.durability.onStored(event.tag, event.rank, event.index)
+    if (event.type === 'responds')
+      return this.#services.crashTolerant!.responders.directory.onAnnounced(event.incarnation)
     if (event.type === 'abandoned' || event.type === 'excluded') this.#gate?.end()
     if (event.type === 'quorum') this.#context.reachability.onLease(event.hasQuorum, this.#ports.clock.now())
     const lost = this.#sends.handle(event)
@@ -572,7 +574,7 @@ export class Group extends Messenger<GroupEvents> {
     else if (event.type === 'mismatch') this.#mismatches.report(event.cause, event.at, event.name)
     else if (event.type === 'report') {
       this.#messaging.releases.onReport(event.report)
-      this.#services.trusting?.healer?.onReport(event.report)
+      this.#services.crashTolerant?.healer?.onReport(event.report)
     } else if (event.type === 'lease-expired') this.internals.onLapse()
     else if (event.type === 'overlooked') this.#onOverlooked(event.at, event.outcome)
     else if (event.type === 'abandoned') this.#endStint(event.lineage, event.isStale)
@@ -646,7 +648,7 @@ export class Group extends Messenger<GroupEvents> {
     void this.#windDown.stop()
     this.#sends.close(this.#lifecycle.error)
     this.#registry.close(this.#lifecycle.error)
-    this.#services.trusting?.leases.end(this.#lifecycle.error)
+    this.#services.crashTolerant?.leases.end(this.#lifecycle.error)
     // The 'lost' events come one turn later, and before 'left'.
     const { nextTurn } = this.#context
     this.#driver

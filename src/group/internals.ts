@@ -15,7 +15,7 @@ import { follows } from '../wire/ancestry.js'
 import { mayConfirm } from '../wire/minority.js'
 import { distance } from '../wire/seqno.js'
 import { type AgreedView, headcount } from '../wire/view-codec.js'
-import { type ModeServices, type TrustingServices, trusted } from './mode.js'
+import { type CrashTolerantServices, type ModeServices, requireCrashTolerant } from './mode.js'
 import type { WindDown } from './wind-down.js'
 
 /**
@@ -101,7 +101,7 @@ export class GroupInternals {
 
   /** False in a Byzantine group. */
   get hasLocks(): boolean {
-    return this.#services.trusting !== undefined
+    return this.#services.crashTolerant !== undefined
   }
 
   /**
@@ -137,22 +137,22 @@ export class GroupInternals {
 
   /** See `ReplicaManager.refreshing`. */
   get refreshingStates(): Promise<void> | undefined {
-    return this.#services.trusting?.replicas.refreshing
+    return this.#services.crashTolerant?.replicas.refreshing
   }
 
   /** For `tutti/transactions`. */
   get commitService(): CommitService {
-    return trusted(this.#services, 'transactions()').commits
+    return requireCrashTolerant(this.#services, 'transactions()').commits
   }
 
   /** For `tutti/bus`. */
-  get requestServices(): Pick<TrustingServices, 'requests' | 'responders'> {
-    return trusted(this.#services, 'requests by topic')
+  get requestServices(): Pick<CrashTolerantServices, 'requests' | 'responders'> {
+    return requireCrashTolerant(this.#services, 'requests by topic')
   }
 
   /** For exports: undefined unless a crash can undo a message that the logs do not have yet. */
   get durability(): Pick<Durability, 'confirm'> | undefined {
-    return this.#context.engine.isLogged ? this.#services.trusting?.durability : undefined
+    return this.#context.engine.isLogged ? this.#services.crashTolerant?.durability : undefined
   }
 
   /** For metrics: what `Group.survey` returns, without a packet. */
@@ -163,9 +163,9 @@ export class GroupInternals {
   /** For commands: changes while waiting sends advance, a stream is read, or a state arrives. Nothing else counts. */
   get progress(): number {
     const sent = this.#sends.isWaiting ? this.#sends.progress + this.#sends.awaitedBytes : 0
-    const { transfer, trusting } = this.#services
-    const streamed = trusting?.streams.outbound.bytesRead ?? 0
-    return sent + streamed + transfer.receivedBytes + (trusting?.replicas.receivedParts ?? 0)
+    const { transfer, crashTolerant } = this.#services
+    const streamed = crashTolerant?.streams.outbound.bytesRead ?? 0
+    return sent + streamed + transfer.receivedBytes + (crashTolerant?.replicas.receivedParts ?? 0)
   }
 
   /** For commands: the group's setting, which may differ from this member's option. */
@@ -191,12 +191,12 @@ export class GroupInternals {
 
   /** For `tutti state --verify`. */
   async verifyStates(options: StateCallOptions = {}): Promise<Verification> {
-    return trusted(this.#services, 'states').replicas.administration.verify(options)
+    return requireCrashTolerant(this.#services, 'states').replicas.administration.verify(options)
   }
 
   /** For `tutti backup`: yields a backup of the named member's log. */
   backupFrom(name: string): AsyncIterable<Uint8Array> {
-    return trusted(this.#services, 'backups').backups.fetch(name)
+    return requireCrashTolerant(this.#services, 'backups').backups.fetch(name)
   }
 
   /** See `Lifecycle.failed`. */
@@ -207,8 +207,8 @@ export class GroupInternals {
   /** For `sim.close`: aborts the signals that the application has got from a member whose process has ended. */
   halt(): void {
     this.#context.lifecycle.halt()
-    this.#services.trusting?.calls.abortHandlers()
-    this.#services.trusting?.commits.abortHandlers()
+    this.#services.crashTolerant?.calls.abortHandlers()
+    this.#services.crashTolerant?.commits.abortHandlers()
   }
 
   /** See `Lifecycle.isHalted`. */
@@ -218,6 +218,6 @@ export class GroupInternals {
 
   /** For the simulator's checkers: undefined in a Byzantine group. */
   get replicas(): ReplicaManager | undefined {
-    return this.#services.trusting?.replicas
+    return this.#services.crashTolerant?.replicas
   }
 }

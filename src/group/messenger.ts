@@ -20,7 +20,7 @@ import type { GroupWriteStream, StreamOptions } from '../services/streams/write-
 import { classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
 import type { Drains } from './drains.js'
 import { type ChannelEvents, type GroupEvents, Listeners } from './listeners.js'
-import { type TrustingServices, trusted } from './mode.js'
+import { type CrashTolerantServices, requireCrashTolerant } from './mode.js'
 
 /** @internal The parts of a member that its group and all of its channels use. */
 export interface Messaging {
@@ -32,7 +32,7 @@ export interface Messaging {
   readonly parking: Parking
   readonly releases: ReleaseSurvey
   /** Undefined in a Byzantine group. */
-  readonly trusting: TrustingServices | undefined
+  readonly crashTolerant: CrashTolerantServices | undefined
 }
 
 /** All messages of a logged group have a final index. Total order is also causal and FIFO. */
@@ -94,11 +94,11 @@ export abstract class Messenger<
    * the promise settles.
    */
   async send(data: Uint8Array | string, options?: SendOptions): Promise<Sent> {
-    const { sends, trusting } = this.#messaging
+    const { sends, crashTolerant } = this.#messaging
     const messageClass = this.#classOf(options)
     const sent = await sends.toGroup.send(this.#check(data, options?.signal), messageClass, options?.signal)
     // A Byzantine group decides only what a quorum has on disk.
-    if (options?.durable) await trusting?.durability.confirmOwn()
+    if (options?.durable) await crashTolerant?.durability.confirmOwn()
     return sent
   }
 
@@ -108,7 +108,7 @@ export abstract class Messenger<
    */
   async tell(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Sent> {
     const { sends, context } = this.#messaging
-    trusted(this.#messaging, 'tell')
+    requireCrashTolerant(this.#messaging, 'tell')
     if (options !== undefined) checkSendOptions(options, true)
     const bytes = this.#check(data, options?.signal)
     return sends.to(addressee(to, context.view).incarnation).send(bytes, this.#channelClass, options?.signal)
@@ -122,7 +122,7 @@ export abstract class Messenger<
   ask(to: string | Member, data: Uint8Array | string, options?: TellOptions): Promise<Reply> {
     // An async function would add promises to each request.
     try {
-      return trusted(this.#messaging, 'ask').requests.ask(this.#tag, to, data, options)
+      return requireCrashTolerant(this.#messaging, 'ask').requests.ask(this.#tag, to, data, options)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -140,7 +140,7 @@ export abstract class Messenger<
   call(data: Uint8Array | string, options?: CallOptions): Promise<CallReply | Answer[]>
   call(data: Uint8Array | string, options: CallOptions = {}): Promise<CallReply | Answer[]> {
     try {
-      return trusted(this.#messaging, 'call').calls.call(this.#tag, data, options, (answer, reply) =>
+      return requireCrashTolerant(this.#messaging, 'call').calls.call(this.#tag, data, options, (answer, reply) =>
         this.outlet.safely(() => this.#emitter.emit('dissent', answer, reply)),
       )
     } catch (error) {
@@ -152,7 +152,7 @@ export abstract class Messenger<
   answer(handler: CallHandler, options: AnswerOptions = {}): Promise<void> {
     // Not async: a wrapping promise would be an unhandled rejection in a program that ignores it and leaves early.
     try {
-      return trusted(this.#messaging, 'answer').calls.answer(this.#tag, this.events, handler, options)
+      return requireCrashTolerant(this.#messaging, 'answer').calls.answer(this.#tag, this.events, handler, options)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -164,7 +164,7 @@ export abstract class Messenger<
    * @param meta  an object that the receivers get as `stream.meta`; `pack` must encode it in at most 64 KiB
    */
   createWriteStream(meta: StreamMeta = {}, options: StreamOptions = {}): GroupWriteStream {
-    return trusted(this.#messaging, 'createWriteStream').streams.outbound.create(this.#tag, meta, options)
+    return requireCrashTolerant(this.#messaging, 'createWriteStream').streams.outbound.create(this.#tag, meta, options)
   }
 
   /**

@@ -3,7 +3,7 @@ import type { MemoryPort } from '../base/ports.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import type { EngineConfig } from '../protocol/contract/config.js'
 import type { MemberEngine } from '../protocol/engine/member-engine.js'
-import { type Untrusted, untrusted } from '../runtime/byzantine-options.js'
+import { type CrashTolerantFeature, crashTolerantOnly } from '../runtime/byzantine-options.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { DiskMonitor } from '../runtime/disk-monitor.js'
 import type { EventQueue } from '../runtime/event-queue.js'
@@ -65,13 +65,13 @@ export interface ModeServices {
   /** Only in a Byzantine group. */
   readonly reconfigurer?: Reconfigurer
   /** Undefined in a Byzantine group. */
-  readonly trusting: TrustingServices | undefined
+  readonly crashTolerant: CrashTolerantServices | undefined
   /** Called when the member has closed. Resolves when no checkpoint is being written. */
   close(): Promise<unknown> | undefined
 }
 
 /** The services that trust a single member's word, and so do not exist in a Byzantine group. */
-export interface TrustingServices {
+export interface CrashTolerantServices {
   readonly durability: Durability
   readonly replicas: ReplicaManager
   readonly requests: Requests
@@ -89,7 +89,10 @@ export interface TrustingServices {
 }
 
 /** @throws TuttiError  ERR_TUTTI_UNSUPPORTED in a Byzantine group, naming `what` */
-export function trusted({ trusting }: Pick<ModeServices, 'trusting'>, what: Untrusted): TrustingServices {
-  if (trusting === undefined) throw untrusted(what)
-  return trusting
+export function requireCrashTolerant(
+  { crashTolerant }: Pick<ModeServices, 'crashTolerant'>,
+  what: CrashTolerantFeature,
+): CrashTolerantServices {
+  if (crashTolerant === undefined) throw crashTolerantOnly(what)
+  return crashTolerant
 }

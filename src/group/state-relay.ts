@@ -47,7 +47,7 @@ export class StateRelay<State, Change> {
     machine: ReplicaOptions<State, Change>,
     listener: RelayListener<State>,
   ): StateRelay<State, Change> | undefined {
-    return channel.messaging.trusting && new StateRelay(channel, name, machine, listener)
+    return channel.messaging.crashTolerant && new StateRelay(channel, name, machine, listener)
   }
 
   private constructor(
@@ -56,12 +56,12 @@ export class StateRelay<State, Change> {
     machine: ReplicaOptions<State, Change>,
     listener: RelayListener<State>,
   ) {
-    const { dispatcher, parking, trusting } = channel.messaging
+    const { dispatcher, parking, crashTolerant } = channel.messaging
     const tag = channelTag(channel.name)
     this.#name = name
     this.#machine = machine
     this.#messaging = channel.messaging
-    this.#replicas = trusting!.replicas
+    this.#replicas = crashTolerant!.replicas
     this.#listener = listener
     const tap: StateTap = {
       onChange: (bytes, message) => {

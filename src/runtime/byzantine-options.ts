@@ -61,9 +61,9 @@ const ALTERNATIVES = {
   'a manual checkpoint': 'set byzantine.checkpointBytes',
   reform: 'restore a backup',
 }
-export type Untrusted = keyof typeof ALTERNATIVES
+export type CrashTolerantFeature = keyof typeof ALTERNATIVES
 
-export const untrusted = (what: Untrusted): TuttiError =>
+export const crashTolerantOnly = (what: CrashTolerantFeature): TuttiError =>
   new TuttiError(
     'ERR_TUTTI_UNSUPPORTED',
     `a Byzantine group does not support ${what}, which would trust a single member: ${ALTERNATIVES[what]}`,

@@ -28,7 +28,7 @@ import { ORDERS } from '../wire/order.js'
 import type { Role } from '../wire/profile.js'
 import { SEAL_BYTES } from '../wire/sealed.js'
 import type { GroupRules } from '../wire/view-codec.js'
-import { type CheckedByzantineOptions, untrusted } from './byzantine-options.js'
+import { type CheckedByzantineOptions, crashTolerantOnly } from './byzantine-options.js'
 import type { JoinOptions, LogOptions, PeersFunction } from './join-options.js'
 import { adaptLogger, type Logger } from './logger.js'
 import { checkMeta } from './meta-option.js'
@@ -484,9 +484,9 @@ function byzantineOf(options: JoinOptions): CheckedByzantineOptions | undefined 
 
 function refuseInByzantineGroup(options: JoinOptions): void {
   const { order = 'total', slowMember = 'wait', log, state } = options
-  if (order !== 'total') throw untrusted(`order: '${order}'`)
-  if (options.partition === 'continue') throw untrusted("partition: 'continue'")
-  if (options.meta !== undefined) throw untrusted('meta')
+  if (order !== 'total') throw crashTolerantOnly(`order: '${order}'`)
+  if (options.partition === 'continue') throw crashTolerantOnly("partition: 'continue'")
+  if (options.meta !== undefined) throw crashTolerantOnly('meta')
   const fixed = 'its members are listed, and all of them vote'
   const common = 'all members make their checkpoints together; see byzantine.checkpointBytes'
   const refusals = {

@@ -2,7 +2,7 @@ import { encodeText } from '../base/copies.js'
 import { optionError, TuttiError } from '../base/errors.js'
 import type { Member, Order, View } from '../base/types.js'
 import { ORDERS, orderOfClass, SAFE_CLASS } from '../wire/order.js'
-import { untrusted } from './byzantine-options.js'
+import { crashTolerantOnly } from './byzantine-options.js'
 import { checkFlag, checkOrder, checkSendOptions } from './options.js'
 
 export interface TellOptions {
@@ -49,7 +49,7 @@ export function classWith(
   const { order = defaults.order, safe = defaults.safe } = options
   const messageClass = checkedClassOf(order, safe)
   if (defaults.byzantine === undefined) return messageClass
-  if (order !== 'total') throw untrusted(`order: '${order}'`)
+  if (order !== 'total') throw crashTolerantOnly(`order: '${order}'`)
   return defaultClass
 }
 

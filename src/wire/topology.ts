@@ -52,11 +52,8 @@ export class Topology {
   }
 }
 
-/**
- * Whether a member has all that it can get in this group: a vote, or the state and a place behind a full set of voters
- * or seats.
- */
-export function isEnrolled({ members, votersMax, seats }: AgreedView, rank: number): boolean {
+/** Whether the member has finished joining: it votes, or it has the state and no vote is free. */
+export function isFullMember({ members, votersMax, seats }: AgreedView, rank: number): boolean {
   const { voter, state } = members[rank]
   if (seats !== undefined && state === 'held') return true
   return voter || (votersMax !== undefined && state !== 'awaited' && members[votersMax - 1]?.voter === true)

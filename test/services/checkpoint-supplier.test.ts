@@ -7,7 +7,7 @@ import { Journal } from '../../src/runtime/journal.js'
 import type { ServiceChannel } from '../../src/runtime/service-channel.js'
 import type { Checkpointer } from '../../src/services/checkpoint/checkpointer.js'
 import { FORMAT } from '../../src/services/checkpoint/exchange-messages.js'
-import { CheckpointSupplier } from '../../src/services/checkpoint/supplier.js'
+import { CheckpointProvider } from '../../src/services/checkpoint/supplier.js'
 import { simHost } from '../log/hosts.js'
 
 /** The last answer of a server with such a checkpoint. */
@@ -19,12 +19,12 @@ async function answer(saved: Partial<SavedStates>, after: number, upTo: number):
   await host.until(port.save(1, withHeader({ index: 10, ...saved }, [Buffer.alloc(300)])))
   const sent: Uint8Array[] = []
   const channel = { payloadBytesMax: 64, tell: async (_: string, data: Uint8Array) => sent.push(data) }
-  const supplier = new CheckpointSupplier(
+  const provider = new CheckpointProvider(
     channel as unknown as ServiceChannel,
     { journal } as MemberContext,
     { idle: Promise.resolve() } as Checkpointer,
   )
-  await host.until(supplier.requested('witness', ['fetch', 1, after, upTo]))
+  await host.until(provider.requested('witness', ['fetch', 1, after, upTo]))
   return FORMAT.read(sent.at(-1)!)?.[0]
 }
 

@@ -1,7 +1,7 @@
 import type { Group, Sent, View } from 'tutti'
 
 /** An event outside the group's sequence of messages and views, with the position in that sequence that it follows. */
-interface Aside {
+interface DeferredEvent {
   readonly events: number
   readonly lineage: string
   readonly view: number
@@ -12,9 +12,9 @@ interface Aside {
  * Keeps events such as `blocked` at their place among the messages and views of a pipe. If the reader is slow, such an
  * event waits until the messages and views that happened before it are written.
  */
-export class PipeAsides {
+export class DeferredEvents {
   readonly #group: Pick<Group, 'stats' | 'view'>
-  readonly #waiting: Aside[] = []
+  readonly #waiting: DeferredEvent[] = []
   /** Whether all messages and views that the group has delivered are written. */
   isUpToDate = true
   /** Number of written events of the group's sequence, views not included. */

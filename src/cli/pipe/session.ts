@@ -13,7 +13,7 @@ import {
 } from 'tutti'
 import { deferred } from '../../base/async.js'
 import { version } from '../../base/version.js'
-import { PipeAsides } from './asides.js'
+import { DeferredEvents } from './asides.js'
 import {
   type CheckpointCommand,
   type ExtensionCommand,
@@ -91,7 +91,7 @@ export class PipeSession {
   // The group is ahead of a slow reader, so a `sent` event waits here until the view that it names is written.
   #heldSent: { readonly command: Transmission; readonly sent: Sent }[] = []
   readonly #ids = new WeakMap<Sent, string>()
-  readonly #asides: PipeAsides
+  readonly #deferred: DeferredEvents
 
   /**
    * @param group  may still be waiting for its first view
@@ -109,7 +109,7 @@ export class PipeSession {
     this.#isPrompting = isPrompting
     this.#group = group
     this.#state = state
-    this.#asides = new PipeAsides(group)
+    this.#deferred = new DeferredEvents(group)
     this.#output = output
     this.#onIdle = onIdle
     // The caller awaits `hasLeft` only after all events are written. An earlier rejection must not end the process.
@@ -117,16 +117,16 @@ export class PipeSession {
     const { name, incarnation } = group.self
     output.event('ready', { version, name, incarnation })
     group.on('blocked', (reason: BlockReason, waiting: readonly string[]) => {
-      this.#asides.add(() => output.event('blocked', { reason, waiting }))
+      this.#deferred.add(() => output.event('blocked', { reason, waiting }))
     })
-    group.on('unblocked', (reason: BlockReason) => this.#asides.add(() => output.event('unblocked', { reason })))
+    group.on('unblocked', (reason: BlockReason) => this.#deferred.add(() => output.event('unblocked', { reason })))
     group.on('leader', (leader: Member | undefined) => {
       this.#leader = leader
-      if (this.#hasView) this.#asides.add(() => this.#writeLeader(leader))
+      if (this.#hasView) this.#deferred.add(() => this.#writeLeader(leader))
     })
     group.on('reset', () => output.replacement('reset', 0))
-    group.on('lost', (sent: Sent, error: TuttiError) => this.#asides.add(() => this.#lost(sent, error)))
-    group.on('error', (error: TuttiError) => this.#asides.add(() => output.failure(error)))
+    group.on('lost', (sent: Sent, error: TuttiError) => this.#deferred.add(() => this.#lost(sent, error)))
+    group.on('error', (error: TuttiError) => this.#deferred.add(() => output.failure(error)))
   }
 
   get isBusy(): boolean {
@@ -158,9 +158,9 @@ export class PipeSession {
   /** Opens the extensions. Call it when `join` has resolved, and before `follow`. */
   extend(open: OpenExtensions): void {
     // The first view is not written yet.
-    this.#asides.isUpToDate = false
+    this.#deferred.isUpToDate = false
     const eventNow = (name: string, fields?: object): void => this.#output.event(name, fields)
-    const event = (name: string, fields?: object): void => this.#asides.add(() => eventNow(name, fields))
+    const event = (name: string, fields?: object): void => this.#deferred.add(() => eventNow(name, fields))
     const drained = (): Promise<void> => this.#output.drained()
     const unreadBytes = (): number => this.#output.unreadBytes
     const signals = { leaving: this.#leaving.signal, inputEnd: this.#inputEnd.signal }
@@ -171,23 +171,23 @@ export class PipeSession {
   /** Writes the group's events, from the first view until this member has left. Rejects if the output is closed. */
   async follow(): Promise<void> {
     this.hasBegun = true
-    this.#asides.isUpToDate = false
+    this.#deferred.isUpToDate = false
     this.#pump()
     const events = this.#group[Symbol.asyncIterator]()
     for (;;) {
       const next = events.next()
-      if (this.#asides.isWaiting && (await isPending(next))) this.#asides.writeAll()
-      this.#asides.isUpToDate = true
+      if (this.#deferred.isWaiting && (await isPending(next))) this.#deferred.writeAll()
+      this.#deferred.isUpToDate = true
       const { done, value: event } = await next
-      this.#asides.isUpToDate = false
+      this.#deferred.isUpToDate = false
       if (done) break
       await this.#state?.answered()
       this.#write(event)
-      this.#asides.writeDue()
+      this.#deferred.writeDue()
       if (this.#output.isFull) await this.#output.drained()
     }
-    this.#asides.writeAll()
-    this.#asides.isUpToDate = true
+    this.#deferred.writeAll()
+    this.#deferred.isUpToDate = true
     if (this.isLeaving) return
     // `leave` rejects with the reason for which the group closed this member.
     await this.#group.leave()
@@ -196,7 +196,7 @@ export class PipeSession {
 
   #write(event: GroupEvent): void {
     if (event.type === 'view') return this.#install(event.view, event.change)
-    this.#asides.wroteEvent()
+    this.#deferred.wroteEvent()
     if (event.type === 'merged') this.#output.event('merged', { lineage: event.lineage, won: event.won })
     else if (event.type === 'excluded')
       this.#output.event('excluded', { incarnation: event.incarnation, reason: event.reason })
@@ -243,7 +243,7 @@ export class PipeSession {
     const message = 'this process exited before the result was known; the message may have been delivered'
     const error = new TuttiError('ERR_TUTTI_FATE_UNKNOWN', message)
     this.#extensions?.abandon()
-    this.#asides.writeAll()
+    this.#deferred.writeAll()
     this.#heldSent = []
     for (const command of this.#outstanding) this.#output.failure(error, command.id)
     this.#outstanding.clear()
@@ -318,7 +318,7 @@ export class PipeSession {
   #sent(command: Transmission, sent: Sent): void {
     if (!this.#outstanding.has(command)) return
     if (command.id !== undefined) this.#ids.set(sent, command.id)
-    if (!this.#asides.hasWritten(sent)) {
+    if (!this.#deferred.hasWritten(sent)) {
       this.#heldSent.push({ command, sent })
       return
     }
@@ -336,7 +336,7 @@ export class PipeSession {
     }
     // The cause is written first, for example the view without the receiver, or the exclusion of this member.
     if (isGivenUp) write()
-    else this.#asides.add(write)
+    else this.#deferred.add(write)
   }
 
   #settle(command: Transmission): void {
@@ -352,7 +352,7 @@ export class PipeSession {
     if (this.#state !== undefined) this.#state.hasRestored = false
     const isFirst = !this.#hasView
     this.#hasView = true
-    this.#asides.wroteView(view)
+    this.#deferred.wroteView(view)
     this.#output.event(
       'view',
       viewFields(

@@ -36,7 +36,7 @@ export const linkProblemOf = (name: string): string =>
 
 /**
  * The address that a port should use now.
- * @param home  where the member has last had company on other hosts
+ * @param home  where the member has last had peers on other hosts
  * @throws NoLink
  */
 export async function addressFor(options: UdpNetworkOptions, home?: InterfaceAddress): Promise<InterfaceAddress> {

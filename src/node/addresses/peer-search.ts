@@ -2,7 +2,7 @@ import type { NetworkHandler } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import { groupTagOf, HEADER_BYTES, readU16, writeU16 } from '../../wire/header.js'
-import { Ration } from '../network/silent-hosts.js'
+import { LeakyBucket } from '../network/silent-hosts.js'
 import { hostOf, isLoopback } from './interfaces.js'
 import { portRange } from './port-range.js'
 
@@ -51,7 +51,7 @@ export class PeerSearch {
   #searches = 0
   #behindAtMs: number | undefined
   /** For the copies to other hosts, which may be switched off. They take turns, beginning with `#turn`. */
-  readonly #ration = new Ration()
+  readonly #bucket = new LeakyBucket()
   #turn = 0
 
   /** @param listedPort  the port that this member has asked for */
@@ -128,11 +128,11 @@ export class PeerSearch {
     return true
   }
 
-  /** Whether the ration allows copies to the whole of that range. */
+  /** Whether the bucket admits copies to the whole of that range. */
   #admit(turn: number, bytes: number, nowMs: number): boolean {
     const [{ address }, ...rest] = this.#ranges[turn]
     if (hostOf(address) === hostOf(this.#own.address) || isLoopback(address)) return true
-    if (!this.#ration.admit(rest.length, bytes, nowMs)) return false
+    if (!this.#bucket.admit(rest.length, bytes, nowMs)) return false
     this.#turn = turn + 1
     return true
   }

@@ -77,7 +77,7 @@ async function openOnceLinked(options: MovingNetworkOptions, peers?: readonly En
 }
 
 /** Where the other members of the view run. */
-type Company = 'nowhere' | 'on this host' | 'on other hosts'
+type PeerLocation = 'nowhere' | 'on this host' | 'on other hosts'
 
 /**
  * A port that replaces its sockets when they break, or when another address is more likely to reach the group. It stays
@@ -93,7 +93,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     endpoints: [],
     isLost: true,
   }
-  #company: Company = 'nowhere'
+  #peerLocation: PeerLocation = 'nowhere'
   /** Where the member has last met other hosts. */
   #home: InterfaceAddress | undefined
   /** The address before the last move, which a view may still have for the members of this host. */
@@ -139,15 +139,15 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   override reach(endpoints: readonly Endpoint[], packetBytes?: number, takesCopies?: boolean): void {
     this.#view =
       endpoints.length > 0 ? { endpoints, packetBytes, takesCopies, isLost: false } : { ...this.#view, isLost: true }
-    const company = this.#companyIn(endpoints)
+    const peerLocation = this.#peerLocationIn(endpoints)
     // Members of one host do not resubscribe, so a switch may have forgotten them by the time that another host joins.
-    if (this.#company === 'on this host' && company === 'on other hosts')
+    if (this.#peerLocation === 'on this host' && peerLocation === 'on other hosts')
       this.#quietLooks = Math.min(this.#quietLooks, 1)
-    this.#company = company
-    this.#resolver?.viewChanged(this.#company === 'nowhere')
+    this.#peerLocation = peerLocation
+    this.#resolver?.viewChanged(this.#peerLocation === 'nowhere')
     this.inner.reach(endpoints, packetBytes, takesCopies)
     // Before the start, the view is that of the log.
-    if (this.#company !== 'on other hosts' || this.#handler === undefined) return
+    if (this.#peerLocation !== 'on other hosts' || this.#handler === undefined) return
     if (!this.inner.at.loopback) this.#home = this.inner.at
     this.#stay()
   }
@@ -160,7 +160,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     await Promise.all([this.inner.close(), this.#looking])
   }
 
-  #companyIn(endpoints: readonly Endpoint[]): Company {
+  #peerLocationIn(endpoints: readonly Endpoint[]): PeerLocation {
     if (endpoints.length <= 1) return 'nowhere'
     const own = [this.inner.at, ...(attempt(interfaceAddresses) ?? [])].map(({ address }) => address)
     const isHere = (address: string): boolean => own.includes(address) || address === this.#formerAddress
@@ -185,13 +185,14 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
       },
     })
     // If this fails, so does the next look, which reports it.
-    if (this.#company === 'nowhere') attempt(() => this.#listenElsewhere())
+    if (this.#peerLocation === 'nowhere') attempt(() => this.#listenElsewhere())
   }
 
   readonly #receive: NetworkHandler['datagram'] = (bytes, from, isMulticast, slab, isLast) => {
     if ((isMulticast || this.#resolver !== undefined) && from.address !== this.inner.endpoint.address) {
       // Without FFI, a socket also receives from the interfaces on which other sockets of its host listen.
-      const isSearching = this.#mayChoose && (this.#company !== 'on other hosts' || this.inner.memberships?.hasOthers)
+      const isSearching =
+        this.#mayChoose && (this.#peerLocation !== 'on other hosts' || this.inner.memberships?.hasOthers)
       if (isSearching && this.#isElsewhere(bytes, from)) return
       this.#quietLooks = 0
     }
@@ -209,7 +210,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     const at = this.#interfaces.get(address)
     if (at === undefined || !this.#mayMoveTo(at)) return false
     // A member of this host that has yet to leave the bridge must not call the others back.
-    if (address === at.address && isHostOnly(at) && this.#company === 'on this host') return false
+    if (address === at.address && isHostOnly(at) && this.#peerLocation === 'on this host') return false
     // The handler drops such a datagram, and may warn about it.
     if (this.#handler?.isAuthentic?.(bytes) === false) return false
     this.#next ??= { at, atMs: performance.now() + Math.random() * HESITATION_MS_MAX }
@@ -268,10 +269,10 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     const isUp = current !== null
     // A device that was made again has another index.
     if (isUp && (isBroken || current.scopeId !== at.scopeId)) return this.#moveTo(current)
-    if (isUp && quietLooks === 0 && this.#company === 'on other hosts') return this.#stay()
+    if (isUp && quietLooks === 0 && this.#peerLocation === 'on other hosts') return this.#stay()
     const isRenewalDue = quietLooks > 0 && (quietLooks <= RESUBSCRIBE_SECONDS || second % RESUBSCRIBE_SECONDS === 0)
     // If a socket leaves by an address that is gone, Linux keeps the device in the group, and never reports it again.
-    if (isUp && isRenewalDue && this.#company !== 'on this host' && !at.loopback) this.inner.memberships?.renew()
+    if (isUp && isRenewalDue && this.#peerLocation !== 'on this host' && !at.loopback) this.inner.memberships?.renew()
     this.#listenElsewhere()
     if (this.#next !== null && performance.now() >= this.#next.atMs) {
       this.#home = this.#next.at

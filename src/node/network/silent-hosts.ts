@@ -15,7 +15,7 @@ const HOSTS_MAX = 4 * MEMBERS_MAX
 const NEVER = Number.NEGATIVE_INFINITY
 
 /** A leaky bucket that admits about SHARE_BYTES in any RESOLVE_MS, half of them in a burst. */
-export class Ration {
+export class LeakyBucket {
   emptyAtMs = NEVER
 
   admit(packets: number, packetBytes: number, nowMs: number): boolean {
@@ -32,7 +32,7 @@ class Host {
   probedAtMs = Number.POSITIVE_INFINITY
   hasMember = false
   /** Apart, so that a busy view cannot crowd out the searches. */
-  readonly rations = { search: new Ration(), view: new Ration() }
+  readonly buckets = { search: new LeakyBucket(), view: new LeakyBucket() }
 
   /** A member's silence alone means nothing: a follower sends nothing to most of the others. */
   isSilent(nowMs: number): boolean {
@@ -41,7 +41,7 @@ class Host {
 }
 
 /**
- * Rations the packets for hosts that do not answer. Linux queues up to 208 KiB for each address that it cannot resolve,
+ * Limits the packets for hosts that do not answer. Linux queues up to 208 KiB for each address that it cannot resolve,
  * and charges them to the sending socket. Two hosts that are switched off would block the packets for all others.
  */
 export class SilentHosts {
@@ -67,7 +67,7 @@ export class SilentHosts {
     host.probedAtMs = Number.POSITIVE_INFINITY
   }
 
-  /** Whether a probe may leave. It needs no ration, because it has a socket of its own. */
+  /** Whether a probe may leave. It needs no bucket, because it has a socket of its own. */
   admitProbe(to: Endpoint, nowMs: number): boolean {
     const host = this.#hostAt(to)
     if (host !== undefined) host.probedAtMs = Math.min(host.probedAtMs, nowMs)
@@ -98,19 +98,19 @@ export class SilentHosts {
     return current
   }
 
-  /** Whether a packet may go to a silent host. All of them share the rations equally. */
+  /** Whether a packet may go to a silent host. All of them share the buckets equally. */
   admit(to: Endpoint, traffic: 'search' | 'view', bytes: number, nowMs: number): boolean {
     if (this.isLinkDown) return false
-    const ration = this.#hostAt(to)!.rations[traffic]
+    const bucket = this.#hostAt(to)!.buckets[traffic]
     let sharers = 0
     for (const host of this.#hosts.values()) if (host.isSilent(nowMs)) sharers++
-    return ration.admit(sharers, bytes, nowMs)
+    return bucket.admit(sharers, bytes, nowMs)
   }
 
   /** Forgets the hosts with which nothing has been exchanged lately. */
   prune(nowMs: number): void {
-    for (const [address, { hasMember, heardAtMs, rations }] of this.#hosts) {
-      const usedAtMs = Math.max(heardAtMs, rations.search.emptyAtMs, rations.view.emptyAtMs)
+    for (const [address, { hasMember, heardAtMs, buckets }] of this.#hosts) {
+      const usedAtMs = Math.max(heardAtMs, buckets.search.emptyAtMs, buckets.view.emptyAtMs)
       if (!hasMember && nowMs >= usedAtMs + PRESENT_MS) this.#hosts.delete(address)
     }
   }

@@ -13,7 +13,7 @@ import { isJustRestored } from './ledger.js'
 import type { ByzantineStatus, Certified, CheckpointPosition } from './messages.js'
 import { type ByzantinePeer, LAPSE_MS } from './peers.js'
 import { epochOf } from './roster.js'
-import { Notary } from './statements.js'
+import { StatementSigner } from './statements.js'
 
 /** How long a quorum waits for the other members before it founds the group without them. */
 const FOUNDING_MS = 500
@@ -43,7 +43,7 @@ export class VotingAdmission {
    * B50: a log may have lost its end, so a process that has read one does not vote at heights that the others have
    * left.
    */
-  isAbreast: boolean
+  isCaughtUp: boolean
   readonly #setup: ByzantineSetup
   readonly #self: AdmissionCandidate
   readonly #startedMs: number
@@ -55,7 +55,7 @@ export class VotingAdmission {
 
   constructor(setup: ByzantineSetup, self: AdmissionCandidate, nowMs: number) {
     this.isStandingBy = !self.hasRecord && !setup.isTwin
-    this.isAbreast = !self.hasRestarted
+    this.isCaughtUp = !self.hasRestarted
     this.#setup = setup
     this.#self = self
     this.#startedMs = nowMs
@@ -85,7 +85,7 @@ export class VotingAdmission {
 
   /** Of k + 1 members that are not ahead, one is honest. */
   compareHeights(height: number, reachable: readonly ByzantinePeer[]): void {
-    this.isAbreast ||= reachable.filter(peer => peer.height <= height).length > this.#setup.roster.faultsMax
+    this.isCaughtUp ||= reachable.filter(peer => peer.height <= height).length > this.#setup.roster.faultsMax
   }
 
   /** B51: whether 2k + 1 others have heard this session, and vote in its epoch. They need nothing from its log. */
@@ -105,8 +105,13 @@ export class VotingAdmission {
   hearHistory(decision: Certified, peer: ByzantinePeer): boolean {
     if (!this.wantsHistory(peer)) return true
     const { roster, signatures } = this.#setup
-    const notary = new Notary(roster.at(epochOf(peer.status!)), this.#self.rank, signatures, peer.status!.lineage)
-    if (!notary.certifies(decision, true)) return false
+    const signing = new StatementSigner(
+      roster.at(epochOf(peer.status!)),
+      this.#self.rank,
+      signatures,
+      peer.status!.lineage,
+    )
+    if (!signing.certifies(decision, true)) return false
     this.#historian = peer.name
     return true
   }

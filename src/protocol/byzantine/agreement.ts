@@ -16,7 +16,7 @@ import type { ByzantinePeer, Peers } from './peers.js'
 import { digestOf, type Roster } from './roster.js'
 import type { SnapshotStore } from './snapshot-store.js'
 import { type BulkTraffic, Spacing } from './spacing.js'
-import { Notary, votesOf } from './statements.js'
+import { StatementSigner, votesOf } from './statements.js'
 import type { FaultSink, VoteTally } from './tally.js'
 import type { Upgrade } from './upgrade.js'
 import { blankRecord } from './voter.js'
@@ -52,8 +52,8 @@ export interface AgreementHost extends FaultSink {
   readonly approvals: Approvals
   /** @param to  null for all members */
   send(to: ByzantinePeer | null, frame: ByzantineFrame): void
-  /** Whether a voter may vote at all yet. See `VotingAdmission.isAbreast`. */
-  isAbreast(): boolean
+  /** Whether a voter may vote at all yet. See `VotingAdmission.isCaughtUp`. */
+  isCaughtUp(): boolean
   /** Whether this member skips the rounds of that primary instead of waiting for them. */
   skips(rank: number): boolean
   /** How much data a member requests at once. */
@@ -71,7 +71,7 @@ export interface AgreementHost extends FaultSink {
  */
 export class Agreement {
   readonly ledger: Ledger
-  notary: Notary
+  signing: StatementSigner
   isVoter: boolean
   readonly #setup: ByzantineSetup
   readonly #host: AgreementHost
@@ -110,10 +110,10 @@ export class Agreement {
       multicast: frame => host.send(null, frame),
       store: (record, stored) => this.#store(record, stored),
       compose: isRequired => this.#compose(isRequired),
-      isValid: batch => this.#pool.isValid(batch, this.ledger.position, this.notary),
+      isValid: batch => this.#pool.isValid(batch, this.ledger.position, this.signing),
       holds: (batch, provider) => host.content.want(batch.claims, provider),
     }
-    this.notary = this.#newNotary()
+    this.signing = this.#newSigning()
     this.#consensus = this.#newConsensus()
   }
 
@@ -160,7 +160,7 @@ export class Agreement {
 
   claim(claim: Claim, from: number): void {
     if (!this.isOpen) return
-    if (this.ledger.height === 1 || !this.#pool.add(claim, from, this.ledger.position, this.notary)) return
+    if (this.ledger.height === 1 || !this.#pool.add(claim, from, this.ledger.position, this.signing)) return
     const { content } = this.#host
     if (from === claim.sender) content.expect(claim, from, this.#host.pushedBytes(claim))
     // A member that lags needs its bandwidth for older blocks.
@@ -173,7 +173,7 @@ export class Agreement {
     const { height } = this.ledger
     if (!this.isOpen) return
     if (frame.decision) {
-      if (!this.#catchUp.add(frame.decision, peer.rank, height, this.notary)) this.#host.reject(peer.rank)
+      if (!this.#catchUp.add(frame.decision, peer.rank, height, this.signing)) this.#host.reject(peer.rank)
       return
     }
     const vote = frame.proposal?.vote ?? frame.vote
@@ -194,7 +194,7 @@ export class Agreement {
     this.#nowMs = nowMs
     this.pause()
     if (!decisions.has(height)) {
-      if (this.isVoter && this.#host.isAbreast()) this.#vote(nowMs)
+      if (this.isVoter && this.#host.isCaughtUp()) this.#vote(nowMs)
       const value = this.#consensus.decision()
       if (value === null) return null
       decisions.set(height, { value, provider: this.primary })
@@ -354,7 +354,7 @@ export class Agreement {
     if (this.ledger.roster.epoch.number > this.#setup.roster.epoch.number) return
     this.#tallies.set(this.#consensus.height, this.#consensus.tally)
     for (const past of this.#tallies.keys()) if (past < height - PAST_TALLIES) this.#tallies.delete(past)
-    if (this.#consensus.height === 1) this.notary = this.#newNotary()
+    if (this.#consensus.height === 1) this.signing = this.#newSigning()
     this.#consensus = this.#newConsensus()
     this.#promised = []
     this.#resend.stop()
@@ -378,14 +378,14 @@ export class Agreement {
     ])
   }
 
-  #newNotary(): Notary {
+  #newSigning(): StatementSigner {
     const { roster, signatures } = this.#setup
-    return new Notary(roster, this.#host.rank, signatures, this.ledger.position.lineage)
+    return new StatementSigner(roster, this.#host.rank, signatures, this.ledger.position.lineage)
   }
 
   #newConsensus(): Consensus {
     const { height, primary } = this.ledger
     const record = this.isOpen ? (this.#setup.journal?.voter ?? null) : null
-    return new Consensus(height, primary % this.notary.roster.size, this.notary, this.#consensusHost, record)
+    return new Consensus(height, primary % this.signing.roster.size, this.signing, this.#consensusHost, record)
   }
 }

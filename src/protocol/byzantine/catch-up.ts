@@ -3,7 +3,7 @@
 import { newBackoff } from './backoff.js'
 import type { ByzantineStatus, Certified, CheckpointId } from './messages.js'
 import { type ByzantinePeer, nextAfter } from './peers.js'
-import type { Notary } from './statements.js'
+import type { StatementSigner } from './statements.js'
 
 /** The most decisions in one answer, and the most that a member keeps ahead of its height. */
 export const SYNC_HEIGHTS_MAX = 32
@@ -30,12 +30,12 @@ export class CatchUp {
   #unlistedMs = UNLISTED_MS
 
   /** Takes a decision from another member. Returns false if it is forged. */
-  add(decision: Certified, provider: number, height: number, notary: Notary): boolean {
+  add(decision: Certified, provider: number, height: number, signing: StatementSigner): boolean {
     const ahead = decision.batch.height - height
     // Later heights are signed with the lineage, which height 1 decides.
     if (ahead < 0 || ahead >= (height === 1 ? 1 : SYNC_HEIGHTS_MAX) || this.decisions.has(height + ahead)) return true
     // B12
-    if (!notary.certifies(decision, true)) return false
+    if (!signing.certifies(decision, true)) return false
     this.decisions.set(height + ahead, { value: decision, provider })
     this.#wasAnswered = true
     return true

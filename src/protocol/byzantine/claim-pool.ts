@@ -1,7 +1,7 @@
 import { BLOCK_BYTES, blockBytesMax } from './block.js'
 import type { ContentStore } from './content-store.js'
 import type { CheckpointPosition, Claim, ClaimBatch } from './messages.js'
-import type { Notary } from './statements.js'
+import type { StatementSigner } from './statements.js'
 import { approvedBy, concerns } from './succession.js'
 import type { FaultSink } from './tally.js'
 
@@ -68,12 +68,12 @@ export class ClaimPool {
   }
 
   /** Returns whether the claim is new and valid. */
-  add(claim: Claim, from: number, { numbers }: CheckpointPosition, notary: Notary): boolean {
+  add(claim: Claim, from: number, { numbers }: CheckpointPosition, signing: StatementSigner): boolean {
     const { sender, number } = claim
     if (number <= numbers[sender]) return false
     const slots = from === sender ? (this.#sent.get(sender) ?? []) : [this.#relayed.get(from)]
     if (slots.some(each => each !== undefined && isSame(each, claim))) return false
-    if (from !== notary.rank && !this.#isAuthentic(claim, notary)) {
+    if (from !== signing.rank && !this.#isAuthentic(claim, signing)) {
       this.#faults.reject(from)
       return false
     }
@@ -84,16 +84,20 @@ export class ClaimPool {
   }
 
   /** Whether the batch can follow that position. */
-  isValid({ previous, claims, succession }: ClaimBatch, position: CheckpointPosition, notary: Notary): boolean {
+  isValid(
+    { previous, claims, succession }: ClaimBatch,
+    position: CheckpointPosition,
+    signing: StatementSigner,
+  ): boolean {
     if (succession !== undefined) {
-      const isNext = previous === position.digest && concerns(succession, notary.roster, position.lineage)
-      return isNext && claims.length === 0 && approvedBy(notary.roster, succession) !== undefined
+      const isNext = previous === position.digest && concerns(succession, signing.roster, position.lineage)
+      return isNext && claims.length === 0 && approvedBy(signing.roster, succession) !== undefined
     }
     if (position.height === 0) return claims.length === 0
     const follows = (claim: Claim, i: number): boolean =>
       claim.sender > (claims[i - 1]?.sender ?? -1) && claim.number === position.numbers[claim.sender] + 1
     return (
-      previous === position.digest && claims.every(follows) && claims.every(claim => this.#isAuthentic(claim, notary))
+      previous === position.digest && claims.every(follows) && claims.every(claim => this.#isAuthentic(claim, signing))
     )
   }
 
@@ -115,15 +119,15 @@ export class ClaimPool {
     }
   }
 
-  #isAuthentic(claim: Claim, notary: Notary): boolean {
+  #isAuthentic(claim: Claim, signing: StatementSigner): boolean {
     const { sender, number, session, digest, length, signature } = claim
     const rivals = this.all.filter(each => each.sender === sender && each.number === number)
     if (rivals.some(each => isSame(each, claim))) return true
-    if (length > blockBytesMax(notary.roster.settings.messageBytesMax)) return false
-    if (!notary.verify(sender, notary.claimText(claim), signature)) return false
+    if (length > blockBytesMax(signing.roster.settings.messageBytesMax)) return false
+    if (!signing.verify(sender, signing.claimText(claim), signature)) return false
     const rival = rivals.find(each => each.session === session && each.digest !== digest)
     if (rival !== undefined) {
-      const statements = [rival, claim].map(each => ({ text: notary.claimText(each), signature: each.signature }))
+      const statements = [rival, claim].map(each => ({ text: signing.claimText(each), signature: each.signature }))
       this.#faults.accuse({ member: sender, statements })
     }
     return true

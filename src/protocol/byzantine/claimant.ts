@@ -4,7 +4,7 @@ import { BlockSizer } from './block-sizer.js'
 import type { CheckpointPosition, Claim } from './messages.js'
 import { BlockPauses } from './pauses.js'
 import { digestOf } from './roster.js'
-import type { Notary } from './statements.js'
+import type { StatementSigner } from './statements.js'
 
 interface OpenBlock {
   readonly claim: Claim
@@ -20,7 +20,7 @@ interface OpenBlock {
  * This member as a sender. One block awaits its decision while the next one fills. The first block is empty: its
  * decision shows that the member has caught up.
  */
-export class Claimant {
+export class BlockSender {
   readonly writer = new BlockWriter()
   readonly timer = newBackoff()
   open: OpenBlock | null = null
@@ -76,15 +76,21 @@ export class Claimant {
    * Claims the next block, or the open one again if it is void or an earlier session has taken its number. Returns null
    * if nothing is due.
    */
-  claim({ numbers }: CheckpointPosition, notary: Notary, nowMs: number): OpenBlock | null {
-    const number = numbers[notary.rank] + 1
+  claim({ numbers }: CheckpointPosition, signing: StatementSigner, nowMs: number): OpenBlock | null {
+    const number = numbers[signing.rank] + 1
     const { open } = this
     const isDue =
       open === null ? this.writer.length > 0 || this.decided === 0 : open.isVoid || open.claim.number < number
     if (!isDue) return null
     const bytes = this.open?.bytes ?? this.writer.take()
-    const claim = { sender: notary.rank, session: this.#session, number, digest: digestOf(bytes), length: bytes.length }
-    this.open = { claim: { ...claim, signature: notary.sign(notary.claimText(claim)) }, bytes, sinceMs: nowMs }
+    const claim = {
+      sender: signing.rank,
+      session: this.#session,
+      number,
+      digest: digestOf(bytes),
+      length: bytes.length,
+    }
+    this.open = { claim: { ...claim, signature: signing.sign(signing.claimText(claim)) }, bytes, sinceMs: nowMs }
     this.timer.onSent(nowMs)
     return this.open
   }

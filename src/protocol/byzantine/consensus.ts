@@ -12,7 +12,7 @@ import type {
   SignedVote,
   VoterRecord,
 } from './messages.js'
-import { batchDigest, type Notary } from './statements.js'
+import { batchDigest, type StatementSigner } from './statements.js'
 import { type FaultSink, VoteTally } from './tally.js'
 import { blankRecord, changeRound, commit, hasCommitted, prepare, votesIn } from './voter.js'
 
@@ -32,7 +32,7 @@ type Justification = Omit<Proposal, 'vote' | 'batch'>
 export class Consensus {
   readonly height: number
   readonly tally: VoteTally
-  readonly #notary: Notary
+  readonly #signing: StatementSigner
   readonly #host: ConsensusHost
   readonly #firstPrimary: number
   #record: VoterRecord
@@ -45,10 +45,16 @@ export class Consensus {
   #votes: SignedVote[] = []
 
   /** @param record  the last one that this member has stored */
-  constructor(height: number, firstPrimary: number, notary: Notary, host: ConsensusHost, record: VoterRecord | null) {
+  constructor(
+    height: number,
+    firstPrimary: number,
+    signing: StatementSigner,
+    host: ConsensusHost,
+    record: VoterRecord | null,
+  ) {
     this.height = height
-    this.tally = new VoteTally(notary, host)
-    this.#notary = notary
+    this.tally = new VoteTally(signing, host)
+    this.#signing = signing
     this.#host = host
     this.#firstPrimary = firstPrimary
     this.#record = record?.height === height ? record : blankRecord(height)
@@ -70,12 +76,12 @@ export class Consensus {
   /** B14: members in later rounds count too, because they never return to this one. */
   get isRoundAttended(): boolean {
     const attending = [...this.#changes.values()].filter(change => change.round >= this.round)
-    return attending.length >= this.#notary.roster.quorum
+    return attending.length >= this.#signing.roster.quorum
   }
 
   /** The batches whose data this member may need. */
   get candidates(): ClaimBatch[] {
-    const locks = this.primary === this.#notary.rank ? [...this.#changes.values()].map(({ lock }) => lock?.batch) : []
+    const locks = this.primary === this.#signing.rank ? [...this.#changes.values()].map(({ lock }) => lock?.batch) : []
     return [this.#proposal?.batch, ...locks].filter(batch => batch !== undefined)
   }
 
@@ -89,7 +95,7 @@ export class Consensus {
   /** Casts the votes that are due. A member that must not vote never calls this or `timeOut`. */
   vote(): void {
     this.#follow()
-    if (this.primary === this.#notary.rank) this.#propose()
+    if (this.primary === this.#signing.rank) this.#propose()
     else if (this.#proposal !== null) this.#prepare(this.#proposal.vote, this.#proposal.batch)
     const { batch, round } = this.#record
     const [own] = this.#votes
@@ -114,7 +120,7 @@ export class Consensus {
   }
 
   #primaryOf(round: number): number {
-    return (this.#firstPrimary + round) % this.#notary.roster.size
+    return (this.#firstPrimary + round) % this.#signing.roster.size
   }
 
   #consider(proposal: Proposal): void {
@@ -125,7 +131,7 @@ export class Consensus {
       !vote.isCommit &&
       batch.height === this.height &&
       vote.digest === batchDigest(batch) &&
-      this.#notary.verify(vote.signer, this.#notary.voteText(vote), vote.signature) &&
+      this.#signing.verify(vote.signer, this.#signing.voteText(vote), vote.signature) &&
       this.#isJustified(proposal) &&
       this.#host.isValid(batch)
     if (!isSound) return this.#host.reject(vote.signer)
@@ -136,19 +142,19 @@ export class Consensus {
   #isJustified({ vote, batch, changes, certificate }: Proposal): boolean {
     if (vote.round === 0) return batch.author === vote.signer
     // B4
-    if (!this.#notary.isQuorum(changes)) return false
+    if (!this.#signing.isQuorum(changes)) return false
     // B6
     if (!changes.every(change => change.round === vote.round && this.#isSigned(change))) return false
     const latest = Math.max(0, ...changes.map(({ locked }) => locked))
     if (latest === 0) return batch.author === vote.signer
     // B5
-    return certificate?.round === latest - 1 && this.#notary.certifies({ batch, certificate }, false)
+    return certificate?.round === latest - 1 && this.#signing.certifies({ batch, certificate }, false)
   }
 
   #isSigned(change: RoundChange): boolean {
     const { signer, height, round, locked, signature } = change
     if (height !== this.height || locked > round) return false
-    return this.#notary.verify(signer, this.#notary.changeText(change), signature)
+    return this.#signing.verify(signer, this.#signing.changeText(change), signature)
   }
 
   #hear(change: RoundChange): void {
@@ -159,7 +165,7 @@ export class Consensus {
         ? locked === 0
         : lock.batch.height === this.height &&
           lock.certificate.round === locked - 1 &&
-          this.#notary.certifies(lock, false)
+          this.#signing.certifies(lock, false)
     if (isBacked && this.#isSigned(change)) this.#changes.set(signer, change)
     else this.#host.reject(signer)
   }
@@ -167,25 +173,25 @@ export class Consensus {
   #follow(): void {
     // B16: one of k + 1 members is honest.
     const rounds = [...this.#changes.values()].map(({ round }) => round).sort((a, b) => b - a)
-    this.#enter(rounds[this.#notary.roster.faultsMax] ?? 0)
+    this.#enter(rounds[this.#signing.roster.faultsMax] ?? 0)
     // B15: without this member's round change, the timers of the others might never run.
     this.#enter(this.#proposal?.vote.round ?? 0)
   }
 
   #enter(round: number): void {
-    this.#advance(changeRound(this.#record, round, this.#notary))
+    this.#advance(changeRound(this.#record, round, this.#signing))
   }
 
   #propose(): void {
     if (this.#record.batch !== null) return
     const { round } = this
-    const { quorum } = this.#notary.roster
+    const { quorum } = this.#signing.roster
     const changes = [...this.#changes.values()].filter(change => change.round === round).slice(0, quorum)
     if (round > 0 && changes.length < quorum) return
     const latest = changes.sort((a, b) => b.locked - a.locked).at(0)
     const batch = latest?.lock?.batch ?? this.#host.compose(round > 0)
     if (batch === null) return
-    this.#prepare({ round, signer: latest?.signer ?? this.#notary.rank }, batch, {
+    this.#prepare({ round, signer: latest?.signer ?? this.#signing.rank }, batch, {
       changes: changes.map(change => ({ ...change, lock: null })),
       certificate: latest?.lock?.certificate ?? null,
     })
@@ -216,7 +222,7 @@ export class Consensus {
       this.#send({ change })
     }
     const sent = this.#votes
-    this.#votes = votesIn(record, this.#notary, sent)
+    this.#votes = votesIn(record, this.#signing, sent)
     for (const vote of this.#votes.filter(each => !sent.includes(each))) {
       const isLater = ({ round, isCommit }: SignedVote): boolean =>
         vote.round > round || (vote.round === round && vote.isCommit && !isCommit)

@@ -37,7 +37,7 @@ import { BLOCK_BYTES_MIN } from './block-sizer.js'
 import { blockerOf } from './blockers.js'
 import { type ChangeCall, ChangeCalls } from './change-calls.js'
 import { ProofCollector } from './checkpoint-proof.js'
-import { Claimant } from './claimant.js'
+import { BlockSender } from './claimant.js'
 import { ContentStore } from './content-store.js'
 import { byzantineTagOf } from './group-tag.js'
 import { type Absence, Handover, removal } from './handover.js'
@@ -68,7 +68,7 @@ import { type ByzantinePeer, nextAfter, Peers, SILENCE_MS, signStatus } from './
 import { BatchPublisher } from './publisher.js'
 import { epochOf, isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
-import { Supplier } from './supplier.js'
+import { ContentProvider } from './supplier.js'
 import { ByzantineSurveys } from './surveys.js'
 import { Transmitter } from './transmitter.js'
 import { LEVEL, OPENING_LEVEL } from './upgrade.js'
@@ -99,7 +99,7 @@ interface EpochState {
   readonly agreement: Agreement
   readonly admission: VotingAdmission
   readonly transmitter: Transmitter
-  readonly supplier: Supplier
+  readonly provider: ContentProvider
   /** By rank. */
   readonly convictions: Map<number, Accusation>
   windowBytes: number
@@ -136,7 +136,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly #reader = new FrameReader()
   readonly #content = new ContentStore(this.counters)
   readonly #ledger: Ledger
-  readonly #claimant: Claimant
+  readonly #blockSender: BlockSender
   readonly #publisher: BatchPublisher
   readonly #meter: SendMeter
   readonly #health: HealthMonitor
@@ -168,7 +168,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#groupTag = byzantineTagOf(group)
     this.#writer = new PacketWriter(this.outbox, config)
     this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
-    this.#claimant = new Claimant(this.#session, roster.size)
+    this.#blockSender = new BlockSender(this.#session, roster.size)
     this.#ledger = journal?.ledger ?? new Ledger(roster)
     this.#recovered = this.#ledger.position
     this.self = { name, endpoint, incarnation: '' }
@@ -202,7 +202,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#epoch.agreement.deadlineMs,
       this.#content.deadlineMs,
       this.#pauseEndMs,
-      this.#claimant.timer.atMs,
+      this.#blockSender.timer.atMs,
       this.#epoch.transmitter.deadlineMs,
       this.#blocks.deadlineMs,
     )
@@ -218,8 +218,8 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane): number {
-    if (this.#claimant.writer.add(data, tagOfClass(messageClass), this.#epoch.blockBytes)) {
-      if (lane !== PROTOCOL) this.#claimant.noteMessage()
+    if (this.#blockSender.writer.add(data, tagOfClass(messageClass), this.#epoch.blockBytes)) {
+      if (lane !== PROTOCOL) this.#blockSender.noteMessage()
       this.counters.messagesOut++
       return TAKEN
     }
@@ -234,7 +234,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   progress(): SendProgress {
-    const { filling, decided } = this.#claimant
+    const { filling, decided } = this.#blockSender
     const { lineage, id } = this.view!
     return { lineage, view: id, takenUpTo: filling | 0, stable: decided | 0, spansViews: true }
   }
@@ -335,7 +335,7 @@ export class ByzantineEngine implements MemberEngine {
     const handover = new Handover(roster, rank, this.#ledger, peers, listed)
     const windowBytes = this.#window({ peers, setup })
     const transmitter = new Transmitter(config, roster, peers, this.#writer, peer => this.#isFarBehind(peer))
-    const supplier = new Supplier(this.#ledger, this.#content, setup.snapshots, transmitter, this.counters)
+    const provider = new ContentProvider(this.#ledger, this.#content, setup.snapshots, transmitter, this.counters)
     const blockBytes = this.#blockSize([], { transmitter, windowBytes })
     const agreement = new Agreement(
       setup,
@@ -349,7 +349,7 @@ export class ByzantineEngine implements MemberEngine {
         send: (to, frame) => this.#send(to, frame, roster),
         reject: signer => this.#reject(signer),
         accuse: accusation => this.#convict(accusation, accusation.member),
-        isAbreast: () => this.#epoch.admission.isAbreast,
+        isCaughtUp: () => this.#epoch.admission.isCaughtUp,
         skips: primary => this.#skips(primary),
         forked: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
         windowBytes: () => this.#epoch.windowBytes,
@@ -360,10 +360,10 @@ export class ByzantineEngine implements MemberEngine {
     )
     if (before?.agreement.isVoter) agreement.keepVote()
     const hasRecord = before ? !before.admission.isStandingBy : agreement.isVoter
-    const hasRestarted = before ? !before.admission.isAbreast : hasRecord
+    const hasRestarted = before ? !before.admission.isCaughtUp : hasRecord
     const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expectedIn(roster) }
     const admission = new VotingAdmission(setup, candidate, this.#nowMs)
-    const parts = { peers, handover, agreement, admission, transmitter, supplier }
+    const parts = { peers, handover, agreement, admission, transmitter, provider }
     return { setup, rank, convictions: new Map(), windowBytes, blockBytes, ...parts }
   }
 
@@ -373,7 +373,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#content.retain([])
     this.#epoch = this.#assemble({ ...this.#epoch.setup, roster, signatures }, undefined, this.#epoch)
     this.#epoch.transmitter.refit()
-    this.#claimant.reopen(this.#epoch.rank)
+    this.#blockSender.reopen(this.#epoch.rank)
     this.#pauseEndMs = Number.POSITIVE_INFINITY
     this.#health.enter(roster, this.#epoch.peers)
     this.#announce()
@@ -505,8 +505,8 @@ export class ByzantineEngine implements MemberEngine {
     else if (frame.succession) this.#hearSuccession(frame.succession, peer)
     else if (peer === undefined) countDrop(this.counters, 'source')
     else if (frame.report) this.#epoch.transmitter.reported(peer, frame.report, this.#nowMs)
-    else if (frame.fetch) this.#epoch.supplier.data(frame.fetch, peer, from, this.#nowMs)
-    else if (frame.sync) this.#epoch.supplier.decisions(frame.sync.height, peer, from, this.#nowMs)
+    else if (frame.fetch) this.#epoch.provider.data(frame.fetch, peer, from, this.#nowMs)
+    else if (frame.sync) this.#epoch.provider.decisions(frame.sync.height, peer, from, this.#nowMs)
     // Ranks differ between epochs. A decision is sent only to a member of its epoch.
     else if (!frame.decision && frame.epoch !== this.#epoch.setup.roster.epoch.number) this.counters.duplicates++
     else if (frame.claim) this.#epoch.agreement.claim(frame.claim, peer.rank)
@@ -635,7 +635,7 @@ export class ByzantineEngine implements MemberEngine {
   #convict(accusation: Accusation, source: number): void {
     if (this.#epoch.convictions.has(accusation.member) || this.#ledger.height === 1 || !this.#epoch.agreement.isOpen)
       return
-    if (!this.#epoch.agreement.notary.proves(accusation)) return this.#reject(source)
+    if (!this.#epoch.agreement.signing.proves(accusation)) return this.#reject(source)
     this.#epoch.convictions.set(accusation.member, accusation)
     const member = this.#publisher.membersAfter(this.#ledger.position)[accusation.member]
     this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
@@ -685,8 +685,8 @@ export class ByzantineEngine implements MemberEngine {
     if (checkpoint === null && (this.view !== null || !this.#epoch.agreement.open(reachable, this.#nowMs))) return
     this.#noteEpoch()
     if (this.#epoch.handover.isRetired || !this.#identify()) return this.#closeRemoved()
-    this.#claimant.settle(this.#ledger.position, this.#nowMs)
-    if (this.view !== null) this.#publisher.skip(this.self.incarnation, this.#claimant.decided | 0, checkpoint!)
+    this.#blockSender.settle(this.#ledger.position, this.#nowMs)
+    if (this.view !== null) this.#publisher.skip(this.self.incarnation, this.#blockSender.decided | 0, checkpoint!)
   }
 
   #advance(reachable: readonly ByzantinePeer[]): void {
@@ -702,9 +702,9 @@ export class ByzantineEngine implements MemberEngine {
       if (isStalled) this.#epoch.agreement.pause()
       if (entry === null) return
       if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
-      this.#claimant.settle(entry.position, this.#nowMs)
+      this.#blockSender.settle(entry.position, this.#nowMs)
       this.#epoch.transmitter.rests.advanced(entry.position.height, this.#nowMs)
-      this.#claimant.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
+      this.#blockSender.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
       if (this.view !== null) this.#deliver(entry, 'live')
     }
   }
@@ -717,18 +717,19 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #mayVote(reachable: readonly ByzantinePeer[]): boolean {
-    return this.#epoch.admission.mayVote(this.#claimant.decided > 0, this.#ledger.position, reachable, this.#nowMs)
+    return this.#epoch.admission.mayVote(this.#blockSender.decided > 0, this.#ledger.position, reachable, this.#nowMs)
   }
 
   #claim(reachable: readonly ByzantinePeer[]): void {
     if (this.#epoch.admission.isStandingBy) return
     const { height, position } = this.#ledger
-    const claimant = this.#claimant
-    const isLarge = claimant.open === null && claimant.writer.length > this.#epoch.blockBytes / 8
-    const pauseEndMs = isLarge ? claimant.pauses.endMs(this.#surroundings(reachable), this.#nowMs) : 0
+    const blockSender = this.#blockSender
+    const isLarge = blockSender.open === null && blockSender.writer.length > this.#epoch.blockBytes / 8
+    const pauseEndMs = isLarge ? blockSender.pauses.endMs(this.#surroundings(reachable), this.#nowMs) : 0
     const isPausing = isLarge && this.#nowMs < pauseEndMs
     this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
-    const open = height === 1 || isPausing ? null : claimant.claim(position, this.#epoch.agreement.notary, this.#nowMs)
+    const open =
+      height === 1 || isPausing ? null : blockSender.claim(position, this.#epoch.agreement.signing, this.#nowMs)
     if (open === null) return
     const { claim, bytes } = open
     this.#send(null, { claim })
@@ -757,7 +758,7 @@ export class ByzantineEngine implements MemberEngine {
    * the round timer would measure the link, and a primary would hold up the height with a block that nobody has.
    */
   #submitPushed(): boolean {
-    const { open } = this.#claimant
+    const { open } = this.#blockSender
     if (
       open === null ||
       open.isVoid ||
@@ -774,13 +775,14 @@ export class ByzantineEngine implements MemberEngine {
   /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
   #join(reachable: readonly ByzantinePeer[]): void {
     if (this.view !== null || !this.#epoch.agreement.isOpen || this.#ledger.lacksState) return
-    const hasCaughtUp = this.#claimant.decided > 0 && 1 + reachable.length >= this.#expectedIn(this.#epoch.setup.roster)
+    const hasCaughtUp =
+      this.#blockSender.decided > 0 && 1 + reachable.length >= this.#expectedIn(this.#epoch.setup.roster)
     if (!hasCaughtUp && !this.#owesCheckpoint(reachable)) return
     const { journal, roster, listed } = this.#epoch.setup
     const ledger = this.#ledger
     const checkpoint = ledger.checkpoints.at(-1)
     const index = checkpoint?.position.index ?? 0
-    if (this.#epoch.setup.isFirstStart && ledger.position.numbers[this.#epoch.rank] > this.#claimant.decided)
+    if (this.#epoch.setup.isFirstStart && ledger.position.numbers[this.#epoch.rank] > this.#blockSender.decided)
       this.outbox.events.push({ type: 'started-before' })
     if (roster.digest !== listed.digest) this.outbox.events.push({ type: 'relisted', names: roster.names })
     // A restored log begins in the old group's lineage.
@@ -814,7 +816,7 @@ export class ByzantineEngine implements MemberEngine {
 
   #deliver(entry: ParsedEntry, source: 'live' | 'backlog' | 'log'): void {
     const { position } = entry
-    this.#publisher.deliver(entry, this.#claimant.decided | 0, source)
+    this.#publisher.deliver(entry, this.#blockSender.decided | 0, source)
     const opensEpoch = entry.decision.batch.succession !== undefined
     if (opensEpoch) this.#publisher.succeed(position)
     if (position.weight > 0) return
@@ -838,10 +840,10 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #repair(reachable: readonly ByzantinePeer[]): void {
-    const { open, timer } = this.#claimant
+    const { open, timer } = this.#blockSender
     if (timer.poll(open !== null && !open.isVoid && this.#epoch.agreement.isOpen, this.#nowMs))
       this.#send(null, { claim: open!.claim })
-    this.#epoch.supplier.expire(this.#nowMs)
+    this.#epoch.provider.expire(this.#nowMs)
     this.#epoch.agreement.repair(reachable, this.#nowMs)
     this.#content.poll(this.#nowMs, this.#epoch.windowBytes, {
       after: rank => nextAfter(reachable, rank)?.rank ?? rank,
@@ -945,7 +947,7 @@ export class ByzantineEngine implements MemberEngine {
         'To add this member, call reconfigure there. Otherwise, compare byzantine.members'
       return { reason: 'refused', members: strangers, remedy }
     }
-    const sinceMs = Math.max(this.#claimant.open?.sinceMs ?? nowMs, this.#epoch.transmitter.pushedAtMs)
+    const sinceMs = Math.max(this.#blockSender.open?.sinceMs ?? nowMs, this.#epoch.transmitter.pushedAtMs)
     if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
     const { isVoter, primary } = this.#epoch.agreement
     const reachable = this.#epoch.peers.inReach(nowMs)
@@ -968,7 +970,7 @@ export class ByzantineEngine implements MemberEngine {
       return
     }
     if (departure === undefined) return
-    if (this.#claimant.hasMessages || departure.doSendsWait()) {
+    if (this.#blockSender.hasMessages || departure.doSendsWait()) {
       const reason =
         `this member has left, but the group did not commit its last messages within ${LEAVE_MS_MAX} ms. ` +
         'They may be lost'
@@ -1005,7 +1007,7 @@ export class ByzantineEngine implements MemberEngine {
     // compete.
     const isSmall = !isControlled || (transmitter.hasRivals && reachable.some(peer => peer.isExempt))
     const bytesMax = isSmall ? windowBytes : windowBytesMax / 2
-    return Math.max(BLOCK_BYTES_MIN, Math.min(this.#claimant.sizer.bytes, bytesMax))
+    return Math.max(BLOCK_BYTES_MIN, Math.min(this.#blockSender.sizer.bytes, bytesMax))
   }
 
   /**

@@ -29,7 +29,7 @@ const claimFields = ({ session, number, digest, length }: Unsigned<Claim>): stri
   `${session} ${number} ${digest}:${length}`
 
 /** Writes, signs and verifies the statements of one lineage and epoch. They count heights from its beginning. */
-export class Notary {
+export class StatementSigner {
   readonly roster: Roster
   readonly rank: number
   readonly #signatures: SignaturePort

@@ -9,7 +9,7 @@ import type { QuorumReports } from './quorum-reports.js'
 const PROBE_MS_MIN = 2
 const PROBE_MS_MAX = 50
 
-type StreamOptions = Omit<CongestionControlOptions, 'packets' | 'receivers' | 'bufferBytes' | 'isTrusting'>
+type StreamOptions = Omit<CongestionControlOptions, 'packets' | 'receivers' | 'bufferBytes' | 'isCrashTolerant'>
 
 /** The numbered DATA packets from this member to all others or to one, and the congestion control on their reports. */
 export class PacketStream implements SentPackets {
@@ -31,7 +31,7 @@ export class PacketStream implements SentPackets {
       ...options,
       packets: this,
       receivers: 1,
-      isTrusting: false,
+      isCrashTolerant: false,
       // Members come and go while a stream lasts.
       get bufferBytes() {
         return bufferBytes()

@@ -7,7 +7,7 @@ import { NAME_BYTES_MAX } from '../../wire/limits.js'
 import { PURPOSE } from './equivocation.js'
 import type { ListedMember, Succession } from './messages.js'
 import { digestOf, FIRST_EPOCH, isSameEpoch, isSameMember, MEMBERS_MAX, type Roster } from './roster.js'
-import { Notary } from './statements.js'
+import { StatementSigner } from './statements.js'
 
 /** Unlike the digest of a roster, it leaves out the settings, which an operator's command does not know. */
 export const listDigest = (group: string, members: readonly ListedMember[]): string =>
@@ -55,10 +55,10 @@ export function approvedBy(roster: Roster, succession: Succession): Roster | und
   // B40: approvals do not cover this field, so a faulty primary could add it.
   if (succession.restoration !== undefined) return undefined
   const signers = roster.at(epoch)
-  const notary = new Notary(signers, -1, signers.signatures, lineage)
+  const signing = new StatementSigner(signers, -1, signers.signatures, lineage)
   const text = approvalText(signers.scope, lineage, listDigest(roster.settings.group, members))
-  const isSigned = approvals.every(({ signer, signature }) => notary.verify(signer, text, signature))
-  if (!notary.isQuorum(approvals) || !isSigned) return undefined
+  const isSigned = approvals.every(({ signer, signature }) => signing.verify(signer, text, signature))
+  if (!signing.isQuorum(approvals) || !isSigned) return undefined
   try {
     return successorOf(roster, members)
   } catch (error) {

@@ -17,7 +17,7 @@ const DATAGRAM_BYTES = 8_192
 const LOAN_MS = 5_000
 
 /** Answers requests for decisions and data, within each member's budget. */
-export class Supplier {
+export class ContentProvider {
   readonly #ledger: Ledger
   readonly #content: ContentStore
   readonly #snapshots: SnapshotStore

@@ -1,5 +1,5 @@
 import type { Accusation, Certificate, SignedVote } from './messages.js'
-import type { Notary } from './statements.js'
+import type { StatementSigner } from './statements.js'
 
 /** Both phases of eight rounds. */
 const VOTES_PER_SIGNER_MAX = 16
@@ -18,15 +18,15 @@ interface Entry {
 
 /** The votes of one height. Signatures are the main cost, so one is verified only when a certificate needs it. */
 export class VoteTally {
-  readonly #notary: Notary
+  readonly #signing: StatementSigner
   readonly #faults: FaultSink
   /** By signer. */
   readonly #entries: Entry[][]
 
-  constructor(notary: Notary, faults: FaultSink) {
-    this.#notary = notary
+  constructor(signing: StatementSigner, faults: FaultSink) {
+    this.#signing = signing
     this.#faults = faults
-    this.#entries = notary.roster.names.map(() => [])
+    this.#entries = signing.roster.names.map(() => [])
   }
 
   add(vote: SignedVote, isVerified: boolean): void {
@@ -34,7 +34,7 @@ export class VoteTally {
     const ofRound = entries.filter(entry => entry.vote.round === vote.round)
     const rival = ofRound.find(entry => entry.vote.digest !== vote.digest)?.vote
     if (rival !== undefined) {
-      const statements = [rival, vote].map(each => ({ text: this.#notary.voteText(each), signature: each.signature }))
+      const statements = [rival, vote].map(each => ({ text: this.#signing.voteText(each), signature: each.signature }))
       this.#faults.accuse({ member: vote.signer, statements })
     }
     if (ofRound.some(entry => entry.vote.isCommit === vote.isCommit)) return
@@ -43,7 +43,7 @@ export class VoteTally {
   }
 
   certificate(isCommit: boolean, round: number, digest: string): Certificate | null {
-    const { quorum } = this.#notary.roster
+    const { quorum } = this.#signing.roster
     const matching: Entry[] = []
     for (const entries of this.#entries) {
       const entry = entries.find(({ vote }) => vote.round === round && vote.isCommit === isCommit)
@@ -58,7 +58,7 @@ export class VoteTally {
   /** Removes the entry if its signature is invalid. */
   #verify(entry: Entry): boolean {
     const { signer, signature } = entry.vote
-    entry.isVerified ||= this.#notary.verify(signer, this.#notary.voteText(entry.vote), signature)
+    entry.isVerified ||= this.#signing.verify(signer, this.#signing.voteText(entry.vote), signature)
     if (entry.isVerified) return true
     this.#entries[signer] = this.#entries[signer].filter(each => each !== entry)
     this.#faults.reject(signer)

@@ -4,7 +4,7 @@
 // null if the step is forbidden. A vote exists only as `votesIn(record)`, which the caller sends once the record is
 // on disk (B10).
 import type { Certified, ClaimBatch, SignedVote, VoterRecord } from './messages.js'
-import { batchDigest, type Notary } from './statements.js'
+import { batchDigest, type StatementSigner } from './statements.js'
 
 export const blankRecord = (height: number): VoterRecord => ({
   height,
@@ -29,25 +29,25 @@ export function commit(record: VoterRecord, lock: Certified): VoterRecord | null
   return { ...record, lock }
 }
 
-export function changeRound(record: VoterRecord, round: number, notary: Notary): VoterRecord | null {
+export function changeRound(record: VoterRecord, round: number, signing: StatementSigner): VoterRecord | null {
   if (round <= record.round) return null
   // B9: the lock stays until the height is decided.
   const { height, lock } = record
   const locked = lock === null ? 0 : lock.certificate.round + 1
-  const signature = notary.sign(notary.changeText({ height, round, locked }))
-  return { height, round, change: { signer: notary.rank, height, round, locked, signature, lock }, batch: null, lock }
+  const signature = signing.sign(signing.changeText({ height, round, locked }))
+  return { height, round, change: { signer: signing.rank, height, round, locked, signature, lock }, batch: null, lock }
 }
 
 export const hasCommitted = ({ lock, round }: VoterRecord): boolean => lock?.certificate.round === round
 
 /** The votes of the record's round: none, a prepare, or a prepare and a commit. @param signed  votes to reuse */
-export function votesIn(record: VoterRecord, notary: Notary, signed: readonly SignedVote[]): SignedVote[] {
+export function votesIn(record: VoterRecord, signing: StatementSigner, signed: readonly SignedVote[]): SignedVote[] {
   const { height, round, batch } = record
   if (batch === null) return []
   const digest = batchDigest(batch)
   return (hasCommitted(record) ? [false, true] : [false]).map(isCommit => {
-    const vote = { signer: notary.rank, height, round, isCommit, digest }
+    const vote = { signer: signing.rank, height, round, isCommit, digest }
     const known = signed.find(each => each.round === round && each.isCommit === isCommit && each.digest === digest)
-    return known ?? { ...vote, signature: notary.sign(notary.voteText(vote)) }
+    return known ?? { ...vote, signature: signing.sign(signing.voteText(vote)) }
   })
 }

@@ -45,7 +45,7 @@ const BASE_PROBE_MS = 1_000
 export interface CongestionControlOptions {
   readonly path: Path
   /** False in a Byzantine group, where receivers may lie: the stream waits for silent ones, and ignores policers. */
-  readonly isTrusting: boolean
+  readonly isCrashTolerant: boolean
   readonly packets: SentPackets
   readonly receivers: number
   readonly packetBytes: number
@@ -257,7 +257,7 @@ export class CongestionControl {
     const load = {
       streams: this.#streams,
       knowsAllStreams: this.streamsAtReceiver === 1,
-      isByzantine: !this.#options.isTrusting,
+      isByzantine: !this.#options.isCrashTolerant,
     }
     const sender = { wasLimited: this.#wasLimited, wasAppLimited: this.#wasAppLimited }
     this.path.endRound({ bytesPerMs, durationMs, ...load, ...sender, ...round }, this.#bytesMax)
@@ -314,7 +314,7 @@ export class CongestionControl {
   /** The time after which an unanswered report request is overdue. */
   get #overdueMs(): number {
     const { delayMs, stallMs } = this.path.estimate
-    if (!this.#options.isTrusting || this.#hasBlockingReader) return Number.POSITIVE_INFINITY
+    if (!this.#options.isCrashTolerant || this.#hasBlockingReader) return Number.POSITIVE_INFINITY
     // Several streams can overflow a port, which then drops their requests. Sending more would make that worse
     // (`four-10M`).
     if (delayMs === 0) return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
@@ -341,7 +341,7 @@ export class CongestionControl {
 
   #refill(nowMs: number): void {
     const { windowBytes } = this.path.controller
-    const bytesPerMsMax = this.#options.isTrusting ? this.path.controller.bytesPerMsMax : Number.POSITIVE_INFINITY
+    const bytesPerMsMax = this.#options.isCrashTolerant ? this.path.controller.bytesPerMsMax : Number.POSITIVE_INFINITY
     const { delayMs, roundTripMs, isCpuBound } = this.path.estimate
     // CPU-bound processes handle large bursts best, and their delay says nothing about the bandwidth of the path.
     const pathMs = Math.max(ROUND_TRIP_MS_MIN, isCpuBound ? 0 : delayMs)

@@ -12,7 +12,7 @@ import {
 } from '../../wire/instruction.js'
 import { absentSeats } from '../../wire/seats.js'
 import { isServed } from '../../wire/served.js'
-import { isEnrolled } from '../../wire/topology.js'
+import { isFullMember } from '../../wire/topology.js'
 import type { Peer } from '../../wire/view-codec.js'
 import type { Outbox } from '../contract/outbox.js'
 import type { InstalledView } from '../membership/installed-view.js'
@@ -136,7 +136,7 @@ export class Instructions {
 /** Whether the group could not write without this member: too few voters would be left, or it is the last to lead. */
 function isNeeded({ view, rank: self, detector }: InstalledView): boolean {
   const others = view.members.filter(
-    (_, rank) => rank !== self && isEnrolled(view, rank) && !detector.suspects.has(rank),
+    (_, rank) => rank !== self && isFullMember(view, rank) && !detector.suspects.has(rank),
   )
   const leavesWitnesses = !isServed(view) && others.every(({ role }) => role === 'witness')
   return view.members[self].voter && (others.length < view.quorumMin || leavesWitnesses)

@@ -188,7 +188,7 @@ export interface Stranded {
   readonly forkDelayMs: number
   readonly isLogged: boolean
   /** It is a full member of the view, and no longer a joiner. */
-  readonly isEnrolled: boolean
+  readonly isFullMember: boolean
   readonly neverVotes: boolean
 }
 
@@ -204,7 +204,7 @@ export const STRANDED = [
   ['start over', 'seat needed', (_, seen, nowMs) => seen.has('returned seat', nowMs)],
   ['wait', 'short outage', s => s.forMs < START_OVER_MS],
   ['start over', 'log needed', (s, seen, nowMs) => s.isLogged && seen.has('restarted peer', nowMs)],
-  ['start over', 'no vote', s => !s.isEnrolled || (s.neverVotes && !s.isLogged)],
+  ['start over', 'no vote', s => !s.isFullMember || (s.neverVotes && !s.isLogged)],
   ['wait', 'no quorum', () => true],
 ] as const satisfies Rules<Stranded>
 

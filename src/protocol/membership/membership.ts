@@ -427,7 +427,7 @@ export class Membership {
    * @param isOutage  see MembershipEffects
    */
   #startOver(installed: InstalledView, isOutage: boolean, nowMs: number): void {
-    if (installed.view.logged || this.#options.decisions.wasEnrolled || this.#options.profile.role === 'non-voter') {
+    if (installed.view.logged || this.#options.decisions.wasFullMember || this.#options.profile.role === 'non-voter') {
       this.#enter({ is: 'gone', installed })
       this.#options.exclusions.holdsState = installed.holdsState
       return this.#effects.excluded(null, mayBeStale(installed, null, nowMs), isOutage)

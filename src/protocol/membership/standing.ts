@@ -33,7 +33,7 @@ function historyOf(
     if (view === undefined || isUnused(view, index)) return null
     return { lineage: view.lineage, era: view.era, view: view.id, index, isLogged: true }
   }
-  if (lineage === null || !decisions.wasEnrolled) return null
+  if (lineage === null || !decisions.wasFullMember) return null
   // The state of a member that rejoins is older than that of any view.
   const isCurrent = installed?.view.expect === 0 && self.state !== 'awaited'
   const [view, index] = isCurrent ? [installed.view.id, installed.streams.index] : [0, 0]

@@ -163,7 +163,7 @@ export class DirectStream {
     const { packetBytes, bulkStreams } = this.#environment
     const bufferBytes = this.peer.receiveBufferBytes / 2
     const path = new Path(bufferBytes / view.members.length, packetBytes)
-    const stream = { receivers: 1, bufferBytes, streams: bulkStreams, stream: this.outTag, isTrusting: true }
+    const stream = { receivers: 1, bufferBytes, streams: bulkStreams, stream: this.outTag, isCrashTolerant: true }
     throttle.congestion = new CongestionControl({ path, packets, packetBytes, bytesMax: flow.windowBytes, ...stream })
   }
 

@@ -109,6 +109,6 @@ export function congestionControlOf(
   // A window that was never used is sized anew for this view.
   const path = last?.estimate.roundTripMs ? last : new Path(bufferBytes / receivers, packetBytes)
   if (last !== undefined) path.estimate.updateMin(last.estimate.leastMs)
-  const stream = { receivers, bufferBytes, streams: bulkStreams, stream: streamOfRank(rank), isTrusting: true }
+  const stream = { receivers, bufferBytes, streams: bulkStreams, stream: streamOfRank(rank), isCrashTolerant: true }
   return new CongestionControl({ path, packets, packetBytes, bytesMax: windowBytes, ...stream })
 }

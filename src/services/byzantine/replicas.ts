@@ -9,7 +9,7 @@ import type { ByzantineSetup } from '../../protocol/byzantine/agreement.js'
 import { digestOf, type Roster } from '../../protocol/byzantine/roster.js'
 import type { StoredSnapshot } from '../../protocol/byzantine/snapshot-store.js'
 import type { Upgrade } from '../../protocol/byzantine/upgrade.js'
-import { untrusted } from '../../runtime/byzantine-options.js'
+import { crashTolerantOnly } from '../../runtime/byzantine-options.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { checkFlag } from '../../runtime/options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
@@ -121,7 +121,7 @@ export class ByzantineReplicas implements BudgetedStates {
     const { lifecycle, reporter } = this.#context
     checkReplicaOptions(name, options as Machine)
     lifecycle.check(options.signal)
-    if (traitsOf(name).isArbiter) throw untrusted('a lock, a leader or runOnce')
+    if (traitsOf(name).isArbiter) throw crashTolerantOnly('a lock, a leader or runOnce')
     if (this.inputs.drained !== undefined) await abortable(this.inputs.drained, options.signal)
     if (this.#open.has(name))
       throw optionError(

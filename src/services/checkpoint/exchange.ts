@@ -4,18 +4,18 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Checkpointer } from './checkpointer.js'
 import { type CheckpointAnswer, FORMAT } from './exchange-messages.js'
 import { CheckpointFetcher } from './fetcher.js'
-import { CheckpointSupplier } from './supplier.js'
+import { CheckpointProvider } from './supplier.js'
 
 /** Both sides of the channel on which witnesses fetch checkpoints. */
 export class CheckpointExchange {
   readonly fetcher: CheckpointFetcher
-  readonly #supplier: CheckpointSupplier
+  readonly #provider: CheckpointProvider
   readonly #channel: ServiceChannel
 
   constructor(channel: ServiceChannel, context: MemberContext, checkpoints: Checkpointer) {
     this.#channel = channel
     this.fetcher = new CheckpointFetcher(channel, checkpoints)
-    this.#supplier = new CheckpointSupplier(channel, context, checkpoints)
+    this.#provider = new CheckpointProvider(channel, context, checkpoints)
   }
 
   /** Returns false for the messages of another channel. */
@@ -26,7 +26,7 @@ export class CheckpointExchange {
     for (const { data } of delivery.messages()) {
       const message = FORMAT.read(data)
       if (message === null) this.#channel.countMalformed()
-      else if (message[0] === 'fetch') void this.#supplier.requested(incarnation, message)
+      else if (message[0] === 'fetch') void this.#provider.requested(incarnation, message)
       else answers.push(message)
     }
     this.fetcher.received(incarnation, answers, () => this.#channel.consume(delivery))
@@ -36,6 +36,6 @@ export class CheckpointExchange {
   /** This member has lost its view, or closes. */
   abandon(): void {
     this.fetcher.abandon()
-    this.#supplier.abandon()
+    this.#provider.abandon()
   }
 }

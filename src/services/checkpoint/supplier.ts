@@ -11,7 +11,7 @@ import type { Checkpointer } from './checkpointer.js'
 import type { CheckpointAnswer, CheckpointFetch } from './exchange-messages.js'
 
 /** Sends this member's newest checkpoint to the witnesses that ask for it. */
-export class CheckpointSupplier {
+export class CheckpointProvider {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #checkpoints: Checkpointer

@@ -19,7 +19,7 @@ export interface DirectoryEntry {
  * The states of a group in one round: their versions, and who holds them. Every member builds it from the same reports
  * and feeds it the same notices in total order, so all of them draw the same conclusions without a further message.
  *
- * A group without logs has an `ElectedDirectory`, and a group with logs has a `LogDirectory`.
+ * A group without logs has an `ElectedDirectory`, and a group with logs has a `LoggedStateDirectory`.
  */
 export abstract class Directory<Entry extends DirectoryEntry = DirectoryEntry> {
   protected readonly view: View

@@ -10,7 +10,7 @@ import { type Version, versionAt } from './version.js'
  * No state depends on a copy in memory. So there are neither absent holders nor tombstones, and a state has an entry
  * only while a member has it open.
  */
-export class LogDirectory extends Directory {
+export class LoggedStateDirectory extends Directory {
   readonly tombstones: readonly Tombstone[] = []
 
   constructor(view: View, reports: ReadonlyMap<string, DirectoryReport>) {

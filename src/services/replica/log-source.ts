@@ -28,18 +28,18 @@ import { hasFeature, MACHINES, MAP_ENTRIES } from '../../wire/features.js'
 import type { Copy } from './copy.js'
 import type { DirectoryRound } from './directory-round.js'
 import { type LocalStates, needsLog, type StateBlocker } from './locator.js'
-import { LogDirectory } from './log-directory.js'
+import { LoggedStateDirectory } from './log-directory.js'
 import type { StateSource } from './state-source.js'
 import { UNCHANGED, type Version, versionAt } from './version.js'
 
 export class LogSource implements StateSource {
-  readonly round: DirectoryRound<LogDirectory>
+  readonly round: DirectoryRound<LoggedStateDirectory>
   readonly votersNeedTables = false
   readonly isNeeded = false
   readonly isLastHolder = false
   readonly #states: LocalStates
 
-  constructor(round: DirectoryRound<LogDirectory>, states: LocalStates) {
+  constructor(round: DirectoryRound<LoggedStateDirectory>, states: LocalStates) {
     this.round = round
     this.#states = states
   }
@@ -48,7 +48,7 @@ export class LogSource implements StateSource {
 
   onReports(): void {
     const { view, reports, last } = this.round
-    const directory = new LogDirectory(view, reports)
+    const directory = new LoggedStateDirectory(view, reports)
     this.round.setDirectory(directory)
     // The reports lack the changes that were delivered while they were on their way. `count` has noted those.
     if (last.hasStayed) for (const { name, version } of last.known) directory.advance(name, version)

@@ -100,7 +100,7 @@ describe('B19: empty logs', () => {
     )
     const send = Liar.prototype.send
     vi.spyOn(Liar.prototype, 'send').mockImplementation(function (this: Liar, to, frame) {
-      const isFaulty = this.notary.rank === 3
+      const isFaulty = this.signing.rank === 3
       if (!isFaulty || frame.status) send.call(this, to, frame)
       if (isFaulty) send.call(this, null, { decision })
     })

@@ -11,7 +11,7 @@ import type {
   VoterRecord,
 } from '../../../src/protocol/byzantine/messages.js'
 import { digestOf, Roster } from '../../../src/protocol/byzantine/roster.js'
-import { batchDigest, Notary } from '../../../src/protocol/byzantine/statements.js'
+import { batchDigest, StatementSigner } from '../../../src/protocol/byzantine/statements.js'
 import { SimSignatures } from '../../../src/sim/workloads/byzantine/signatures.js'
 
 export const HEIGHT = 5
@@ -25,21 +25,21 @@ export const batchOf = (author: number, label = ''): ClaimBatch => ({
 })
 
 export class Council {
-  readonly notaries: Notary[]
+  readonly signings: StatementSigner[]
 
   constructor(size = 4) {
     const members = Object.fromEntries([...'abcdefg'.slice(0, size)].map(name => [name, name]))
     const signatures = new SimSignatures()
-    this.notaries = Object.keys(members).map((name, rank) => {
+    this.signings = Object.keys(members).map((name, rank) => {
       const port = signatures.open(name, { key: name, members })
-      return new Notary(new Roster(port, SETTINGS), rank, port, '0123456789abcdef')
+      return new StatementSigner(new Roster(port, SETTINGS), rank, port, '0123456789abcdef')
     })
   }
 
   vote(signer: number, round: number, batch: ClaimBatch, isCommit = false): SignedVote {
-    const notary = this.notaries[signer]
+    const signing = this.signings[signer]
     const vote = { signer, height: batch.height, round, isCommit, digest: batchDigest(batch) }
-    return { ...vote, signature: notary.sign(notary.voteText(vote)) }
+    return { ...vote, signature: signing.sign(signing.voteText(vote)) }
   }
 
   certified(signers: number[], round: number, batch: ClaimBatch, isCommit = false): Certified {
@@ -47,13 +47,13 @@ export class Council {
   }
 
   change(signer: number, round: number, lock: Certified | null = null, height = HEIGHT): RoundChange {
-    const notary = this.notaries[signer]
+    const signing = this.signings[signer]
     const change = { signer, height, round, locked: lock === null ? 0 : lock.certificate.round + 1, lock }
-    return { ...change, signature: notary.sign(notary.changeText(change)) }
+    return { ...change, signature: signing.sign(signing.changeText(change)) }
   }
 
   proposal(round: number, batch: ClaimBatch, changes: RoundChange[] = [], lock?: Certified | null): Proposal {
-    const vote = this.vote(round % this.notaries.length, round, batch)
+    const vote = this.vote(round % this.signings.length, round, batch)
     return { vote, batch, changes, certificate: lock?.certificate ?? null }
   }
 }
@@ -63,7 +63,7 @@ export class Seat {
   readonly sent: ByzantineFrame[] = []
   readonly rejected: number[] = []
   readonly accusations: Accusation[] = []
-  readonly notary: Notary
+  readonly signing: StatementSigner
   consensus!: Consensus
   hasData = true
   isDiskSlow = false
@@ -73,7 +73,7 @@ export class Seat {
   #lives = 0
 
   constructor(council: Council, rank: number, label = '') {
-    this.notary = council.notaries[rank]
+    this.signing = council.signings[rank]
     this.#label = label
     this.restart()
   }
@@ -99,13 +99,13 @@ export class Seat {
         })
         if (!this.isDiskSlow) this.sync()
       },
-      compose: () => batchOf(this.notary.rank, label),
+      compose: () => batchOf(this.signing.rank, label),
       isValid: () => true,
       holds: () => this.hasData,
       reject: (rank: number) => void this.rejected.push(rank),
       accuse: (accusation: Accusation) => void this.accusations.push(accusation),
     }
-    this.consensus = new Consensus(HEIGHT, 0, this.notary, host, this.#disk)
+    this.consensus = new Consensus(HEIGHT, 0, this.signing, host, this.#disk)
   }
 
   sync(): void {

@@ -9,7 +9,7 @@ import { Ledger } from '../../../src/protocol/byzantine/ledger.js'
 import type { ByzantineStatus, ClaimBatch, RosterEpoch, Succession } from '../../../src/protocol/byzantine/messages.js'
 import { signStatus } from '../../../src/protocol/byzantine/peers.js'
 import { digestOf, FIRST_EPOCH, Roster } from '../../../src/protocol/byzantine/roster.js'
-import { Notary } from '../../../src/protocol/byzantine/statements.js'
+import { StatementSigner } from '../../../src/protocol/byzantine/statements.js'
 import { approvalText, approvedBy, listDigest } from '../../../src/protocol/byzantine/succession.js'
 import { StateTable } from '../../../src/services/byzantine/state-table.js'
 import { tamperedCopiesOf } from '../../../src/sim/workloads/byzantine/liar.js'
@@ -51,7 +51,7 @@ const isValid = (succession: Succession, roster = first): boolean =>
   new ClaimPool({ reject() {}, accuse() {} }).isValid(
     lastBatch(succession),
     position,
-    new Notary(roster, 0, roster.signatures, LINEAGE),
+    new StatementSigner(roster, 0, roster.signatures, LINEAGE),
   )
 
 function report(discovery: EpochDiscovery, names: string, epoch: number, reporters: string): void {
@@ -82,7 +82,12 @@ test('B23: a statement counts in no other epoch or history, even with the same m
   expect(isValid({ ...old, epoch: again.epoch }, again)).toBe(false)
   expect(isValid(successionOf('abcd', 'abce', 'abc', 0, 'f'.repeat(16)))).toBe(false)
   const voteIn = (roster: Roster, height: number, value: string): string =>
-    new Notary(roster, 0, roster.signatures, LINEAGE).voteText({ isCommit: true, height, round: 0, digest: value })
+    new StatementSigner(roster, 0, roster.signatures, LINEAGE).voteText({
+      isCommit: true,
+      height,
+      round: 0,
+      digest: value,
+    })
   expect(contradict(voteIn(again, 12, 'x'), voteIn(again, 12, 'y'))).toBe(true)
   expect(contradict(voteIn(again, 12, 'x'), voteIn(first, 3, 'y'))).toBe(false)
   // B17: a newcomer without a log may vote twice at the first two heights.

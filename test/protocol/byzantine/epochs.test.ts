@@ -205,7 +205,7 @@ describe('a restart with logs', { tags: 'slow' }, () => {
   test('B27: the keys of an outdated list in the options cannot lead a member away', async () => {
     const world = new ByzantineWorld(LOGGED)
     const apps = await world.startAll()
-    const thieves = [apps[2].liar.notary, apps[3].liar.notary]
+    const thieves = [apps[2].liar.signing, apps[3].liar.signing]
     const list = await replace(world, apps, await replace(world, apps, members, 'c'), 'd')
     world.crash('a')
     const [a] = await world.startAll('a')

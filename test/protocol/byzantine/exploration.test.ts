@@ -17,7 +17,7 @@ class Schedule {
   readonly #twins: Seat[]
 
   constructor(council: Council, faults: number, seed: number) {
-    const ranks = [...council.notaries.keys()]
+    const ranks = [...council.signings.keys()]
     this.#council = council
     this.#random = new SeededRandom(seed)
     while (this.faulty.size < faults) this.faulty.add(this.#random.pick(ranks))
@@ -53,7 +53,9 @@ class Schedule {
     for (let step = 0; step < 5; step++) {
       const loss = random.pick([0, 0, 0.3])
       for (const [i, seat] of seats.entries()) {
-        const heard = seats.filter((other, j) => other.notary !== seat.notary && (sides[i] === sides[j] || step === 0))
+        const heard = seats.filter(
+          (other, j) => other.signing !== seat.signing && (sides[i] === sides[j] || step === 0),
+        )
         const frames = heard.flatMap(({ sent }) => sent.slice(-3)).filter(frame => step > 0 || frame.change)
         seat.sync()
         seat.isDiskSlow = random.chance(0.1)
@@ -72,7 +74,7 @@ class Schedule {
     const suitable = known
       .filter(change => change.round === round || random.chance(0.1))
       .sort((a, b) => a.locked - b.locked)
-    const evidence = [...own, ...suitable].slice(0, this.honest[0].notary.roster.quorum)
+    const evidence = [...own, ...suitable].slice(0, this.honest[0].signing.roster.quorum)
     const { lock } = random.pick(evidence)
     const batch = lock?.batch ?? batchOf(primary)
     const commits = [...this.faulty].map(rank => ({ vote: this.#council.vote(rank, round, batch, true) }))

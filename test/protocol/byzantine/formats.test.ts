@@ -68,7 +68,7 @@ describe('wire format', () => {
   test('statements and digests are those of the specification', () => {
     const roster = digestOf('["g",[["a","0"],["b","1"],["c","2"],["d","3"]],1024,65536,false,false]')
     const batch = digestOf(`5 ${digestOf('')} 1`)
-    const text = council.notaries[0].voteText(council.vote(0, 2, batchOf(1), true))
+    const text = council.signings[0].voteText(council.vote(0, 2, batchOf(1), true))
     expect(text).toBe(`tutti-byzantine-1 ${roster} 0123456789abcdef commit 5 2 ${batch}`)
   })
 
@@ -127,7 +127,7 @@ describe('wire format', () => {
 })
 
 test('the ledger keeps two intervals of batches, and the primary changes every 1,024 heights', () => {
-  const ledger = new Ledger(council.notaries[0].roster)
+  const ledger = new Ledger(council.signings[0].roster)
   while (ledger.primary === 0) {
     const { position } = ledger.append(council.certified([], 0, { ...batchOf(0), height: ledger.height }), [])
     if (position.weight === 0) ledger.addCheckpoint(position.height, null)

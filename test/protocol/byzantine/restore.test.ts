@@ -5,7 +5,7 @@ import type { openGroup } from '../../../src/group/open-group.js'
 import { readCheckpoint } from '../../../src/protocol/byzantine/ledger.js'
 import type { Certified } from '../../../src/protocol/byzantine/messages.js'
 import { digestOf, Roster } from '../../../src/protocol/byzantine/roster.js'
-import { batchDigest, Notary } from '../../../src/protocol/byzantine/statements.js'
+import { batchDigest, StatementSigner } from '../../../src/protocol/byzantine/statements.js'
 import { approvalText, approvedBy, listDigest } from '../../../src/protocol/byzantine/succession.js'
 import { checkOptions } from '../../../src/runtime/options.js'
 import { type Archive, decodeArchive, encodeArchive } from '../../../src/services/byzantine/backup/archive.js'
@@ -255,8 +255,13 @@ describe('an altered backup', () => {
 
   /** Signed by a, b and c of that list. */
   async function certify(batch: Certified['batch'], roster: Roster, list = members): Promise<Certified> {
-    const notary = new Notary(roster, 0, roster.signatures, batch.height === 1 ? '' : archive.ledger.position.lineage)
-    const text = notary.voteText({ isCommit: true, height: batch.height, round: 0, digest: batchDigest(batch) })
+    const signing = new StatementSigner(
+      roster,
+      0,
+      roster.signatures,
+      batch.height === 1 ? '' : archive.ledger.position.lineage,
+    )
+    const text = signing.voteText({ isCommit: true, height: batch.height, round: 0, digest: batchDigest(batch) })
     const votes = []
     for (const [signer, name] of [...'abc'].entries())
       votes.push({ signer, signature: (await site.keys(list, name)).sign(text) })

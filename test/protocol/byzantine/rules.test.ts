@@ -10,7 +10,7 @@ import { blankRecord } from '../../../src/protocol/byzantine/voter.js'
 import { batchOf, Council, HEIGHT, Seat } from './council.js'
 
 const council = new Council()
-const notary = council.notaries[3]
+const signing = council.signings[3]
 const OTHERS = [0, 1, 2]
 const [x, y] = [batchOf(0), batchOf(1)]
 const seat = () => new Seat(council, 3)
@@ -30,7 +30,7 @@ test('B1: three of four votes lock and decide, two do not', () => {
 test('B2: a second proposal gets no vote, even after a restart, and proves the fault', () => {
   const second = { proposal: council.proposal(0, batchOf(0, 'other')) }
   const member = prepared().take(second)
-  expect(notary.proves(member.accusations[0])).toBe(true)
+  expect(signing.proves(member.accusations[0])).toBe(true)
   member.restart()
   expect(new Set(member.take(second).sent.map(({ vote }) => vote!.digest)).size).toBe(1)
 })
@@ -76,7 +76,7 @@ test('B6: round changes of an earlier round are no evidence', () => {
 
 test('B7: a signer counts once, and only with its signature', () => {
   expect(accepts(council.proposal(1, y, changes(1, [1, 1, 0])))).toBe(false)
-  expect(notary.certifies(council.certified([0, 0, 1], 0, x), false)).toBe(false)
+  expect(signing.certifies(council.certified([0, 0, 1], 0, x), false)).toBe(false)
   const member = prepared().take({ vote: council.vote(0, 0, x) }, { vote: { ...council.vote(0, 0, x), signer: 1 } })
   expect([member.steps, member.rejected]).toEqual([['prepare 0'], [1]])
 })
@@ -93,8 +93,8 @@ test('B8: votes and round changes count only in their own round, height and phas
     ),
   ).toBe(false)
   const { certificate } = council.certified(OTHERS, 0, x)
-  expect(notary.certifies({ batch: x, certificate: { ...certificate, round: 1 } }, false)).toBe(false)
-  expect(notary.certifies({ batch: x, certificate }, true)).toBe(false)
+  expect(signing.certifies({ batch: x, certificate: { ...certificate, round: 1 } }, false)).toBe(false)
+  expect(signing.certifies({ batch: x, certificate }, true)).toBe(false)
 })
 
 test('B9: the lock survives round changes', () => {
@@ -118,7 +118,7 @@ test('B10: a vote leaves when it is on disk, and a restart keeps the lock', () =
 
 test('B10: the journal releases a vote when it is synced, not when it is written', async () => {
   const port = { last: 0, checkpoints: [], read: () => [], start: vi.fn(), append: vi.fn(() => 1) }
-  const journal = await ByzantineJournal.open(port as never, notary.roster, notary.roster.names[notary.rank])
+  const journal = await ByzantineJournal.open(port as never, signing.roster, signing.roster.names[signing.rank])
   const stored = vi.fn()
   journal.start({ progressed() {}, full() {}, checkpointFailed() {}, failed() {} })
   journal.vote(blankRecord(HEIGHT), [], stored)
@@ -144,7 +144,7 @@ test('B12: a decision needs a certificate of commits', () => {
     council.certified(OTHERS, 0, x),
     council.certified(OTHERS, 0, x, true),
   ]
-  expect(decisions.map(decision => new CatchUp().add(decision, 0, HEIGHT, notary))).toEqual([false, false, true])
+  expect(decisions.map(decision => new CatchUp().add(decision, 0, HEIGHT, signing))).toEqual([false, false, true])
 })
 
 test('B13: a checkpoint needs k + 1 signers, and must lie ahead', () => {
@@ -188,7 +188,7 @@ test('only the primary proposes, under its own name, the batch that it has signe
 })
 
 const position = {
-  ...new Ledger(notary.roster).position,
+  ...new Ledger(signing.roster).position,
   height: HEIGHT - 1,
   digest: x.previous,
   numbers: [4, 4, 4, 4],
@@ -196,12 +196,12 @@ const position = {
 
 function claimOf(sender: number, number: number, fields: Partial<Claim> = {}): Claim {
   const claim = { sender, number, session: '0'.repeat(16), digest: digestOf(''), length: 0, ...fields }
-  return { ...claim, signature: council.notaries[sender].sign(notary.claimText(claim)) }
+  return { ...claim, signature: council.signings[sender].sign(signing.claimText(claim)) }
 }
 
 test('a batch has only the signed next claim of each sender, once', () => {
   const isValid = (...claims: Claim[]) =>
-    new ClaimPool({ reject() {}, accuse() {} }).isValid({ ...x, claims }, position, notary)
+    new ClaimPool({ reject() {}, accuse() {} }).isValid({ ...x, claims }, position, signing)
   expect(isValid(claimOf(0, 5), claimOf(2, 5))).toBe(true)
   expect(isValid(claimOf(0, 5), claimOf(0, 5))).toBe(false)
   expect(isValid(claimOf(0, 4))).toBe(false)
@@ -212,15 +212,15 @@ test('a batch has only the signed next claim of each sender, once', () => {
 test('a flood of claims displaces only those of its sender, and two blocks under one number are a proof', () => {
   const accusations: Accusation[] = []
   const pool = new ClaimPool({ reject() {}, accuse: accusation => accusations.push(accusation) })
-  pool.add(claimOf(1, 5), 1, position, notary)
-  for (let number = 5; number <= 200; number++) pool.add(claimOf(0, number), 0, position, notary)
+  pool.add(claimOf(1, 5), 1, position, signing)
+  for (let number = 5; number <= 200; number++) pool.add(claimOf(0, number), 0, position, signing)
   expect(pool.all.map(({ sender }) => sender)).toEqual([1, ...Array(64).fill(0)])
-  for (let number = 5; number <= 20; number++) pool.add(claimOf(2, number, { length: 1_000_000 }), 2, position, notary)
+  for (let number = 5; number <= 20; number++) pool.add(claimOf(2, number, { length: 1_000_000 }), 2, position, signing)
   expect(pool.all.filter(({ sender }) => sender === 2).map(({ number }) => number)).toEqual([5, 6, 19, 20])
-  pool.add(claimOf(0, 200, { digest: digestOf('restarted'), session: '1'.repeat(16) }), 0, position, notary)
+  pool.add(claimOf(0, 200, { digest: digestOf('restarted'), session: '1'.repeat(16) }), 0, position, signing)
   expect(accusations).toEqual([])
-  pool.add(claimOf(0, 200, { digest: digestOf('other') }), 0, position, notary)
-  expect(notary.proves(accusations[0])).toBe(true)
+  pool.add(claimOf(0, 200, { digest: digestOf('other') }), 0, position, signing)
+  expect(signing.proves(accusations[0])).toBe(true)
 })
 
 test('a flood of votes displaces only those of its signer', () => {

@@ -228,7 +228,7 @@ describe('replicated states', () => {
     const world = new ByzantineWorld()
     const [a, b] = await world.startAll('abc')
     const map = await open(b)
-    const signed = a.liar.notary.sign(`tutti-byzantine-1 ${a.liar.notary.roster.digest} level 1`)
+    const signed = a.liar.signing.sign(`tutti-byzantine-1 ${a.liar.signing.roster.digest} level 1`)
     inject(a, 'tutti:byzantine-states', pack(['upgrade', Buffer.concat([signed, signed, signed, signed])]))
     await world.until(map.set('k', 1))
     await world.run(50)

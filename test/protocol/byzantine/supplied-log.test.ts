@@ -5,7 +5,7 @@ import { blankRecord } from '../../../src/protocol/byzantine/voter.js'
 import { simHost } from '../../log/hosts.js'
 import { Council } from './council.js'
 
-const { roster } = new Council().notaries[3]
+const { roster } = new Council().signings[3]
 const LINEAGE = '0123456789abcdef'
 
 /** The journal of a member on a simulated disk. */

@@ -128,7 +128,7 @@ enumerate('a lost quorum', STRANDED, rules => {
     isReady: BOTH,
     forkDelayMs: [0, Number.POSITIVE_INFINITY],
     isLogged: BOTH,
-    isEnrolled: BOTH,
+    isFullMember: BOTH,
     neverVotes: BOTH,
   })) {
     const act = (forMs: number, kind?: SightingKind) => choose(rules, { ...s, forMs }, sighted(kind), 0).act
@@ -138,7 +138,7 @@ enumerate('a lost quorum', STRANDED, rules => {
     demand((act(3_000) === 'found') === (s.isReady || mayFork), 'the newest survivor continues', s)
     demand((act(3_000, 'newer survivor') === 'found') === mayFork, 'no other survivor does', s)
     if (s.isLogged) demand(act(3_000, 'restarted peer') !== 'wait', 'a view and a log do not wait for each other', s)
-    if (!s.isEnrolled) demand(act(3_000) !== 'wait', 'a joiner looks for another group', s)
+    if (!s.isFullMember) demand(act(3_000) !== 'wait', 'a joiner looks for another group', s)
     else if (!s.neverVotes) demand(act(3_000) !== 'start over', 'a voter keeps its vote', s)
   }
 })

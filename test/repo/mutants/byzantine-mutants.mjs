@@ -24,7 +24,7 @@ export const byzantineMutants = [
   {
     name: 'byzantine: B4 a later proposal needs no quorum of round changes',
     file: 'src/protocol/byzantine/consensus.ts',
-    find: 'if (!this.#notary.isQuorum(changes)) return false',
+    find: 'if (!this.#signing.isQuorum(changes)) return false',
     replace: '',
     tests: ['test/protocol/byzantine/rules.test.ts'],
   },
@@ -38,7 +38,7 @@ export const byzantineMutants = [
   {
     name: 'byzantine: B5 a lock counts without its certificate',
     file: 'src/protocol/byzantine/consensus.ts',
-    find: 'this.#notary.certifies({ batch, certificate }, false)',
+    find: 'this.#signing.certifies({ batch, certificate }, false)',
     replace: 'true',
     tests: ['test/protocol/byzantine/rules.test.ts'],
   },
@@ -115,7 +115,7 @@ export const byzantineMutants = [
   {
     name: 'byzantine: B12 accepts a decision without its certificate',
     file: 'src/protocol/byzantine/catch-up.ts',
-    find: 'if (!notary.certifies(decision, true)) return false',
+    find: 'if (!signing.certifies(decision, true)) return false',
     replace: '',
     tests: ['test/protocol/byzantine/rules.test.ts'],
   },
@@ -164,7 +164,7 @@ export const byzantineMutants = [
   {
     name: 'byzantine: B16 follows a single member into a later round',
     file: 'src/protocol/byzantine/consensus.ts',
-    find: 'rounds[this.#notary.roster.faultsMax]',
+    find: 'rounds[this.#signing.roster.faultsMax]',
     replace: 'rounds[0]',
     tests: ['test/protocol/byzantine/rules.test.ts'],
   },

@@ -108,8 +108,8 @@ export const congestionMutants = [
   {
     name: 'congestion: waits for a silent receiver',
     file: 'src/protocol/view/environment.ts',
-    find: 'isTrusting: true',
-    replace: 'isTrusting: false',
+    find: 'isCrashTolerant: true',
+    replace: 'isCrashTolerant: false',
     tests: ['test/protocol/congestion/everyday.test.ts'],
   },
   {

@@ -14,7 +14,7 @@ export const epochMutants = [
   {
     name: 'epochs: B22 fewer than 2k + 1 members change the list',
     file: 'src/protocol/byzantine/succession.ts',
-    find: '!notary.isQuorum(approvals) || ',
+    find: '!signing.isQuorum(approvals) || ',
     replace: '',
     tests: RULES,
   },
@@ -42,7 +42,7 @@ export const epochMutants = [
   {
     name: 'epochs: B23 the approvals of an earlier epoch end this one',
     file: 'src/protocol/byzantine/claim-pool.ts',
-    find: ' && concerns(succession, notary.roster, position.lineage)',
+    find: ' && concerns(succession, signing.roster, position.lineage)',
     replace: '',
     tests: RULES,
   },

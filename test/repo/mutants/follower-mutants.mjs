@@ -36,8 +36,8 @@ export const followerMutants = [
   {
     name: 'followers: starts over as a follower without a quorum',
     file: 'src/protocol/membership/quorum/quorum-loss.ts',
-    find: 'isEnrolled: isEnrolled(view, self)',
-    replace: 'isEnrolled: view.members[self].voter',
+    find: 'isFullMember: isFullMember(view, self)',
+    replace: 'isFullMember: view.members[self].voter',
     tests,
   },
   {

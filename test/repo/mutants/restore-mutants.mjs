@@ -45,7 +45,7 @@ export const restoreMutants = [
   {
     name: 'byzantine restore: B44 ignores certificates',
     file: 'src/services/byzantine/backup/audit.ts',
-    find: 'notary.certifies(decision, true)',
+    find: 'signing.certifies(decision, true)',
     replace: 'true',
     tests: ['test/protocol/byzantine/restore.test.ts'],
   },

@@ -16,7 +16,7 @@ async function running(options = {}) {
   const world = servers(options)
   const [a, b] = await world.startAll(ACCOUNTS)
   await world.sim.run(2_000)
-  const { replicas } = world.groups.b.channel('any').messaging.trusting
+  const { replicas } = world.groups.b.channel('any').messaging.crashTolerant
   /** Holds b's changes back for half a second: each announcement takes 10 ms. */
   const hold = () => {
     for (let i = 0; i < 50; i++) replicas.reads.read([].values(), 100)

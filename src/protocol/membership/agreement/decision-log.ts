@@ -1,7 +1,7 @@
 import { evictOldest, Recent } from '../../../base/recent.js'
 import type { Endpoint } from '../../../base/types.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
-import { isEnrolled } from '../../../wire/topology.js'
+import { isFullMember } from '../../../wire/topology.js'
 import { type AgreedView, encodeDecision, type Peer, type ViewDecision } from '../../../wire/view-codec.js'
 
 /**
@@ -51,8 +51,8 @@ export class DecisionLog {
   readonly #entries = new Map<number, LoggedDecision>()
   /** By lineage: the last view that this member was in, and its incarnation there. */
   readonly #entered = new Recent<string, { readonly id: number; readonly incarnation: string }>(DECISIONS_MAX)
-  /** `join` resolves only once a member is enrolled. Before that, its application has received nothing. */
-  wasEnrolled = false
+  /** `join` resolves only at a full member. Before that, its application has received nothing. */
+  wasFullMember = false
   /** The last view that this process was in. */
   lastView: AgreedView | undefined
 
@@ -75,7 +75,7 @@ export class DecisionLog {
   /** This member has installed a view, in which it has that rank. */
   onInstalled(view: AgreedView, rank: number): void {
     const { lineage, id } = view
-    this.wasEnrolled ||= isEnrolled(view, rank)
+    this.wasFullMember ||= isFullMember(view, rank)
     this.lastView = view
     this.#entered.set(lineage, { id, incarnation: view.members[rank].incarnation })
   }

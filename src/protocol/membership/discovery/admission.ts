@@ -98,7 +98,7 @@ function unreachedIn({ unreached }: tutti.Join.$Properties, { members }: AgreedV
  */
 export class Admission {
   readonly invitations = new Invitations()
-  readonly #namesakes: Namesakes
+  readonly #nameConflicts: NameConflicts
   readonly #send: MembershipEffects['send']
   readonly #options: MembershipOptions
   /** By other lineage: when a member of it was last invited. */
@@ -117,7 +117,7 @@ export class Admission {
   constructor(send: MembershipEffects['send'], options: MembershipOptions) {
     this.#send = send
     this.#options = options
-    this.#namesakes = new Namesakes(options.random)
+    this.#nameConflicts = new NameConflicts(options.random)
   }
 
   onJoin(join: tutti.Join.$Properties, from: Endpoint, installed: InstalledView, nowMs: number): void {
@@ -140,12 +140,12 @@ export class Admission {
     }
     if (this.#isReplayed(claimed, from)) return
     const profile = decodeProfile(join.profile)
-    const namesake = view.members.findIndex(
+    const sameNameRank = view.members.findIndex(
       peer => peer.name === name || (peer.seat !== undefined && peer.seat === profile.seat),
     )
     // The process of that member may have restarted. All members probe it, so that enough of them can confirm that it
     // is gone.
-    if (namesake >= 0) installed.detector.verify(namesake, nowMs)
+    if (sameNameRank >= 0) installed.detector.verify(sameNameRank, nowMs)
     const packetBytes = Math.min(view.packetBytes, claimed.packetBytes)
     if ((join.padding?.length ?? 0) * AMPLIFICATION_MAX < packetBytes) return
     // The coordinator may run a release that does not search its log, so any member that finds such changes refuses.
@@ -183,14 +183,14 @@ export class Admission {
       if (lineage !== null) evictOldest(this.formerMembers.add(incarnation), MEMBERS_MAX)
       return this.#sendWait(incarnation, from, 'members', [])
     }
-    if (namesake === installed.rank) return this.#refuseName(name, view.members[namesake], incarnation, from)
-    if (namesake >= 0 && !installed.detector.suspects.has(namesake)) {
-      this.#sendWait(incarnation, from, 'name', [view.members[namesake].name])
-      return installed.probe(namesake, this.#namesakes.probe(namesake, name, incarnation, from))
+    if (sameNameRank === installed.rank) return this.#refuseName(name, view.members[sameNameRank], incarnation, from)
+    if (sameNameRank >= 0 && !installed.detector.suspects.has(sameNameRank)) {
+      this.#sendWait(incarnation, from, 'name', [view.members[sameNameRank].name])
+      return installed.probe(sameNameRank, this.#nameConflicts.probe(sameNameRank, name, incarnation, from))
     }
     // Only joins wait for a large message. Each member can leave only once, so the view then comes to rest.
     const senders = installed.streams.restarted.senders(nowMs)
-    const isReturning = lineage !== null || namesake >= 0 || join.origin?.length === 8
+    const isReturning = lineage !== null || sameNameRank >= 0 || join.origin?.length === 8
     if (senders.length > 0 && !isReturning && !isMissingServer(claimed, profile, view)) {
       const reason = hasFeature(profile, MESSAGE_WAITS) ? 'large-message' : 'view-change'
       return this.#sendWait(incarnation, from, reason, senders)
@@ -238,8 +238,8 @@ export class Admission {
 
   /** A process answered a probe of a member's endpoint. */
   onAlive({ nonce, incarnation, view }: tutti.Alive.$Properties, installed: InstalledView, nowMs: number): void {
-    const namesake = this.#namesakes.take(nonce ?? 0)
-    const rank = namesake?.rank ?? nonce ?? 0
+    const conflict = this.#nameConflicts.take(nonce ?? 0)
+    const rank = conflict?.rank ?? nonce ?? 0
     const member = installed.view.members[rank]
     if (member === undefined) return
     // Another process uses the member's endpoint, so the member is gone.
@@ -249,7 +249,7 @@ export class Admission {
     if (view === installed.view.tag) installed.detector.onProbeAnswered(rank, nowMs)
     else if (view && member.voter && !this.#options.decisions.knows(view))
       this.#options.sightings.note('voter elsewhere', nowMs)
-    if (namesake !== undefined) this.#refuseName(namesake.name, member, namesake.incarnation, namesake.from)
+    if (conflict !== undefined) this.#refuseName(conflict.name, member, conflict.incarnation, conflict.from)
   }
 
   /** Resends the decision to a joiner that is in the view already, but has not learnt that. */
@@ -330,7 +330,7 @@ const ENDPOINT_PROBES_MAX = 8
 /** Lower nonces are reserved for the failure detector's probes, which use the rank. */
 const NONCE_MIN = 65_536
 
-interface Namesake {
+interface NameConflict {
   /** Rank of the member with that name. */
   readonly rank: number
   readonly name: string
@@ -343,9 +343,9 @@ interface Namesake {
  * Joiners with the name of a member. A joiner is refused only if that member answers a probe that was sent after the
  * request.
  */
-class Namesakes {
+class NameConflicts {
   readonly #random: () => number
-  readonly #open = new Recent<number, Namesake>(PROBES_MAX)
+  readonly #open = new Recent<number, NameConflict>(PROBES_MAX)
   readonly #shares = new Shares(this.#open, ENDPOINT_PROBES_MAX)
 
   constructor(random: () => number) {
@@ -360,9 +360,9 @@ class Namesakes {
     return nonce
   }
 
-  take(nonce: number): Namesake | undefined {
-    const namesake = this.#open.get(nonce)
+  take(nonce: number): NameConflict | undefined {
+    const conflict = this.#open.get(nonce)
     this.#open.delete(nonce)
-    return namesake
+    return conflict
   }
 }

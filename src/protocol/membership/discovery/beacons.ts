@@ -9,7 +9,7 @@ import { tutti } from '../../../wire/generated/control.js'
 import { MEMBERS_MAX } from '../../../wire/limits.js'
 import { reformsOf } from '../../../wire/reforms.js'
 import { BEACON_MS_MAX, BEACON_MS_MIN, HASTENED_BEACON_MS } from '../../../wire/timing.js'
-import { isEnrolled } from '../../../wire/topology.js'
+import { isFullMember } from '../../../wire/topology.js'
 import { type AgreedView, lacksVoters, originOf } from '../../../wire/view-codec.js'
 import type { Merge } from '../agreement/requested-changes.js'
 import type { Meeting } from '../choice.js'
@@ -166,7 +166,7 @@ export class Beacons {
   #claimOf(installed: InstalledView): LineageClaim {
     const { view } = installed
     const forks = isProvisional(installed) ? PROVISIONAL_FORKS : view.forks
-    const voters = view.members.filter((_, rank) => isEnrolled(view, rank)).length
+    const voters = view.members.filter((_, rank) => isFullMember(view, rank)).length
     const claims = view.logged ? this.#claimsWithLogs(view) : this.#claimsWithoutLogs(view)
     const substance = { history: this.#history(installed), voters, logged: view.logged, ...claims }
     const { lineage, origin } = view

@@ -103,7 +103,7 @@ export class Discovery {
     this.#seen = options.sightings
     this.#deadlineMs = fromMs
     const { self, persisted, decisions, profile } = options
-    const mayStartOver = !decisions.wasEnrolled && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
+    const mayStartOver = !decisions.wasFullMember && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
     const log = (persisted?.index ?? 0) > 0 ? 'messages' : this.#hasEstablishedLog ? 'views' : 'nothing'
     if (profile.role === 'witness' && self.hasLog && profile.servers !== undefined)
       this.#witnesses = new WitnessFounding(self.incarnation, profile.servers)

@@ -5,7 +5,7 @@ import type { tutti } from '../../../wire/generated/control.js'
 import { decodeProfile, type Role } from '../../../wire/profile.js'
 import { decodeSeatId, holdsSeat } from '../../../wire/seats.js'
 import { SURVIVOR_LISTEN_MS } from '../../../wire/timing.js'
-import { isEnrolled } from '../../../wire/topology.js'
+import { isFullMember } from '../../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../../wire/view-codec.js'
 import type { Stranded } from '../choice.js'
 import type { ClosableStreams } from '../effects.js'
@@ -76,7 +76,7 @@ export class QuorumLoss {
 
   situation(nowMs: number): Stranded {
     const { view, self, role } = this.#context
-    const member = { isLogged: view.logged, isEnrolled: isEnrolled(view, self), neverVotes: role === 'non-voter' }
+    const member = { isLogged: view.logged, isFullMember: isFullMember(view, self), neverVotes: role === 'non-voter' }
     return { forMs: nowMs - this.quorumAtMs, isReady: this.#isReady(nowMs), forkDelayMs: this.#forkDelayMs, ...member }
   }
 
@@ -191,7 +191,7 @@ export class QuorumLoss {
   /** Whether this member could continue the group: it has the state, and may be the only voter. */
   get #isCandidate(): boolean {
     const { view, self, role, isLeaving } = this.#context
-    return this.#isStranded && role !== 'non-voter' && isEnrolled(view, self) && !isLeaving()
+    return this.#isStranded && role !== 'non-voter' && isFullMember(view, self) && !isLeaving()
   }
 
   get #missing(): number[] {

@@ -9,7 +9,7 @@ import { proves } from '../../../protocol/byzantine/checkpoint-proof.js'
 import { Ledger } from '../../../protocol/byzantine/ledger.js'
 import type { BackupHeader, Certified } from '../../../protocol/byzantine/messages.js'
 import { type AgreedSettings, FIRST_EPOCH, isSameList, Roster } from '../../../protocol/byzantine/roster.js'
-import { Notary } from '../../../protocol/byzantine/statements.js'
+import { StatementSigner } from '../../../protocol/byzantine/statements.js'
 import { concerns } from '../../../protocol/byzantine/succession.js'
 import type { Archive } from './archive.js'
 import { SnapshotHolders } from './snapshot-holders.js'
@@ -94,8 +94,8 @@ function flawOf(
   if (succession !== undefined && !concerns(succession, roster, position.lineage)) return 'ends another epoch'
   // The signatures of the restored group vouch for this batch.
   if (succession?.restoration !== undefined) return undefined
-  const notary = new Notary(roster, -1, roster.signatures, position.lineage)
-  return notary.certifies(decision, true) ? undefined : 'has no valid certificate'
+  const signing = new StatementSigner(roster, -1, roster.signatures, position.lineage)
+  return signing.certifies(decision, true) ? undefined : 'has no valid certificate'
 }
 
 export const altered = (source: string, how: string): TuttiError =>

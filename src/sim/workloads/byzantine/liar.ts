@@ -12,7 +12,7 @@ import {
 import { FrameReader, PacketWriter, UNIT_BYTES } from '../../../protocol/byzantine/packets.js'
 import { signStatus } from '../../../protocol/byzantine/peers.js'
 import { digestOf, epochOf, FIRST_EPOCH, publicKeysOf, type Roster } from '../../../protocol/byzantine/roster.js'
-import { batchDigest, Notary } from '../../../protocol/byzantine/statements.js'
+import { batchDigest, StatementSigner } from '../../../protocol/byzantine/statements.js'
 import { approvalText, listDigest } from '../../../protocol/byzantine/succession.js'
 import { Outbox } from '../../../protocol/contract/outbox.js'
 import { CONTROL, HEADER_BYTES, kindOf, OK, validateHeader } from '../../../wire/header.js'
@@ -113,8 +113,13 @@ export class Liar implements NetworkPort {
     })
   }
 
-  get notary(): Notary {
-    return new Notary(this.#roster, this.#roster.names.indexOf(this.#name), this.#roster.signatures, this.#lineage)
+  get signing(): StatementSigner {
+    return new StatementSigner(
+      this.#roster,
+      this.#roster.names.indexOf(this.#name),
+      this.#roster.signatures,
+      this.#lineage,
+    )
   }
 
   start(handler: NetworkHandler): void {
@@ -241,49 +246,49 @@ export class Liar implements NetworkPort {
 
   /** Forges a list in which a puppet takes the victim's place, approved by this member 2k + 1 times. */
   #usurpation(): Succession {
-    const { notary } = this
+    const { signing } = this
     const { digest, epoch, scope, settings, quorum } = this.#roster
     const puppet = publicKeysOf(this.#roster.signatures).encode('puppet', 'puppet')
     const members = this.#roster.members.map((each, rank) => (rank === this.victim ? { ...each, key: puppet } : each))
-    const signature = notary.sign(approvalText(scope, this.#lineage, listDigest(settings.group, members)))
-    const approvals = new Array(quorum).fill({ signer: notary.rank, signature })
+    const signature = signing.sign(approvalText(scope, this.#lineage, listDigest(settings.group, members)))
+    const approvals = new Array(quorum).fill({ signer: signing.rank, signature })
     return { roster: digest, epoch, lineage: this.#lineage, members, approvals }
   }
 
   /** The proposal, with that succession as its content. */
   #propose(proposal: Proposal, succession: Succession): ByzantineFrame {
-    const { notary } = this
+    const { signing } = this
     const batch = { ...proposal.batch, claims: [], succession }
     const vote = { ...proposal.vote, digest: batchDigest(batch) }
-    return { proposal: { ...proposal, batch, vote: { ...vote, signature: notary.sign(notary.voteText(vote)) } } }
+    return { proposal: { ...proposal, batch, vote: { ...vote, signature: signing.sign(signing.voteText(vote)) } } }
   }
 
   /** A validly signed proposal or vote for another batch. */
   #rival(frame: ByzantineFrame): ByzantineFrame {
-    const { notary } = this
+    const { signing } = this
     const { proposal } = frame
     const original = proposal?.vote ?? frame.vote
     if (!original) return frame
-    const batch = proposal && { ...proposal.batch, author: notary.rank, claims: proposal.batch.claims.slice(1) }
+    const batch = proposal && { ...proposal.batch, author: signing.rank, claims: proposal.batch.claims.slice(1) }
     const unsigned = { ...original, digest: batch ? batchDigest(batch) : digestOf(original.digest) }
-    const vote = { ...unsigned, signature: notary.sign(notary.voteText(unsigned)) }
+    const vote = { ...unsigned, signature: signing.sign(signing.voteText(unsigned)) }
     return batch ? { proposal: { ...proposal, batch, vote } } : { vote }
   }
 
   /** Evidence that the other members have not signed. */
   #forge(frame: ByzantineFrame): ByzantineFrame {
-    const { notary } = this
+    const { signing } = this
     const { claim, change } = frame
     if (claim) return { claim: { ...claim, sender: this.victim, number: claim.number + this.#random.below(3) } }
     if (change) {
       const locked = { ...change, locked: change.round }
-      return { change: { ...locked, signature: notary.sign(notary.changeText(locked)) } }
+      return { change: { ...locked, signature: signing.sign(signing.changeText(locked)) } }
     }
     const original = (frame.proposal ?? frame.decision)?.batch
     const batch = original && { ...original, claims: [] }
     const commitOf = (digest: string) => {
-      const text = notary.voteText({ isCommit: true, height: batch?.height ?? 9, round: 0, digest })
-      return { signer: notary.rank, text, signature: notary.sign(text) }
+      const text = signing.voteText({ isCommit: true, height: batch?.height ?? 9, round: 0, digest })
+      return { signer: signing.rank, text, signature: signing.sign(text) }
     }
     if (!batch) return { accusation: { member: this.victim, statements: ['x', 'y'].map(digestOf).map(commitOf) } }
     const votes = new Array(this.#roster.quorum).fill(commitOf(batchDigest(batch)))
