@@ -134,7 +134,7 @@ export class SuppressionExperiment {
 
   /** The end of a receiver's turn. */
   #turn(receiver: LossyReceiver): void {
-    receiver.nacks.due(this.#nowMs, (_, gaps) => {
+    receiver.nacks.tick(this.#nowMs, (_, gaps) => {
       this.#nacks++
       this.#arrivals.push({
         atMs: this.#nowMs + ONE_WAY_MS,
@@ -148,7 +148,7 @@ export class SuppressionExperiment {
   #nack(from: LossyReceiver, round: number, ranges: number[], nowMs: number): void {
     const sent = { released: 0, last: this.#last, has: () => true }
     this.#repair.onNack(SENDER, sent, 1 + this.#receivers.indexOf(from), round, ranges, nowMs)
-    this.#repair.due(nowMs, (_, seq, to) => {
+    this.#repair.tick(nowMs, (_, seq, to) => {
       const reached = to === null ? this.#receivers : [this.#receivers[to - 1]]
       this.#arrivals.push({ atMs: nowMs + ONE_WAY_MS, deliver: atMs => this.#repaired(reached, seq, atMs) })
     })

@@ -26,7 +26,7 @@ export class TimerHeap<Entry extends Timer> {
   }
 
   /** Up to `countMax` timers that have ended, in no particular order. */
-  due(nowMs: number, countMax = Number.POSITIVE_INFINITY): Entry[] {
+  expired(nowMs: number, countMax = Number.POSITIVE_INFINITY): Entry[] {
     const due: Entry[] = []
     const visit = (timer: Entry | undefined): void => {
       if (timer !== undefined && timer.dueMs <= nowMs && due.length < countMax) due.push(timer)

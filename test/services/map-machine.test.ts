@@ -94,8 +94,8 @@ test('the timers that are due are those of a plain list', { tags: 'slow' }, () =
       timers.add({ id, key: '', ttlMs: 0, untilMs: 0, dueMs, heapIndex: 0 })
     }
     const due = [...list].filter(([, dueMs]) => dueMs <= nowMs).sort((a, b) => a[1] - b[1] || a[0] - b[0])
-    expect(timers.due(nowMs, 100)).toEqual(due.map(([id]) => id))
-    expect(timers.due(nowMs, 3)).toHaveLength(Math.min(3, due.length))
+    expect(timers.expired(nowMs, 100)).toEqual(due.map(([id]) => id))
+    expect(timers.expired(nowMs, 3)).toHaveLength(Math.min(3, due.length))
     expect(timers.firstDueMs).toBe(Math.min(...list.values()))
   })
   fc.assert(property, { seed: 1 })

@@ -40,10 +40,10 @@ export class NodeClock implements ClockPort {
   #start(): void {
     clearTimeout(this.#timer)
     this.#timerAtMs = this.#atMs
-    this.#timer = setTimeout(this.#due, delayMs(this.#atMs - performance.now()))
+    this.#timer = setTimeout(this.#tick, delayMs(this.#atMs - performance.now()))
   }
 
-  readonly #due = (): void => {
+  readonly #tick = (): void => {
     this.#timer = undefined
     this.#timerAtMs = Number.POSITIVE_INFINITY
     const fire = this.#fire
@@ -59,7 +59,7 @@ export class NodeClock implements ClockPort {
   }
 }
 
-/** A valid delay for setTimeout: 1 to 2^31 - 1 ms. After a longer wait, `#due` starts the timer again. */
+/** A valid delay for setTimeout: 1 to 2^31 - 1 ms. After a longer wait, `#tick` starts the timer again. */
 function delayMs(wanted: number): number {
   // A timer that fires early wakes the process twice. In a long wait, one more millisecond is the lesser cost.
   return Math.min(Math.max(Math.ceil(wanted) + (wanted >= LONG_WAIT_MS ? 1 : 0), 1), 0x7fffffff)

@@ -268,8 +268,8 @@ export class Agreement {
     const { isActive } = this.#consensus
     const { oldest } = this.#pool
     if (!this.isOpen) return
-    if (this.#resend.poll(isActive, nowMs)) this.#consensus.resend()
-    const isRelayDue = this.#relay.poll(oldest !== undefined, nowMs)
+    if (this.#resend.pollResend(isActive, nowMs)) this.#consensus.resend()
+    const isRelayDue = this.#relay.pollResend(oldest !== undefined, nowMs)
     if (isRelayDue && nowMs - oldest!.sinceMs >= RELAY_SHARE * roundTimeoutMs)
       this.#host.send(null, { claim: oldest!.claim })
     const isWaiting = isActive || oldest !== undefined || this.#host.approvals.certified !== undefined

@@ -80,7 +80,7 @@ export class CatchUp {
     const ahead = peers.filter(peer => peer.height > height)
     const isNeeded = !this.decisions.has(height) && (isWaiting || ahead.length > 0)
     const isBehind = ahead.length > faultsMax
-    const isDue = this.timer.poll(isNeeded, nowMs) || (isNeeded && isBehind && this.#wasAnswered)
+    const isDue = this.timer.pollResend(isNeeded, nowMs) || (isNeeded && isBehind && this.#wasAnswered)
     if (!this.decisions.has(height)) this.#wasAnswered = false
     if (!isDue) return undefined
     const peer = nextAfter(isBehind ? ahead : peers, this.#asked)

@@ -135,7 +135,7 @@ export class Download {
     this.#turnEndMs ??= nowMs + this.#turnMs
     let isInterrupted = false
     if (this.#answer !== 'ended') {
-      if (!this.timer.poll(true, nowMs)) return null
+      if (!this.timer.pollResend(true, nowMs)) return null
       const isStreaming = this.#received - this.#receivedAtTimeout >= STREAMING_UNITS
       isInterrupted = this.#answer === 'arriving'
       this.#receivedAtTimeout = this.#received

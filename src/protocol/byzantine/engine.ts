@@ -841,7 +841,7 @@ export class ByzantineEngine implements MemberEngine {
 
   #repair(reachable: readonly ByzantinePeer[]): void {
     const { open, timer } = this.#blockSender
-    if (timer.poll(open !== null && !open.isVoid && this.#epoch.agreement.isOpen, this.#nowMs))
+    if (timer.pollResend(open !== null && !open.isVoid && this.#epoch.agreement.isOpen, this.#nowMs))
       this.#send(null, { claim: open!.claim })
     this.#epoch.provider.expire(this.#nowMs)
     this.#epoch.agreement.repair(reachable, this.#nowMs)

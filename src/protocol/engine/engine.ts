@@ -442,7 +442,7 @@ export class Engine {
     this.#nowMs = nowMs
     this.#eventLoop.beginTurn(nowMs)
     this.#tryLeave(nowMs)
-    if (!this.#isClosed) this.#membership.due(nowMs)
+    if (!this.#isClosed) this.#membership.tick(nowMs)
     if (this.#isClosed || this.#membership.isListening) return
     this.#bulkStreams.endTurn()
     const current = this.#current
@@ -591,7 +591,7 @@ export class Engine {
 
   #tryLeave(nowMs: number): void {
     const membership = this.#membership
-    const step = this.#departure.due(membership.isLeaving, isGiving => this.#isHeld(isGiving), nowMs)
+    const step = this.#departure.pollStep(membership.isLeaving, isGiving => this.#isHeld(isGiving), nowMs)
     if (step === 'leave') membership.leave(nowMs, this.#departure.ballotByMs)
     else if (step === 'give up') {
       const reason =

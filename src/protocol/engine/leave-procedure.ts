@@ -45,7 +45,11 @@ export class LeaveProcedure {
   }
 
   /** The next step. @param isHeld  whether accepted messages are not sent yet */
-  due(isUnderWay: boolean, isHeld: (isProviding: boolean) => boolean, nowMs: number): 'wait' | 'leave' | 'give up' {
+  pollStep(
+    isUnderWay: boolean,
+    isHeld: (isProviding: boolean) => boolean,
+    nowMs: number,
+  ): 'wait' | 'leave' | 'give up' {
     if (this.#atMs === Number.POSITIVE_INFINITY) return 'wait'
     const overdueMs = nowMs - this.#atMs - LEAVE_MS_MAX
     // After a pause the answers of the other members may still be unread. If this member gave up now, they would wait

@@ -174,12 +174,12 @@ export class InstalledView {
     this.#wishes = new ResendTimer(wishAtMs, WISH_MS_MIN, WISH_MS_MAX)
   }
 
-  /** When `probeSilent` or `due` has to run. */
+  /** When `probeSilent` or `tick` has to run. */
   get detectorDeadlineMs(): number {
     return this.#suspicions.deadlineMs
   }
 
-  /** When `due` has to run. */
+  /** When `tick` has to run. */
   get deadlineMs(): number {
     return Math.min(
       this.#agreement.deadlineMs,
@@ -471,16 +471,16 @@ export class InstalledView {
     this.detector.resumedAtMs = nowMs
   }
 
-  due(nowMs: number): void {
-    this.#suspicions.due(nowMs, this.#probe)
+  tick(nowMs: number): void {
+    this.#suspicions.tick(nowMs, this.#probe)
     if (nowMs >= this.#wishes.atMs) this.#sendWish(nowMs)
-    if (this.#announcements.due(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)
+    if (this.#announcements.pollSend(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)
     if (this.hasQuorum) this.quorumLoss.quorumAtMs = nowMs
     else this.#graceUntilMs = nowMs + GRACE_MS
     if (this.quorumLoss.mayContinueWithCertainty(nowMs)) this.#agreeAmongSurvivors(nowMs)
     else this.#agree(nowMs)
     this.#noteClosing(nowMs)
-    this.leases.due(nowMs)
+    this.leases.tick(nowMs)
   }
 
   /** Whether the view is in its steady state: nobody is suspected, and no view change has begun. */
@@ -488,11 +488,11 @@ export class InstalledView {
     return !this.#isWaking && !this.#agreement.isClosing && this.#suspicions.isSteady
   }
 
-  /** Probes silent members. The last turn must have left the view steady. Returns false if `due` must follow. */
+  /** Probes silent members. The last turn must have left the view steady. Returns false if `tick` must follow. */
   probeSilent(nowMs: number): boolean {
     if (this.#isWaking || this.#rollCall.missing.length > 0) return false
     if (this.#suspicions.isDue(nowMs)) {
-      this.#suspicions.due(nowMs, this.#probe)
+      this.#suspicions.tick(nowMs, this.#probe)
       if (!this.#suspicions.isSteady) return false
     }
     this.quorumLoss.quorumAtMs = nowMs
@@ -507,7 +507,7 @@ export class InstalledView {
       this.#beginAtMs = Number.POSITIVE_INFINITY
       this.#agreement.begin(nowMs)
     }
-    this.#agreement.due(nowMs, excluded, nowMs >= this.#graceUntilMs)
+    this.#agreement.tick(nowMs, excluded, nowMs >= this.#graceUntilMs)
   }
 
   /** Runs a ballot among the survivors. They all report a lost quorum, which here is no reason to exclude them. */
@@ -516,7 +516,7 @@ export class InstalledView {
     const survivors = this.#voters.filter(rank => !suspects.has(rank))
     this.#beginAtMs = Number.POSITIVE_INFINITY
     if (!this.#agreement.isProposingTo(survivors)) this.#agreement.begin(nowMs, electorateOfVoters(survivors))
-    this.#agreement.due(nowMs, suspects, true)
+    this.#agreement.tick(nowMs, suspects, true)
   }
 
   /**
@@ -597,7 +597,7 @@ export class InstalledView {
     if (excluded.size > 0) return nowMs
     const dueAtMs = this.#changes.dueAtMs(nowMs)
     const { latestMs } = this.#changes
-    if (nowMs < dueAtMs || nowMs >= latestMs || this.#rollCall.due(nowMs)) return dueAtMs
+    if (nowMs < dueAtMs || nowMs >= latestMs || this.#rollCall.pollAnswers(nowMs)) return dueAtMs
     return Math.min(this.#rollCall.deadlineMs, latestMs)
   }
 
@@ -614,7 +614,7 @@ export class InstalledView {
     // received.
     else if (coordinator !== undefined && isRepeated) this.#sendToCore({ wish })
     else if (coordinator !== undefined) this.#effects.send(coordinator, { wish })
-    this.#wishes.due(nowMs, this.streams.roundTrip.typicalMs)
+    this.#wishes.pollSend(nowMs, this.streams.roundTrip.typicalMs)
   }
 
   #announce(nowMs: number): void {

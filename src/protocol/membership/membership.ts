@@ -259,18 +259,18 @@ export class Membership {
     return true
   }
 
-  due(nowMs: number): void {
+  tick(nowMs: number): void {
     if (this.#phase.is === 'gone') return
     if (this.#phase.is === 'listening') return this.#listen(this.#phase.founder, nowMs)
     this.#notePause(nowMs)
     // Only a new incarnation can continue.
     if (this.installed?.streams.isBroken) return this.#onExcluded(null, null, nowMs)
-    if (this.#discovery?.due(nowMs)) this.#foundOrClose(this.#discovery, nowMs)
+    if (this.#discovery?.pollFounding(nowMs)) this.#foundOrClose(this.#discovery, nowMs)
     if (this.#phase.is === 'closing') this.#finish(this.#phase, nowMs)
-    else if (this.#phase.is === 'in view') this.#dueInView(this.#phase.installed, nowMs)
+    else if (this.#phase.is === 'in view') this.#tickInView(this.#phase.installed, nowMs)
     const { installed } = this
-    if (installed !== null) this.#moves.due(installed, nowMs)
-    const mayGo = this.#relay.due(installed, nowMs)
+    if (installed !== null) this.#moves.tick(installed, nowMs)
+    const mayGo = this.#relay.pollExit(installed, nowMs)
     if (installed !== null && this.#beacons.isDue(nowMs)) this.#beacons.send(installed, nowMs)
     if (mayGo || (this.#phase.is === 'discovering' && nowMs >= this.#phase.giveUpAtMs)) this.#close()
     // The last member needs no decision to leave.
@@ -298,15 +298,15 @@ export class Membership {
     if (at !== undefined) this.#effects.warn({ type: 'overlooked', at, outcome })
   }
 
-  /** Runs only the failure detector. Returns false if the caller must also call `due`, for example to send a beacon. */
+  /** Runs only the failure detector. Returns false if the caller must also call `tick`, for example to send a beacon. */
   endShortTurn(nowMs: number): boolean {
     if (nowMs >= this.#beacons.earliestMs) return false
     this.#notePause(nowMs)
     return this.#phase.is === 'in view' && this.#phase.installed.probeSilent(nowMs)
   }
 
-  #dueInView(installed: InstalledView, nowMs: number): void {
-    installed.due(nowMs)
+  #tickInView(installed: InstalledView, nowMs: number): void {
+    installed.tick(nowMs)
     if (this.#phase.is !== 'in view' || this.#phase.installed !== installed) return
     if (installed.mustDropOut(nowMs)) return this.#onExcluded(null, null, nowMs)
     if (installed.hasQuorum) return

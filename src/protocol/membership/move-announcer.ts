@@ -39,8 +39,8 @@ export class MoveAnnouncer {
     else this.#timer.stop()
   }
 
-  due({ view, rank, streams }: InstalledView, nowMs: number): void {
-    if (!this.#timer.due(nowMs, streams.roundTrip.typicalMs)) return
+  tick({ view, rank, streams }: InstalledView, nowMs: number): void {
+    if (!this.#timer.pollSend(nowMs, streams.roundTrip.typicalMs)) return
     // Members of this host that have yet to move get no multicast from the new interface, and find the old port closed.
     const { address } = view.members[rank].endpoint
     const neighbours = streams.contacts.endpoints.filter((each, other) => other !== rank && each.address === address)

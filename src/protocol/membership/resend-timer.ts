@@ -27,14 +27,14 @@ export class ResendTimer {
   /** A new frame has just been sent. */
   onSent(nowMs: number): void {
     this.restart(nowMs)
-    this.due(nowMs)
+    this.pollSend(nowMs)
   }
 
   /** For a frame that was first sent elsewhere: runs the timer while `isNeeded`, and returns whether to resend now. */
-  poll(isNeeded: boolean, nowMs: number): boolean {
+  pollResend(isNeeded: boolean, nowMs: number): boolean {
     if (!isNeeded) this.stop()
     else if (this.atMs === Number.POSITIVE_INFINITY) this.onSent(nowMs)
-    return this.due(nowMs)
+    return this.pollSend(nowMs)
   }
 
   stop(): void {
@@ -42,7 +42,7 @@ export class ResendTimer {
   }
 
   /** Whether to send now. @param roundTripMs  stretches the intervals on a long path */
-  due(nowMs: number, roundTripMs = 0): boolean {
+  pollSend(nowMs: number, roundTripMs = 0): boolean {
     if (nowMs < this.atMs) return false
     const stretch = Math.max(1, (ROUND_TRIPS * roundTripMs) / this.#minMs)
     this.atMs = nowMs + Math.min(stretch * this.intervalMs, this.#maxMs)

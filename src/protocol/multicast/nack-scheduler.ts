@@ -67,7 +67,7 @@ export type NackEmit = (rank: number, gaps: Gap[]) => void
  * the sender which packets must not share a parity packet.
  */
 export class NackScheduler {
-  /** When the caller must call `due`. */
+  /** When the caller must call `tick`. */
   deadlineMs = Number.POSITIVE_INFINITY
   readonly #timing: NackTiming
   readonly #rangesMax: number
@@ -164,7 +164,7 @@ export class NackScheduler {
   }
 
   /** Sends the NACKs that are due. Called at the end of every turn, and at `deadlineMs`. */
-  due(nowMs: number, emit: NackEmit): void {
+  tick(nowMs: number, emit: NackEmit): void {
     if (nowMs < this.deadlineMs) return
     const timing = this.#timing
     let wasWaiting = false

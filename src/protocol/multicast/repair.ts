@@ -80,7 +80,7 @@ const keyOf = (rank: number, seq: number): number => rank * 2 ** 32 + seq
  * - Each requester has a budget, because a NACK of 50 bytes can request megabytes.
  */
 export class Repair {
-  /** When the caller must call `due`. */
+  /** When the caller must call `tick`. */
   deadlineMs = Number.POSITIVE_INFINITY
   /** The estimated transit time of a repair, or 0. A NACK within this time does not show that the repair was lost. */
   queuedMs = 0
@@ -229,7 +229,7 @@ export class Repair {
    * Emits the repairs that are due. Called at the end of every turn, and at `deadlineMs`.
    * @param admitsAtMs  when the throttle admits the next repair
    */
-  due(nowMs: number, emit: RepairEmit, admitsAtMs = (): number => nowMs): void {
+  tick(nowMs: number, emit: RepairEmit, admitsAtMs = (): number => nowMs): void {
     if (nowMs < this.deadlineMs) return
     this.deadlineMs = Number.POSITIVE_INFINITY
     for (const [key, answer] of this.#pending) {

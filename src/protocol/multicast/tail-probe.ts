@@ -51,7 +51,7 @@ export class TailProbe {
   }
 
   /** Whether to send a tail probe now. */
-  due(nowMs: number, roundTripMs: number): boolean {
+  pollSend(nowMs: number, roundTripMs: number): boolean {
     if (nowMs < this.deadlineMs) return false
     if (this.#stepMs >= FIRST_PROBE_MS) this.count++
     this.#stepMs = Math.min(Math.max(2 * this.#stepMs, roundTripMs), STATUS_MS)

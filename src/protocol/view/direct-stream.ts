@@ -238,7 +238,7 @@ export class DirectStream {
     }
     const tripMs = this.#environment.roundTrip().toMs(this.#peerRank)
     this.#recovery.roundTrip.adopt(PEER, tripMs)
-    this.#recovery.due(nowMs)
+    this.#recovery.tick(nowMs)
     out.throttle.endTurn(nowMs)
     if (this.#isRequested) bulkStreams.markActive(this.inTag, nowMs)
     if (this.#isRequested || incoming.isReportDue) {
@@ -248,7 +248,7 @@ export class DirectStream {
       incoming.onReportSent()
       this.#isRequested = false
     }
-    if (this.#tailProbe.due(nowMs, tripMs)) {
+    if (this.#tailProbe.pollSend(nowMs, tripMs)) {
       // A direct stream has no periodic status, so only the tail probe replaces a lost report until everything is
       // consumed.
       if (out.consumed.min === out.window.last && !out.isFlowHeld) this.#tailProbe.stop()

@@ -137,7 +137,7 @@ export class LossRecovery {
   }
 
   /** Sends the NACKs and repairs that are due. Called at the end of every turn, and at `deadlineMs`. */
-  due(nowMs: number): void {
+  tick(nowMs: number): void {
     if (nowMs >= this.#nacks.deadlineMs) this.#request(nowMs)
     if (this.#hold.packetMs > 0 && !this.#options.mayHold!()) {
       this.#hold.packetMs = 0
@@ -156,7 +156,7 @@ export class LossRecovery {
       this.#resend(origin, seq, to, round)
       if (round > 0 && !throttle.isBandwidthLimited) again.push(() => this.#resend(origin, seq, to, round))
     }
-    this.#repair.due(nowMs, emit, admitsAtMs)
+    this.#repair.tick(nowMs, emit, admitsAtMs)
     // A packet that was lost twice delays everything behind it, in total order the messages of all senders. A second
     // copy of these few packets costs little, and only a tenth as many are requested again.
     for (const resend of again) if (admitsAtMs() <= nowMs) resend()
@@ -177,7 +177,7 @@ export class LossRecovery {
 
   #request(nowMs: number): void {
     const toAll: tutti.Gap.$Properties[] = []
-    this.#nacks.due(nowMs, (rank, gaps) => {
+    this.#nacks.tick(nowMs, (rank, gaps) => {
       const toSender: tutti.Gap.$Properties[] = []
       for (const { round, ranges } of gaps) {
         // If NACKs do not suppress each other, the first ones concern the sender alone.

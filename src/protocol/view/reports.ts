@@ -158,7 +158,7 @@ export class Reports implements Feedback {
   #report(nowMs: number): void {
     const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
     const safe = this.#safe
-    const isSafeReport = safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
+    const isSafeReport = safe.pollReport(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
     if (isSafeReport && !safe.asks) this.#aggregator?.report()
     const isSafeDue = isSafeReport && (safe.asks || !(this.#isPiggybacked || this.#aggregator))
     delivery.onSafeReported()

@@ -35,7 +35,7 @@ export class SafeReports {
   }
 
   /** Whether to report now. @param hasNews  a safe message has arrived  @param isWaiting  a safe message waits here */
-  due(hasNews: boolean, isWaiting: boolean, nowMs: number): boolean {
+  pollReport(hasNews: boolean, isWaiting: boolean, nowMs: number): boolean {
     // A request that follows a report closely has probably crossed it. Without this, n requests cause n² reports.
     const answers = this.isRequested && nowMs - this.#reportedAtMs >= this.#intervalMs / 2
     this.isRequested = false

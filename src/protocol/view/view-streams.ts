@@ -438,12 +438,12 @@ export class ViewStreams {
       this.#commits?.endTurn(nowMs)
       this.#lags?.endTurn(nowMs)
     }
-    this.recovery.due(nowMs)
+    this.recovery.tick(nowMs)
     out.throttle.endTurn(nowMs)
     const limiting = out.throttle.congestion?.limiting?.endTurn(nowMs)
     // Without the newest packets, which would seem lost if this frame overtook them.
     if (limiting) this.#environment.control(null, this, { announce: { last: out.received.min, limiting } })
-    if (this.#tailProbe.due(nowMs, this.roundTrip.typicalMs)) {
+    if (this.#tailProbe.pollSend(nowMs, this.roundTrip.typicalMs)) {
       if (out.received.min === out.window.last && !out.isHeld) this.#tailProbe.stop()
       else if (this.#needsProbe(nowMs)) this.#feedback.probeTail(nowMs)
     }

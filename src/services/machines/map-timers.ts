@@ -45,8 +45,8 @@ export class Timers {
   }
 
   /** The ids of up to `countMax` timers that have ended, in the order of their ends. */
-  due(nowMs: number, countMax: number): number[] {
-    const due = this.#heap.due(nowMs, countMax)
+  expired(nowMs: number, countMax: number): number[] {
+    const due = this.#heap.expired(nowMs, countMax)
     return due.sort((a, b) => a.dueMs - b.dueMs || a.id - b.id).map(({ id }) => id)
   }
 }

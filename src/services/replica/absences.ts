@@ -31,7 +31,7 @@ export class Absences {
     this.#sinceMs.clear()
   }
 
-  /** Whether all these holders have been absent for `ms`. If not, `due` is called later. */
+  /** Whether all these holders have been absent for `ms`. If not, `onDue` is called later. */
   areLong(holders: readonly Holder[], ms = ABSENCE_MS): boolean {
     const { clock, driver } = this.#context
     const atMs = Math.max(...holders.map(({ process }) => this.#sinceMs.get(process)!)) + ms

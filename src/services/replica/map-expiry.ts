@@ -69,7 +69,7 @@ export class MapExpiry {
   /** Returns how long to wait before the next attempt. */
   async #expire(nowMs: number): Promise<number> {
     while (!this.#isOver && this.#context.reachesQuorum) {
-      const expire = this.#map.timers().due(nowMs, this.#batchMax)
+      const expire = this.#map.timers().expired(nowMs, this.#batchMax)
       if (expire.length === 0) break
       try {
         // Conditional: in another copy, these ids may belong to other timers.

@@ -10,7 +10,7 @@ function sender() {
   const request = (requester: number, round: number, nowMs: number) => {
     let repairs = 0
     repair.onNack(0, source, requester, round, [source.released + 1, WINDOW], nowMs)
-    repair.due(nowMs, () => repairs++)
+    repair.tick(nowMs, () => repairs++)
     return repairs
   }
   return { source, request }

@@ -52,7 +52,7 @@ function newModel(voterCount: number, quorumMin: number, tenureMs: number) {
 
   function step(stamp: number, delayMs: () => number): void {
     for (const { self, extensions, isFollower } of members) {
-      if (!isFollower && !extensions.due(stamp)) continue
+      if (!isFollower && !extensions.pollRequest(stamp)) continue
       for (const voter of voters.filter(rank => rank !== self)) {
         const answer = (nowMs: number) => {
           if (!members[voter].extensions.isOpen) return

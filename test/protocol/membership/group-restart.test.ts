@@ -40,7 +40,7 @@ function restart(logs: Record<string, LogEntry[]>, forged: Revive[] = []): Agree
     for (const { self, groupRestart, sent } of members) {
       for (const message of [...forged.splice(0), ...sent.splice(0)])
         for (const to of members) to.groupRestart.onRevive(message, self.endpoint, nowMs)
-      const founded = groupRestart.due(nowMs)
+      const founded = groupRestart.pollRestart(nowMs)
       if (founded !== null) return founded
     }
   }

@@ -135,10 +135,10 @@ test('a server that has pledged neither begins nor promises a restart until the 
   }
   const [b, d, e] = [start('b', 1_000), start('d', 0), start('e', 0)]
   for (const { restart, sent } of [d, e]) {
-    restart.due(0)
+    restart.pollRestart(0)
     b.restart.onRevive(sent[0], peerOf('d2').endpoint, 5_000)
   }
-  for (const nowMs of [5_000, 5_200]) b.restart.due(nowMs)
+  for (const nowMs of [5_000, 5_200]) b.restart.pollRestart(nowMs)
   expect(b.sent.splice(0).map(({ step }) => step)).toEqual(Array(2).fill(tutti.Revive.Step.STANDING))
   const prepare = { ...d.sent[0], step: tutti.Revive.Step.PREPARE, ballot: ballotOf(1, 1) }
   b.restart.onRevive(prepare, peerOf('d2').endpoint, 5_399)

@@ -25,9 +25,9 @@ beforeEach(() => {
 })
 
 /** The packets that are resent now, as `rank:seq>to`. */
-function due(nowMs: number, from = repair): string[] {
+function tick(nowMs: number, from = repair): string[] {
   const sent: string[] = []
-  from.due(nowMs, (rank, seq, to) => sent.push(`${rank}:${seq}>${to ?? 'all'}`))
+  from.tick(nowMs, (rank, seq, to) => sent.push(`${rank}:${seq}>${to ?? 'all'}`))
   return sent
 }
 
@@ -35,81 +35,81 @@ test('the sender resends packets at the end of the turn, by unicast if one membe
   expect(repair.deadlineMs).toBe(Number.POSITIVE_INFINITY)
   repair.onNack(SELF, window, B, 0, [5, 2, 9, 1], 100)
   expect(repair.deadlineMs).toBeLessThanOrEqual(100)
-  expect(due(100)).toEqual(['0:5>2', '0:6>2', '0:9>2'])
+  expect(tick(100)).toEqual(['0:5>2', '0:6>2', '0:9>2'])
   expect(repair.deadlineMs).toBe(Number.POSITIVE_INFINITY)
-  expect(due(101)).toEqual([])
+  expect(tick(101)).toEqual([])
 })
 
 test('a packet that several members miss is multicast once; a packet that one member misses is unicast', () => {
   repair.onNack(SELF, window, B, 0, [5, 2], 100)
   repair.onNack(SELF, window, C, 0, [6, 2], 100)
-  expect(due(100)).toEqual(['0:5>2', '0:6>all', '0:7>3'])
+  expect(tick(100)).toEqual(['0:5>2', '0:6>all', '0:7>3'])
 })
 
 test('a stand-in resends without a wait, also what was requested before it knew its part', () => {
   repair.onNack(B, window, C, 2, [5, 1], 100)
   repair.onNack(C, window, B, 2, [9, 1], 100)
-  expect(due(100)).toEqual([])
+  expect(tick(100)).toEqual([])
   repair.standIn([B])
-  expect(due(101)).toEqual([`${B}:5>all`])
+  expect(tick(101)).toEqual([`${B}:5>all`])
   repair.onNack(B, window, C, 2, [6, 1], 102)
-  expect(due(102)).toEqual([`${B}:6>all`])
+  expect(tick(102)).toEqual([`${B}:6>all`])
 })
 
 test('two equal requests in one turn count as one', () => {
   repair.onNack(SELF, window, B, 0, [5, 1], 100)
   repair.onNack(SELF, window, B, 0, [5, 1], 100)
-  expect(due(100)).toEqual(['0:5>2'])
+  expect(tick(100)).toEqual(['0:5>2'])
 })
 
 test('if members suppress their NACKs, one request stands for many, so the repair is multicast', () => {
   const large = new Repair(SELF, { ...timing, suppresses: true })
   large.onNack(SELF, window, B, 0, [5, 1], 100)
-  expect(due(100, large)).toEqual(['0:5>all'])
+  expect(tick(100, large)).toEqual(['0:5>all'])
 })
 
 test('from the third round on all members receive a NACK and may suppress theirs, so the repair is multicast', () => {
   repair.onNack(SELF, window, B, 1, [5, 1], 100)
-  expect(due(100)).toEqual(['0:5>2'])
+  expect(tick(100)).toEqual(['0:5>2'])
   repair.onNack(SELF, window, B, 2, [5, 1], 130)
-  expect(due(130)).toEqual(['0:5>all'])
+  expect(tick(130)).toEqual(['0:5>all'])
 })
 
 test('a repeated request is ignored for a round trip after the repair', () => {
   repair.onNack(SELF, window, B, 0, [5, 1], 100)
-  expect(due(100)).toEqual(['0:5>2'])
+  expect(tick(100)).toEqual(['0:5>2'])
   repair.onNack(SELF, window, B, 0, [5, 1], 109.9)
-  expect(due(109.9)).toEqual([])
+  expect(tick(109.9)).toEqual([])
   repair.onNack(SELF, window, B, 0, [5, 1], 110)
-  expect(due(110)).toEqual(['0:5>2'])
+  expect(tick(110)).toEqual(['0:5>2'])
 })
 
 test('a request of a higher round means that the repair was lost, and is answered at once', () => {
   repair.onNack(SELF, window, B, 0, [5, 1], 100)
-  expect(due(100)).toEqual(['0:5>2'])
+  expect(tick(100)).toEqual(['0:5>2'])
   repair.onNack(SELF, window, B, 1, [5, 1], 104)
-  expect(due(104)).toEqual(['0:5>2'])
+  expect(tick(104)).toEqual(['0:5>2'])
   repair.onNack(SELF, window, B, 1, [5, 1], 105)
-  expect(due(105)).toEqual([])
+  expect(tick(105)).toEqual([])
 })
 
 test('a second member that requests a packet shortly after the first gets it by multicast, which also serves a third', () => {
   repair.onNack(SELF, window, B, 0, [5, 1], 100)
-  expect(due(100)).toEqual(['0:5>2'])
+  expect(tick(100)).toEqual(['0:5>2'])
   repair.onNack(SELF, window, C, 0, [5, 1], 101)
-  expect(due(101)).toEqual(['0:5>all'])
+  expect(tick(101)).toEqual(['0:5>all'])
   repair.onNack(SELF, window, OTHER, 0, [5, 1], 102)
-  expect(due(102)).toEqual([])
+  expect(tick(102)).toEqual([])
 })
 
 test('a repair has the highest round of its requests', () => {
   repair.onNack(SELF, window, B, 0, [5, 1], 100)
   repair.onNack(SELF, window, C, 1, [5, 1], 100)
-  expect(due(100)).toEqual(['0:5>all'])
+  expect(tick(100)).toEqual(['0:5>all'])
   repair.onNack(SELF, window, C, 1, [5, 1], 101)
-  expect(due(101)).toEqual([])
+  expect(tick(101)).toEqual([])
   repair.onNack(SELF, window, C, 2, [5, 1], 102)
-  expect(due(102)).toEqual(['0:5>all'])
+  expect(tick(102)).toEqual(['0:5>all'])
 })
 
 test('for two rounds only its sender resends a packet; then any member that holds it does, after a random wait', () => {
@@ -118,19 +118,19 @@ test('for two rounds only its sender resends a packet; then any member that hold
   expect(repair.deadlineMs).toBe(Number.POSITIVE_INFINITY)
   repair.onNack(OTHER, window, B, 2, [5, 2], 110)
   expect(repair.deadlineMs).toBe(117)
-  expect(due(110)).toEqual([])
-  expect(due(116.9)).toEqual([])
-  expect(due(117)).toEqual(['1:5>all', '1:6>all'])
+  expect(tick(110)).toEqual([])
+  expect(tick(116.9)).toEqual([])
+  expect(tick(117)).toEqual(['1:5>all', '1:6>all'])
 })
 
 test('a member does not resend a packet that another member has just resent', () => {
   repair.onNack(OTHER, window, B, 2, [5, 2], 110)
   repair.onDuplicate(OTHER, 5, 114)
-  expect(due(117)).toEqual(['1:6>all'])
+  expect(tick(117)).toEqual(['1:6>all'])
   repair.onNack(OTHER, window, C, 2, [5, 1], 118)
-  expect(due(140)).toEqual([])
+  expect(tick(140)).toEqual([])
   repair.onNack(OTHER, window, C, 3, [5, 1], 141)
-  expect(due(148)).toEqual(['1:5>all'])
+  expect(tick(148)).toEqual(['1:5>all'])
 })
 
 test('packets of two senders with the same number are kept apart', () => {
@@ -138,27 +138,27 @@ test('packets of two senders with the same number are kept apart', () => {
   repair.onDuplicate(B, 5, 111)
   repair.onDuplicate(OTHER, 6, 111)
   repair.onNack(SELF, window, B, 0, [5, 1], 111)
-  expect(due(111)).toEqual(['0:5>2'])
+  expect(tick(111)).toEqual(['0:5>2'])
   expect(repair.deadlineMs).toBe(117)
-  expect(due(117)).toEqual(['1:5>all'])
+  expect(tick(117)).toEqual(['1:5>all'])
 })
 
 test('a later repair does not delay an earlier one', () => {
   repair.onNack(SELF, window, B, 0, [5, 1], 100)
   repair.onNack(OTHER, window, B, 2, [5, 1], 100)
   expect(repair.deadlineMs).toBeLessThanOrEqual(100)
-  expect(due(100)).toEqual(['0:5>2'])
+  expect(tick(100)).toEqual(['0:5>2'])
   expect(repair.deadlineMs).toBe(107)
 })
 
 test('a member resends only packets that it holds', () => {
   repair.onNack(SELF, source(10, 20, [12]), B, 0, [8, 6, 19, 9], 100)
-  expect(due(100)).toEqual(['0:10>2', '0:11>2', '0:13>2', '0:19>2', '0:20>2'])
+  expect(tick(100)).toEqual(['0:10>2', '0:11>2', '0:13>2', '0:19>2', '0:20>2'])
 })
 
 test('packets across the wrap of the numbers are resent', () => {
   repair.onNack(SELF, source(-2, 1), B, 0, [0xfffffffd, 6], 100)
-  expect(due(100)).toEqual(['0:-2>2', '0:-1>2', '0:0>2', '0:1>2'])
+  expect(tick(100)).toEqual(['0:-2>2', '0:-1>2', '0:0>2', '0:1>2'])
 })
 
 test('a request with any numbers makes the member look at no more packets than the window has', () => {
@@ -167,17 +167,17 @@ test('a request with any numbers makes the member look at no more packets than t
   const everything = [0, 0xffffffff, 0, 0xffffffff, 0x80000000, 0xffffffff, 1, 100, 50]
   repair.onNack(SELF, counted, B, 0, everything, 100)
   expect(looks).toBe(100)
-  expect(due(100)).toHaveLength(100)
+  expect(tick(100)).toHaveLength(100)
   repair.onNack(SELF, source(1, 0), B, 0, everything, 200)
-  expect(due(200)).toEqual([])
+  expect(tick(200)).toEqual([])
 })
 
 test('a turn resends a bounded number of packets', { tags: 'slow' }, () => {
   const large = source(1, 100_000)
   repair.onNack(SELF, large, B, 0, [1, 100_000], 100)
-  expect(due(100)).toHaveLength(2048)
+  expect(tick(100)).toHaveLength(2048)
   repair.onNack(SELF, large, B, 0, [2049, 3], 101)
-  expect(due(101)).toEqual(['0:2049>2', '0:2050>2', '0:2051>2'])
+  expect(tick(101)).toEqual(['0:2049>2', '0:2050>2', '0:2051>2'])
 })
 
 test.each([
@@ -193,7 +193,7 @@ test.each([
     const nowMs = last * hold.packetMs
     for (const seq of ages.map(age => last - age))
       if (seq > 0 && seq % 10 === 0) repair.onNack(SELF, source(1, last), 1 + ((seq / 10) % 10), 0, [seq, 1], nowMs)
-    due(nowMs)
+    tick(nowMs)
   }
   expect(hold.msFor(ages[0])).toBeCloseTo(PARITY_SPAN * hold.packetMs, 0)
 })

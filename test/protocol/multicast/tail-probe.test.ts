@@ -2,12 +2,12 @@ import { expect, test } from 'vitest'
 import { TailProbe } from '../../../src/protocol/multicast/tail-probe.js'
 import { STATUS_MS } from '../../../src/wire/timing.js'
 
-/** The times of the first `count` tail probes from `fromMs` on, if `due` is called at each deadline. */
+/** The times of the first `count` tail probes from `fromMs` on, if `pollSend` is called at each deadline. */
 function announcements(announcer: TailProbe, count: number, roundTripMs = 1): number[] {
   const times: number[] = []
   while (times.length < count) {
     const atMs = announcer.deadlineMs
-    expect(announcer.due(atMs, roundTripMs)).toBe(true)
+    expect(announcer.pollSend(atMs, roundTripMs)).toBe(true)
     times.push(atMs)
   }
   return times
@@ -24,9 +24,9 @@ test('while its window is closed, the sender sends tail probes at growing interv
 test('a tail probe is not sent before its time', () => {
   const announcer = new TailProbe()
   announcer.onSent(1000, true)
-  expect(announcer.due(1000.9, 1)).toBe(false)
-  expect(announcer.due(1001, 1)).toBe(true)
-  expect(announcer.due(1001, 1)).toBe(false)
+  expect(announcer.pollSend(1000.9, 1)).toBe(false)
+  expect(announcer.pollSend(1001, 1)).toBe(true)
+  expect(announcer.pollSend(1001, 1)).toBe(false)
 })
 
 test('every new packet restarts the intervals, so there is no tail probe during a burst', () => {
@@ -35,16 +35,16 @@ test('every new packet restarts the intervals, so there is no tail probe during 
   announcements(announcer, 5)
   announcer.onSent(1040, true)
   announcer.onSent(1040.5, true)
-  expect(announcer.due(1041, 1)).toBe(false)
+  expect(announcer.pollSend(1041, 1)).toBe(false)
   expect(announcements(announcer, 2)).toEqual([1041.5, 1043.5])
 })
 
 test('there is no tail probe before the first packet, nor after all members have every packet', () => {
   const announcer = new TailProbe()
-  expect(announcer.due(1e9, 1)).toBe(false)
+  expect(announcer.pollSend(1e9, 1)).toBe(false)
   announcer.onSent(1000, true)
   announcer.stop()
-  expect(announcer.due(1e9, 1)).toBe(false)
+  expect(announcer.pollSend(1e9, 1)).toBe(false)
 })
 
 test.each([

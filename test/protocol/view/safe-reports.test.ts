@@ -14,21 +14,21 @@ function roundTripOf(ms: number): RoundTrip {
 describe('a member says what it holds', () => {
   test('when a packet that is to be safe has come, and when it is asked, once each', () => {
     const watch = new SafeReports(BEFORE, roundTripOf(0.2))
-    expect(watch.due(false, false, 0)).toBe(false)
-    expect(watch.due(true, false, 0)).toBe(true)
-    expect(watch.due(false, false, 0)).toBe(false)
+    expect(watch.pollReport(false, false, 0)).toBe(false)
+    expect(watch.pollReport(true, false, 0)).toBe(true)
+    expect(watch.pollReport(false, false, 0)).toBe(false)
     watch.isRequested = true
-    expect(watch.due(false, false, 4)).toBe(true)
-    expect(watch.due(false, false, 4)).toBe(false)
+    expect(watch.pollReport(false, false, 4)).toBe(true)
+    expect(watch.pollReport(false, false, 4)).toBe(false)
     expect(watch.deadlineMs).toBe(Number.POSITIVE_INFINITY)
   })
 
   test('but only once for requests that arrive together', () => {
     const watch = new SafeReports(BEFORE, roundTripOf(20))
-    watch.due(true, false, 0)
+    watch.pollReport(true, false, 0)
     const answered = [5, 60, 61, 80, 180].filter(ms => {
       watch.isRequested = true
-      return watch.due(false, false, ms)
+      return watch.pollReport(false, false, ms)
     })
     expect(answered).toEqual([60, 180])
   })
@@ -37,12 +37,12 @@ describe('a member says what it holds', () => {
     tags: 'slow',
   }, () => {
     const watch = new SafeReports(BEFORE, roundTripOf(0.2))
-    expect(watch.due(true, true, 100)).toBe(true)
+    expect(watch.pollReport(true, true, 100)).toBe(true)
     expect(watch.asks).toBe(false)
     const asked: number[] = []
     for (let ms = 101; ms < 2_000; ms++) {
       expect(watch.deadlineMs).toBeGreaterThanOrEqual(ms)
-      if (watch.due(false, true, ms)) asked.push(ms)
+      if (watch.pollReport(false, true, ms)) asked.push(ms)
       expect(watch.asks).toBe(asked.at(-1) === ms)
     }
     const gaps = asked.map((ms, i) => ms - (asked[i - 1] ?? 100))
@@ -55,18 +55,18 @@ describe('a member says what it holds', () => {
     [200, 250],
   ])('with a round trip of %i ms, not before %i ms', (roundTripMs, waitMs) => {
     const watch = new SafeReports(BEFORE, roundTripOf(roundTripMs))
-    watch.due(true, true, 0)
+    watch.pollReport(true, true, 0)
     expect(watch.deadlineMs).toBe(waitMs)
   })
 
   test('until nothing waits any more', () => {
     const watch = new SafeReports(BEFORE, roundTripOf(0.2))
-    watch.due(true, true, 0)
+    watch.pollReport(true, true, 0)
     expect(watch.deadlineMs).toBe(4)
-    watch.due(false, false, 1)
+    watch.pollReport(false, false, 1)
     expect(watch.deadlineMs).toBe(Number.POSITIVE_INFINITY)
     // The next one is asked for as soon as the first was.
-    watch.due(true, true, 10)
+    watch.pollReport(true, true, 10)
     expect(watch.deadlineMs).toBe(14)
   })
 })

@@ -397,8 +397,8 @@ export const viewMutants = [
   {
     name: 'never announces its features',
     file: 'src/protocol/membership/installed-view.ts',
-    find: 'if (this.#announcements.due(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)',
-    replace: 'this.#announcements.due(nowMs)',
+    find: 'if (this.#announcements.pollSend(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)',
+    replace: 'this.#announcements.pollSend(nowMs)',
     tests: ['test/protocol/scenarios/features.test.ts'],
   },
   {

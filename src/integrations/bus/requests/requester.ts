@@ -73,7 +73,7 @@ export class Requester {
   }
 
   readonly #expire = (): void => {
-    const due = this.#deadlines.due(this.channel.messaging.context.clock.now())
+    const due = this.#deadlines.expired(this.channel.messaging.context.clock.now())
     // The latest first, or the place of each would go to a request that has expired too.
     for (const request of due.sort((a, b) => b.position - a.position)) request.expire()
     this.#setAlarm()

@@ -80,8 +80,8 @@ export class DecisionRelay {
   }
 
   /** Returns whether a lingering member may now exit. @param installed  the current view, or null */
-  due(installed: InstalledView | null, nowMs: number): boolean {
-    if (this.#resend?.timer.due(nowMs, installed?.streams.roundTrip.typicalMs))
+  pollExit(installed: InstalledView | null, nowMs: number): boolean {
+    if (this.#resend?.timer.pollSend(nowMs, installed?.streams.roundTrip.typicalMs))
       this.#resendDue(this.#resend, installed, nowMs)
     const lingering = this.#lingering
     if (lingering === null) return false

@@ -29,7 +29,7 @@ export class RollCall {
   }
 
   /** Probes the members that are missing. Returns whether all have just answered. */
-  due(nowMs: number): boolean {
+  pollAnswers(nowMs: number): boolean {
     this.missing = this.missing.filter(rank => this.#detector.heardAtMs(rank) < this.#roundFromMs)
     if (this.missing.length === 0 && nowMs - this.#roundFromMs > ROUND_MS_MAX) {
       this.missing = this.#others

@@ -203,7 +203,7 @@ export class ViewAgreement {
    * @param excluded  members that the next view will not have
    * @param mayCut  false during the grace period after a lost quorum has returned, when more members may return
    */
-  due(nowMs: number, excluded: ReadonlySet<number>, mayCut: boolean): void {
+  tick(nowMs: number, excluded: ReadonlySet<number>, mayCut: boolean): void {
     if (this.chosen !== null) return
     this.#answerFill()
     const own = this.#own
@@ -413,7 +413,7 @@ export class ViewAgreement {
   }
 
   #resend(own: OwnBallot, nowMs: number, excluded: ReadonlySet<number>): void {
-    if (!own.timer.due(nowMs, this.#streams.roundTrip.typicalMs)) return
+    if (!own.timer.pollSend(nowMs, this.#streams.roundTrip.typicalMs)) return
     const { ballot, proposed } = own.proposer
     const heard = [...own.heard]
     let body: ControlBody

@@ -308,15 +308,15 @@ export class Discovery {
   }
 
   /** Requests to join again if that is due. Returns whether to found a group now. */
-  due(nowMs: number): boolean {
-    this.revived = this.#groupRestart?.due(nowMs) ?? null
+  pollFounding(nowMs: number): boolean {
+    this.revived = this.#groupRestart?.pollRestart(nowMs) ?? null
     if (this.revived !== null) return true
     if (nowMs < this.#deadlineMs) return false
     if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#seen.note('own pause', nowMs)
     if (this.#options.disk.isDamaged) this.#seen.note('better founder', nowMs)
     const { act, untilMs } = choose(FOUNDING, this.#searcher, this.#seen, nowMs)
     if (act === 'found') this.#checkFounding()
-    if (act === 'found' && (this.#witnesses?.due(nowMs) ?? true)) return true
+    if (act === 'found' && (this.#witnesses?.pollFounding(nowMs) ?? true)) return true
     this.#deadlineMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
     this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)
     if (untilMs !== undefined) this.#deadlineMs = Math.min(this.#deadlineMs, untilMs)

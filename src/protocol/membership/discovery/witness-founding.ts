@@ -30,7 +30,7 @@ export class WitnessFounding {
   }
 
   /** The lowest incarnation goes first. The others follow, because that one may not hear them, or run tutti 0.4. */
-  due(nowMs: number): boolean {
+  pollFounding(nowMs: number): boolean {
     const others = [...this.#heard.values()].filter(({ atMs }) => nowMs - atMs < PRESENT_MS)
     const isComplete = others.length + 1 >= this.#servers
     this.#completeFromMs = isComplete ? Math.min(this.#completeFromMs, nowMs) : Number.POSITIVE_INFINITY

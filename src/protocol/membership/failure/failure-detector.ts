@@ -264,7 +264,7 @@ export class FailureDetector {
   }
 
   /** Evaluates the signs of life, and probes silent members with `probe`. Returns whether the suspects have changed. */
-  due(nowMs: number, probe: (rank: number) => void): boolean {
+  updateSuspects(nowMs: number, probe: (rank: number) => void): boolean {
     if (!this.isDue(nowMs)) return false
     this.deadlineMs = Number.POSITIVE_INFINITY
     let hasChanged = false

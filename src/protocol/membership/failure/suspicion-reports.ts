@@ -127,19 +127,19 @@ export class SuspicionReports {
     return isValid
   }
 
-  /** Whether `due` may have something to do in a steady view. A change of the disk's health causes a full turn. */
+  /** Whether `tick` may have something to do in a steady view. A change of the disk's health causes a full turn. */
   isDue(nowMs: number): boolean {
     const { topology, tooSlow } = this.#streams
     return this.#detector.isDue(nowMs) || nowMs >= this.#timer.atMs || topology.hasFollowers || tooSlow.length > 0
   }
 
   /** @param probe  probes a member */
-  due(nowMs: number, probe: (rank: number) => void): void {
+  tick(nowMs: number, probe: (rank: number) => void): void {
     const unreachable = this.#withDeaf(this.#streams.unreachable(nowMs, this.#detector), nowMs)
     const isSame =
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable
-    if (this.#detector.due(nowMs, probe) || !isSame) this.#onSuspectsChanged(nowMs)
+    if (this.#detector.updateSuspects(nowMs, probe) || !isSame) this.#onSuspectsChanged(nowMs)
     const { tooSlow } = this.#streams
     const slow = this.#removed.size === 0 ? tooSlow : [...tooSlow, ...this.#removed]
     if (slow.length > 0) {
@@ -149,7 +149,7 @@ export class SuspicionReports {
       this.#slowUntilMs = nowMs + VALID_MS
     }
     const requestsExclusion = this.#watchDisk(nowMs)
-    if (!this.#timer.due(nowMs, this.#streams.roundTrip.typicalMs)) return
+    if (!this.#timer.pollSend(nowMs, this.#streams.roundTrip.typicalMs)) return
     this.#reportedAtMs = nowMs
     this.#timer.atMs = Math.max(this.#timer.atMs, this.#spacedAtMs)
     const others = nowMs < this.#slowUntilMs ? this.#slow : []

@@ -31,7 +31,7 @@ export class BorrowedLease {
   }
 
   /** Returns the rank of the voter to ask now, if any. */
-  due(nowMs: number, suspects: ReadonlySet<number>): number | undefined {
+  pollLender(nowMs: number, suspects: ReadonlySet<number>): number | undefined {
     if (nowMs < this.deadlineMs) return undefined
     this.#askedAtMs = nowMs
     const alive = this.#voters.filter(rank => !suspects.has(rank))

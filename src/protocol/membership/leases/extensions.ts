@@ -51,7 +51,7 @@ export class LeaseExtensions {
   }
 
   /** Whether this member of the core asks the voters now. */
-  due(nowMs: number): boolean {
+  pollRequest(nowMs: number): boolean {
     const isAsking = this.#ballot.isClosing && this.isOpen
     const isDue = isAsking && nowMs >= this.deadlineMs
     if (!isAsking || isDue) this.deadlineMs = Number.POSITIVE_INFINITY

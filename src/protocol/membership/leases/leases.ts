@@ -111,13 +111,13 @@ export class ViewLeases {
   }
 
   /** Sends the pledges and requests that are due, and answers the requests of this turn. */
-  due(nowMs: number): void {
+  tick(nowMs: number): void {
     const { self, voters, detector } = this.#context
-    this.#pledges.due(nowMs)
+    this.#pledges.tick(nowMs)
     if (this.#borrowed !== undefined) {
-      const lender = this.#borrowed.due(nowMs, detector.suspects)
+      const lender = this.#borrowed.pollLender(nowMs, detector.suspects)
       if (lender !== undefined) this.#effects.send(lender, { renew: { stamp: nowMs } })
-    } else if (this.#hasExtensions && this.#extensions.due(nowMs)) {
+    } else if (this.#hasExtensions && this.#extensions.pollRequest(nowMs)) {
       for (const voter of voters) if (voter !== self) this.#effects.send(voter, { renew: { stamp: nowMs } })
     }
     if (this.#renewals.size === 0) return

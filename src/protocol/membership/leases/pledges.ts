@@ -52,7 +52,7 @@ export class Pledges {
     return this.#partners.length > 0 && this.#pledged.size === this.#partners.length
   }
 
-  due(nowMs: number): void {
+  tick(nowMs: number): void {
     if (nowMs < this.deadlineMs) return
     this.deadlineMs = nowMs + STATUS_MS
     for (const rank of this.#partners) this.#effects.send(rank)

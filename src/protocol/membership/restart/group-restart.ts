@@ -164,7 +164,7 @@ export class GroupRestart {
   }
 
   /** Returns the view that this member founds now, or null. */
-  due(nowMs: number): AgreedView | null {
+  pollRestart(nowMs: number): AgreedView | null {
     const isDue = nowMs >= this.deadlineMs
     if (isDue) this.deadlineMs = this.#nextAnnouncementMs(nowMs)
     else if (this.#attempt.is === 'waiting') return null

@@ -103,7 +103,7 @@ export class Commits {
   /** Acknowledges new packets, and asks the seats again while a packet waits here. */
   endTurn(nowMs: number): void {
     const { delivery, contacts, rank } = this.#options
-    const isDue = this.#timing.due(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
+    const isDue = this.#timing.pollReport(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
     delivery.onSafeReported()
     if (this.#timing.asks) {
       const origins = this.#unstable()

@@ -251,7 +251,7 @@ export class SectionReports implements Feedback {
     // After a pause, all members report at once, so the stream is stable before a tail probe or a period is due.
     const endsPause = nowMs - this.#talliedAtMs > STATUS_MS && !delivery.isSafeWaiting
     if (delivery.hasSafeNews || endsPause) for (const origin of this.#fresh) due.add(origin)
-    this.#safe.due(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
+    this.#safe.pollReport(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
     delivery.onSafeReported()
     // The core asks on behalf of all, and its heartbeats pass the answers on.
     if (this.#safe.asks && !this.#isFollower) this.#askOrigins(nowMs)
