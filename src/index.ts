@@ -87,9 +87,9 @@ export async function openObserver(group: string, options: ObserverOptions = {})
     port,
     trains: false,
     isObserver: true,
-    delayed: remedy => warn(checked, 'TUTTI_PEERS', remedy),
-    unresolved: problem => warn(checked, 'TUTTI_PEERS', problem),
-    linkChanged: problem => problem && warn(checked, 'TUTTI_LINK', problem),
+    onDelayed: remedy => warn(checked, 'TUTTI_PEERS', remedy),
+    onUnresolved: problem => warn(checked, 'TUTTI_PEERS', problem),
+    onLinkChanged: problem => problem && warn(checked, 'TUTTI_LINK', problem),
   })
   return new Observer(
     group,
@@ -127,10 +127,10 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
     findsEveryMember: options.byzantine !== undefined,
     isSealed: options.keyring !== undefined,
     warn: message => logger?.warn(message),
-    delayed: remedy => waitingToJoin(options, 'peers', remedy),
-    unresolved: problem => warn(options, 'TUTTI_PEERS', problem),
-    awaitsLink: problem => waitingToJoin(options, 'network', problem),
-    linkChanged: problem => (problem ? warn(options, 'TUTTI_LINK', problem) : logger?.info('the link is up again')),
+    onDelayed: remedy => waitingToJoin(options, 'peers', remedy),
+    onUnresolved: problem => warn(options, 'TUTTI_PEERS', problem),
+    onLinkAwaited: problem => waitingToJoin(options, 'network', problem),
+    onLinkChanged: problem => (problem ? warn(options, 'TUTTI_LINK', problem) : logger?.info('the link is up again')),
   })
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())
 }

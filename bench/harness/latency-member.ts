@@ -29,7 +29,7 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
   let messages = 0
   const read = (bytes: Uint8Array, offset: number) => {
     if (bytes[offset] !== PROBE) messages++
-    else if (probe.isUnderWay) probe.delivered()
+    else if (probe.isUnderWay) probe.onDelivered()
   }
   if (programOf(settings) === 'batch') group.on('batch', batch => batch.forEach(read))
   else group.on('message', ({ data }) => read(data, 0))
@@ -78,7 +78,7 @@ class PacedLoad {
 class Probe {
   isUnderWay = false
   readonly #group: Group
-  readonly #done: (ms: number[]) => void
+  readonly #onDone: (ms: number[]) => void
   readonly #message = new Uint8Array(PROBE_BYTES).fill(PROBE)
   #ms: number[] = []
   #samples = 0
@@ -89,7 +89,7 @@ class Probe {
 
   constructor(group: Group, done: (ms: number[]) => void) {
     this.#group = group
-    this.#done = done
+    this.#onDone = done
   }
 
   begin(samples: number, msMax: number): void {
@@ -101,13 +101,13 @@ class Probe {
     this.#send()
   }
 
-  delivered(): void {
+  onDelivered(): void {
     const nowMs = performance.now()
     this.#ms.push(nowMs - this.#sentAtMs)
     if (this.#ms.length < this.#samples && nowMs < this.#endMs) return this.#send()
     this.isUnderWay = false
     // A measurement that ended early counts all its samples, those of the warm-up too.
-    this.#done(this.#ms.length === this.#samples ? this.#ms.slice(this.#warmUps) : this.#ms)
+    this.#onDone(this.#ms.length === this.#samples ? this.#ms.slice(this.#warmUps) : this.#ms)
   }
 
   /** Sends the message that a closed window refused. The latency includes the wait. */

@@ -161,13 +161,13 @@ export class LinkApplication {
   }
 
   #time({ from, data }: Received): void {
-    this.#feedMeter.arrived(from.name, serialOf(data), this.#clock.now())
+    this.#feedMeter.onArrival(from.name, serialOf(data), this.#clock.now())
   }
 
   #receive({ from, data }: Received): void {
     if (from.name === this.#group.self.name) {
       if (data.length !== SMALL_BYTES && this.#meter.measures(this.#clock.now())) this.#sentBytes += data.length
-    } else if (data.length === SMALL_BYTES) this.#meter.small(data, this.#clock.now())
+    } else if (data.length === SMALL_BYTES) this.#meter.onSmallMessage(data, this.#clock.now())
     else this.#meter.bulk(data.length, this.#clock.now())
   }
 

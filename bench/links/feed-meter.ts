@@ -36,7 +36,7 @@ export class FeedMeter {
     this.#timing = timing
   }
 
-  arrived(from: string, serial: number, nowMs: number): void {
+  onArrival(from: string, serial: number, nowMs: number): void {
     const arrivalsMs = this.#arrivalsMs.get(from) ?? []
     this.#arrivalsMs.set(from, arrivalsMs)
     arrivalsMs[serial] = nowMs - this.#startMs

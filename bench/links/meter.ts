@@ -42,7 +42,7 @@ export class Meter {
     if (this.measures(nowMs)) this.#bytes += bytes
   }
 
-  small(data: Uint8Array, nowMs: number): void {
+  onSmallMessage(data: Uint8Array, nowMs: number): void {
     if (nowMs >= this.#untilMs) return
     const source = SOURCES[data[8]]
     const sentMs = new DataView(data.buffer, data.byteOffset).getFloat64(0)

@@ -96,7 +96,7 @@ class Experiment {
     const { members, votersMax } = this.#options
     const joining = this.#names.map(async name => {
       const group = await this.#sim.start('scale', { name, votersMax, waiting: () => {}, logger: QUIET }, openGroup)
-      group.on('message', () => this.#delivered())
+      group.on('message', () => this.#onDelivered())
       group.on('view', view => this.#complete[view.members.length === this.#expected ? 'add' : 'delete'](group))
       this.#groups.push(group)
     })
@@ -146,7 +146,7 @@ class Experiment {
     return sim.nowMs - startMs
   }
 
-  #delivered(): void {
+  #onDelivered(): void {
     this.#deliveries++
     // Nothing reads the trace, which would keep a line for each of millions of deliveries.
     if (this.#deliveries % MESSAGES === 0) this.#sim.trace.length = 0

@@ -139,18 +139,18 @@ export class SuppressionExperiment {
       this.#arrivals.push({
         atMs: this.#nowMs + ONE_WAY_MS,
         deliver: nowMs => {
-          for (const { round, ranges } of gaps) this.#nack(receiver, round, ranges, nowMs)
+          for (const { round, ranges } of gaps) this.#onNack(receiver, round, ranges, nowMs)
         },
       })
     })
   }
 
-  #nack(from: LossyReceiver, round: number, ranges: number[], nowMs: number): void {
+  #onNack(from: LossyReceiver, round: number, ranges: number[], nowMs: number): void {
     const sent = { released: 0, last: this.#last, has: () => true }
     this.#repair.onNack(SENDER, sent, 1 + this.#receivers.indexOf(from), round, ranges, nowMs)
     this.#repair.tick(nowMs, (_, seq, to) => {
       const reached = to === null ? this.#receivers : [this.#receivers[to - 1]]
-      this.#arrivals.push({ atMs: nowMs + ONE_WAY_MS, deliver: atMs => this.#repaired(reached, seq, atMs) })
+      this.#arrivals.push({ atMs: nowMs + ONE_WAY_MS, deliver: atMs => this.#onRepaired(reached, seq, atMs) })
     })
     for (const receiver of this.#receivers) {
       if (receiver === from) continue
@@ -159,7 +159,7 @@ export class SuppressionExperiment {
     }
   }
 
-  #repaired(reached: readonly LossyReceiver[], seq: number, nowMs: number): void {
+  #onRepaired(reached: readonly LossyReceiver[], seq: number, nowMs: number): void {
     for (const receiver of reached) {
       if (!receiver.window.hasGap) continue
       receiver.window.insert(seq, NOT_REUSED, 0)

@@ -191,10 +191,10 @@ class Chat {
   async run(): Promise<void> {
     const group = this.#group
     group.on('view', (view, change) => {
-      this.#viewChanged(view, change)
+      this.#onView(view, change)
       for (const missed of this.#absences.onView(view, change)) this.#print(style('yellow', missedText(missed)))
     })
-    group.on('message', message => this.#received(message))
+    group.on('message', message => this.#onMessage(message))
     group.on('rejoining', (_, reason) =>
       this.#print(style('yellow', `excluded, because ${EXCLUSIONS[reason]}; joining again`)),
     )
@@ -277,7 +277,7 @@ class Chat {
     else if (text !== '') this.#print(style('red', `there is no command ${text}: see /help, or send it as /${text}`))
   }
 
-  #received(message: Message): void {
+  #onMessage(message: Message): void {
     if (this.#group.view.members.length === 1) this.unheardLines++
     if (message.from.incarnation === this.#group.self.incarnation && !this.#showsOwnLines) return
     const place = IS_TERMINAL && message.index !== undefined ? style('dim', `#${message.index} `) : ''
@@ -304,7 +304,7 @@ class Chat {
     }
   }
 
-  #viewChanged(view: View, { joined, departures }: ViewChange): void {
+  #onView(view: View, { joined, departures }: ViewChange): void {
     this.hadCompany ||= view.members.length > 1
     const isFirst = joined.some(member => member.incarnation === this.#group.self.incarnation)
     const { address, port } = this.#group.self.endpoint

@@ -37,11 +37,11 @@ Examples:
     const listed = readPublicKeys('--members', flags.members)
     const keys = new Map(flags.key.map(file => [`--key ${file}`, readBytes('--key', file)]))
     const approve = openApprover(group, listed, keys)
-    const waiting = (missing: number): void =>
+    const onWaiting = (missing: number): void =>
       void process.stderr.write(`Waiting for ${missing} more ${missing === 1 ? 'approval' : 'approvals'}.\n`)
-    const postponed = (reason: string): void => void process.stderr.write(`Waiting, because ${reason}.\n`)
+    const onPostponed = (reason: string): void => void process.stderr.write(`Waiting, because ${reason}.\n`)
     await withOperator(group, flags, operator =>
-      reconfigure(operator, { approve, waiting, postponed, timeoutMs: flags.timeout * 1_000 }),
+      reconfigure(operator, { approve, onWaiting, onPostponed, timeoutMs: flags.timeout * 1_000 }),
     )
     const members = Object.keys(listed).sort()
     const text = `${group} has the members ${members.join(', ')}. Start those with a new key, and give the others the new list.`

@@ -80,7 +80,7 @@ function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: 
 
 function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices {
   const { listed, journal } = membership
-  const { context, registry, events, disk, transferListener, logFailed } = host
+  const { context, registry, events, disk, transferListener, onLogError } = host
   const founders = journal?.ledger.founders ?? listed
   const channel = registry.channel(BYZANTINE_STATES_CHANNEL)
   const replicas = new ByzantineReplicas(channel, context, founders, membership, host.memory)
@@ -89,23 +89,23 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
   const warnings = new LogWarnings(context.options)
   const retry = new CheckpointRetry(context.driver, () => journal!.retrySave())
   journal?.start({
-    progressed: () => context.driver.wake(),
+    onProgress: () => context.driver.wake(),
     full: isFull => disk.onFull(isFull),
     stalled: ms => disk.onStall(ms),
-    checkpointFailed: (error, bytes) => {
-      warnings.checkpointFailed(error)
+    onCheckpointFailed: (error, bytes) => {
+      warnings.onCheckpointFailed(error)
       retry.onFailure(bytes)
     },
-    checkpointSucceeded: () => {
-      warnings.checkpointSucceeded()
+    onCheckpointSucceeded: () => {
+      warnings.onCheckpointSucceeded()
       retry.onSuccess()
     },
-    damagedLogInTheWay: outcome => warnOfDamagedLog(context.reporter, outcome),
-    replaced: aside => {
+    onDamagedLogInTheWay: outcome => warnOfDamagedLog(context.reporter, outcome),
+    onReplaced: aside => {
       warnOfReplacement(context.reporter, aside)
       disk.onCondition('sound')
     },
-    failed: logFailed,
+    failed: onLogError,
   })
   if (journal !== undefined) reportDamage(journal, listed, host)
   const close = (): Promise<void> | undefined => {
@@ -115,7 +115,7 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
   return { transfer, replicas, reconfigurer, crashTolerant: undefined, close }
 }
 
-function reportDamage(journal: ByzantineJournal, roster: Roster, { context, disk, logFailed }: ModeHost): void {
+function reportDamage(journal: ByzantineJournal, roster: Roster, { context, disk, onLogError }: ModeHost): void {
   const { damage, spareDamage } = journal
   const warn = ({ message }: Error, plan: string): void =>
     context.reporter.warn('TUTTI_LOG_DAMAGED', `${withoutRemedy(message)} ${plan}`)
@@ -124,6 +124,6 @@ function reportDamage(journal: ByzantineJournal, roster: Roster, { context, disk
   warn(damage, `This member replaces its log as soon as ${roster.quorum} other members are running and can vote.`)
   disk.onCondition('retired')
   context.driver.after(HEALING_WAIT_MS_MAX, () => {
-    if (journal.damage !== undefined && !journal.isReplacing) logFailed(unhealed(damage, roster))
+    if (journal.damage !== undefined && !journal.isReplacing) onLogError(unhealed(damage, roster))
   })
 }

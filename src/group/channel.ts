@@ -31,7 +31,7 @@ export class Channel extends Messenger<ChannelEvents> {
   readonly receive: boolean
   /** @internal For `tutti/bus`. */
   readonly messaging: Messaging
-  readonly #closed: () => void
+  readonly #onClosed: () => void
 
   /** @internal Use `group.channel(name)`. */
   constructor(name: string, group: Group, messaging: Messaging, receive: boolean, closed: () => void) {
@@ -39,7 +39,7 @@ export class Channel extends Messenger<ChannelEvents> {
     this.name = name
     this.group = group
     this.receive = receive
-    this.#closed = closed
+    this.#onClosed = closed
     this.messaging = messaging
     this.connect(messaging)
     if (!receive) this.events.discarder = new Discarder(this.events, messaging.context)
@@ -56,7 +56,7 @@ export class Channel extends Messenger<ChannelEvents> {
 
   /** Closes the channel at this member, and drops its unread messages. The member stays in the group. */
   close(): void {
-    this.#closed()
+    this.#onClosed()
     this.events.close()
   }
 

@@ -96,7 +96,7 @@ export class CrashTolerantMode implements Mode {
     requests.acknowledged.add(channelTag(STREAMS_CHANNEL))
     const commits = registry.register(
       COMMIT_CHANNEL,
-      channel => new CommitService(channel, context, replicas, names => diagnostics.commitBlocked(names)),
+      channel => new CommitService(channel, context, replicas, names => diagnostics.onCommitBlocked(names)),
     )
     const logTransfer =
       context.journal &&
@@ -109,7 +109,7 @@ export class CrashTolerantMode implements Mode {
         durability,
         registry.channel(CHECKPOINTS_CHANNEL),
       )
-    const healer = logTransfer && new LogHealer(context, logTransfer.checkpoints, host.disk, host.logFailed)
+    const healer = logTransfer && new LogHealer(context, logTransfer.checkpoints, host.disk, host.onLogError)
     this.#healer = healer
     if (this.#damage !== undefined) healer!.onUnopened(this.#damage)
     const backups = registry.register(

@@ -116,14 +116,14 @@ export class Diagnostics implements Reporter {
     this.#hasAdvised ||= advice !== undefined
   }
 
-  channelOpened(tag: number): void {
+  onChannelOpened(tag: number): void {
     if (this.#channelTags === null || this.#channelTags.add(tag).size <= CHANNELS_MAX) return
     this.#channelTags = null
     this.warn('TUTTI_MANY_CHANNELS', MANY_CHANNELS)
   }
 
   /** This member has a new view, which the application has not received yet. */
-  view(view: View, change: ViewChange): void {
+  onView(view: View, change: ViewChange): void {
     viewChannel.publish({ group: this.#group, view, change })
     const { address, port } = this.#group.self.endpoint
     const names = view.members.map(({ name }) => name)
@@ -133,18 +133,18 @@ export class Diagnostics implements Reporter {
   /** Reports an event of the engine. */
   handle(event: EngineEvent): void {
     const group = this.#group
-    if (event.type === 'quorum') this.#quorum(event.hasQuorum)
+    if (event.type === 'quorum') this.#onQuorum(event.hasQuorum)
     else if (event.type === 'leader') this.#emit('leader', event.leader)
-    else if (event.type === 'conflict') this.#conflict(event.at)
+    else if (event.type === 'conflict') this.#onConflict(event.at)
     else if (event.type === 'rival') this.alert(new TuttiError('ERR_TUTTI_LINEAGE', event.problem))
-    else if (event.type === 'faulty') this.#faulty(event.fault)
-    else if (event.type === 'health') this.#health(event.health)
-    else if (event.type === 'degraded') this.#degraded(event.health)
-    else if (event.type === 'diverged') this.#diverged(event.index, event.members)
+    else if (event.type === 'faulty') this.#onFault(event.fault)
+    else if (event.type === 'health') this.#onHealth(event.health)
+    else if (event.type === 'degraded') this.#onDegraded(event.health)
+    else if (event.type === 'diverged') this.#onDiverged(event.index, event.members)
     else if (event.type === 'started-before') this.warn('TUTTI_FIRST_START', STARTED_BEFORE)
     else if (event.type === 'relisted') this.warn('TUTTI_BYZANTINE_MEMBERS', relisted(event.names))
-    else if (event.type === 'outdated') this.#outdated(event.at)
-    else if (event.type === 'stale') this.#stale(event)
+    else if (event.type === 'outdated') this.#onOutdated(event.at)
+    else if (event.type === 'stale') this.#onStale(event)
     else if (event.type === 'abandoned' || event.type === 'excluded') this.#hasReportedLoss = false
     else if (event.type === 'report') this.#emit('report', event.report)
     else if (event.type === 'unblocked') this.#emit('unblocked', event.reason)
@@ -156,17 +156,17 @@ export class Diagnostics implements Reporter {
   }
 
   /** `join` has resolved, and the application has had a turn to add its listeners. */
-  joined(): void {
+  onJoined(): void {
     const faults = this.#earlyFaults ?? []
     this.#earlyFaults = null
-    for (const fault of faults) this.#faulty(fault)
+    for (const fault of faults) this.#onFault(fault)
   }
 
   get #hasJoined(): boolean {
     return this.#earlyFaults === null
   }
 
-  #faulty(fault: FaultyEvent): void {
+  #onFault(fault: FaultyEvent): void {
     if (this.#earlyFaults !== null) this.#earlyFaults.push(fault)
     else if (this.#group.listenerCount('faulty') > 0) this.#emit('faulty', fault)
     else
@@ -176,17 +176,17 @@ export class Diagnostics implements Reporter {
       )
   }
 
-  #health(health: Health): void {
+  #onHealth(health: Health): void {
     this.#options.logger?.info({ faultsLeft: health.faultsLeft }, healthText(health))
     this.#emit('health', health)
   }
 
-  #degraded(health: Health): void {
+  #onDegraded(health: Health): void {
     if (this.#options.logger !== undefined || this.#group.listenerCount('health') === 0)
       this.warn('TUTTI_DEGRADED', `${healthText(health)}. Do not restart any other member until that is repaired`)
   }
 
-  #diverged(index: number, members: readonly string[]): void {
+  #onDiverged(index: number, members: readonly string[]): void {
     const problem = `this member's checkpoint at index ${index} differs from the checkpoints of ${listed(members)}`
     this.alert(
       new TuttiError(
@@ -209,11 +209,11 @@ export class Diagnostics implements Reporter {
   }
 
   /** Reports the absent members that transactions are waiting for. The list is empty once they no longer wait. */
-  commitBlocked(waiting: readonly string[]): void {
+  onCommitBlocked(waiting: readonly string[]): void {
     this.handle({ type: waiting.length > 0 ? 'blocked' : 'unblocked', reason: 'commit', waiting })
   }
 
-  lost(sends: readonly Lost[], clock: ClockPort): void {
+  onLost(sends: readonly Lost[], clock: ClockPort): void {
     for (const { sent, error } of sends) {
       lostChannel.publish({ group: this.#group, sent, error })
       // Emit a turn later, so that code that awaits this very `send` continues before the loss is reported.
@@ -221,14 +221,14 @@ export class Diagnostics implements Reporter {
     }
   }
 
-  excluded(incarnation: string, reason: ExclusionReason, resumption: Resumption): void {
+  onExcluded(incarnation: string, reason: ExclusionReason, resumption: Resumption): void {
     excludedChannel.publish({ group: this.#group, incarnation, reason })
-    this.#quorum(false)
-    this.rejoining(incarnation, reason, resumption)
+    this.#onQuorum(false)
+    this.onRejoining(incarnation, reason, resumption)
   }
 
   /** This member has fallen out of the group. If that can cost messages and nobody listens, the process warns. */
-  rejoining(incarnation: string, reason: ExclusionReason, resumption: Resumption): void {
+  onRejoining(incarnation: string, reason: ExclusionReason, resumption: Resumption): void {
     const { logger } = this.#options
     logger?.warn({ incarnation, reason }, exclusionText(reason, resumption))
     const isHeard = logger !== undefined || this.#group.listenerCount('rejoining') > 0 || excludedChannel.hasSubscribers
@@ -242,18 +242,18 @@ export class Diagnostics implements Reporter {
   }
 
   /** Reports a change of the quorum. An excluded member may not have reported its loss before. */
-  #quorum(hasQuorum: boolean): void {
+  #onQuorum(hasQuorum: boolean): void {
     if (hasQuorum === this.#hasQuorum) return
     this.#hasQuorum = hasQuorum
     this.#emit('quorum', hasQuorum)
   }
 
-  #outdated(at: Endpoint): void {
+  #onOutdated(at: Endpoint): void {
     const problem = `another group with this name has a member at ${textOf(at)}, and runs a release without quorumMin`
     this.warn('TUTTI_OUTDATED', `${problem}. The two groups cannot merge until you upgrade its members`)
   }
 
-  #stale({ as, missing }: Extract<EngineEvent, { type: 'stale' }>): void {
+  #onStale({ as, missing }: Extract<EngineEvent, { type: 'stale' }>): void {
     const without = missing.length > 0 ? ` without ${missing.join(', ')}` : ''
     const cause = {
       survivor: `the quorum was lost, and ${clause(missing, 'is', 'are')} presumed dead`,
@@ -262,22 +262,22 @@ export class Diagnostics implements Reporter {
     }[as]
     const loss = 'Any messages and changes that the other members committed without this member are lost'
     const remedy = as === 're-former' ? '' : '. To prevent such a loss, use logs'
-    this.possibleLoss(`${cause}, so the group continues from this member's state. ${loss}${remedy}`)
+    this.onPossibleLoss(`${cause}, so the group continues from this member's state. ${loss}${remedy}`)
   }
 
   /** The lineage of that view has given way after the application had relied on it. */
-  gaveWay({ servers }: AgreedView): void {
+  onGivenWay({ servers }: AgreedView): void {
     if (this.#group.listenerCount('merged') > 0) return
     const problem =
       'split brain: the group has run as two separate sides. They have now merged, and this member was on the losing ' +
       "side. The other side may lack this side's messages, even safe ones, and may have granted the same locks"
     const remedy =
       servers === undefined ? 'pass `servers`, so that only a quorum can commit' : 'use logs as well as `servers`'
-    this.possibleLoss(`${problem}. To prevent that, ${remedy}. To handle it yourself, listen for 'merged'`)
+    this.onPossibleLoss(`${problem}. To prevent that, ${remedy}. To handle it yourself, listen for 'merged'`)
   }
 
   /** This member has sent to a group of its own, although the group was running at that endpoint. */
-  overlooked(at: Endpoint): void {
+  onOverlooked(at: Endpoint): void {
     if (this.#hasReportedLoss) return
     const problem =
       `this member created a group of its own, because the member at ${textOf(at)} answered too late. ` +
@@ -286,7 +286,7 @@ export class Diagnostics implements Reporter {
   }
 
   /** This member is back in a group that it had taken for dead. */
-  returned(): void {
+  onReturned(): void {
     if (this.#group.listenerCount('merged') > 0) return
     const problem =
       'this member wrongly considered the other members dead, and has now rejoined them. It may have missed messages'
@@ -297,33 +297,33 @@ export class Diagnostics implements Reporter {
   }
 
   /** See `TransferListener.onOverwritten`. */
-  overwritten(hasMerged: boolean): void {
+  onOverwritten(hasMerged: boolean): void {
     if (hasMerged && this.#group.listenerCount('merged') > 0) return
     const problem =
       "this member's application state (the option `state`) was replaced by a group that may lack its changes"
-    this.possibleLoss(
+    this.onPossibleLoss(
       `${problem}. That can happen when the other members have restarted. To prevent such a loss, use logs`,
     )
   }
 
   /** This member has no log. It has joined `view`, which may lack messages that it had delivered in `former`. */
-  historyLost(view: AgreedView, former: AgreedView): void {
+  onHistoryLost(view: AgreedView, former: AgreedView): void {
     const cause =
       view.origin !== former.origin && view.staleAt === undefined
         ? 'the servers have started again without their logs'
         : 'the group was re-formed, or restored from a backup'
-    this.possibleLoss(
+    this.onPossibleLoss(
       `${cause}. So the group may lack messages and writes that it had committed. ` +
         "To receive this member's former copy of a map or a state machine, listen for 'discarded'",
     )
   }
 
-  possibleLoss(text: string): void {
+  onPossibleLoss(text: string): void {
     if (!this.#hasReportedLoss) this.warn('TUTTI_POSSIBLE_LOSS', text)
     this.#hasReportedLoss = true
   }
 
-  #conflict(at: Endpoint): void {
+  #onConflict(at: Endpoint): void {
     const remedy =
       'Choose which history to keep. ' +
       'Stop the members of the other group, run `tutti log DIR --adopt` for each of their logs, and start them again'
@@ -337,7 +337,7 @@ export class Diagnostics implements Reporter {
   }
 
   /** Reports a call that is taking long. If nobody listens, the process prints a warning. */
-  waiting(waiting: Waiting): void {
+  onWaiting(waiting: Waiting): void {
     const { logger, waiting: listener } = this.#options
     const group = this.#group
     const { call, reason, members, remedy } = waiting
@@ -361,19 +361,19 @@ export class Diagnostics implements Reporter {
     try {
       return (this.#group as EventEmitter).emit(name, ...args)
     } catch (error) {
-      this.#listeners.failed(error)
+      this.#listeners.onError(error)
       return false
     }
   }
 
-  listenerFailed(error: unknown): void {
-    this.#listeners.failed(error)
+  onListenerError(error: unknown): void {
+    this.#listeners.onError(error)
   }
 
   /** Reports a failure that the application must not miss. If nobody listens, the process prints a warning. */
   alert(error: TuttiError): void {
     const isHeard = this.#options.logger !== undefined || this.#group.listenerCount('error') > 0
-    if (isHeard) this.failed(error)
+    if (isHeard) this.onError(error)
     else process.emitWarning(`group ${this.#group.name}: ${error.message}`, { type: 'TuttiWarning', code: error.code })
   }
 
@@ -382,14 +382,14 @@ export class Diagnostics implements Reporter {
   }
 
   /** The first failure is never silent, because a member that cannot send looks like one that is alone. */
-  networkFailed(error: Error): void {
-    if (this.#hasNetworkFailed || !(error instanceof TuttiError)) return this.failed(error)
+  onNetworkError(error: Error): void {
+    if (this.#hasNetworkFailed || !(error instanceof TuttiError)) return this.onError(error)
     this.#hasNetworkFailed = true
     this.alert(error)
   }
 
   /** Reports a failure that does not end the membership. */
-  failed(error: Error): void {
+  onError(error: Error): void {
     this.#options.logger?.warn(error)
     const wrapped =
       error instanceof TuttiError ? error : new TuttiError('ERR_TUTTI_NETWORK', error.message, { cause: error })

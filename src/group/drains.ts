@@ -24,7 +24,7 @@ export class Drains {
     return [this.#group, ...this.#channels].filter(({ takesDrain }) => takesDrain)
   }
 
-  refused(outlet: Listeners): void {
+  onRefused(outlet: Listeners): void {
     if (outlet !== this.#group) this.#channels.add(outlet)
   }
 
@@ -39,7 +39,7 @@ export class Drains {
   }
 
   /** Wakes a loop that waits for 'drain' on a channel that closes, so that the loop can end. */
-  closed(channel: Listeners): void {
+  onChannelClosed(channel: Listeners): void {
     if (this.#channels.delete(channel)) queueMicrotask(() => channel.emitDrain())
   }
 }

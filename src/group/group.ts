@@ -133,7 +133,7 @@ export class Group extends Messenger<GroupEvents> {
         cipher: ports.cipher,
         clock: ports.clock,
         mismatches: this.#mismatches,
-        dropped: (cause, from) => this.#driver.countDrop(cause, from),
+        onDrop: (cause, from) => this.#driver.countDrop(cause, from),
       })
     this.#disk = new DiskMonitor(options.log?.timeoutMs ?? LOG_TIMEOUT_MS, {
       now: () => ports.clock.now(),
@@ -190,11 +190,11 @@ export class Group extends Messenger<GroupEvents> {
     this.#mergeLosses = new MergeLosses({
       isReserved: channel => registry.has(channel),
       hasGranted: () => this.#services.crashTolerant?.replicas.hasGranted === true,
-      onLoss: view => this.#lifecycle.hasJoined && this.#diagnostics.gaveWay(view),
-      onMissed: () => this.#diagnostics.returned(),
+      onLoss: view => this.#lifecycle.hasJoined && this.#diagnostics.onGivenWay(view),
+      onMissed: () => this.#diagnostics.onReturned(),
     })
     if (ports.log === undefined)
-      this.#clientHistory = new ClientHistory((view, former) => this.#diagnostics.historyLost(view, former))
+      this.#clientHistory = new ClientHistory((view, former) => this.#diagnostics.onHistoryLost(view, former))
     this.#services = mode.start({
       context,
       registry,
@@ -206,7 +206,7 @@ export class Group extends Messenger<GroupEvents> {
       transferListener: this.#transferListener(),
       request: (tag, request) => this.#messenger(tag)?.outlet.emitRequest(request) ?? false,
       stream: (tag, stream) => this.#messenger(tag)?.outlet.emitStream(stream) ?? false,
-      logFailed: error => this.#close(error),
+      onLogError: error => this.#close(error),
     })
     this.internals = new GroupInternals(context, this.#services, sends, readAhead, this.#windDown)
     this.#transfer = this.#services.transfer
@@ -302,12 +302,12 @@ export class Group extends Messenger<GroupEvents> {
       if (this.#channels.get(tag) !== channel) return
       this.#channels.delete(tag)
       this.#queues.delete(tag)
-      this.#messaging.drains.closed(channel.outlet)
+      this.#messaging.drains.onChannelClosed(channel.outlet)
       const error = new TuttiError('ERR_TUTTI_LEFT', `the channel ${name} is closed`)
       this.#services.crashTolerant?.calls.stopAnswering(tag, error)
       this.#services.crashTolerant?.streams.closeChannel(tag, error)
     })
-    this.#diagnostics.channelOpened(tag)
+    this.#diagnostics.onChannelOpened(tag)
     this.#channels.set(tag, channel)
     this.#queues.set(tag, channel.events)
     return channel
@@ -322,7 +322,7 @@ export class Group extends Messenger<GroupEvents> {
     options: StateMachine<State, Change, Result>,
   ): Promise<Replica<State, Change, Result>> {
     warnOfUnknownReplicaOptions(name, options)
-    this.#services.crashTolerant?.sizeWarnings.opened(name)
+    this.#services.crashTolerant?.sizeWarnings.onStateOpened(name)
     return this.#services.replicas.open(name, options)
   }
 
@@ -447,7 +447,7 @@ export class Group extends Messenger<GroupEvents> {
       deliver: (batch, hasView) => (this.#gate ? this.#gate.push(batch, hasView) : this.#deliver(batch, hasView)),
       release: () => this.#gate!.release(),
       onEvent: event => this.#handle(event),
-      onNetworkError: error => this.#diagnostics.networkFailed(error),
+      onNetworkError: error => this.#diagnostics.onNetworkError(error),
       onResize: () => this.#driver.resize(packetBytesOf(options, this.#ports.network)),
       disk: this.#disk,
       onDrop: watchStrangers(options, this.#ports, this.#mismatches),
@@ -463,7 +463,7 @@ export class Group extends Messenger<GroupEvents> {
         this.#driver.onStateReceived()
         this.#begin()
       },
-      onOverwritten: hasMerged => this.#lifecycle.hasJoined && this.#diagnostics.overwritten(hasMerged),
+      onOverwritten: hasMerged => this.#lifecycle.hasJoined && this.#diagnostics.onOverwritten(hasMerged),
       onError: error => this.#leaveBecause(error),
       onReset: () => this.#diagnostics.reset(),
     }
@@ -502,11 +502,11 @@ export class Group extends Messenger<GroupEvents> {
     // A member of a Byzantine group skips to a checkpoint with the same engine, and gets its view again.
     if (hasView)
       for (const event of batch)
-        if (event.type === 'excluded') this.#diagnostics.rejoining(event.incarnation, event.reason, 'checkpoint')
+        if (event.type === 'excluded') this.#diagnostics.onRejoining(event.incarnation, event.reason, 'checkpoint')
     this.#mergeLosses.onBatch(batch)
     this.#clientHistory?.onBatch(batch)
     this.#dispatcher.push(batch)
-    if (views !== undefined) for (const view of views) this.#installed(view)
+    if (views !== undefined) for (const view of views) this.#onInstalled(view)
     this.#begin()
     // Flush even before `join` has resolved, because other members need the answers of the replicated states.
     this.#dispatcher.flush()
@@ -534,12 +534,12 @@ export class Group extends Messenger<GroupEvents> {
     queueMicrotask(() =>
       this.#ports.clock.defer(() => {
         this.#registry.onJoined()
-        this.#diagnostics.joined()
+        this.#diagnostics.onJoined()
       }),
     )
   }
 
-  #installed({ view, change, agreed }: ViewEvent): void {
+  #onInstalled({ view, change, agreed }: ViewEvent): void {
     this.#lacksMembers = headcount(agreed) < expectedBy(this.#context.options, agreed)
     this.internals.continuesApart = agreed.continues
     if (lacksVoters(agreed) || agreed.expect > 0 || !this.internals.mayConfirm) this.#context.waits.begin()
@@ -547,13 +547,13 @@ export class Group extends Messenger<GroupEvents> {
     this.#context.reachability.onView(this.#ports.clock.now())
     const { rank } = this.#context
     this.#isFullMember = rank >= 0 && isFullMember(agreed, rank) && !awaitsSeat(agreed, rank)
-    this.#diagnostics.view(view, change)
+    this.#diagnostics.onView(view, change)
     this.#meta.onView(agreed)
     const { crashTolerant } = this.#services
     if (crashTolerant !== undefined) {
       this.#diagnostics.compareOptions(agreed)
       crashTolerant.confirmWarnings.onView(agreed)
-      crashTolerant.sizeWarnings.installed(agreed)
+      crashTolerant.sizeWarnings.onView(agreed)
       crashTolerant.leases.poll()
     }
     this.#sends.onView()
@@ -568,7 +568,7 @@ export class Group extends Messenger<GroupEvents> {
     if (event.type === 'quorum') this.#context.reachability.onLease(event.hasQuorum, this.#ports.clock.now())
     const lost = this.#sends.handle(event)
     if (lost.length > 0) this.#mergeLosses.onLost()
-    this.#diagnostics.lost(lost, this.#ports.clock)
+    this.#diagnostics.onLost(lost, this.#ports.clock)
     this.#diagnostics.handle(event)
     if (event.type === 'blocked') this.#context.waits.begin()
     else if (event.type === 'mismatch') this.#mismatches.report(event.cause, event.at, event.name)
@@ -590,7 +590,7 @@ export class Group extends Messenger<GroupEvents> {
       outcome === 'left'
         ? this.#context.engine.counters.messagesOut > 0
         : this.#mergeLosses.hasSentAlone && this.listenerCount('merged') === 0
-    if (isSilentLoss) this.#diagnostics.overlooked(at)
+    if (isSilentLoss) this.#diagnostics.onOverlooked(at)
   }
 
   #endStint(lineage: string, isStale: boolean, exclusion?: ExclusionReason): void {
@@ -620,7 +620,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#driver.restart(engine)
     // This comes after the restart, so that services see that this member has no view.
     this.#endStint(lineage, isStale, reason)
-    this.#diagnostics.excluded(incarnation, reason, unreplayed)
+    this.#diagnostics.onExcluded(incarnation, reason, unreplayed)
     this.#context.waits.begin()
     this.#transfer.abandon()
     if (this.#lifecycle.isLeaving) this.#depart()

@@ -85,7 +85,7 @@ export class GroupInternals {
     return this.#windDown.add(stop)
   }
 
-  get reporter(): Pick<Reporter, 'waiting' | 'listenerFailed'> {
+  get reporter(): Pick<Reporter, 'onWaiting' | 'onListenerError'> {
     return this.#context.reporter
   }
 

@@ -174,7 +174,7 @@ export class Listeners implements EventQueueOutlet {
       if (message.type === 'told') this.#emitter.emit('told', message)
       else this.#emitter.emit('message', message)
     } catch (error) {
-      this.failed(error)
+      this.onError(error)
     }
   }
 
@@ -188,7 +188,7 @@ export class Listeners implements EventQueueOutlet {
       return this.#emitter.emit('request', request)
     } catch (error) {
       request.fail(error)
-      this.failed(error)
+      this.onError(error)
       return true
     }
   }
@@ -199,7 +199,7 @@ export class Listeners implements EventQueueOutlet {
       return this.#emitter.emit('stream', stream)
     } catch (error) {
       stream.refuse(error)
-      this.failed(error)
+      this.onError(error)
       return true
     }
   }
@@ -209,11 +209,11 @@ export class Listeners implements EventQueueOutlet {
     try {
       emit()
     } catch (error) {
-      this.failed(error)
+      this.onError(error)
     }
   }
   /** Reports the error of a listener after this turn, because it must not interrupt the engine. */
-  failed(cause: unknown): void {
+  onError(cause: unknown): void {
     const error = listenerError(cause)
     queueMicrotask(() => this.#raise(error))
   }

@@ -84,7 +84,7 @@ export abstract class Messenger<
   offer(data: Uint8Array | string, options?: SendOptions): boolean {
     const messageClass = this.#classOf(options)
     const isTaken = this.#messaging.sends.offer(this.#check(data, options?.signal), messageClass)
-    if (!isTaken) this.#messaging.drains.refused(this.outlet)
+    if (!isTaken) this.#messaging.drains.onRefused(this.outlet)
     return isTaken
   }
 
@@ -175,20 +175,20 @@ export abstract class Messenger<
     return this.events.iterate() as never
   }
 
-  #listenerAdded(name: string | symbol): void {
+  #onListenerAdded(name: string | symbol): void {
     this.events.onListenerAdded(name)
     if (name === 'drain' && this.#messaging.sends.isOfferRefused) this.#messaging.readAhead.begin()
   }
 
   #watchListeners(): void {
     const untyped: EventEmitter = this as never
-    untyped.on('newListener', name => this.#listenerAdded(name))
+    untyped.on('newListener', name => this.#onListenerAdded(name))
   }
 
   override [EventEmitter.captureRejectionSymbol](...[error, event, subject]: [Error, ...unknown[]]): void {
     if (subject instanceof Request) subject.fail(error)
     if (subject instanceof GroupReadStream) subject.refuse(error)
-    if (event !== 'error') return this.outlet.failed(error)
+    if (event !== 'error') return this.outlet.onError(error)
     // An error of the 'error' listener itself stays uncaught, as with any emitter. Another event would call the same
     // listener again.
     queueMicrotask(() => {

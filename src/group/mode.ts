@@ -56,7 +56,7 @@ export interface ModeHost {
   request(tag: number, request: Request): boolean
   readonly stream: EmitStream
   /** The log cannot be written any more. */
-  logFailed(error: TuttiError): void
+  onLogError(error: TuttiError): void
 }
 
 export interface ModeServices {

@@ -27,12 +27,12 @@ export class SizeWarnings {
   }
 
   /** The application opens a replicated state. */
-  opened(name: string): void {
+  onStateOpened(name: string): void {
     this.#usesLocksOrMaps ||= typeof name === 'string' && builtInMachine(name) !== undefined
     this.#checkStated()
   }
 
-  installed(view: AgreedView): void {
+  onView(view: AgreedView): void {
     const staying = new Set(view.members.map(({ incarnation }) => incarnation))
     const hasVoterLeft = this.#view?.members.some(({ voter, incarnation }) => voter && !staying.has(incarnation))
     this.#view = view

@@ -17,12 +17,12 @@ import type { Messaging } from './messenger.js'
 
 export interface RelayListener<State> {
   /** Called for each change in total order. Returns whether the channel's reader should get the message. */
-  changed(bytes: Uint8Array, message: Message<'message'>): boolean
+  onChange(bytes: Uint8Array, message: Message<'message'>): boolean
   /** Called when the value of one of the relay's getters may have changed. */
   review(): void
   /** See the events of `Replica`. */
-  replaced(): void
-  discarded(state: State): void
+  onReplaced(): void
+  onDiscarded(state: State): void
 }
 
 export class StateRelay<State, Change> {
@@ -66,7 +66,7 @@ export class StateRelay<State, Change> {
     const tap: StateTap = {
       onChange: (bytes, message) => {
         if (this.#hasWaited) this.#review()
-        if (!listener.changed(bytes, message)) return
+        if (!listener.onChange(bytes, message)) return
         dispatcher.relay(new RelayedChange(message, tag))
         parking.expedite(channel.events)
       },
@@ -146,23 +146,23 @@ export class StateRelay<State, Change> {
     this.#isOpening = true
     this.#replica = undefined
     this.#replicas.open(this.#name, { ...this.#machine, signal: this.#closing.signal }).then(
-      replica => this.#opened(replica),
-      error => this.#failed(error),
+      replica => this.#onOpened(replica),
+      error => this.#onFailed(error),
     )
     return false
   }
 
-  #opened(replica: Replica<State, Change>): void {
+  #onOpened(replica: Replica<State, Change>): void {
     if (this.#closing.signal.aborted) replica.close()
-    replica.on('replaced', () => this.#listener.replaced())
-    replica.on('discarded', state => this.#listener.discarded(state))
+    replica.on('replaced', () => this.#listener.onReplaced())
+    replica.on('discarded', state => this.#listener.onDiscarded(state))
     this.#replica = replica
     this.#isOpening = false
     this.#listener.review()
   }
 
   /** Rejects the waiting calls. A later call tries again. */
-  #failed(error: TuttiError): void {
+  #onFailed(error: TuttiError): void {
     this.#isOpening = false
     this.#failure = error
     this.#listener.review()

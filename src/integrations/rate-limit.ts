@@ -170,13 +170,13 @@ export class TuttiStore {
         else if (!isLost(error)) this.#report(`rate limit ${this.prefix} cannot share its hits`, error)
         continue
       }
-      for (const [i, [, window]] of own.entries()) this.#shared(hits[i], window)
+      for (const [i, [, window]] of own.entries()) this.#onShared(hits[i], window)
     }
     this.#isSharing = false
   }
 
   /** Subtracts hits that have been shared from their local window, unless that has expired or been reset meanwhile. */
-  #shared([key, , hits]: Hits, window: LimitWindow): void {
+  #onShared([key, , hits]: Hits, window: LimitWindow): void {
     if (this.#own.get(key) !== window) return
     window.hits -= hits
     if (window.hits === 0) this.#own.delete(key)

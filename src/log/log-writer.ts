@@ -208,7 +208,7 @@ export class LogWriter {
         const upTo = this.#written
         if (upTo === this.#synced) continue
         await this.#files.sync()
-        this.#hasSynced(upTo)
+        this.#onSynced(upTo)
       }
     } catch (error) {
       this.#fail(error)
@@ -216,7 +216,7 @@ export class LogWriter {
     this.#isSyncing = false
   }
 
-  #hasSynced(upTo: number): void {
+  #onSynced(upTo: number): void {
     if (this.#failure !== undefined) return
     this.#synced = upTo
     this.#checkOrder()

@@ -265,8 +265,8 @@ export class PersistentState {
       return
     }
     const decoded = decodeRecord(record)
-    if (decoded?.type === 'view') this.#installed(decoded.body, decoded.number)
-    else if (decoded?.type === 'vote') this.voted(decoded.body)
+    if (decoded?.type === 'view') this.#onInstalled(decoded.body, decoded.number)
+    else if (decoded?.type === 'vote') this.onVote(decoded.body)
     else if (decoded?.type === 'cut') this.#cut(decoded.body, decoded.number)
   }
 
@@ -292,7 +292,7 @@ export class PersistentState {
     this.#replacement = NO_REPLACEMENT
   }
 
-  voted({ promised, ballot, next, incarnation, seat }: tutti.VoteRecord.$Properties): void {
+  onVote({ promised, ballot, next, incarnation, seat }: tutti.VoteRecord.$Properties): void {
     this.seat ??= decodeSeatId(seat)
     // The view for which the member votes may contain this incarnation. It must answer for that view after a crash.
     if (incarnation?.length === 8) this.lives.add(toHex(incarnation))
@@ -311,7 +311,7 @@ export class PersistentState {
     this.rebase(header)
     const isNewer = this.#installedAt <= upTo
     if (isNewer) for (const own of lives ?? []) this.lives.add(toHex(own))
-    this.voted({ ...vote, next: isNewer || this.#isOfLastLineage(vote?.next) ? vote?.next : null })
+    this.onVote({ ...vote, next: isNewer || this.#isOfLastLineage(vote?.next) ? vote?.next : null })
     // The first messages of the log belong to this view.
     const isKnown = this.viewAt(upTo, this.trimmedIndex) !== undefined
     const first = view == null || isKnown ? undefined : loggedView(view, 0)
@@ -322,7 +322,7 @@ export class PersistentState {
     return decodeView(view)?.lineage === this.last?.view.lineage
   }
 
-  #installed(record: tutti.ViewRecord.$Properties, number: number): void {
+  #onInstalled(record: tutti.ViewRecord.$Properties, number: number): void {
     const { incarnation } = record
     const installed = loggedView(record, number)
     if (installed === undefined) return

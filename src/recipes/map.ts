@@ -116,10 +116,10 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     this.#listeners = new MapListeners(group, this)
     this.#state = replica.state
     this.#state.effects = []
-    replica.on('change', (change, origin) => this.#changed(change, origin))
+    replica.on('change', (change, origin) => this.#onChange(change, origin))
     replica.on('changedByView', () => this.#takeRemovals())
-    replica.on('replaced', state => this.#replaced(state))
-    replica.on('closed', error => this.#closed(error))
+    replica.on('replaced', state => this.#onReplaced(state))
+    replica.on('closed', error => this.#onClosed(error))
     this.#watchListeners()
     void this.#purge()
   }
@@ -326,7 +326,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   /** Ends this member's copy of the map. Its ephemeral entries stay as long as the member does. */
   close(): void {
     this.#replica.close()
-    this.#closed(new TuttiError('ERR_TUTTI_LEFT', `this member has closed the ${this.#replica.name}`))
+    this.#onClosed(new TuttiError('ERR_TUTTI_LEFT', `this member has closed the ${this.#replica.name}`))
   }
 
   [Symbol.dispose](): void {
@@ -351,7 +351,7 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
 
   /** The replica warns of a discarded copy unless it has a listener, so it has one only while the map does. */
   #watchListeners(): void {
-    const forward = (entries: MapEntries) => this.#listeners.discarded(entries)
+    const forward = (entries: MapEntries) => this.#listeners.onDiscarded(entries)
     const isUnheard = (event: unknown) => event === 'discarded' && this.listenerCount('discarded') === 0
     const emitter = this as EventEmitter
     emitter.on('newListener', event => isUnheard(event) && this.#replica.on('discarded', forward))
@@ -506,31 +506,31 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     throw new TuttiError('ERR_TUTTI_FATE_UNKNOWN', why)
   }
 
-  #changed(change: MapChange, { from }: ChangeOrigin): void {
+  #onChange(change: MapChange, { from }: ChangeOrigin): void {
     const effects = this.#takeEffects()
     if ('id' in change && change.id !== undefined) {
       const isOwn = from.incarnation === this.#group.self.incarnation
       if (isOwn && this.#results.has(change.id)) this.#results.set(change.id, effects[0] ?? 'void')
       const isWritten = effects.length > 0
-      if ('update' in change) for (const [key] of change.update) this.#turns.decided(key, from, isWritten, true)
+      if ('update' in change) for (const [key] of change.update) this.#turns.onDecided(key, from, isWritten, true)
       // An `add` does not try again.
       else if (!('increment' in change))
-        this.#turns.decided('set' in change ? change.set : change.delete, from, isWritten, change.ifIndex !== 0)
+        this.#turns.onDecided('set' in change ? change.set : change.delete, from, isWritten, change.ifIndex !== 0)
     }
     if ('clear' in change) {
       this.#takeRemovals()
       this.#listeners.emit('clear', from)
     } else if ('delete' in change && change.ifIndex === undefined)
       this.#listeners.emit('change', change.delete, undefined, from)
-    else this.#listeners.changed(effects, from)
+    else this.#listeners.onChange(effects, from)
   }
 
   /** Passes the effects of the last change to all that follow the map, except for the listeners. */
   #takeEffects(): MapEffect[] {
     const effects = this.#state.effects?.splice(0) ?? []
-    this.#watchers.changed(effects)
+    this.#watchers.onChange(effects)
     for (const effect of effects) {
-      this.#ephemerals.changed(effect)
+      this.#ephemerals.onChange(effect)
       if (effect.previous !== undefined) this.#cache.forget(effect.previous)
     }
     return effects
@@ -539,10 +539,10 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
   #takeRemovals(): void {
     const removals = this.#state.removals.splice(0)
     for (const removal of removals) {
-      this.#watchers.removed(removal)
-      this.#ephemerals.removed(removal)
+      this.#watchers.onRemoved(removal)
+      this.#ephemerals.onRemoved(removal)
     }
-    for (const removal of removals) if (removal.cause === 'left') this.#listeners.left(removal)
+    for (const removal of removals) if (removal.cause === 'left') this.#listeners.onOwnerLeft(removal)
     void this.#purge()
   }
 
@@ -551,18 +551,18 @@ export class ReplicatedMap<V> extends EventEmitter<MapEvents<V>> implements Read
     while (!this.#isClosed && this.#state.purge(STRIDE)) if (budget.spend(STRIDE)) await budget.renewed()
   }
 
-  #replaced(state: MapEntries): void {
+  #onReplaced(state: MapEntries): void {
     const former = this.#state
     this.#state = state
     state.effects = []
     // A copy that has caught up in place has reported each change.
-    if (state !== former) this.#watchers.replaced(former, state)
-    this.#ephemerals.replaced()
+    if (state !== former) this.#watchers.onReplaced(former, state)
+    this.#ephemerals.onReplaced()
     void this.#purge()
     this.#listeners.emit('replaced')
   }
 
-  #closed(error: TuttiError): void {
+  #onClosed(error: TuttiError): void {
     // A witness keeps the state, and may have opened it again.
     if (this.#isClosed) return
     this.#isClosed = true

@@ -17,16 +17,16 @@ import { type Pending, TaskMonitor, type Waiting, WaitMonitor } from './wait-mon
 /** Tells the application about problems that do not end the membership. */
 export interface Reporter {
   /** Reports an error to the logger and the 'error' listeners. */
-  failed(error: Error): void
-  /** Like `failed`, but emits a process warning if nobody listens. */
+  onError(error: Error): void
+  /** Like `onError`, but emits a process warning if nobody listens. */
   alert(error: TuttiError): void
   /** Writes a warning to the logger, or emits a process warning if there is no logger. */
   warn(code: string, text: string): void
   /** Warns with TUTTI_POSSIBLE_LOSS. One event can affect several services, so a stint has one such warning at most. */
-  possibleLoss(text: string): void
+  onPossibleLoss(text: string): void
   /** Reports an exception from a listener or another callback of the application. */
-  listenerFailed(error: unknown): void
-  waiting(waiting: Waiting): void
+  onListenerError(error: unknown): void
+  onWaiting(waiting: Waiting): void
 }
 
 /** What all parts of one member share. */
@@ -64,8 +64,8 @@ export class MemberContext {
     this.clock = clock
     this.reporter = reporter
     this.lifecycle = new Lifecycle(options.group)
-    this.waits = new WaitMonitor(driver, pending, waiting => reporter.waiting(waiting))
-    this.tasks = new TaskMonitor(driver, waiting => reporter.waiting(waiting))
+    this.waits = new WaitMonitor(driver, pending, waiting => reporter.onWaiting(waiting))
+    this.tasks = new TaskMonitor(driver, waiting => reporter.onWaiting(waiting))
     this.budget = new TurnBudget(clock, this.nextTurn)
     this.unread = new UnreadLedger(driver)
     this.#incarnation = driver.engine.self.incarnation

@@ -44,7 +44,7 @@ export interface DriverSink {
   onResize?(): void
   /** Receives the log's reports of a full or stalled disk. */
   readonly disk?: DiskMonitor
-  /** See `JournalHost.damaged`. */
+  /** See `JournalHost.onDamaged`. */
   onLogDamage?(error: TuttiError): boolean
   /** See `DamagedLogHandler.report`. */
   onDamagedLogInTheWay?(outcome: DamagedLogOutcome): void
@@ -83,7 +83,7 @@ export class Driver {
   #offsetMs = Number.POSITIVE_INFINITY
   readonly #alarms = new Alarms()
   readonly #scheduled = new Set<() => void>()
-  readonly #probes = new Set<{ readonly endpoint: Endpoint; readonly refused: () => void }>()
+  readonly #probes = new Set<{ readonly endpoint: Endpoint; readonly onRefused: () => void }>()
   #backlogUntilMs: number | undefined
   readonly #turn = (): void => {
     const { network, clock } = this.#ports
@@ -103,11 +103,11 @@ export class Driver {
     this.#sink = sink
     if (ports.log === undefined || persisted === undefined) return
     this.#journal = new Journal(ports.log, persisted, heldBytesMax, {
-      progressed: () => this.#defer(),
+      onProgress: () => this.#defer(),
       full: isFull => sink.disk?.onFull(isFull),
       stalled: ms => sink.disk?.onStall(ms),
-      damaged: error => sink.onLogDamage?.(error) ?? false,
-      damagedLogInTheWay: outcome => sink.onDamagedLogInTheWay?.(outcome),
+      onDamaged: error => sink.onLogDamage?.(error) ?? false,
+      onDamagedLogInTheWay: outcome => sink.onDamagedLogInTheWay?.(outcome),
       failed: error => sink.onLogError(error),
     })
   }
@@ -146,7 +146,7 @@ export class Driver {
     this.#ports.network.start({
       datagram: (bytes, from, _multicast, slab, isLast) => this.#receive(bytes, from, slab, isLast === true),
       failed: error => this.#sink.onNetworkError(error),
-      overflowed: datagrams => this.#engine.overflowed(datagrams),
+      overflowed: datagrams => this.#engine.onOverflow(datagrams),
       refused: endpoint => this.#onRefused(endpoint),
       moved: endpoint => this.#onMoved(endpoint),
       resized: () => this.#sink.onResize?.(),
@@ -200,7 +200,7 @@ export class Driver {
   }
 
   onStateReceived(): void {
-    this.#engine.crashTolerant?.stateReceived(this.#ports.clock.now())
+    this.#engine.crashTolerant?.onStateReceived(this.#ports.clock.now())
     this.wake()
   }
 
@@ -211,11 +211,11 @@ export class Driver {
   }
 
   /**
-   * Sends one probe to an endpoint outside the view, and calls `refused` if its host reports that no process listens
+   * Sends one probe to an endpoint outside the view, and calls `onRefused` if its host reports that no process listens
    * there.
    */
-  probe(endpoint: Endpoint, refused: () => void): void {
-    const probe = { endpoint, refused }
+  probe(endpoint: Endpoint, onRefused: () => void): void {
+    const probe = { endpoint, onRefused }
     this.#probes.add(probe)
     this.#engine.crashTolerant?.probe(endpoint)
     this.after(PROBE_MS, () => this.#probes.delete(probe))
@@ -346,18 +346,18 @@ export class Driver {
 
   #onRefused(endpoint: Endpoint): void {
     if (this.#isClosed) return
-    this.#engine.crashTolerant?.refused(endpoint, this.#ports.clock.now())
+    this.#engine.crashTolerant?.onPortClosed(endpoint, this.#ports.clock.now())
     for (const probe of [...this.#probes]) {
       if (!isSame(probe.endpoint, endpoint)) continue
       this.#probes.delete(probe)
-      probe.refused()
+      probe.onRefused()
     }
     this.wake()
   }
 
   #onMoved(endpoint: Endpoint): void {
     if (this.#isClosed) return
-    this.#engine.moved(endpoint, this.#ports.clock.now())
+    this.#engine.onMoved(endpoint, this.#ports.clock.now())
     this.wake()
   }
 
@@ -453,7 +453,7 @@ export class Driver {
   #noteSuspension(nowMs: number): void {
     const offsetMs = this.#ports.clock.timeOfDay() - nowMs
     if (offsetMs - this.#offsetMs > SUSPENDED_MS) {
-      this.#engine.crashTolerant?.resumed(offsetMs - this.#offsetMs, nowMs)
+      this.#engine.crashTolerant?.onResumed(offsetMs - this.#offsetMs, nowMs)
       this.#needsFullTurn = true
     }
     this.#offsetMs = offsetMs

@@ -22,7 +22,7 @@ const LISTENER_WAIT_MS = 1_000
 interface Mark {
   readonly type: 'mark'
   /** The application has processed the events before it. */
-  reached(): void
+  onReached(): void
   /** Whether a joiner waits for the snapshot that is taken here. */
   readonly isAwaited?: (() => boolean) | undefined
 }
@@ -131,10 +131,10 @@ export class EventQueue {
   }
 
   /** Calls `reached` once the application has processed the messages that have come so far. */
-  mark(reached: () => void, isAwaited?: () => boolean): void {
+  mark(onReached: () => void, isAwaited?: () => boolean): void {
     const isBusy = this.#isFlushing || this.isInLoopBody
-    if (!isBusy && this.#held.every(event => event === undefined || event.type === 'view')) return reached()
-    this.#held.push({ type: 'mark', reached, isAwaited })
+    if (!isBusy && this.#held.every(event => event === undefined || event.type === 'view')) return onReached()
+    this.#held.push({ type: 'mark', onReached, isAwaited })
   }
 
   /** The messages to the group that a joiner has to keep, because its snapshot waits for the loop that reads here. */
@@ -345,7 +345,7 @@ export class EventQueue {
     if (event instanceof Delivery) return this.#takeMessage(event)
     this.#advance(this.#head + 1)
     if (event.type !== 'mark') return event
-    event.reached()
+    event.onReached()
     return null
   }
 
@@ -368,7 +368,7 @@ export class EventQueue {
     const event = this.#held[this.#head] as DeliveredEvent | Mark
     if (!(event instanceof Delivery)) {
       this.#advance(this.#head + 1)
-      if (event.type === 'mark') event.reached()
+      if (event.type === 'mark') event.onReached()
       else this.#outlet.emit(event)
     } else if (event.type === 'told' || (this.#outlet.takesMessages && !this.#outlet.takesBatches)) {
       this.#emitEach(event)

@@ -120,7 +120,7 @@ export class InFlight {
    * This member has lost its view. Settles the safe sends, and returns the plain ones that are or may be lost. Sends in
    * a later lineage are unaffected.
    */
-  lost({ lineage, upTo, isKnown, isCausalKnown }: ViewOutcome): Lost[] {
+  onViewLost({ lineage, upTo, isKnown, isCausalKnown }: ViewOutcome): Lost[] {
     const lost: Lost[] = []
     const isOver = ({ sent }: SendEntry) => lineage === null || sent.lineage === lineage
     const errorOf = ({ seq, order }: SendEntry, isSafe: boolean) => {

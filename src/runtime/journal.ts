@@ -37,11 +37,11 @@ interface Awaited {
 
 export interface JournalHost extends Required<Pick<LogHandler, 'full' | 'stalled' | 'failed'>> {
   /** Records that something waits for are written or on disk. */
-  progressed(): void
+  onProgress(): void
   /** As in `LogHandler`. Returns whether the log will be replaced by that of the others. */
-  damaged(error: TuttiError): boolean
+  onDamaged(error: TuttiError): boolean
   /** See `DamagedLogHandler.report`. */
-  damagedLogInTheWay(outcome: DamagedLogOutcome): void
+  onDamagedLogInTheWay(outcome: DamagedLogOutcome): void
 }
 
 /** Writes what a member delivers, installs and votes for to its log, and tells when it is on disk. */
@@ -68,7 +68,7 @@ export class Journal {
   readonly #readers = new Set<{ readonly needs: Retained }>()
   /** A call of `trim` that waits for the readers, with the size of the log when it began to wait. */
   #dueTrim: { readonly upTo: number; readonly from: number; readonly bytes: number } | undefined
-  #appended = (): void => {}
+  #onAppended = (): void => {}
   readonly #memory = new LogMemory()
 
   /** @param heldBytesMax  size of the messages that are kept in memory while the log of another member arrives */
@@ -128,14 +128,14 @@ export class Journal {
       },
       stalled: ms => host.stalled(ms),
       damaged: error => {
-        this.#healsDamage = host.damaged(error)
+        this.#healsDamage = host.onDamaged(error)
       },
       failed: error => {
         this.#failure = error
         for (const { fail } of this.#unwritten) fail?.(error)
         host.failed(error)
       },
-      damagedLogs: { suppliedLineage: () => persisted.heldLineage, lineagesIn, report: host.damagedLogInTheWay },
+      damagedLogs: { suppliedLineage: () => persisted.heldLineage, lineagesIn, report: host.onDamagedLogInTheWay },
     })
     this.undoReplacement()
   }
@@ -201,7 +201,7 @@ export class Journal {
 
   /** Sets the function that is called after each append. */
   onAppend(appended: () => void): void {
-    this.#appended = appended
+    this.#onAppended = appended
   }
 
   /**
@@ -293,7 +293,7 @@ export class Journal {
       for (const piece of body) bytes += piece.length
       this.persisted.take({ number: first + i, type, body: body[0] }, bytes)
     }
-    this.#appended()
+    this.#onAppended()
     this.#settleDelivered()
   }
 
@@ -317,7 +317,7 @@ export class Journal {
   }
 
   /** A part of the log of another member has arrived, so the others may send more. */
-  arrived(bytes: number): void {
+  onPartArrived(bytes: number): void {
     this.#state.held?.throttle.advance(bytes)
   }
 
@@ -447,7 +447,7 @@ export class Journal {
   #settle(awaited: Awaited[], upTo: number): void {
     if (awaited.length === 0 || awaited[0].number > upTo) return
     while (awaited.length > 0 && awaited[0].number <= upTo) awaited.shift()!.act()
-    this.#host.progressed()
+    this.#host.onProgress()
   }
 }
 

@@ -112,9 +112,9 @@ export class SendManager {
         this.#inFlight.get(TO_GROUP)?.onUnconfirmed()
         return []
       case 'abandoned':
-        return this.#lost({ ...event, upTo: event.stable, isKnown: false, isCausalKnown: true })
+        return this.#onViewLost({ ...event, upTo: event.stable, isKnown: false, isCausalKnown: true })
       case 'excluded':
-        return this.#lost(event)
+        return this.#onViewLost(event)
       case 'receiver-left':
         return this.#onParted(event.incarnation, event.stable)
       default:
@@ -178,14 +178,14 @@ export class SendManager {
   }
 
   /** See InFlight. @param to  the member that is gone; undefined: this member's part in the view has ended */
-  #lost(outcome: ViewOutcome, to = TO_GROUP): Lost[] {
-    return this.#inFlight.get(to)?.lost(outcome) ?? []
+  #onViewLost(outcome: ViewOutcome, to = TO_GROUP): Lost[] {
+    return this.#inFlight.get(to)?.onViewLost(outcome) ?? []
   }
 
   /** The link to that member has ended. */
   #onParted(incarnation: string, stable: number): Lost[] {
     this.#queues.get(incarnation)?.onStreamEnd()
-    const lost = this.#lost({ lineage: null, upTo: stable, isKnown: false, isCausalKnown: true }, incarnation)
+    const lost = this.#onViewLost({ lineage: null, upTo: stable, isKnown: false, isCausalKnown: true }, incarnation)
     this.#inFlight.delete(incarnation)
     this.hasUnconfirmed ||= lost.length > 0
     return lost

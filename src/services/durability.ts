@@ -85,7 +85,7 @@ export class Durability implements Service {
   }
 
   /** Takes the events of all channels, before the gate holds any of them back. */
-  delivered(batch: readonly (DeliveredEvent | StateEvent)[]): void {
+  onDelivered(batch: readonly (DeliveredEvent | StateEvent)[]): void {
     const senders = new Set<string>()
     for (const event of batch) {
       if (event.type === 'view') {
@@ -131,7 +131,7 @@ export class Durability implements Service {
     this.#subscription = hasFeature(agreed, SYNC_ON_DELIVERY) ? 'off' : 'unsupported'
     this.#subscribers.clear()
     for (const [from, request] of this.#early.takeAll()) {
-      if (view.members.some(({ incarnation }) => incarnation === from)) this.#requested(from, request)
+      if (view.members.some(({ incarnation }) => incarnation === from)) this.#onRequest(from, request)
     }
     if (this.#waiting.length > 0 || this.#expected > this.#index) this.#request(Math.max(0, this.#expected))
   }
@@ -243,13 +243,13 @@ export class Durability implements Service {
   }
 
   #receive(from: string, message: SyncMessage): void {
-    if (message[0] !== 'has') return this.#requested(from, message)
+    if (message[0] !== 'has') return this.#onRequest(from, message)
     const [, view, index] = message
     const i = this.#voters.findIndex(({ incarnation }) => incarnation === from)
     if (view === this.#name && i >= 0) this.onStored(this.#view!.tag, this.#electorate.acceptors[i], index)
   }
 
-  #requested(from: string, request: SyncRequest): void {
+  #onRequest(from: string, request: SyncRequest): void {
     const [kind, view, index] = request
     // A request can overtake the decision of its view, and the sender does not repeat it.
     if (view !== this.#name) return this.#early.replace(from, request)

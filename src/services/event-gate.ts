@@ -100,7 +100,7 @@ export class EventGate {
     // Held changes still need `Durability` if the engine has moved on to a group without logs.
     const isLogged = this.#context.engine.isLogged || (this.#held.size > 0 && this.#waitsForDisks)
     const isOpen = this.#held.size === 0 && !reads.isActive
-    if (isLogged) this.#durability.delivered(batch)
+    if (isLogged) this.#durability.onDelivered(batch)
     if (isOpen && !hasView && !batch.some(isOfStates)) return this.#outlet.pass(batch, false)
     const durable = isLogged ? this.#noteLogged(batch) : this.#noteUnlogged(batch)
     const ready = isOpen ? durable : 0

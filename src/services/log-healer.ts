@@ -65,7 +65,7 @@ export class LogHealer {
   readonly #context: MemberContext
   readonly #checkpoints: Checkpointer
   readonly #disk: DiskMonitor
-  readonly #failed: (error: TuttiError) => void
+  readonly #onError: (error: TuttiError) => void
   #phase: Phase = { is: 'sound' }
   /** By seat: the last report of its server. */
   readonly #reports = new Map<string, { readonly report: MemberReport; readonly atMs: number }>()
@@ -80,7 +80,7 @@ export class LogHealer {
     this.#context = context
     this.#checkpoints = checkpoints
     this.#disk = disk
-    this.#failed = failed
+    this.#onError = failed
   }
 
   /** The log did not open, and the member has started with an empty state. */
@@ -128,7 +128,7 @@ export class LogHealer {
     const { driver, clock } = this.#context
     const phase = this.#phase
     if (phase.is === 'sound' || phase.is === 'renewing') return
-    if (phase.is === 'starting' && clock.now() >= phase.untilMs) return this.#failed(phase.damage)
+    if (phase.is === 'starting' && clock.now() >= phase.untilMs) return this.#onError(phase.damage)
     driver.survey()
     driver.schedule(SURVEY_MS, this.#survey)
     this.#review()
@@ -157,7 +157,7 @@ export class LogHealer {
       this.#reports.clear()
       this.#enter({ is: 'sound' })
     } catch (error) {
-      if (!lifecycle.isClosed) this.#failed(error as TuttiError)
+      if (!lifecycle.isClosed) this.#onError(error as TuttiError)
     }
   }
 }

@@ -50,7 +50,7 @@ export class AgreementTap {
   }
 
   /** Returns the event for the first probe of a view that a firewall refuses. */
-  rejected(probe: Uint8Array): readonly AgreementEvent[] {
+  onRejected(probe: Uint8Array): readonly AgreementEvent[] {
     const tag = viewTagOf(probe, 0)
     const view = this.#voters.get(tag)
     if (view === undefined || tag === this.#misledTag) return []

@@ -65,7 +65,7 @@ export class Recorder {
   }
 
   /** Ends the record. The Group object of a crashed process may still emit events, which are ignored. */
-  crashed(): void {
+  onCrashed(): void {
     if (this.#hasLeft) return
     this.#event({ event: 'crashed' })
     this.#isDead = true
@@ -137,19 +137,19 @@ export class Recorder {
   #recordEvents(group: Group): void {
     const { emit } = group
     group.emit = (name, ...args) => {
-      if (name === 'view') this.#view(args[0] as View, args[1] as ViewChange)
-      else if (name === 'message' || name === 'told') this.#message(args[0] as Message)
+      if (name === 'view') this.#onView(args[0] as View, args[1] as ViewChange)
+      else if (name === 'message' || name === 'told') this.#onMessage(args[0] as Message)
       // A group with both kinds of listeners also emits each message by itself.
       else if (name === 'batch' && group.listenerCount('message') === 0)
-        for (const message of (args[0] as Batch).messages()) this.#message(message)
+        for (const message of (args[0] as Batch).messages()) this.#onMessage(message)
       else if (name === 'excluded') this.#event({ event: 'excluded', incarnation: args[0] as string })
       else if (name === 'merged') this.#event({ event: 'merged', lineage: args[0] as string, won: args[1] as boolean })
       else if (name === 'blocked') this.#event({ event: 'blocked', reason: args[0] as string })
       else if (name === 'unblocked') this.#event({ event: 'unblocked', reason: args[0] as string })
-      else if (name === 'recovered') this.#recovered(args[0] as { orphans: number })
-      else if (name === 'lost') this.#lost(args[0] as Sent, args[1] as TuttiError)
+      else if (name === 'recovered') this.#onRecovered(args[0] as { orphans: number })
+      else if (name === 'lost') this.#onLost(args[0] as Sent, args[1] as TuttiError)
       else if (name === 'error') this.#lastError = args[0] as TuttiError
-      else if (name === 'left') this.#left()
+      else if (name === 'left') this.#onLeft()
       return emit.call(group, name, ...(args as never))
     }
     const iterate = group[Symbol.asyncIterator]
@@ -158,27 +158,27 @@ export class Recorder {
       const next = iterator.next.bind(iterator)
       iterator.next = async (...args) => {
         const result = await next(...args)
-        if (!result.done) this.#taken(result.value)
+        if (!result.done) this.#onTaken(result.value)
         return result
       }
       return iterator
     }
   }
 
-  #taken(event: GroupEvent): void {
-    if (event.type === 'view') this.#view(event.view, event.change)
+  #onTaken(event: GroupEvent): void {
+    if (event.type === 'view') this.#onView(event.view, event.change)
     else if (event.type === 'excluded') this.#event({ event: 'excluded', incarnation: event.incarnation })
     else if (event.type === 'merged') this.#event({ event: 'merged', lineage: event.lineage, won: event.won })
-    else if (event.type === 'recovered') this.#recovered(event)
-    else this.#message(event)
+    else if (event.type === 'recovered') this.#onRecovered(event)
+    else this.#onMessage(event)
   }
 
-  #recovered({ orphans }: { orphans: number }): void {
+  #onRecovered({ orphans }: { orphans: number }): void {
     const { state, witness } = this.#defaults
     this.#event({ event: 'recovered', orphans, ...((state || witness) && { upTo: this.#group?.events.position }) })
   }
 
-  #view({ lineage, id, members, primary }: View, { stayed }: ViewChange): void {
+  #onView({ lineage, id, members, primary }: View, { stayed }: ViewChange): void {
     const transfer = stayed.map(({ name }) => name)
     // The state of this member from before may differ from the group's.
     const reset = this.#hasView && stayed.length === 0 && members.length > 1
@@ -187,7 +187,7 @@ export class Recorder {
     this.#event({ event: 'view', lineage, id, members: plain, primary, transfer, reset })
   }
 
-  #message(message: Message): void {
+  #onMessage(message: Message): void {
     const { name: from, incarnation } = message.from
     const data = payloadOf(message.data)
     if (message.type === 'told') this.#event({ event: 'told', from, incarnation, data })
@@ -208,13 +208,13 @@ export class Recorder {
     }
   }
 
-  #lost(sent: Sent, { code, message }: TuttiError): void {
+  #onLost(sent: Sent, { code, message }: TuttiError): void {
     const id = this.#ids.get(sent)
     if (id !== undefined) this.#event({ event: 'error', code, message, id })
   }
 
   // Records that the member has left. An application that iterates may still read earlier events after this.
-  #left(): void {
+  #onLeft(): void {
     this.#hasLeft = true
     // `leave` settles right after this event, and its error must precede the last line.
     queueMicrotask(() =>

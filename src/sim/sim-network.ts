@@ -31,16 +31,16 @@ export interface SimNetworkOptions {
 
 /** Follows each packet to each receiver, on a network without a switch. Hosts are given by name. */
 export interface Wiretap {
-  /** Called when a datagram or train leaves a host. The other calls refer to it until the next `sent`. */
-  sent(from: string, bytes: Uint8Array, packetBytes: number): void
+  /** Called when a datagram or train leaves a host. The other calls refer to it until the next `onSent`. */
+  onSent(from: string, bytes: Uint8Array, packetBytes: number): void
   /** Whether this receiver should miss the whole datagram. */
   withholds(to: string): boolean
   /** Called if this receiver misses the whole datagram. */
-  missed(to: string): void
+  onMissed(to: string): void
   /** Called if the datagram is addressed to a process that this host no longer runs. */
-  misdirected(to: string): void
+  onMisdirected(to: string): void
   /** @param atMs  when the packet at `offset` arrives, or undefined if it is lost */
-  carried(to: string, offset: number, atMs: number | undefined): void
+  onCarried(to: string, offset: number, atMs: number | undefined): void
 }
 
 /** The traffic of all members together. */
@@ -143,7 +143,7 @@ export class SimNetwork {
         backAtMs = Math.max(backAtMs, this.#world.nowMs + 2 * this.#random.between(min, max))
         return backAtMs
       },
-      received: bytes => {
+      onReceived: bytes => {
         this.traffic.tcpBytes += bytes
       },
     })
@@ -195,7 +195,7 @@ export class SimNetwork {
     this.#ports.delete(port.endpoint.port)
     port.endpoint = { ...port.endpoint, port: 40_000 + this.#opened++ }
     this.#ports.set(port.endpoint.port, port)
-    port.process.moved(port.endpoint)
+    port.process.onMoved(port.endpoint)
   }
 
   /** Multicasts one packet from an outsider. */
@@ -243,10 +243,10 @@ export class SimNetwork {
   }
 
   /** Tells the wiretap that the last datagram was for an endpoint that no process has. */
-  misdirected({ address }: Endpoint): void {
+  onMisdirected({ address }: Endpoint): void {
     if (this.wiretap === undefined) return
     const host = this.#hostAt(address)
-    if (host !== undefined) this.wiretap.misdirected(host)
+    if (host !== undefined) this.wiretap.onMisdirected(host)
   }
 
   #hostAt(address: string): string | undefined {
@@ -291,7 +291,7 @@ export class SimNetwork {
     )
     const isWatched = this.watches.see(from, plain)
     if (this.#usesSwitch()) return this.#transmitBySwitch(from, to, multicast, sent, packetBytes, isWatched)
-    this.wiretap?.sent(from.process.name, plain, packetBytes)
+    this.wiretap?.onSent(from.process.name, plain, packetBytes)
     this.traffic.wireBytes += length + packets * FRAMING_BYTES
     const leavesMs = Math.max(this.#world.nowMs, from.leftMs)
     from.leftMs = leavesMs + length / bytesPerMs
@@ -303,7 +303,7 @@ export class SimNetwork {
       const isCut = multicast ? way.isMulticastCut : way.isUnicastCut
       if (isMissed || isCut || this.wiretap?.withholds(port.process.name)) {
         this.traffic.packetsLost += packets
-        this.wiretap?.missed(port.process.name)
+        this.wiretap?.onMissed(port.process.name)
         continue
       }
       this.#travel(from, port, way, multicast, bytes, offset, length, packetBytes, leavesMs)
@@ -414,7 +414,7 @@ export class SimNetwork {
     const random = this.#random
     if (length > way.bytesMax || random.chance(way.loss)) {
       this.traffic.packetsLost++
-      this.wiretap?.carried(to.process.name, offset, undefined)
+      this.wiretap?.onCarried(to.process.name, offset, undefined)
       return
     }
     // Packets of one sender stay in order, except reordered ones.
@@ -422,7 +422,7 @@ export class SimNetwork {
     to.lastFrom.set(from.port, dueMs)
     const heldBackMs = random.chance(way.reorder) ? random.between(0, HELD_BACK_MS_MAX) : 0
     const corrupted = random.chance(way.corrupt)
-    this.wiretap?.carried(to.process.name, offset, dueMs + heldBackMs)
+    this.wiretap?.onCarried(to.process.name, offset, dueMs + heldBackMs)
     this.#deliver(from, to, multicast, bytes, offset, length, dueMs + heldBackMs, corrupted)
     if (random.chance(way.duplicate)) {
       this.#deliver(from, to, multicast, bytes, offset, length, dueMs + random.between(0, HELD_BACK_MS_MAX), false)
@@ -519,7 +519,7 @@ export class SimNetworkPort implements NetworkPort {
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
     const port = this.#network.at(to)
     this.#send(port === undefined ? [] : [port], false, bytes, offset, length, packetBytes)
-    if (port === undefined && !this.process.stopped && !this.#isClosed) this.#network.misdirected(to)
+    if (port === undefined && !this.process.stopped && !this.#isClosed) this.#network.onMisdirected(to)
   }
 
   waitedMs(): number {

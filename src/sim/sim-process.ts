@@ -104,7 +104,7 @@ export class SimProcess implements ClockHost {
   }
 
   /** Others reach the process at `endpoint` from now on. */
-  moved(endpoint: Endpoint): void {
+  onMoved(endpoint: Endpoint): void {
     this.defer(() => this.#handler?.moved?.(endpoint))
   }
 
@@ -166,7 +166,7 @@ export class SimProcess implements ClockHost {
   }
 
   /** Called when an entered turn is due. */
-  turnDue(turn: Turn): void {
+  onTurnDue(turn: Turn): void {
     if (turn === this.#readyTurn) this.#isEntered = false
     else if (turn.atMs === this.#timerTurnAtMs) this.#timerTurnAtMs = Infinity
     if (this.#unsent.length > 0 && this.#nextTurnMs() <= this.nowMs)
@@ -203,7 +203,7 @@ export class SimProcess implements ClockHost {
     this.#busyUntilMs = this.nowMs + TURN_MS + reads * DATAGRAM_MS
     if (this.#cores) this.#busyUntilMs = this.#cores.run(this.#turnBytes, this.random, this.#busyUntilMs)
     this.#turnBytes = 0
-    this.#world.turnTaken()
+    this.#world.onTurnTaken()
   }
 
   #read(buffer: ReceiveBuffer): number {
@@ -235,6 +235,6 @@ class Turn extends SimEvent {
   }
 
   fire(): void {
-    this.#process.turnDue(this)
+    this.#process.onTurnDue(this)
   }
 }

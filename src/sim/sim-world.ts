@@ -35,7 +35,7 @@ export class SimWorld {
   }
 
   /** Must be called when application code may have run: the loop then waits for its promises before it continues. */
-  turnTaken(): void {
+  onTurnTaken(): void {
     this.#turnTaken = true
   }
 

@@ -148,12 +148,12 @@ export class Simulation {
     this.#network.onTransmit = (from, bytes, plain) => {
       this.#outsider?.capture(bytes)
       const { tap, recorder, audit } = this.#lifeOf.get(from)!
-      if (audit !== undefined) return audit.transmitted(plain)
+      if (audit !== undefined) return audit.onTransmitted(plain)
       for (const event of tap.read(plain)) recorder.agreement(event)
     }
     this.#network.onRejected = (from, plain) => {
       const { tap, recorder } = this.#lifeOf.get(from)!
-      for (const event of tap.rejected(plain)) recorder.agreement(event)
+      for (const event of tap.onRejected(plain)) recorder.agreement(event)
     }
   }
 
@@ -256,7 +256,7 @@ export class Simulation {
     const attach = (opened: Group): Group => {
       life.member = opened
       this.#recorders.set(opened, recorder)
-      audit?.joined(opened)
+      audit?.onJoined(opened)
       const { replicate } = opened
       opened.replicate = (state, machine) => {
         const opening = Reflect.apply(replicate, opened, [state, machine]) as Promise<Replica<never, never>>
@@ -317,7 +317,7 @@ export class Simulation {
   at(atMs: number, act: () => void): void {
     const taken = (): void => {
       act()
-      this.#world.turnTaken()
+      this.#world.onTurnTaken()
     }
     this.#world.at(atMs, new CallbackEvent(taken))
   }
@@ -494,7 +494,7 @@ export class Simulation {
   #kill({ process, port, recorder }: Life): void {
     process.stop()
     this.#network.close(port)
-    recorder.crashed()
+    recorder.onCrashed()
   }
 
   /**

@@ -13,7 +13,7 @@ export interface DeliverySink {
    * `count` messages, each after its length, are in `slab` from `offset` up to `end`. The last of them ends in packet
    * `seq`. If `isAssembled`, the slab is held for these messages, and the sink must release it.
    */
-  delivered(
+  onDelivered(
     slab: Slab,
     offset: number,
     end: number,
@@ -26,7 +26,7 @@ export interface DeliverySink {
 
 /** Learns of the switches in a packet, each between the messages before and after it. */
 export interface SwitchSink {
-  switched(tag: number): void
+  onSwitch(tag: number): void
 }
 
 /**
@@ -140,7 +140,7 @@ export class Fragments {
       if (end - i < PREFIX_BYTES || readI32(b, i) === PADDING) return true
       if (b[i] !== SWITCH) return this.#beginSplit(b, i, end)
       if (this.#switches === null || end - i < SWITCH_BYTES) return false
-      this.#switches.switched(readU32(b, i + 1))
+      this.#switches.onSwitch(readU32(b, i + 1))
       i += SWITCH_BYTES
     }
   }
@@ -153,7 +153,7 @@ export class Fragments {
     if (this.#filled < this.#length) return to
     this.isPartial = false
     const start = this.#start
-    this.#sink.delivered(this.#slab, start, start + this.#length, 1, this.#rank, seq, true)
+    this.#sink.onDelivered(this.#slab, start, start + this.#length, 1, this.#rank, seq, true)
     return to
   }
 
@@ -169,7 +169,7 @@ export class Fragments {
       count++
     }
     if (count === 0) return i
-    if (this.#copiedFrom === NOT_COPIED) this.#sink.delivered(slab, from, i, count, this.#rank, seq, false)
+    if (this.#copiedFrom === NOT_COPIED) this.#sink.onDelivered(slab, from, i, count, this.#rank, seq, false)
     else this.#deliverCopied(from, i, count, seq)
     return i
   }
@@ -190,7 +190,7 @@ export class Fragments {
     const bytes = to - this.#copiedFrom
     const shift = this.#assembly.place(bytes) - this.#copiedFrom
     this.#copiedFrom = to
-    this.#sink.delivered(this.#slab, from + shift, to + shift, count, this.#rank, seq, true)
+    this.#sink.onDelivered(this.#slab, from + shift, to + shift, count, this.#rank, seq, true)
   }
 
   #begin(length: number): void {

@@ -13,7 +13,7 @@ function countOf(max: number, ...attempts: [IncomingFile, typeof STORED][]): Fil
   const count = new FileCount(max)
   for (const [incoming, outcome] of attempts) {
     expect(count.admit(incoming)).toBe(true)
-    count.ended(incoming, outcome)
+    count.onEnded(incoming, outcome)
   }
   return count
 }
@@ -40,7 +40,7 @@ test('a stored file stays counted while its sender may lack the confirmation', (
 test('a second sender of a counted file is served, and may complete it', () => {
   const count = new FileCount(1)
   expect([count.admit(a), count.admit(aOfBob)]).toEqual([true, true])
-  count.ended(a, INTERRUPTED)
-  count.ended(aOfBob, STORED)
+  count.onEnded(a, INTERRUPTED)
+  count.onEnded(aOfBob, STORED)
   expect(count.stored).toBe(1)
 })

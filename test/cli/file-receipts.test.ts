@@ -20,7 +20,7 @@ const departure = (member: Member, reason: DepartureReason) => [{ member, reason
 /** The files are a and b, and the timeout is one second. */
 function receiptsOf(...members: Member[]): Receipts {
   const receipts = new Receipts(['a', 'b'], 1_000)
-  receipts.viewed([...members, { ...memberOf('alice'), meta: SENDER }], [])
+  receipts.onView([...members, { ...memberOf('alice'), meta: SENDER }], [])
   return receipts
 }
 
@@ -30,7 +30,7 @@ function drain(receipts: Receipts, ...members: Member[]): string[] {
   for (let file = receipts.next; file !== undefined; file = receipts.next) {
     sent.push(file)
     const skip = receipts.skippers(file)
-    receipts.sent(
+    receipts.onSent(
       file,
       members.filter(({ incarnation }) => !skip.includes(incarnation)).map(member => answer(member)),
     )
@@ -41,9 +41,9 @@ function drain(receipts: Receipts, ...members: Member[]): string[] {
 /** Carol has confirmed a, and is then excluded. */
 function withoutCarol(): Receipts {
   const receipts = receiptsOf(bob, carol)
-  receipts.sent('a', [answer(bob), answer(carol)])
-  receipts.viewed([bob], departure(carol, 'excluded'))
-  receipts.sent('b', [answer(bob), answer(carol, 'left')])
+  receipts.onSent('a', [answer(bob), answer(carol)])
+  receipts.onView([bob], departure(carol, 'excluded'))
+  receipts.onSent('b', [answer(bob), answer(carol, 'left')])
   return receipts
 }
 
@@ -55,18 +55,18 @@ test('each file is sent once if nothing fails', () => {
 
 test('a late receiver gets the earlier files last, and the others skip them', () => {
   const receipts = receiptsOf(bob)
-  receipts.viewed([bob, carol], [])
-  receipts.sent('a', [answer(bob)])
+  receipts.onView([bob, carol], [])
+  receipts.onSent('a', [answer(bob)])
   expect([receipts.skippers('a'), receipts.missed(1)]).toEqual([['bob1'], ['a', 'b']])
   expect([drain(receipts, bob, carol), receipts.missed(1)]).toEqual([['b', 'a'], []])
 })
 
 test('a file that nobody has got is repeated before the next one', () => {
   const receipts = receiptsOf(bob)
-  receipts.viewed([], [])
-  receipts.sent('a', [answer(bob, 'reading')])
+  receipts.onView([], [])
+  receipts.onSent('a', [answer(bob, 'reading')])
   expect([receipts.next, receipts.awaited]).toEqual([undefined, ['bob']])
-  receipts.viewed([bob], [])
+  receipts.onView([bob], [])
   expect(drain(receipts, bob)).toEqual(['a', 'b'])
 })
 
@@ -75,23 +75,23 @@ test.each([
   ['was restarted gets every file', ['carol2'], ['a', 'b']],
 ])('a receiver that %s', (_, incarnations, files) => {
   const receipts = withoutCarol()
-  expect(receipts.viewed([bob, carolAgain], [])).toEqual([carolAgain])
+  expect(receipts.onView([bob, carolAgain], [])).toEqual([carolAgain])
   expect([receipts.next, receipts.awaited]).toEqual([undefined, ['carol']])
-  receipts.identified(carolAgain, incarnations)
+  receipts.onIdentified(carolAgain, incarnations)
   expect([drain(receipts, bob, carolAgain), receipts.missed(2)]).toEqual([files, []])
 })
 
 test('a missing receiver is awaited until the timeout, and then named', () => {
   const receipts = withoutCarol()
-  receipts.passed(999)
+  receipts.onTimePassed(999)
   expect(receipts.awaited).toEqual(['carol'])
-  receipts.passed(1)
+  receipts.onTimePassed(1)
   expect([receipts.awaited, receipts.missed(1)]).toEqual([[], ['b']])
   expect(receipts.shortfalls).toEqual([{ receiver: 'carol', files: ['b'], reason: 'it has been out of reach for 1 s' }])
 })
 
 test.each([
-  ['leaves gracefully', (receipts: Receipts) => receipts.viewed([bob], departure(carol, 'graceful'))],
+  ['leaves gracefully', (receipts: Receipts) => receipts.onView([bob], departure(carol, 'graceful'))],
   ['says goodbye', (receipts: Receipts) => receipts.quit(carol)],
 ])('a receiver that %s is named at once', (_, leave) => {
   const receipts = receiptsOf(bob, carol)
@@ -103,34 +103,34 @@ test.each([
 test('a receiver that has every file may vanish', () => {
   const receipts = receiptsOf(bob, carol)
   drain(receipts, bob, carol)
-  receipts.viewed([bob], departure(carol, 'excluded'))
+  receipts.onView([bob], departure(carol, 'excluded'))
   expect([receipts.awaited, receipts.missed(2)]).toEqual([[], []])
 })
 
 test('neither a refused file nor an unreadable one is sent again', () => {
   const receipts = receiptsOf(bob)
-  receipts.sent('a', [{ ...answer(bob, 'failed'), reason: 'ENOSPC' }])
-  receipts.unreadable('b')
+  receipts.onSent('a', [{ ...answer(bob, 'failed'), reason: 'ENOSPC' }])
+  receipts.onUnreadable('b')
   expect([receipts.next, receipts.missed(1)]).toEqual([undefined, ['a', 'b']])
   expect(receipts.shortfalls.map(({ reason }) => reason)).toEqual(['ENOSPC', 'the sender could not read it'])
 })
 
 test('a dropped receiver gets no more files until it is restarted', () => {
   const receipts = receiptsOf(bob, carol)
-  receipts.dropped(carol, 'it hangs')
+  receipts.onDropped(carol, 'it hangs')
   expect([drain(receipts, bob, carol), receipts.awaited]).toEqual([['a', 'b'], []])
   expect(receipts.shortfalls).toEqual([{ receiver: 'carol', files: ['a', 'b'], reason: 'it hangs' }])
-  receipts.viewed([bob, carolAgain], [])
-  receipts.identified(carolAgain, [])
+  receipts.onView([bob, carolAgain], [])
+  receipts.onIdentified(carolAgain, [])
   expect([drain(receipts, bob, carolAgain), receipts.missed(2)]).toEqual([['a', 'b'], []])
 })
 
 test('a receiver that does not say who it is gets every file after the timeout', () => {
   const receipts = withoutCarol()
-  receipts.viewed([bob, carolAgain], [])
-  receipts.passed(999)
+  receipts.onView([bob, carolAgain], [])
+  receipts.onTimePassed(999)
   expect(receipts.next).toBeUndefined()
-  receipts.passed(1)
+  receipts.onTimePassed(1)
   expect(drain(receipts, bob, carolAgain)).toEqual(['a', 'b'])
 })
 
@@ -149,7 +149,7 @@ test('the work for a late receiver grows in proportion to the number of files', 
       1_000,
     )
     for (const members of [[counting], [counting, carol]]) {
-      receipts.viewed(members, [])
+      receipts.onView(members, [])
       expect(drain(receipts, ...members)).toHaveLength(length)
     }
     return looks
@@ -160,9 +160,9 @@ test('the work for a late receiver grows in proportion to the number of files', 
 test('a witness and a passing tool need no files', () => {
   const [witness, tool] = [memberOf('witness'), { ...memberOf('tool'), voter: false }]
   const receipts = receiptsOf(bob, tool)
-  receipts.sent('a', [answer(bob)])
-  receipts.viewed([bob, witness], departure(tool, 'graceful'))
-  receipts.sent('b', [answer(bob), answer(witness, 'discarded')])
+  receipts.onSent('a', [answer(bob)])
+  receipts.onView([bob, witness], departure(tool, 'graceful'))
+  receipts.onSent('b', [answer(bob), answer(witness, 'discarded')])
   expect([receipts.next, receipts.awaited, receipts.missed(1), receipts.missed(2)]).toEqual([
     undefined,
     [],
@@ -177,10 +177,10 @@ test('a receiver that crashes in each attempt does not keep the sender for ever'
   let attempts = 2
   for (let life = 1; life < 100; life++) {
     const member = memberOf('carol', life)
-    receipts.viewed([bob, member], [])
-    receipts.identified(member, [])
+    receipts.onView([bob, member], [])
+    receipts.onIdentified(member, [])
     if (receipts.next === undefined) break
-    receipts.sent(receipts.next, [answer(member, 'left')])
+    receipts.onSent(receipts.next, [answer(member, 'left')])
     attempts++
   }
   expect([attempts, receipts.awaited]).toEqual([2 * ATTEMPTS_MAX, []])

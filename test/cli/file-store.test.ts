@@ -74,7 +74,7 @@ describe('a store', () => {
       meta,
       timeoutMs: 60_000,
       answer,
-      progress() {},
+      onProgress() {},
     })
   }
   const contents = () => Object.fromEntries(readdirSync(dir).map(name => [name, readFileSync(join(dir, name), 'utf8')]))

@@ -51,11 +51,11 @@ describe('an idle member of three', () => {
     const times = new Set<number>()
     const ignore = () => false
     sim.tap({
-      sent: () => times.add(sim.nowMs),
+      onSent: () => times.add(sim.nowMs),
       withholds: ignore,
-      missed: ignore,
-      misdirected: ignore,
-      carried: ignore,
+      onMissed: ignore,
+      onMisdirected: ignore,
+      onCarried: ignore,
     })
     await sim.run(1_000 * SECONDS)
     const bursts = [...times].filter((atMs, i, all) => i === 0 || atMs - all[i - 1] > 5)

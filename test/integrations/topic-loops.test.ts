@@ -74,7 +74,7 @@ describe('the index of retained values', () => {
     const index = new RetainedIndex(TOPICS_MACHINE.initial(), budget)
     const change = (kind: TopicChange[0], topic: string) => {
       const change: TopicChange = kind === 'clear' ? [kind, topic] : [kind, topic, new Uint8Array()]
-      index.changed(change)
+      index.onChange(change)
       TOPICS_MACHINE.apply(index.values, change, {} as never)
     }
     const search = async (pattern: string) => {

@@ -13,7 +13,7 @@ import { encodeView } from '../../src/wire/view-codec.js'
 import { incarnationOf, viewOf } from '../protocol/membership/views.js'
 import { simHost } from './hosts.js'
 
-const HOST = { progressed() {}, full() {}, stalled() {}, failed() {} }
+const HOST = { onProgress() {}, full() {}, stalled() {}, failed() {} }
 const MESSAGE_BYTES = 200
 
 test.each(Array.from({ length: 100 }, (_, seed) => seed))(

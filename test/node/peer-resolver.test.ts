@@ -21,8 +21,8 @@ function start(peers: JoinOptions['peers'], options: Partial<PeerResolverOptions
   }
   const resolver = new PeerResolver({
     peers: checkOptions('shop', { peers }).peers!,
-    delayed: remedy => member.waits.push(remedy),
-    unresolved: problem => member.warnings.push(problem),
+    onDelayed: remedy => member.waits.push(remedy),
+    onUnresolved: problem => member.warnings.push(problem),
     ...options,
   })
   onTestFinished(() => resolver.close())
@@ -89,10 +89,10 @@ describe('a name', () => {
       return lookup.mock.calls.length
     }
     expect(await lookupsIn(20)).toBe(20)
-    resolver.viewChanged(false)
+    resolver.onView(false)
     expect(await lookupsIn(15)).toBe(4)
     expect(await lookupsIn(100)).toBe(10)
-    resolver.viewChanged(false)
+    resolver.onView(false)
     expect(await lookupsIn(1)).toBe(1)
     resolver.close()
     expect(vi.getTimerCount()).toBe(0)

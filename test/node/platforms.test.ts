@@ -118,14 +118,14 @@ test('a socket that macOS has made defunct is replaced at the same endpoint', { 
 test('a link that is down is reported once, in place of its failed sends', async () => {
   const up = { en0: [{ address: '127.0.0.1' }] }
   const list = listInterfaces(up)
-  const linkChanged = vi.fn()
-  const { port, handler, socket } = await openPort({ interface: 'en0', linkChanged })
+  const onLinkChanged = vi.fn()
+  const { port, handler, socket } = await openPort({ interface: 'en0', onLinkChanged })
   list.mockReturnValue({})
   socket.emit('error', failure('ENETDOWN'))
   const problem = port.linkProblem
   expect(problem).toMatch('the link of en0 is down')
   list.mockReturnValue(up as never)
-  await expect.poll(() => linkChanged.mock.calls).toEqual([[problem], [undefined]])
+  await expect.poll(() => onLinkChanged.mock.calls).toEqual([[problem], [undefined]])
   expect(handler.failed).not.toHaveBeenCalled()
 })
 

@@ -7,7 +7,7 @@ function setUp() {
   const engine = {
     outbox: new Outbox(),
     deadlineMs: 100,
-    crashTolerant: { endShortTurn: vi.fn(() => true), resumed: vi.fn() },
+    crashTolerant: { endShortTurn: vi.fn(() => true), onResumed: vi.fn() },
     submit() {},
     endTurn: vi.fn(),
   }
@@ -57,7 +57,7 @@ test('a timer whose deadline has moved still notices a suspension of the host', 
   engine.deadlineMs = 150
   clock.suspendedMs = 5_000
   fireAt(100)
-  expect(engine.crashTolerant.resumed.mock.calls).toEqual([[5_000, 100]])
+  expect(engine.crashTolerant.onResumed.mock.calls).toEqual([[5_000, 100]])
   expect(engine.endTurn.mock.calls).toEqual([[0], [100]])
 })
 

@@ -130,7 +130,7 @@ describe('a safe send', () => {
   test('does not resolve by the views that this member had before it lost one', () => {
     const { unconfirmed, settle, take } = member()
     settle(view(1), view(2, 'y'), view(9, 'y'))
-    unconfirmed.lost({ lineage: 'y', upTo: 4, isKnown: false, isCausalKnown: true })
+    unconfirmed.onViewLost({ lineage: 'y', upTo: 4, isKnown: false, isCausalKnown: true })
     expect(take(SAFE_TOTAL, 3, 5).fate).toBe('waits')
   })
 
@@ -191,7 +191,7 @@ describe('a delivery inspects few sends', () => {
     settle(view(1))
     const old = take(SAFE_TOTAL, 1, 5)
     const other = take(SAFE_TOTAL, 7, 3, 'y')
-    unconfirmed.lost({ lineage: 'x', upTo: 4, isKnown: false, isCausalKnown: true })
+    unconfirmed.onViewLost({ lineage: 'x', upTo: 4, isKnown: false, isCausalKnown: true })
     settle(view(7, 'y', []), own(7, 3))
     expect([old.fate, other.fate]).toEqual(['ERR_TUTTI_FATE_UNKNOWN', 'sent in y 7'])
   })
@@ -201,7 +201,7 @@ describe('an excluded member', () => {
   const outcomeOf = (messageClass: number, seq: number, isKnown: boolean, isCausalKnown = true) => {
     const { unconfirmed, take } = member()
     const sending = take(messageClass, 1, seq)
-    const lost = unconfirmed.lost({ lineage: 'x', upTo: 5, isKnown, isCausalKnown })
+    const lost = unconfirmed.onViewLost({ lineage: 'x', upTo: 5, isKnown, isCausalKnown })
     return [sending.fate, ...lost.map(({ error }) => error.code)]
   }
 

@@ -8,7 +8,7 @@ async function openJournal() {
   const host = simHost()
   const port = await host.until(host.open({ sync: 'never' }))
   const journal = new Journal(port, new PersistentState(), 1_000, {
-    progressed: () => {},
+    onProgress: () => {},
     full: () => {},
     stalled: () => {},
     failed: () => {},
@@ -64,7 +64,7 @@ test('a written message is not consumed while the disk is full', async () => {
   const port = await host.until(host.open({ sync: 'never' }))
   const start = vi.spyOn(port, 'start')
   const journal = new Journal(port, new PersistentState(), 1_000, {
-    progressed() {},
+    onProgress() {},
     full() {},
     stalled() {},
     failed() {},

@@ -14,7 +14,7 @@ import { simHost } from '../log/hosts.js'
 async function answer(saved: Partial<SavedStates>, after: number, upTo: number): Promise<string | undefined> {
   const host = simHost()
   const port = await host.until(host.open())
-  const journal = new Journal(port, new PersistentState(), 0, { progressed() {}, full() {}, stalled() {}, failed() {} })
+  const journal = new Journal(port, new PersistentState(), 0, { onProgress() {}, full() {}, stalled() {}, failed() {} })
   journal.append([encodeRecord('vote', {})], false)
   await host.until(port.save(1, withHeader({ index: 10, ...saved }, [Buffer.alloc(300)])))
   const sent: Uint8Array[] = []
@@ -24,7 +24,7 @@ async function answer(saved: Partial<SavedStates>, after: number, upTo: number):
     { journal } as MemberContext,
     { idle: Promise.resolve() } as Checkpointer,
   )
-  await host.until(provider.requested('witness', ['fetch', 1, after, upTo]))
+  await host.until(provider.onRequest('witness', ['fetch', 1, after, upTo]))
   return FORMAT.read(sent.at(-1)!)?.[0]
 }
 

@@ -13,7 +13,7 @@ test('a record that an older joiner cannot receive fails the transfer at both en
     sender: new TransferSender({ payloadBytesMax: 100, tell }, 'joiner', LOG_TRANSFER),
     canFragment: () => false,
     nextTurn: async () => {},
-    failed: error => seen.push(error),
+    onError: error => seen.push(error),
   })
   await link.sendRecord(1, new Uint8Array(100))
   await link.send(['end'])
@@ -21,9 +21,9 @@ test('a record that an older joiner cannot receive fails the transfer at both en
 })
 
 test('a joiner refuses a log that ends before its first view', async () => {
-  const journal = { persisted: new PersistentState(), provider: 'a1', arrived: () => {}, takeMissing: () => 0 }
-  const transfer = new Promise((completed, failed) => {
-    const host = { journal, checkpoints: {}, request: () => {}, completed, failed }
+  const journal = { persisted: new PersistentState(), provider: 'a1', onPartArrived: () => {}, takeMissing: () => 0 }
+  const transfer = new Promise((onCompleted, onError) => {
+    const host = { journal, checkpoints: {}, request: () => {}, onCompleted, onError }
     new LogReceiver({ name: 'a', incarnation: 'a1' } as never, 30, host as never).inbox.add([[['end'], 5]])
   })
   await expect(transfer).rejects.toThrow('a could not send the log: it ends at message 0 instead of 30')

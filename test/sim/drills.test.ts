@@ -20,7 +20,7 @@ async function serversOf(seed: number, options: ClusterOptions) {
       run: process => {
         process.join().then(
           group => group.on('message', () => {}).on('reset', () => {}),
-          error => cluster.timeline.failed(process.id, error),
+          error => cluster.timeline.onFailed(process.id, error),
         )
         return {}
       },

@@ -73,7 +73,7 @@ function read(packets: readonly Uint8Array[], messageBytesMax = 1_000_000) {
   const messages: Uint8Array[] = []
   const assembly = new Assembly(new SlabPool(65_536, 4, bytes => new Uint8Array(bytes)))
   const fragments = new Fragments(3, messageBytesMax, assembly, {
-    delivered: ({ bytes }, offset, end, count) => {
+    onDelivered: ({ bytes }, offset, end, count) => {
       const before = messages.length
       for (let at = offset; at < end; ) {
         const length = readU32(bytes, at)

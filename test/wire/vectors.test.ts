@@ -94,7 +94,7 @@ describe.each([...data, ...tell])('messages: $name', stream => {
   test('the messages are read from the packets', () => {
     const messages: string[][] = []
     const sink = {
-      delivered: ({ bytes }: Slab, offset: number, end: number) => {
+      onDelivered: ({ bytes }: Slab, offset: number, end: number) => {
         for (let at = offset; at < end; ) {
           const length = readU32(bytes, at)
           messages.push(toHex(bytes.subarray(at + PREFIX_BYTES, at + PREFIX_BYTES + length)))

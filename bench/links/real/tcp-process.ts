@@ -52,7 +52,7 @@ async function receive({ port, expects }: Receiver): Promise<void> {
   await listen(port + 1, socket =>
     socket.on('readable', () => {
       for (let data = socket.read(SMALL_BYTES); data?.length === SMALL_BYTES; data = socket.read(SMALL_BYTES))
-        meter.small(data, machineClock.now())
+        meter.onSmallMessage(data, machineClock.now())
     }),
   )
   await perform(({ startMs, fromMs, untilMs }) => {

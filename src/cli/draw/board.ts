@@ -91,9 +91,9 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
     this.#replica = replica
     this.#drawing = replica.state
     replica.on('change', change => this.#publish(isUpdate(change) ? { update: change } : this.#whole))
-    replica.on('replaced', drawing => this.#replaced(drawing))
-    channel.on('message', message => this.#received(message))
-    channel.on('view', (_view, { stayed }) => this.#viewChanged(stayed.length === 0))
+    replica.on('replaced', drawing => this.#onReplaced(drawing))
+    channel.on('message', message => this.#onMessage(message))
+    channel.on('view', (_view, { stayed }) => this.#onView(stayed.length === 0))
     group.on('blocked', (_reason, waiting) => this.#wait(waiting))
     group.on('unblocked', () => this.#wait(null))
     this.#announce()
@@ -160,7 +160,7 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
    * strokes that they never saw. Every member from this side of the partition merges that drawing, and only the first
    * merge changes anything.
    */
-  #replaced(drawing: Drawing): void {
+  #onReplaced(drawing: Drawing): void {
     const former = this.#drawing
     this.#drawing = drawing
     this.#publish(this.#whole)
@@ -175,7 +175,7 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
     }
   }
 
-  #viewChanged(isNewIncarnation: boolean): void {
+  #onView(isNewIncarnation: boolean): void {
     const present = new Set(this.#channel.view.members.map(({ incarnation }) => incarnation))
     for (const incarnation of this.#people.keys()) if (!present.has(incarnation)) this.#people.delete(incarnation)
     this.#publish(this.#members)
@@ -189,7 +189,7 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
     this.#channel.send(JSON.stringify({ people })).catch(() => {})
   }
 
-  #received(message: Message<'message'>): void {
+  #onMessage(message: Message<'message'>): void {
     const content = parse(message.text())
     if (!isRecord(content)) return
     const { live, people } = content

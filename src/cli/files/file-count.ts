@@ -36,7 +36,7 @@ export class FileCount {
     return true
   }
 
-  ended({ id }: IncomingFile, { isStored, isInterrupted }: AttemptResult): void {
+  onEnded({ id }: IncomingFile, { isStored, isInterrupted }: AttemptResult): void {
     if (isStored) this.#stored.add(id)
     if (--this.#open.get(id)!.attempts > 0) return
     if (!isInterrupted) {

@@ -84,13 +84,13 @@ export class FileReceiver {
         ({ path, size, sha256, isNew }) => {
           const isHeard =
             !signal.aborted && this.#group.view.members.some(({ incarnation }) => incarnation === from.incarnation)
-          count?.ended(incoming, { isStored: true, isInterrupted: repeat !== undefined && !isHeard })
+          count?.onEnded(incoming, { isStored: true, isInterrupted: repeat !== undefined && !isHeard })
           this.#progress.result(
             `${path}: ${rateText(size)} from ${from.name}, ${isNew ? '' : 'already here, '}SHA-256 ${sha256}`,
           )
         },
         ({ code, message }: TuttiError) => {
-          count?.ended(incoming, {
+          count?.onEnded(incoming, {
             isStored: false,
             isInterrupted: repeat !== undefined && code === 'ERR_TUTTI_STREAM',
           })
@@ -130,7 +130,7 @@ export class FileReceiver {
         // An answer is lost only if the two members part, which fails the stream too.
         if (offered) answerOffer(this.#group, source.from, offered.offer, isNeeded).catch(() => {})
       },
-      progress: sofar => {
+      onProgress: sofar => {
         bytes = sofar
       },
     })

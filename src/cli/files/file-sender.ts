@@ -60,10 +60,10 @@ export class FileSender {
 
   /** @throws TuttiError unless every receiver has every file */
   async run(): Promise<void> {
-    this.#viewed(this.#group.view, [])
-    this.#group.on('view', (view, { departures }) => this.#viewed(view, departures))
+    this.#onView(this.#group.view, [])
+    this.#group.on('view', (view, { departures }) => this.#onView(view, departures))
     // An exclusion can abort the signal before the last view's event.
-    this.#group.on('excluded', () => this.#receipts.viewed([], []))
+    this.#group.on('excluded', () => this.#receipts.onView([], []))
     onGoodbye(this.#group, receiver => this.#receipts.quit(receiver))
     onAnswer(this.#group, (receiver, offer, isNeeded) => {
       if (offer === this.#offers) this.#offer?.onAnswer(receiver, isNeeded)
@@ -77,18 +77,18 @@ export class FileSender {
   }
 
   #onTick(): void {
-    this.#receipts.passed(TICK_MS)
+    this.#receipts.onTimePassed(TICK_MS)
     this.#offer?.onTick(names =>
       this.#progress.notice(`waiting: for ${names.join(', ')} to check for a copy of the file`),
     )
   }
 
-  #viewed({ members }: View, departures: readonly Departure[]): void {
+  #onView({ members }: View, departures: readonly Departure[]): void {
     // This member may be excluded, and gives up a view that has no quorum. All receivers are then out of its reach.
     this.#unwatch()
-    this.#unwatch = onAbort(this.#group.signal, () => this.#receipts.viewed([], []))
-    for (const member of this.#receipts.viewed(members, departures))
-      void incarnationsOf(this.#group, member).then(incarnations => this.#receipts.identified(member, incarnations))
+    this.#unwatch = onAbort(this.#group.signal, () => this.#receipts.onView([], []))
+    for (const member of this.#receipts.onView(members, departures))
+      void incarnationsOf(this.#group, member).then(incarnations => this.#receipts.onIdentified(member, incarnations))
   }
 
   async #sendAll(): Promise<void> {
@@ -125,7 +125,7 @@ export class FileSender {
     } catch (error) {
       this.#options.signal.throwIfAborted()
       if (error instanceof TuttiError) throw error
-      this.#receipts.unreadable(source.name)
+      this.#receipts.onUnreadable(source.name)
       this.#progress.notice(`${source.path} cannot be read: ${(error as Error).message}`)
     }
   }
@@ -171,9 +171,9 @@ export class FileSender {
     } finally {
       detach()
       this.#offer = undefined
-      for (const [member, reason] of offer.dropped) this.#receipts.dropped(member, reason)
+      for (const [member, reason] of offer.dropped) this.#receipts.onDropped(member, reason)
       const answers = stream.receivers.filter(({ member }) => !isSender(member) && !skip.includes(member.incarnation))
-      this.#receipts.sent(name, answers)
+      this.#receipts.onSent(name, answers)
       this.#report(answers)
     }
   }

@@ -26,7 +26,7 @@ export interface FileArrival {
   /** Called once it is known whether the bytes are needed. If they are not, the source may end early. */
   answer(isNeeded: boolean): void
   /** Called with the number of bytes received or compared so far. */
-  progress(bytes: number): void
+  onProgress(bytes: number): void
 }
 
 /** The directory of `tutti receive`. A file gets its name there only when it is whole, verified and on disk. */
@@ -109,12 +109,12 @@ export class FileStore {
   }
 
   /** @throws Error unless `path` is a regular file with that digest */
-  async #compare({ source, progress }: FileArrival, path: string, { size, sha256 }: Digest): Promise<void> {
+  async #compare({ source, onProgress }: FileArrival, path: string, { size, sha256 }: Digest): Promise<void> {
     const existing = await this.#disk.watch(lstat(path))
     if (!existing.isFile() || existing.size !== size) throw taken()
     const own = await digestOf(this.#disk, path, bytes => {
       if (source.readableAborted) throw source.errored ?? new Error('its stream is closed')
-      progress(bytes)
+      onProgress(bytes)
     })
     if (own.sha256 !== sha256) throw taken()
   }
@@ -125,7 +125,7 @@ const taken = (): Error => new Error('another file has its name: remove that fil
 /** The umask applies too. The owner can always read and replace the file. */
 const modeOf = ({ mode = 0o666 }: FileMeta): number => (mode & 0o777) | 0o600
 
-async function write({ source, meta, progress }: FileArrival, file: FileWriter): Promise<Digest> {
+async function write({ source, meta, onProgress }: FileArrival, file: FileWriter): Promise<Digest> {
   const hash = createHash('sha256')
   let size = 0
   // A write for each chunk would wake a thread, which costs more than receiving the chunk.
@@ -135,7 +135,7 @@ async function write({ source, meta, progress }: FileArrival, file: FileWriter):
     size += chunk.length
     if (size > (meta.size ?? size)) file.destroy(new Error(`it has more than the announced ${meta.size} bytes`))
     hash.update(chunk)
-    progress(size)
+    onProgress(size)
     if (corkedBytes === 0) file.cork()
     corkedBytes += chunk.length
     if (corkedBytes < WRITE_BYTES && !file.writableNeedDrain) return

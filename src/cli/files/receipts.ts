@@ -76,8 +76,8 @@ export class Receipts {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Takes note of a view. Returns the receivers that are back under a new incarnation, and await `identified`. */
-  viewed(members: readonly Member[], departures: readonly Departure[]): Member[] {
+  /** Takes note of a view. Returns the receivers that are back under a new incarnation, and await `onIdentified`. */
+  onView(members: readonly Member[], departures: readonly Departure[]): Member[] {
     this.#rewind()
     const names = new Set(members.map(({ name }) => name))
     for (const [name, receiver] of this.#receivers) {
@@ -93,7 +93,7 @@ export class Receipts {
   }
 
   /** @param incarnations  those that the member's process has had */
-  identified({ name, incarnation }: Member, incarnations: readonly string[]): void {
+  onIdentified({ name, incarnation }: Member, incarnations: readonly string[]): void {
     const receiver = this.#receivers.get(name)
     if (receiver?.member.incarnation !== incarnation) return
     receiver.incarnations = new Set([incarnation, ...incarnations])
@@ -106,7 +106,7 @@ export class Receipts {
     if (receiver?.member.incarnation === incarnation) receiver.hasQuit = true
   }
 
-  dropped({ name, incarnation }: Member, reason: string): void {
+  onDropped({ name, incarnation }: Member, reason: string): void {
     const receiver = this.#receivers.get(name)
     if (receiver?.member.incarnation === incarnation) receiver.stuckReason = reason
   }
@@ -118,17 +118,17 @@ export class Receipts {
     )
   }
 
-  passed(ms: number): void {
+  onTimePassed(ms: number): void {
     for (const receiver of this.#receivers.values()) {
       if (receiver.isPresent && receiver.isIdentified) continue
       receiver.missingMs += ms
       // One that does not say who it is counts as a new process.
-      if (receiver.isPresent && receiver.missingMs >= this.#timeoutMs) this.identified(receiver.member, [])
+      if (receiver.isPresent && receiver.missingMs >= this.#timeoutMs) this.onIdentified(receiver.member, [])
     }
   }
 
   /** Takes note of an attempt. @param answers  those of the members that were not told to skip it */
-  sent(file: string, answers: readonly StreamReceiver[]): void {
+  onSent(file: string, answers: readonly StreamReceiver[]): void {
     this.#attempts.set(file, this.#attempts.get(file)! + 1)
     for (const answer of answers) {
       const { member, state } = answer
@@ -140,7 +140,7 @@ export class Receipts {
     }
   }
 
-  unreadable(file: string): void {
+  onUnreadable(file: string): void {
     this.#unreadable.add(file)
     this.#fresh.delete(file)
   }

@@ -13,9 +13,9 @@ export interface Reconfiguration {
   approve(subject: string): ApprovalRequest
   readonly timeoutMs: number
   /** Called when the number of missing approvals changes. */
-  waiting(missing: number): void
+  onWaiting(missing: number): void
   /** Called when the members begin to wait for new ones, or for others than before. */
-  postponed(reason: string): void
+  onPostponed(reason: string): void
 }
 
 /**
@@ -24,7 +24,7 @@ export interface Reconfiguration {
  */
 export async function reconfigure(
   operator: Operator,
-  { approve, timeoutMs, waiting, postponed }: Reconfiguration,
+  { approve, timeoutMs, onWaiting, onPostponed }: Reconfiguration,
 ): Promise<void> {
   const isOver = operator.deadline(timeoutMs)
   const faultsMax = await operator.findByzantine()
@@ -41,7 +41,7 @@ export async function reconfigure(
     const refusal = refusalIn(answers, faultsMax)
     if (refusal !== undefined && refusal.code !== ABSENCE)
       throw new TuttiError(REFUSALS.find(each => each === refusal.code) ?? 'ERR_TUTTI_UNSUPPORTED', refusal.message)
-    if (refusal !== undefined && refusal.message !== absence) postponed(refusal.message)
+    if (refusal !== undefined && refusal.message !== absence) onPostponed(refusal.message)
     absence = refusal?.message
     const open = answers.filter(({ subject, isDone }) => subject !== '' && !isDone)
     const subjects = byFrequency(open.map(({ subject }) => subject))
@@ -51,7 +51,7 @@ export async function reconfigure(
       throw new TuttiError('ERR_TUTTI_MEMBERS', `${operator.group} has changed to another list of members meanwhile`)
     const counts = open.filter(({ subject }) => subject === agreed).map(answer => answer.missing)
     const count = requests[0] === inquiry || absence !== undefined ? undefined : counts.sort((a, b) => a - b)[faultsMax]
-    if (count && count !== missing) waiting(count)
+    if (count && count !== missing) onWaiting(count)
     missing = count ?? missing
     const signed = agreed === undefined ? subjects.slice(0, SUBJECTS_MAX).map(([subject]) => subject) : [agreed]
     if (signed.length > 0)

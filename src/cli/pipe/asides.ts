@@ -41,11 +41,11 @@ export class DeferredEvents {
   }
 
   /** Called when a message or another event of the group's sequence has been written. */
-  wroteEvent(): void {
+  onEventWritten(): void {
     this.#written++
   }
 
-  wroteView(view: View): void {
+  onViewWritten(view: View): void {
     this.#view = view
     this.#lineages.add(view.lineage)
   }

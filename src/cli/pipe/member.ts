@@ -58,7 +58,7 @@ export class PipeMember {
     const meet = (message: unknown) => this.#meet((message as { group: Group }).group, state)
     // With `expect`, the first view can come long before `join` resolves, and the session begins with that view.
     subscribe('tutti:view', meet)
-    subscribe('tutti:excluded', this.#excluded)
+    subscribe('tutti:excluded', this.#onExcluded)
     // A second signal changes nothing: the member still leaves gracefully.
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, this.#stop)
     this.#input.on('data', (chunk: Buffer) => this.#read(this.#splitter.push(chunk)))
@@ -72,7 +72,7 @@ export class PipeMember {
       await Promise.race([this.#live(group, { ...options, state }), this.#failed.promise, this.#output.readerGone])
     } finally {
       unsubscribe('tutti:view', meet)
-      unsubscribe('tutti:excluded', this.#excluded)
+      unsubscribe('tutti:excluded', this.#onExcluded)
       this.#input.destroy()
     }
     this.#early.refuse(
@@ -146,7 +146,7 @@ export class PipeMember {
    * Reports an exclusion before `join` has resolved. The group has no event for that, but `ready` has already named the
    * old incarnation.
    */
-  readonly #excluded = async (message: unknown): Promise<void> => {
+  readonly #onExcluded = async (message: unknown): Promise<void> => {
     const { incarnation, reason } = message as { incarnation: string; reason: string }
     // `join` may have resolved in this turn.
     await nextTurn()

@@ -125,7 +125,7 @@ export class PipeSession {
       if (this.#hasView) this.#deferred.add(() => this.#writeLeader(leader))
     })
     group.on('reset', () => output.replacement('reset', 0))
-    group.on('lost', (sent: Sent, error: TuttiError) => this.#deferred.add(() => this.#lost(sent, error)))
+    group.on('lost', (sent: Sent, error: TuttiError) => this.#deferred.add(() => this.#onLost(sent, error)))
     group.on('error', (error: TuttiError) => this.#deferred.add(() => output.failure(error)))
   }
 
@@ -196,7 +196,7 @@ export class PipeSession {
 
   #write(event: GroupEvent): void {
     if (event.type === 'view') return this.#install(event.view, event.change)
-    this.#deferred.wroteEvent()
+    this.#deferred.onEventWritten()
     if (event.type === 'merged') this.#output.event('merged', { lineage: event.lineage, won: event.won })
     else if (event.type === 'excluded')
       this.#output.event('excluded', { incarnation: event.incarnation, reason: event.reason })
@@ -205,7 +205,7 @@ export class PipeSession {
     else this.#output.message(event)
   }
 
-  #lost(sent: Sent, error: TuttiError): void {
+  #onLost(sent: Sent, error: TuttiError): void {
     this.#fail(error, this.#ids.get(sent))
     // The error was the final event of this message, so drop its `sent` event.
     const held = this.#heldSent.find(held => held.sent === sent)
@@ -232,7 +232,7 @@ export class PipeSession {
     this.#queueAt = 0
     for (const command of rest) {
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
-      else this.#unsent(command, reason)
+      else this.#onUnsent(command, reason)
     }
     this.#leaving.abort()
     this.#depart()
@@ -310,12 +310,12 @@ export class PipeSession {
         ? this.#group.tell(command.to, data, { signal })
         : this.#group.send(data, { order: command.order, safe: command.safe, durable: command.durable, signal })
     sending.then(
-      sent => this.#sent(command, sent),
-      (error: TuttiError) => this.#failed(command, error),
+      sent => this.#onSent(command, sent),
+      (error: TuttiError) => this.#onFailed(command, error),
     )
   }
 
-  #sent(command: Transmission, sent: Sent): void {
+  #onSent(command: Transmission, sent: Sent): void {
     if (!this.#outstanding.has(command)) return
     if (command.id !== undefined) this.#ids.set(sent, command.id)
     if (!this.#deferred.hasWritten(sent)) {
@@ -326,11 +326,11 @@ export class PipeSession {
     this.#settle(command)
   }
 
-  #failed(command: Transmission, error: TuttiError): void {
+  #onFailed(command: Transmission, error: TuttiError): void {
     const isGivenUp = error.code === 'ERR_TUTTI_ABORTED'
     const write = () => {
       if (!this.#outstanding.has(command)) return
-      if (isGivenUp) this.#unsent(command, this.#cancellation.signal.reason)
+      if (isGivenUp) this.#onUnsent(command, this.#cancellation.signal.reason)
       else this.#fail(error, command.id)
       this.#settle(command)
     }
@@ -352,7 +352,7 @@ export class PipeSession {
     if (this.#state !== undefined) this.#state.hasRestored = false
     const isFirst = !this.#hasView
     this.#hasView = true
-    this.#deferred.wroteView(view)
+    this.#deferred.onViewWritten(view)
     this.#output.event(
       'view',
       viewFields(
@@ -365,7 +365,7 @@ export class PipeSession {
     if (isFirst && this.#leader !== undefined) this.#writeLeader(this.#leader)
     const held = this.#heldSent
     this.#heldSent = []
-    for (const { command, sent } of held) this.#sent(command, sent)
+    for (const { command, sent } of held) this.#onSent(command, sent)
   }
 
   /** The event has no name or incarnation if this member knows of no leader. */
@@ -384,7 +384,7 @@ export class PipeSession {
     this.#left.resolve(this.#group.leave())
   }
 
-  #unsent(command: Transmission | ExtensionCommand, reason: TuttiError): void {
+  #onUnsent(command: Transmission | ExtensionCommand, reason: TuttiError): void {
     this.shortfall = reason
     this.#output.failure(reason, command.id)
   }

@@ -94,18 +94,18 @@ export class TopicBus<
   readonly #audience: Audience = {
     routes: this.#routes,
     subscriptions: this.#subscriptions,
-    missed: () => this.#ended ?? this.emit('missed'),
+    onMissed: () => this.#ended ?? this.emit('missed'),
     review: () => this.#publisher.flush(),
   }
   readonly #feed: Feed = {
     context: () => this.#receiver!.channel.messaging.context,
-    progressed: (subscription, hasRoom) => this.#receiver!.progressed(subscription, hasRoom),
-    closed: subscription => {
+    onProgress: (subscription, hasRoom) => this.#receiver!.onProgress(subscription, hasRoom),
+    onClosed: subscription => {
       this.#subscriptions.delete(subscription)
       this.#routes.delete(subscription)
-      this.#receiver?.closed(subscription)
+      this.#receiver?.onClosed(subscription)
     },
-    malformed: () => this.#receiver!.channel.countMalformed(),
+    onMalformed: () => this.#receiver!.channel.countMalformed(),
   }
   /** Undefined while the member is joining. */
   #receiver: Receiver | undefined
@@ -127,7 +127,7 @@ export class TopicBus<
     this.#queues = options.queue ?? true
     this.#report = reporter(group)
     this.#publisher = new TopicPublisher(this.#report)
-    if ('then' in group) group.then(joined => this.#open(joined, name)).catch(error => this.#joinFailed(error))
+    if ('then' in group) group.then(joined => this.#open(joined, name)).catch(error => this.#onJoinFailed(error))
     else this.#open(group, name)
   }
 
@@ -290,7 +290,7 @@ export class TopicBus<
     group.internals.scope.adopt(this)
     this.#receiver = Receiver.of(group.channel(name))
     this.#receiver.join(this.#audience)
-    this.#publisher.joined(this.#receiver)
+    this.#publisher.onJoined(this.#receiver)
     for (const responder of this.#responders) this.#openEarlyResponder(responder, this.#receiver.channel)
     this.#joining.resolve()
     if (this.#ended !== undefined) this.close()
@@ -311,9 +311,9 @@ export class TopicBus<
     return this.#requester
   }
 
-  #joinFailed(error: Error): void {
+  #onJoinFailed(error: Error): void {
     this.#ended = { error }
-    this.#publisher.joinFailed(error)
+    this.#publisher.onJoinFailed(error)
     for (const subscription of this.#subscriptions) subscription.fail(error)
     for (const responder of this.#responders) responder.fail(error)
     this.#joining.resolve()
@@ -333,7 +333,7 @@ export class TopicBus<
     const delivery = checkPublishOptions(options)
     const { retain, queue = this.#queues, signal } = options
     const lost = options.lost && bound(options.lost)
-    this.#receiver?.requests.published()
+    this.#receiver?.requests.onPublished()
     if (retain) {
       checkRetainedTopic(topic)
       this.#checkOpen()
@@ -365,7 +365,7 @@ export class TopicBus<
   }
 
   async #readInto(subscription: Subscription, callback: CallbackOptions['callback']): Promise<void> {
-    const failed = (error: unknown): void => this.#receiver!.channel.outlet.failed(error)
+    const failed = (error: unknown): void => this.#receiver!.channel.outlet.onError(error)
     try {
       for await (const message of subscription) {
         try {

@@ -40,7 +40,7 @@ export class LoopRequests {
     this.#readers = readers
   }
 
-  published(): void {
+  onPublished(): void {
     this.#publishedAt = nextMoment()
   }
 
@@ -58,13 +58,13 @@ export class LoopRequests {
     }
     for (const loop of [...full]) {
       const stall = this.#stalls.get(loop)
-      if (stall !== undefined) this.#stalled(loop, stall)
+      if (stall !== undefined) this.#onStall(loop, stall)
       else if (loop.isLoopBusy) this.#stalls.set(loop, { tookAt: loop.tookAt, ms: 0, boundMs: 0 })
     }
     if (full.size + this.#stalls.size > 0) this.watch()
   }
 
-  #stalled(loop: TopicSubscription, stall: Stall): void {
+  #onStall(loop: TopicSubscription, stall: Stall): void {
     const { events, messaging, group } = this.#channel
     stall.ms += POLL_MS
     if (!events.hasUnread) return

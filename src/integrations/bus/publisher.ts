@@ -61,16 +61,16 @@ export class TopicPublisher {
     this.#report = report
   }
 
-  joined(receiver: Receiver): void {
+  onJoined(receiver: Receiver): void {
     const { group } = receiver.channel
     this.#receiver = receiver
-    group.on('blocked', this.#blocked)
-    this.#unwatchOutages = watchOutages(group, this.#outageBegan)
+    group.on('blocked', this.#onBlocked)
+    this.#unwatchOutages = watchOutages(group, this.#onOutage)
     this.flush()
     if (!group.internals.reachesQuorum) this.#endWaits()
   }
 
-  joinFailed(error: unknown): void {
+  onJoinFailed(error: unknown): void {
     this.#joinFailure = { error }
     this.flush()
   }
@@ -161,17 +161,17 @@ export class TopicPublisher {
     if (closed === undefined || this.#calls > 0) return
     if (this.#receiver?.retention?.isUnsettled) return
     this.#closed = undefined
-    this.#receiver?.channel.group.off('blocked', this.#blocked)
+    this.#receiver?.channel.group.off('blocked', this.#onBlocked)
     this.#unwatchOutages?.()
     closed()
   }
 
-  readonly #blocked = (reason: string): void => {
+  readonly #onBlocked = (reason: string): void => {
     if (reason === 'no-quorum') this.#endWaits()
   }
 
   /** The group does not emit 'blocked' for messages that wait in this queue, or for more servers. */
-  readonly #outageBegan = (): void => {
+  readonly #onOutage = (): void => {
     if (this.#queue.size + this.#lastChanges.size > 0 || !this.#receiver!.channel.group.internals.mayConfirm)
       this.#endWaits()
   }

@@ -26,7 +26,7 @@ import { NOTHING_RETAINED, type RetainedStart, type TopicSubscription } from './
 export interface Audience {
   readonly routes: Routes
   readonly subscriptions: ReadonlySet<TopicSubscription>
-  missed(): void
+  onMissed(): void
   /** Called when the getters of the relay may have changed. */
   review(): void
 }
@@ -91,9 +91,9 @@ export class Receiver {
     channel.on('merged', () => {
       this.#hasMerged = true
     })
-    channel.on('view', (view, change) => this.#installed(view, change))
+    channel.on('view', (view, change) => this.#onView(view, change))
     channel.on('message', message => this.#receive(message))
-    channel.group.on('left', this.#left)
+    channel.group.on('left', this.#onLeft)
   }
 
   join(audience: Audience): void {
@@ -105,7 +105,7 @@ export class Receiver {
     if (!this.#audiences.includes(audience)) return
     this.#audiences = this.#audiences.filter(each => each !== audience)
     if (this.#audiences.length > 0) return
-    this.channel.group.off('left', this.#left)
+    this.channel.group.off('left', this.#onLeft)
     this.channel.close()
     this.retention?.close()
   }
@@ -124,12 +124,12 @@ export class Receiver {
     this.#starting.set(subscription, start)
   }
 
-  progressed(subscription: TopicSubscription, hasRoom: boolean): void {
+  onProgress(subscription: TopicSubscription, hasRoom: boolean): void {
     this.channel.events.onProgress()
     if (hasRoom && this.#full.delete(subscription)) this.#regulate()
   }
 
-  closed(subscription: TopicSubscription): void {
+  onClosed(subscription: TopicSubscription): void {
     this.#starting.delete(subscription)
     if (this.#full.delete(subscription)) queueMicrotask(() => this.#regulate())
   }
@@ -186,9 +186,9 @@ export class Receiver {
     for (const subscriber of subscribers) {
       try {
         const result = subscriber(data, bytesOf(publication)) as PromiseLike<unknown> | undefined
-        if (typeof result?.then === 'function') result.then(undefined, error => outlet.failed(error))
+        if (typeof result?.then === 'function') result.then(undefined, error => outlet.onError(error))
       } catch (error) {
-        outlet.failed(error)
+        outlet.onError(error)
       }
     }
   }
@@ -221,7 +221,7 @@ export class Receiver {
     return this.#audiences.flatMap(({ subscriptions }) => [...subscriptions])
   }
 
-  #installed(view: View, { stayed }: ViewChange): void {
+  #onView(view: View, { stayed }: ViewChange): void {
     const hasMissed = this.#hasMerged || stayed.length === 0
     if (hasMissed || this.#isReplaced) this.#restart(this.#subscriptions)
     this.#view = view
@@ -238,7 +238,7 @@ export class Receiver {
       this.#isMissedDue = false
       queueMicrotask(() => this.#review())
     }
-    for (const audience of this.#audiences) this.channel.outlet.safely(() => audience.missed())
+    for (const audience of this.#audiences) this.channel.outlet.safely(() => audience.onMissed())
   }
 
   #restart(subscriptions: readonly TopicSubscription[]): void {
@@ -248,7 +248,7 @@ export class Receiver {
     }
   }
 
-  readonly #left = (): void => {
+  readonly #onLeft = (): void => {
     this.#hasLeft = true
     this.#review()
   }
@@ -305,9 +305,9 @@ export class Receiver {
   #relayListener(): RelayListener<RetainedValues> {
     const { group, name } = this.channel
     return {
-      changed: (bytes, message) => {
+      onChange: (bytes, message) => {
         const change = TOPIC_CHANGE.read(bytes)
-        if (change !== null) this.#index?.changed(change)
+        if (change !== null) this.#index?.onChange(change)
         if (change === null) this.channel.countMalformed()
         else if (change[0] === 'clear') this.#numbers.delete(change[1])
         else {
@@ -319,12 +319,12 @@ export class Receiver {
       review: () => this.#review(),
       // After a merge, the state may be replaced before the channel has read the new view. The restart then waits for
       // that view.
-      replaced: () => {
+      onReplaced: () => {
         this.#index = undefined
         if (this.#view !== group.view) this.#isReplaced = true
         else this.#restart(this.#subscriptions.filter(subscription => !this.#starting.has(subscription)))
       },
-      discarded: () =>
+      onDiscarded: () =>
         group.internals.warn(
           'TUTTI_STATE_DISCARDED',
           `the bus ${name} had retained values that the group lacks. They were replaced with the group's values. ` +

@@ -24,7 +24,7 @@ export class RetainedIndex {
     this.#budget = budget
   }
 
-  changed([kind, topic]: TopicChange): void {
+  onChange([kind, topic]: TopicChange): void {
     if (this.#built === undefined) return
     if (kind === 'retain') this.#rank(topic, ++this.#changes)
     else if (this.#ranks.delete(topic)) this.#tree.delete(topic)

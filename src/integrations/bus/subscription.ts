@@ -30,9 +30,9 @@ export interface Feed {
    * Called when a full subscription has been read from.
    * @param hasRoom  whether it is no longer full
    */
-  progressed(subscription: TopicSubscription, hasRoom: boolean): void
-  closed(subscription: TopicSubscription): void
-  malformed(): void
+  onProgress(subscription: TopicSubscription, hasRoom: boolean): void
+  onClosed(subscription: TopicSubscription): void
+  onMalformed(): void
 }
 
 /**
@@ -123,7 +123,7 @@ export class TopicSubscription implements Subscription {
       const reader = deferred<Result>()
       this.#readers.push(reader)
       this.#askedAt = nextMoment()
-      if (!this.#isResting) this.#caughtUp()
+      if (!this.#isResting) this.#onCaughtUp()
       return reader.promise
     }
     this.#reportProgress()
@@ -156,7 +156,7 @@ export class TopicSubscription implements Subscription {
   }
 
   /**
-   * Returns true if the bus should wait until `progressed` reports room. A subscription that drops messages asks for
+   * Returns true if the bus should wait until `onProgress` reports room. A subscription that drops messages asks for
    * that only while its reader keeps up, because the messages of a turn arrive all at once, before any reader can run.
    */
   push(publication: Publication): boolean {
@@ -178,7 +178,7 @@ export class TopicSubscription implements Subscription {
       await this.#feed.context().nextTurn()
       if (!this.#isFull || catchUps !== this.#catchUps) return
     } while (this.#restsSinceMs !== undefined && !this.#isOverloaded)
-    this.#lagged()
+    this.#onLag()
   }
 
   /** Makes room for as many messages again. Returns false if those beyond `highWaterMark` have reached `bytesMax`. */
@@ -187,7 +187,7 @@ export class TopicSubscription implements Subscription {
     if (bytesLeft <= 0) return false
     this.#ahead = { load: 2 * this.#load(), bytesLeft }
     this.#isFull = false
-    this.#feed.progressed(this, true)
+    this.#feed.onProgress(this, true)
     return true
   }
 
@@ -217,7 +217,7 @@ export class TopicSubscription implements Subscription {
     this.#isFull = this.#isResting = false
     this.#detach()
     this.#serve()
-    this.#feed.closed(this)
+    this.#feed.onClosed(this)
   }
 
   fail(error: unknown): void {
@@ -249,25 +249,25 @@ export class TopicSubscription implements Subscription {
     this.#isResting = true
     this.#restsSinceMs ??= clock.now()
     await budget.renewed()
-    if (!this.slowsPublishers && this.#isOverloaded) this.#lagged()
+    if (!this.slowsPublishers && this.#isOverloaded) this.#onLag()
     this.#isResting = false
     this.#serve()
-    if (this.isAwaited) this.#caughtUp()
+    if (this.isAwaited) this.#onCaughtUp()
     else this.#reportProgress()
     const rests = ++this.#rests
     await nextTurn()
     if (!this.#isResting && rests === this.#rests) this.#restsSinceMs = undefined
   }
 
-  #caughtUp(): void {
+  #onCaughtUp(): void {
     this.#catchUps++
     this.#reportProgress()
   }
 
-  #lagged(): void {
+  #onLag(): void {
     this.#laggedAt = this.#catchUps
     this.#isFull = false
-    this.#feed.progressed(this, true)
+    this.#feed.onProgress(this, true)
   }
 
   #newBacklog(): SubscriptionBacklog {
@@ -304,7 +304,7 @@ export class TopicSubscription implements Subscription {
         const data = dataOf(next, next.isExclusive)
         return { done: false, value: { topic: next.topic, data, from: next.from, retained: next === retained } }
       } catch {
-        this.#feed.malformed()
+        this.#feed.onMalformed()
       }
     }
   }
@@ -340,6 +340,6 @@ export class TopicSubscription implements Subscription {
     // A subscription that drops messages has room only once its reader has caught up, which `watchLag` relies on.
     const hasRoom = this.slowsPublishers ? this.#load() <= this.#highWaterMark / 2 : this.isAwaited && !this.#isResting
     this.#isFull = !hasRoom
-    this.#feed.progressed(this, hasRoom)
+    this.#feed.onProgress(this, hasRoom)
   }
 }

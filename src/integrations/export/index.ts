@@ -94,7 +94,7 @@ export class Export extends EventEmitter<ExportEvents> {
     this.ready = source instanceof Promise ? source.then(opened => this.#open(opened)) : this.#open(source)
     this.ready.catch(error => {
       this.close()
-      this.#failed(error)
+      this.#onError(error)
     })
   }
 
@@ -127,7 +127,7 @@ export class Export extends EventEmitter<ExportEvents> {
 
   async #open(source: Group | Channel): Promise<void> {
     const group = 'group' in source ? source.group : source
-    const receive = (message: Message<'message'>) => this.#received(message)
+    const receive = (message: Message<'message'>) => this.#onMessage(message)
     const lead = () => {
       this.#isPositioned = false
       void this.#write()
@@ -196,7 +196,7 @@ export class Export extends EventEmitter<ExportEvents> {
     this.#unwatch = onAbort(group.signal, () => queueMicrotask(ended))
   }
 
-  #received({ token, safe, from, data }: Message<'message'>): void {
+  #onMessage({ token, safe, from, data }: Message<'message'>): void {
     // Export only safe messages: after a crash, another message can take the place of an unsafe one.
     if (token === undefined || safe === false) return
     this.#followView()
@@ -213,7 +213,7 @@ export class Export extends EventEmitter<ExportEvents> {
     const error = lost(this.#stream.name)
     for (const reject of this.#flushes) reject(error)
     // A listener must not run within a change of the backlog.
-    queueMicrotask(() => this.#failed(error))
+    queueMicrotask(() => this.#onError(error))
   }
 
   get #leads(): boolean {
@@ -225,7 +225,7 @@ export class Export extends EventEmitter<ExportEvents> {
   async #write(): Promise<void> {
     if (this.#progress === undefined) return
     // After a restart, a member with a log receives old messages again, and may drop those that the stream has.
-    if (this.#backlog.dropped > this.#backlog.stored) this.#failed(overflow(this.#stream.name))
+    if (this.#backlog.dropped > this.#backlog.stored) this.#onError(overflow(this.#stream.name))
     if (this.#isWriting) return
     this.#isWriting = true
     while (this.#leads) {
@@ -236,7 +236,7 @@ export class Export extends EventEmitter<ExportEvents> {
         this.#isPositioned = false
         // The new leader will write the messages.
         if (!this.#leads) break
-        this.#failed(error instanceof Error ? error : new Error(String(error)))
+        this.#onError(error instanceof Error ? error : new Error(String(error)))
         await sleep(RETRY_MS, undefined, { ref: false })
       }
     }
@@ -280,7 +280,7 @@ export class Export extends EventEmitter<ExportEvents> {
   }
 
   /** Reports each failure only once, until the export recovers. */
-  #failed(error: Error): void {
+  #onError(error: Error): void {
     if (this.#failure === error.message) return
     this.#failure = error.message
     if (!this.emit('failed', error))

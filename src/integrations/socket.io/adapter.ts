@@ -179,25 +179,25 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
     // A socket joins its own room at the moment when it connects.
     const socket = this.#nsp.sockets.get(id)
     if (socket !== undefined) corkFlushes(socket.conn)
-    if (socket?.recovered) this.#outbox.recovered(socket)
+    if (socket?.recovered) this.#outbox.onRecovered(socket)
     super.addAll(id, rooms)
-    this.#sessions?.changed(id)
+    this.#sessions?.onRoomsChanged(id)
   }
 
   override del(id: string, room: string): void {
     super.del(id, room)
-    this.#sessions?.changed(id)
+    this.#sessions?.onRoomsChanged(id)
   }
 
   override delAll(id: string): void {
     super.delAll(id)
-    this.#sessions?.closed(id)
+    this.#sessions?.onClosed(id)
   }
 
   override persistSession(session: Session): void {
     const socket = this.#nsp.sockets.get(session.sid)
-    if (socket !== undefined) this.#outbox.lost(socket)
-    this.#sessions?.lost(session)
+    if (socket !== undefined) this.#outbox.onLost(socket)
+    this.#sessions?.onLost(session)
   }
 
   override async restoreSession(pid: string, offset: string): Promise<RestoredSession> {
@@ -208,7 +208,7 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
 
   /** Applies a command to the sockets of this server. */
   deliver({ command, from, isOwn }: Received): void {
-    if (command.type === 'restore') return this.#sessions?.moved(command.pid)
+    if (command.type === 'restore') return this.#sessions?.onMoved(command.pid)
     if (isOwn) return
     switch (command.type) {
       case 'broadcast':
@@ -227,12 +227,12 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
   }
 
   /** Saves all sessions again, because the other servers have dropped them. */
-  renewed(): void {
-    this.#sessions?.renewed()
+  onRenewed(): void {
+    this.#sessions?.onRenewed()
   }
 
   /** Closes the connections, so that clients notice that they have missed packets. They reconnect by themselves. */
-  missed(): void {
+  onMissed(): void {
     for (const { id, conn } of this.#nsp.sockets.values()) {
       this.#sessions?.end(id)
       conn.close(true)
@@ -240,7 +240,7 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
   }
 
   /** Writes the held events, because this server no longer waits for the group to order them. */
-  isolated(): void {
+  onIsolated(): void {
     this.#outbox.flush()
   }
 

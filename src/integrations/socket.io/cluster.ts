@@ -26,11 +26,11 @@ export interface NamespaceAdapter {
   /** Applies a command to the sockets of this server. */
   deliver(received: Received): void
   /** Called when this server has missed commands that no server keeps any longer. */
-  missed(): void
+  onMissed(): void
   /** Called when the other servers have dropped the sessions of this one. */
-  renewed(): void
+  onRenewed(): void
   /** Called when this server stops waiting for the group to order its commands. */
-  isolated(): void
+  onIsolated(): void
 }
 
 export interface ServerClusterOptions {
@@ -104,7 +104,7 @@ export class ServerCluster {
     this.#options = options
     if (options.order === 'fifo')
       this.#fifo = new FifoRoute({
-        received: (command, from) => {
+        onCommand: (command, from) => {
           if (command === undefined) this.malformed++
           else this.#deliver({ command, from, isOwn: false })
         },
@@ -112,7 +112,7 @@ export class ServerCluster {
       })
     this.#opened = this.#open(group)
     this.#ready = this.#opened.then(replica => this.#announce(replica))
-    this.#ready.catch(error => this.#failed(error))
+    this.#ready.catch(error => this.#onFailed(error))
   }
 
   /** Resolves when the other servers know this one. Rejects if it could not join the group. */
@@ -257,7 +257,7 @@ export class ServerCluster {
       if (answer === undefined) this.malformed++
       else this.#requests.answer(from.incarnation, answer)
     })
-    channel.on('view', (_, { stayed }) => this.#viewChanged(stayed.length === 0))
+    channel.on('view', (_, { stayed }) => this.#onView(stayed.length === 0))
     this.#channel = channel
     this.#fifo?.open(group, name)
     const replica = await group.replicate<CommandHistory, EncodedCommand>(SOCKET_IO_PREFIX + name, {
@@ -272,7 +272,7 @@ export class ServerCluster {
       this.#queue.settle(this.#returned)
     })
     replica.on('replaced', history => {
-      this.#replaced(history)
+      this.#onReplaced(history)
       if (this.#isReady) this.#renew(replica)
     })
     this.#replica = replica
@@ -300,7 +300,7 @@ export class ServerCluster {
    * Handles a new view.
    * @param isNewIncarnation  whether this member has rejoined after an exclusion or a merge
    */
-  #viewChanged(isNewIncarnation: boolean): void {
+  #onView(isNewIncarnation: boolean): void {
     const isMember = (server: string) => this.#isMember(server)
     this.#history?.keep(isMember, performance.now())
     this.#requests.keep(isMember)
@@ -312,22 +312,22 @@ export class ServerCluster {
       'this Socket.IO server was separated from the other Socket.IO servers. ' +
       "With order: 'fifo', it has missed the broadcasts and other calls that they made meanwhile"
     this.report(new TuttiError('ERR_TUTTI_EXCLUDED', why))
-    for (const namespace of this.#namespaces.values()) namespace.missed()
+    for (const namespace of this.#namespaces.values()) namespace.onMissed()
   }
 
   readonly #isolate = (): void => {
-    for (const namespace of this.#namespaces.values()) namespace.isolated()
+    for (const namespace of this.#namespaces.values()) namespace.onIsolated()
   }
 
   #renew(replica: Replica<CommandHistory, EncodedCommand>): void {
     this.#isReady = false
     this.#queue.pause()
     this.#ready = this.#announce(replica)
-    this.#ready.catch(error => this.#failed(error))
+    this.#ready.catch(error => this.#onFailed(error))
   }
 
   /** Called if this server cannot enter the cluster. Its commands then fail too, instead of piling up. */
-  #failed(error: unknown): void {
+  #onFailed(error: unknown): void {
     this.#queue.resume()
     this.#fifo?.resume()
     this.report(error)
@@ -344,7 +344,7 @@ export class ServerCluster {
     this.#isReady = true
     this.#queue.resume()
     this.#fifo?.resume()
-    for (const namespace of this.#namespaces.values()) namespace.renewed()
+    for (const namespace of this.#namespaces.values()) namespace.onRenewed()
   }
 
   async #submit(change: EncodedCommand): Promise<void> {
@@ -401,11 +401,11 @@ export class ServerCluster {
   /**
    * Adopts the history of the other servers, after the group has continued without this one or two groups have merged.
    */
-  #replaced(history: CommandHistory): void {
+  #onReplaced(history: CommandHistory): void {
     const difference = history.difference(this.#history!)
     this.#history = history
     if (difference === undefined) {
-      for (const namespace of this.#namespaces.values()) namespace.missed()
+      for (const namespace of this.#namespaces.values()) namespace.onMissed()
       return
     }
     const { missed, orphans } = difference
@@ -420,7 +420,7 @@ export class ServerCluster {
     for (const [id, atMs] of this.#orphans) if (nowMs - atMs > this.#options.keepMs) this.#orphans.delete(id)
     for (const { id, bytes } of orphans) {
       this.#orphans.set(id, nowMs)
-      if (this.#queue.isOwn(id)) this.#queue.orphaned(id, bytes)
+      if (this.#queue.isOwn(id)) this.#queue.onOrphaned(id, bytes)
     }
   }
 

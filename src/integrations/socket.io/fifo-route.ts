@@ -4,7 +4,7 @@ import { CommandQueue } from './send-queue.js'
 
 export interface FifoListener {
   /** Receives a command from another server, or undefined if it is malformed. */
-  received(command: ClusterCommand | undefined, from: string): void
+  onCommand(command: ClusterCommand | undefined, from: string): void
   report(error: unknown): void
 }
 
@@ -36,7 +36,7 @@ export class FifoRoute {
       const command = decodeCommand(message.data)
       if (command?.type === 'open') this.#servers.add(from)
       else if (command?.type === 'close') this.#servers.delete(from)
-      else this.#listener.received(command, from)
+      else this.#listener.onCommand(command, from)
     })
     this.#channel.on('view', ({ members }) => {
       const present = new Set(members.map(({ incarnation }) => incarnation))

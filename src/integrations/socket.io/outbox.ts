@@ -92,7 +92,7 @@ export class SocketOutbox {
    * Adds a recovered socket to the held events. Its client was away when they were sent, and they are not in the
    * history yet.
    */
-  recovered(socket: Socket): void {
+  onRecovered(socket: Socket): void {
     if (this.#wrapped.has(socket)) return
     this.#wrap(socket)
     const rooms = [...socket.rooms]
@@ -101,7 +101,7 @@ export class SocketOutbox {
   }
 
   /** Remembers the rooms of a closing socket, because its client may recover. */
-  lost(socket: Socket): void {
+  onLost(socket: Socket): void {
     if (this.#lastOf.has(socket)) this.#closing.set(socket, [...socket.rooms])
   }
 

@@ -83,7 +83,7 @@ export class CommandQueue {
    * Records a command that was delivered here, but is missing from the history that this server has adopted. `resume`
    * resends it.
    */
-  orphaned(id: string, bytes: Uint8Array): void {
+  onOrphaned(id: string, bytes: Uint8Array): void {
     this.#orphans.push({ id, bytes, isRepeated: true })
   }
 

@@ -80,26 +80,26 @@ export class Sessions {
   }
 
   /** Called when a socket has joined or left rooms. */
-  changed(id: string): void {
+  onRoomsChanged(id: string): void {
     // Save in the next turn, because applications join rooms and set `socket.data` in the same one.
     if (this.#changed.size === 0) setImmediate(() => this.#save())
     this.#changed.add(id)
   }
 
   /** Saves all sessions again. */
-  renewed(): void {
-    for (const id of this.#nsp.sockets.keys()) this.changed(id)
+  onRenewed(): void {
+    for (const id of this.#nsp.sockets.keys()) this.onRoomsChanged(id)
   }
 
   /** Called when a client has lost its connection. */
-  lost(session: ClientSession): void {
+  onLost(session: ClientSession): void {
     if (this.#ended.has(session.sid)) return
     this.#saved.delete(session.pid)
     this.#share(session, false)
   }
 
-  /** Called when a socket has closed. Its session ends, unless `lost` has kept it for recovery. */
-  closed(id: string): void {
+  /** Called when a socket has closed. Its session ends, unless `onLost` has kept it for recovery. */
+  onClosed(id: string): void {
     this.#changed.delete(id)
     this.#ended.delete(id)
     const pid = this.#nsp.sockets.get(id)?.pid
@@ -116,7 +116,7 @@ export class Sessions {
    * Called when the client of a session has reconnected to any server. Closes the old socket if this server still has
    * it.
    */
-  moved(pid: string): void {
+  onMoved(pid: string): void {
     const id = this.#saved.get(pid)
     this.#saved.delete(pid)
     if (id !== undefined) this.#nsp.sockets.get(id)?.disconnect()

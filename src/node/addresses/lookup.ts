@@ -20,7 +20,7 @@ export class Lookup<T> {
   /** Some attempt has succeeded. */
   hasSucceeded = false
   readonly #ask: () => Promise<readonly T[]>
-  readonly #ended: () => void
+  readonly #onEnded: () => void
   #isPending = false
   #failedFromMs: number | undefined
   #goneFromMs: number | undefined
@@ -28,7 +28,7 @@ export class Lookup<T> {
   /** @param ask  rejects with a TuttiError  @param ended  called after each attempt */
   constructor(ask: () => Promise<readonly T[]>, ended: () => void) {
     this.#ask = ask
-    this.#ended = ended
+    this.#onEnded = ended
   }
 
   /** For how long all attempts have failed. */
@@ -49,7 +49,7 @@ export class Lookup<T> {
     }
     this.#isPending = false
     this.hasEnded = true
-    this.#ended()
+    this.#onEnded()
   }
 
   #fail(error: TuttiError): void {

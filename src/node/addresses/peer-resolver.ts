@@ -29,9 +29,9 @@ export interface PeerResolverOptions {
   /** Cancels `first`. */
   readonly signal?: AbortSignal
   /** Called when `first` takes long, and when the reason changes. If it throws, `first` rejects. */
-  readonly delayed?: (remedy: string) => void
+  readonly onDelayed?: (remedy: string) => void
   /** Called once for each lasting failure after `first`. */
-  readonly unresolved?: (problem: string) => void
+  readonly onUnresolved?: (problem: string) => void
 }
 
 /** The port that sends to the peers. */
@@ -54,7 +54,7 @@ export class PeerResolver {
   #call: AbortController | undefined
   #timer: NodeJS.Timeout | undefined
   /** Called after each look-up. */
-  #changed = (): void => {}
+  #onChanged = (): void => {}
   #isAlone: boolean
   #intervalTicks = 1
   #ticks = 0
@@ -68,7 +68,7 @@ export class PeerResolver {
     else
       this.#list = new Lookup(
         () => this.#ask(peers),
-        () => this.#listed(),
+        () => this.#onListed(),
       )
   }
 
@@ -93,24 +93,24 @@ export class PeerResolver {
   /** From now on, passes the endpoints to the port after each look-up. */
   follow(port: Follower): void {
     if (this.#list === undefined && this.#names.size === 0) return
-    this.#changed = () => {
+    this.#onChanged = () => {
       const { address } = port.endpoint
       this.endpoints = endpointsOf(this.#hosts, familyOf(address))
       port.setPeers(endpointsOf(this.#hosts, familyOf(address), address))
     }
-    this.#changed()
+    this.#onChanged()
     this.#timer = setInterval(() => this.#tick(port), TICK_MS).unref()
   }
 
   /** The view has changed. DNS tends to follow within seconds. */
-  viewChanged(isAlone: boolean): void {
+  onView(isAlone: boolean): void {
     this.#isAlone = isAlone
     this.#intervalTicks = 1
   }
 
   close(): void {
     this.#isClosed = true
-    this.#changed = () => {}
+    this.#onChanged = () => {}
     clearInterval(this.#timer)
     this.#call?.abort()
   }
@@ -124,9 +124,9 @@ export class PeerResolver {
   }
 
   async #found(): Promise<void> {
-    const { signal, isObserver, delayed } = this.#options
+    const { signal, isObserver, onDelayed } = this.#options
     const found = deferred<void>()
-    this.#changed = () => {
+    this.#onChanged = () => {
       const lookups = this.#lookups
       if (!lookups.every(({ hasEnded }) => hasEnded)) return
       const failure = lookups.find(({ failure }) => failure)?.failure
@@ -143,14 +143,14 @@ export class PeerResolver {
       if (waitedMs < REPORT_MS || remedy === reported) return
       reported = remedy
       try {
-        delayed?.(remedy)
+        onDelayed?.(remedy)
       } catch (error) {
         found.reject(error)
       }
     }, TICK_MS)
     try {
       this.#refresh()
-      this.#changed()
+      this.#onChanged()
       await abortable(found.promise, signal)
     } finally {
       clearInterval(timer)
@@ -191,7 +191,7 @@ export class PeerResolver {
     }
     const before = this.#reported
     this.#reported = new Set(failures.keys())
-    for (const [subject, failure] of failures) if (!before.has(subject)) this.#options.unresolved?.(clauseOf(failure))
+    for (const [subject, failure] of failures) if (!before.has(subject)) this.#options.onUnresolved?.(clauseOf(failure))
   }
 
   async #ask(listPeers: ListPeers): Promise<readonly Endpoint[]> {
@@ -216,12 +216,12 @@ export class PeerResolver {
     }
   }
 
-  #listed(): void {
+  #onListed(): void {
     if (this.#isClosed) return
     const before = this.#names
     this.#setPeers(this.#list!.answer)
     for (const [name, lookup] of this.#names) if (!before.has(name)) void lookup.refresh()
-    this.#changed()
+    this.#onChanged()
   }
 
   #setPeers(peers: readonly Endpoint[]): void {
@@ -229,7 +229,7 @@ export class PeerResolver {
       this.#names.get(name) ??
       new Lookup(
         () => addressesOf(name),
-        () => this.#changed(),
+        () => this.#onChanged(),
       )
     const names = peers.map(({ address }) => address).filter(address => !isIP(address))
     this.#peers = peers

@@ -43,9 +43,9 @@ const RESUBSCRIBE_SECONDS = 4
 
 export interface MovingNetworkOptions extends Omit<UdpNetworkOptions, 'peers'>, Partial<PeerResolverOptions> {
   /** Called once if the port has to wait long for a link before it opens. If it throws, opening fails. */
-  readonly awaitsLink?: (problem: string) => void
+  readonly onLinkAwaited?: (problem: string) => void
   /** Called when the open port loses its link, and with undefined when it has one again. */
-  readonly linkChanged?: (problem: string | undefined) => void
+  readonly onLinkChanged?: (problem: string | undefined) => void
 }
 
 /**
@@ -69,7 +69,7 @@ async function openOnceLinked(options: MovingNetworkOptions, peers?: readonly En
       return await openUdpNetwork({ ...options, peers })
     } catch (error) {
       if (!(error instanceof NoLink) || options.isObserver) throw error
-      if (waitedMs === REPORT_MS) options.awaitsLink?.(error.message)
+      if (waitedMs === REPORT_MS) options.onLinkAwaited?.(error.message)
     }
     await sleep(LINK_POLL_MS)
     throwIfAborted(options.signal)
@@ -144,7 +144,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     if (this.#peerLocation === 'on this host' && peerLocation === 'on other hosts')
       this.#quietLooks = Math.min(this.#quietLooks, 1)
     this.#peerLocation = peerLocation
-    this.#resolver?.viewChanged(this.#peerLocation === 'nowhere')
+    this.#resolver?.onView(this.#peerLocation === 'nowhere')
     this.inner.reach(endpoints, packetBytes, takesCopies)
     // Before the start, the view is that of the log.
     if (this.#peerLocation !== 'on other hosts' || this.#handler === undefined) return
@@ -239,10 +239,10 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     const wasDown = this.#outage !== undefined && this.#outage.endedAtMs === undefined
     if (current === undefined && !wasDown) {
       this.#outage = { problem: linkProblemOf(at.name) }
-      this.#options.linkChanged?.(this.#outage.problem)
+      this.#options.onLinkChanged?.(this.#outage.problem)
     } else if (current !== undefined && wasDown) {
       this.#outage!.endedAtMs = performance.now()
-      this.#options.linkChanged?.(undefined)
+      this.#options.onLinkChanged?.(undefined)
     }
     this.inner.setLinkDown(current === undefined)
     clearTimeout(this.#linkPoll)

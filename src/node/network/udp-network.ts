@@ -385,12 +385,12 @@ export class UdpNetwork implements NetworkPort {
       this.#delivering = receiver
       pass(bytes, from, slab, isLast)
     }
-    const refused = (): void => {
+    const onRefused = (): void => {
       this.#isReadByDgram = true
       socket.readByDgram()
     }
     const shape = { at: this.at, packetBytes: this.packetBytes, bufferBytes: this.receiveBufferBytes }
-    const receiver = watcher && new NativeReceiver(native!, watcher, shape, { deliver, refused })
+    const receiver = watcher && new NativeReceiver(native!, watcher, shape, { deliver, onRefused })
     const fallback = new DgramReceiver(this.packetBytes, (bytes, from, slab, isLast) => {
       this.#delivering = undefined
       if (!multicast || slab !== undefined || from.address !== this.endpoint.address) pass(bytes, from, slab, isLast)

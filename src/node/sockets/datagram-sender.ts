@@ -47,7 +47,7 @@ export class DatagramSender {
   readonly #socket: Socket
   readonly #native: NativeSocket | undefined
   readonly #at: InterfaceAddress
-  readonly #failed: (error: Error) => void
+  readonly #onError: (error: Error) => void
   readonly #destinations = new WeakMap<Endpoint, NativeDestination>()
   readonly #fanOuts = new WeakMap<readonly Endpoint[], FanOut<NativeDestination>>()
   readonly #usesTrains: boolean
@@ -74,7 +74,7 @@ export class DatagramSender {
     this.#usesTrains = trains && (native?.beginCutting(packetBytes) ?? false)
     this.#cutBytes = this.#usesTrains ? packetBytes : 0
     this.path = this.#usesTrains ? 'trains' : 'datagrams'
-    this.#failed = failed
+    this.#onError = failed
     if (trains && !native) this.#localAddress = scoped(at.address, at)
   }
 
@@ -169,7 +169,7 @@ export class DatagramSender {
   }
 
   #refuse(code: string, to: Endpoint): void {
-    this.#failed(Object.assign(new Error(`send ${code} ${textOf(to)}`), { code, syscall: 'send' }))
+    this.#onError(Object.assign(new Error(`send ${code} ${textOf(to)}`), { code, syscall: 'send' }))
   }
 
   #queueEach(bytes: Uint8Array, offset: number, length: number, packetBytes: number, to: Endpoint): void {
@@ -187,7 +187,7 @@ export class DatagramSender {
       this.sent++
       const datagram = Buffer.from(this.#copies, from + at, Math.min(step, length - at))
       if (RUNTIME === 'bun') this.#sendDespiteRefusals(datagram, to)
-      else this.#socket.send(datagram, to.port, to.address, this.#done)
+      else this.#socket.send(datagram, to.port, to.address, this.#onDone)
     }
   }
 
@@ -198,7 +198,7 @@ export class DatagramSender {
   #sendDespiteRefusals(datagram: Buffer, to: Endpoint): void {
     this.#socket.send(datagram, to.port, to.address, (error: NodeJS.ErrnoException | null) => {
       if (error?.code === 'ECONNREFUSED' && !this.closed) this.#sendDespiteRefusals(datagram, to)
-      else this.#done(error)
+      else this.#onDone(error)
     })
   }
 
@@ -224,10 +224,10 @@ export class DatagramSender {
     this.#cutBytes = packetBytes
   }
 
-  readonly #done = (error: Error | null): void => {
+  readonly #onDone = (error: Error | null): void => {
     if (error) {
       this.sent--
-      this.#failed(error)
+      this.#onError(error)
     }
     if (--this.pending === 0) this.drained?.()
   }

@@ -26,7 +26,7 @@ export interface ReceiverEffects {
   /** As `NetworkHandler.datagram`. */
   deliver(bytes: Uint8Array, from: Endpoint, slab: Slab, isLast: boolean): void
   /** The system refuses to read or watch the socket in this way. Unread datagrams stay in it. */
-  refused(): void
+  onRefused(): void
 }
 
 /**
@@ -182,7 +182,7 @@ export class NativeReceiver {
 
   #giveUp(): void {
     this.close()
-    this.#effects.refused()
+    this.#effects.onRefused()
   }
 }
 

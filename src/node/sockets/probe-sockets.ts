@@ -97,7 +97,7 @@ export class ProbeSockets {
     }
     this.#sockets.set(key, probing)
     promised.socket.on('error', error => {
-      this.#failed(probing, error, to)
+      this.#onError(probing, error, to)
       // The connection failed, for example without a route. The next probe opens a new socket.
       if (!probing.isConnected && this.#sockets.get(key) === probing) this.#close(key)
     })
@@ -117,11 +117,11 @@ export class ProbeSockets {
 
   #send(probing: Probing, to: Endpoint, bytes: Uint8Array): void {
     probing.promised.socket.send(bytes, error => {
-      if (error) this.#failed(probing, error, to)
+      if (error) this.#onError(probing, error, to)
     })
   }
 
-  #failed(probing: Probing, error: Error, to: Endpoint): void {
+  #onError(probing: Probing, error: Error, to: Endpoint): void {
     // Other errors, such as a missing route or a full buffer, do not mean that the process has ended.
     if ((error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') return
     cancelBinding(probing)

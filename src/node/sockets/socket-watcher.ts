@@ -43,7 +43,7 @@ export class SocketWatcher {
   start(read: () => void, failed: () => void): void {
     this.#read = read
     try {
-      this.#handle = this.#libc.watch(this.#fd, READABLE, this.#ready)
+      this.#handle = this.#libc.watch(this.#fd, READABLE, this.#onReady)
     } catch {
       failed()
     }
@@ -54,7 +54,7 @@ export class SocketWatcher {
     clearInterval(this.#timer)
     this.#timer = isPolling ? setInterval(this.#read, POLL_MS) : undefined
     if (isPolling) this.#handle.stop()
-    else this.#handle.start(READABLE, this.#ready)
+    else this.#handle.start(READABLE, this.#onReady)
   }
 
   close(): void {
@@ -67,12 +67,12 @@ export class SocketWatcher {
    * koffi calls this outside Node's scope for callbacks, where some of Node's own functions abort the process. A tick
    * runs inside one, and still before the immediates of this turn, which rely on the sockets having been read.
    */
-  readonly #ready = (status: number): void => process.nextTick(this.#onReady, status)
+  readonly #onReady = (status: number): void => process.nextTick(this.#onTick, status)
 
-  readonly #onReady = (status: number): void => {
+  readonly #onTick = (status: number): void => {
     if (this.#handle === undefined) return
     // libuv stops watching a socket that has an error pending. The next read clears that error.
-    if (status < 0) this.#handle.start(READABLE, this.#ready)
+    if (status < 0) this.#handle.start(READABLE, this.#onReady)
     this.#read()
   }
 }

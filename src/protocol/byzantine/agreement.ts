@@ -62,7 +62,7 @@ export interface AgreementHost extends FaultSink {
   pushedBytes(claim: Claim): number
   traffic(): BulkTraffic
   /** A quorum has decided a batch that does not follow this member's last one. */
-  forked(): void
+  onFork(): void
 }
 
 /**
@@ -203,7 +203,7 @@ export class Agreement {
     const decision = decisions.get(height)!.value
     // B47: two restores of one backup with one label have the same lineage.
     if (decision.batch.previous !== position.digest && position.successions.some(({ restoration }) => restoration)) {
-      this.#host.forked()
+      this.#host.onFork()
       return null
     }
     for (const vote of votesOf(decision, true)) this.#consensus.tally.add(vote, true)

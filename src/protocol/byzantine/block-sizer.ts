@@ -25,7 +25,7 @@ export class BlockSizer {
   }
 
   /** A block is decided. It took `sendMs` to leave, and the votes took another `voteMs`. */
-  decided(length: number, sendMs: number, voteMs: number): void {
+  onDecided(length: number, sendMs: number, voteMs: number): void {
     // One slow decision may have waited for a repair, or for a queue.
     const usualMs = Math.min(voteMs, this.#lastVoteMs)
     this.#lastVoteMs = voteMs

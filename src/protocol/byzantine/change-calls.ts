@@ -30,7 +30,7 @@ export class ChangeCalls {
    * The group has reached an epoch.
    * @param lists  the member lists that the group has had since the epoch in which the calls began
    */
-  reached(epoch: number, lists: readonly (readonly ListedMember[])[]): void {
+  onEpoch(epoch: number, lists: readonly (readonly ListedMember[])[]): void {
     const { wanted } = this
     if (wanted === undefined) return
     if (lists.some(list => isSameList(list, wanted.members))) this.#settle(call => call.resolve())

@@ -62,8 +62,8 @@ export class BlockSender {
     if (numbers[claim.sender] < claim.number || sessions[claim.sender] !== this.#session) return false
     this.open = null
     this.decided++
-    this.sizer.decided(claim.length, sentAtMs - sinceMs, nowMs - sentAtMs)
-    this.pauses.settled(nowMs - sinceMs, nowMs)
+    this.sizer.onDecided(claim.length, sentAtMs - sinceMs, nowMs - sentAtMs)
+    this.pauses.onBlockDecided(nowMs - sinceMs, nowMs)
     return true
   }
 

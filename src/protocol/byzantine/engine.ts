@@ -243,7 +243,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#publisher.consume(delivery)
   }
 
-  moved(endpoint: Endpoint): void {
+  onMoved(endpoint: Endpoint): void {
     this.self.endpoint = endpoint
     this.#announce()
   }
@@ -255,7 +255,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#announce()
   }
 
-  overflowed(datagrams: number): void {
+  onOverflow(datagrams: number): void {
     countDrop(this.counters, 'overflow', datagrams)
   }
 
@@ -351,7 +351,7 @@ export class ByzantineEngine implements MemberEngine {
         accuse: accusation => this.#convict(accusation, accusation.member),
         isCaughtUp: () => this.#epoch.admission.isCaughtUp,
         skips: primary => this.#skips(primary),
-        forked: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
+        onFork: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
         windowBytes: () => this.#epoch.windowBytes,
         pushedBytes: claim => this.#pushedBytes(claim),
         traffic: () => ({ carriedBytes: this.#epoch.transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
@@ -425,7 +425,7 @@ export class ByzantineEngine implements MemberEngine {
     if (roster === undefined) return false
     if (this.#isIn(roster)) this.#enter(roster)
     else {
-      this.changes.reached(roster.epoch.number, [roster.members])
+      this.changes.onEpoch(roster.epoch.number, [roster.members])
       this.#closeRemoved()
     }
     return true
@@ -437,7 +437,7 @@ export class ByzantineEngine implements MemberEngine {
     const { wanted } = this.changes
     if (wanted !== undefined) {
       const lists = position.successions.slice(wanted.epoch).map(({ members }) => members)
-      this.changes.reached(roster.epoch.number, [...lists, roster.members])
+      this.changes.onEpoch(roster.epoch.number, [...lists, roster.members])
     }
     if (roster.epoch.number === this.#epoch.setup.roster.epoch.number) return
     if (this.#isIn(roster)) return this.#enter(roster)
@@ -504,9 +504,9 @@ export class ByzantineEngine implements MemberEngine {
     else if (frame.status) this.#hear(frame.status, from)
     else if (frame.succession) this.#hearSuccession(frame.succession, peer)
     else if (peer === undefined) countDrop(this.counters, 'source')
-    else if (frame.report) this.#epoch.transmitter.reported(peer, frame.report, this.#nowMs)
-    else if (frame.fetch) this.#epoch.provider.data(frame.fetch, peer, from, this.#nowMs)
-    else if (frame.sync) this.#epoch.provider.decisions(frame.sync.height, peer, from, this.#nowMs)
+    else if (frame.report) this.#epoch.transmitter.onReport(peer, frame.report, this.#nowMs)
+    else if (frame.fetch) this.#epoch.provider.onFetch(frame.fetch, peer, from, this.#nowMs)
+    else if (frame.sync) this.#epoch.provider.onSync(frame.sync.height, peer, from, this.#nowMs)
     // Ranks differ between epochs. A decision is sent only to a member of its epoch.
     else if (!frame.decision && frame.epoch !== this.#epoch.setup.roster.epoch.number) this.counters.duplicates++
     else if (frame.claim) this.#epoch.agreement.claim(frame.claim, peer.rank)
@@ -703,8 +703,8 @@ export class ByzantineEngine implements MemberEngine {
       if (entry === null) return
       if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
       this.#blockSender.settle(entry.position, this.#nowMs)
-      this.#epoch.transmitter.rests.advanced(entry.position.height, this.#nowMs)
-      this.#blockSender.pauses.advanced(this.#surroundings(reachable), this.#nowMs)
+      this.#epoch.transmitter.rests.onDecided(entry.position.height, this.#nowMs)
+      this.#blockSender.pauses.onBatchDecided(this.#surroundings(reachable), this.#nowMs)
       if (this.view !== null) this.#deliver(entry, 'live')
     }
   }

@@ -102,20 +102,20 @@ export class GroupStream {
       for (const { stream } of this.#stragglers.values()) if (stream.add(bytes)) isRequest = true
       this.#floor.spend(bytes)
     }
-    if (isRequest) this.#requested(this.#nowMs)
+    if (isRequest) this.#onRequested(this.#nowMs)
     return isRequest
   }
 
   /** Numbers an empty packet that requests a report. */
   addRequest(nowMs: number): void {
     this.#quorum.addRequest()
-    this.#requested(nowMs)
+    this.#onRequested(nowMs)
   }
 
   /** Counts bytes to a single member against the quorum's window. Returns whether an empty request must follow them. */
   carry(bytes: number): boolean {
     const isRequest = this.#quorum.carry(bytes)
-    if (isRequest) this.#requested(this.#nowMs)
+    if (isRequest) this.#onRequested(this.#nowMs)
     return isRequest
   }
 
@@ -125,11 +125,11 @@ export class GroupStream {
     if (isRequest) this.#streams.markActive(streamOfRank(rank), nowMs)
   }
 
-  reported(peer: ByzantinePeer, report: ByzantineReport, nowMs: number): void {
+  onReport(peer: ByzantinePeer, report: ByzantineReport, nowMs: number): void {
     const quorum = this.#quorum
     const { rank } = peer
-    quorum.reported(rank, report, nowMs)
-    this.#watch.quorumReported(quorum.control.flight.seen.min, quorum.missed, nowMs)
+    quorum.onReport(rank, report, nowMs)
+    this.#watch.onQuorumReport(quorum.control.flight.seen.min, quorum.missed, nowMs)
     const behind = aheadOf(quorum.last, report.seen)
     if (peer.isExempt || behind < 0) return
     const seen = (quorum.last - behind) | 0
@@ -137,7 +137,7 @@ export class GroupStream {
     const isOverflowing = this.#watch.isOverflowing(rank, seen, report.missed)
     const straggler = this.#stragglers.get(rank)
     if (straggler !== undefined) {
-      straggler.stream.reported(rank, { ...report, seen: seen - straggler.offset }, nowMs)
+      straggler.stream.onReport(rank, { ...report, seen: seen - straggler.offset }, nowMs)
       straggler.isOverflowing = isOverflowing ?? straggler.isOverflowing
       if (isOverflowing === false) straggler.copedAtMs = nowMs
       if (isLate || isOverflowing) straggler.straggledAtMs = nowMs
@@ -148,7 +148,7 @@ export class GroupStream {
     this.#quorum.beginTurn(nowMs)
     if (this.#limitedAt !== undefined) {
       const seenBytes = this.#quorum.control.flight.seenBytes - this.#limitedAt.seenBytes
-      this.#floor.measured(seenBytes, this.#receivedBytes - this.#limitedAt.receivedBytes, nowMs - this.#nowMs)
+      this.#floor.onMeasured(seenBytes, this.#receivedBytes - this.#limitedAt.receivedBytes, nowMs - this.#nowMs)
       this.#limitedAt = undefined
     }
     this.#nowMs = nowMs
@@ -168,7 +168,7 @@ export class GroupStream {
   /** Returns whether an empty request is due, given the data that waits for the windows. */
   endTurn(hasBlock: boolean, hasBacklog: boolean, nowMs: number): boolean {
     let isDue = this.#quorum.endTurn(hasBlock || hasBacklog, nowMs)
-    if (isDue) this.#requested(nowMs)
+    if (isDue) this.#onRequested(nowMs)
     for (const straggler of this.#stragglers.values()) {
       if (!straggler.stream.endTurn(hasBlock, nowMs)) continue
       isDue = true
@@ -188,8 +188,8 @@ export class GroupStream {
    * The last packet of the quorum's stream is a request. If it is empty, the stragglers' streams still have to number
    * it.
    */
-  #requested(nowMs: number): void {
-    this.#watch.requested(this.#quorum.last, nowMs)
+  #onRequested(nowMs: number): void {
+    this.#watch.onRequested(this.#quorum.last, nowMs)
     for (const straggler of this.#stragglers.values()) if (!this.#isInStep(straggler)) straggler.stream.addRequest()
   }
 

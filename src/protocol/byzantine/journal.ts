@@ -31,14 +31,14 @@ const UNWRITTEN_RECORDS_MAX = 64
 
 export interface JournalSink extends Required<Pick<LogHandler, 'full' | 'stalled' | 'failed'>> {
   /** Something that the engine may wait for has happened. */
-  progressed(): void
+  onProgress(): void
   /** A checkpoint could not be written. The log keeps the records that it would have replaced. */
-  checkpointFailed(error: TuttiError, bytes: number): void
-  checkpointSucceeded(): void
+  onCheckpointFailed(error: TuttiError, bytes: number): void
+  onCheckpointSucceeded(): void
   /** The damaged log is now in that folder. */
-  replaced(aside: string): void
+  onReplaced(aside: string): void
   /** See `DamagedLogHandler.report`. */
-  damagedLogInTheWay(outcome: DamagedLogOutcome): void
+  onDamagedLogInTheWay(outcome: DamagedLogOutcome): void
 }
 
 /**
@@ -132,8 +132,8 @@ export class ByzantineJournal {
       this.#written = log.last
       this.damage = undefined
       this.start(this.#sink)
-      this.#sink.replaced(aside)
-      this.#sink.progressed()
+      this.#sink.onReplaced(aside)
+      this.#sink.onProgress()
     }, this.#sink.failed)
   }
 
@@ -142,17 +142,17 @@ export class ByzantineJournal {
     if (this.damage !== undefined) return
     this.#port.start({
       written: upTo => {
-        if (this.isBehind) sink.progressed()
+        if (this.isBehind) sink.onProgress()
         this.#written = upTo
       },
       synced: upTo => {
         while (this.#unsynced.length > 0 && this.#unsynced[0].number <= upTo) this.#unsynced.shift()!.stored()
-        sink.progressed()
+        sink.onProgress()
       },
       full: isFull => {
         this.#isFull = isFull
         sink.full(isFull)
-        sink.progressed()
+        sink.onProgress()
       },
       stalled: ms => sink.stalled(ms),
       failed: error => {
@@ -160,7 +160,7 @@ export class ByzantineJournal {
         for (const { failed } of this.#unsynced) failed?.(error)
         sink.failed(error)
       },
-      damagedLogs: { suppliedLineage: () => this.#suppliedLineage, lineagesIn, report: sink.damagedLogInTheWay },
+      damagedLogs: { suppliedLineage: () => this.#suppliedLineage, lineagesIn, report: sink.onDamagedLogInTheWay },
     })
   }
 
@@ -204,7 +204,7 @@ export class ByzantineJournal {
     const failed = (error: TuttiError): void => {
       // A later checkpoint may be waiting already.
       if (this.#saves === 1) this.#saveAgain = () => this.#write(checkpoint, upTo, failed)
-      this.#sink.checkpointFailed(error, checkpoint.length)
+      this.#sink.onCheckpointFailed(error, checkpoint.length)
     }
     this.#save(checkpoint, upTo, failed)
   }
@@ -260,11 +260,11 @@ export class ByzantineJournal {
     this.#saving = this.#saving
       .then(() => this.snapshotLog.carryOver(this.#port.checkpoints.at(-1) ?? 0, checkpoint))
       .then(() => this.#port.save(upTo, chunksOf(checkpoint.bytes), isNeeded))
-      .then(() => this.#sink.checkpointSucceeded())
+      .then(() => this.#sink.onCheckpointSucceeded())
       .then(() => this.#port.release(this.#port.checkpoints.at(-2) ?? 0), failed)
       .then(() => {
         if (--this.#saves === 0) this.#isInstalling = false
-        this.#sink.progressed()
+        this.#sink.onProgress()
       })
   }
 

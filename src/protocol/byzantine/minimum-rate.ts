@@ -56,7 +56,7 @@ export class MinimumRate {
    * @param seenBytes  how much of that block the quorum has seen
    * @param receivedBytes  the bytes from other members, which share the links
    */
-  measured(seenBytes: number, receivedBytes: number, ms: number): void {
+  onMeasured(seenBytes: number, receivedBytes: number, ms: number): void {
     this.#sampleBytes += seenBytes + receivedBytes
     this.#gapMs += ms
     if (seenBytes === 0) return

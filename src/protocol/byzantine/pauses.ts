@@ -38,13 +38,13 @@ export class BlockPauses {
   #rest: { readonly sinceMs: number; endMs: number; readonly from: Surroundings } | undefined
 
   /** This member's block is decided, after `ms`. */
-  settled(ms: number, nowMs: number): void {
+  onBlockDecided(ms: number, nowMs: number): void {
     this.#pauseEndMs = nowMs + Math.min(ms, PAUSE_MS_MAX)
     this.#crowdEndMs = nowMs + Math.min(ms, REST_MS_MAX)
   }
 
   /** A batch is decided. */
-  advanced(now: Surroundings, nowMs: number): void {
+  onBatchDecided(now: Surroundings, nowMs: number): void {
     if (hasLaggard(now) && nowMs >= this.#nextRestMs(now))
       this.#rest = { sinceMs: nowMs, endMs: nowMs + REST_MS_MAX, from: now }
     else this.#endRest(now, nowMs)

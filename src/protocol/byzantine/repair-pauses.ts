@@ -13,7 +13,7 @@ export class RepairPauses {
   endMs = Number.NEGATIVE_INFINITY
 
   /** That height has been decided. */
-  advanced(height: number, nowMs: number): void {
+  onDecided(height: number, nowMs: number): void {
     const phase = height % CYCLE_HEIGHTS
     if (phase === REST_HEIGHTS) this.endMs = Math.min(this.endMs, nowMs)
     else if (phase === 0 && nowMs > this.endMs) this.endMs = nowMs + Math.min(nowMs - this.endMs, REST_MS_MAX)

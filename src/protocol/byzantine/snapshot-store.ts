@@ -18,7 +18,7 @@ export const isSameSnapshot = (a: SnapshotId, b: SnapshotId): boolean =>
 /** The large snapshots that a member holds. The engine supplies them to others, and downloads those that are wanted. */
 export class SnapshotStore {
   /** Called within the engine's turn, with a snapshot that has been added. */
-  downloaded: (snapshot: StoredSnapshot) => void = () => {}
+  onDownloaded: (snapshot: StoredSnapshot) => void = () => {}
   /** By name, oldest first. */
   readonly #held = new Map<string, StoredSnapshot[]>()
   /** The snapshots in the last two checkpoints. Another member may still need them for the same checkpoints. */
@@ -83,7 +83,7 @@ export class SnapshotStore {
       const { value, provider } = offer
       if (!content.want([value], provider)) continue
       this.want(this.#wanted.filter(each => each !== offer))
-      this.downloaded(this.add(value, content.get(value.digest)!))
+      this.onDownloaded(this.add(value, content.get(value.digest)!))
     }
     const hasChanged = this.#hasChanged
     this.#hasChanged = false

@@ -34,7 +34,7 @@ export class StragglerDetector {
   #quorumBaseMs = Number.POSITIVE_INFINITY
   #quorumMissed = 0
 
-  requested(number: number, nowMs: number): void {
+  onRequested(number: number, nowMs: number): void {
     if (this.#requests.has(number)) return
     const request = { number, sentAtMs: nowMs, seenAtMs: Number.POSITIVE_INFINITY }
     this.#requests.set(number, request)
@@ -45,7 +45,7 @@ export class StragglerDetector {
     return this.#open.length > 0
   }
 
-  quorumReported(seen: number, missed: number, nowMs: number): void {
+  onQuorumReport(seen: number, missed: number, nowMs: number): void {
     this.#quorumMissed = missed
     while (this.awaitsQuorum && distance(seen, this.#open[0].number) >= 0) {
       const request = this.#open.shift()!

@@ -82,7 +82,7 @@ export class PacketStream implements SentPackets {
   }
 
   /** Reports do not say how long their hosts have delayed them, because a liar could hide a queue that way. */
-  reported(rank: number, { seen, missed }: ByzantineReport, nowMs: number): void {
+  onReport(rank: number, { seen, missed }: ByzantineReport, nowMs: number): void {
     const reports = this.#reports
     if (!reports.add(rank, this.#count - aheadOf(this.last, seen), missed, this.#count)) return
     this.control.flight.onReport(0, reports.seen | 0, { missed: reports.missed | 0 }, nowMs)

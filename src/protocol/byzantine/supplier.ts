@@ -40,7 +40,7 @@ export class ContentProvider {
     this.#counters = counters
   }
 
-  decisions(first: number, peer: ByzantinePeer, to: Endpoint, nowMs: number): void {
+  onSync(first: number, peer: ByzantinePeer, to: Endpoint, nowMs: number): void {
     const { decisions } = this.#transmitter.backlogOf(peer, to, nowMs)
     decisions.length = 0
     // With another roster, the member would take the decisions for forgeries.
@@ -53,7 +53,7 @@ export class ContentProvider {
     }
   }
 
-  data({ digest, ranges }: FetchRequest, peer: ByzantinePeer, to: Endpoint, nowMs: number): void {
+  onFetch({ digest, ranges }: FetchRequest, peer: ByzantinePeer, to: Endpoint, nowMs: number): void {
     const backlog = this.#transmitter.backlogOf(peer, to, nowMs)
     if (ranges.length === 0) return backlog.cancel(digest)
     const bytes =

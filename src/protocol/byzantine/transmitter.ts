@@ -166,9 +166,9 @@ export class Transmitter {
     this.#group.noteArrival(rank, bytes, isRequest, nowMs)
   }
 
-  reported(peer: ByzantinePeer, report: ByzantineReport, nowMs: number): void {
-    if (report.isDirect) this.#backlogs.get(peer.rank)?.stream.reported(peer.rank, report, nowMs)
-    else this.#group.reported(peer, report, nowMs)
+  onReport(peer: ByzantinePeer, report: ByzantineReport, nowMs: number): void {
+    if (report.isDirect) this.#backlogs.get(peer.rank)?.stream.onReport(peer.rank, report, nowMs)
+    else this.#group.onReport(peer, report, nowMs)
   }
 
   /** Sends what the windows, the pace and the allowance admit. */

@@ -43,7 +43,7 @@ export function certifiesLevel(roster: Roster, level: number, certificate: Uint8
  */
 export class Upgrade {
   /** Called within the engine's turn, when a certificate has become complete. */
-  completed: () => void = () => {}
+  onCompleted: () => void = () => {}
   #announceAtMs = Number.NEGATIVE_INFINITY
   /** Without such a member, the certificate of the later level starts the earlier one too. */
   #hasHeardOlderMember = false
@@ -92,7 +92,7 @@ export class Upgrade {
     if (status.level < level) signatures[rank] = undefined
     else if (signatures[rank] === undefined && isSigned(this.#roster, level, rank, signature)) {
       signatures[rank] = signature
-      if (!signatures.includes(undefined)) this.completed()
+      if (!signatures.includes(undefined)) this.onCompleted()
     }
   }
 }

@@ -36,19 +36,19 @@ export interface Registration {
 }
 
 export interface TableObserver {
-  begun(entry: TransactionEntry, begin: OperationOf<'begin'>): void
+  onBegun(entry: TransactionEntry, begin: OperationOf<'begin'>): void
   /** The transaction never began, because these members are not participants. */
-  rejected(id: string, caller: string, missing: string[]): void
+  onRejected(id: string, caller: string, missing: string[]): void
   /** The table already knows the id of a *begin*. */
-  repeated(id: string, caller: string): void
-  decided(entry: TransactionEntry): void
-  deviated(entry: TransactionEntry, site: Site): void
+  onRepeated(id: string, caller: string): void
+  onDecided(entry: TransactionEntry): void
+  onDeviated(entry: TransactionEntry, site: Site): void
   /** The outcome of an orphaned transaction cannot be determined. */
-  lost(id: string): void
+  onLost(id: string): void
   /** A site of an undecided transaction is gone. */
-  departed(entry: TransactionEntry, name: string): void
-  orphaned(entry: TransactionEntry): void
-  malformed(): void
+  onDeparted(entry: TransactionEntry, name: string): void
+  onOrphaned(entry: TransactionEntry): void
+  onMalformed(): void
 }
 
 export type SavedTable = [
@@ -147,17 +147,17 @@ export class TransactionTable {
       case 'begin':
         return this.#begin(operation, name)
       case 'yes':
-        for (const id of operation[1]) this.#yes(id, name)
+        for (const id of operation[1]) this.#onYes(id, name)
         return
       case 'done':
-        for (const id of operation[1]) this.#done(id, name)
+        for (const id of operation[1]) this.#onDone(id, name)
         return
       case 'heuristic':
         return this.#deviate(operation, name)
       case 'lost':
         if (!this.entries.get(operation[1])?.isOrphan || this.outcome(operation[1]) !== undefined) return
         this.#lose(operation[1])
-        return this.observer?.lost(operation[1])
+        return this.observer?.onLost(operation[1])
       case 'decide': {
         const entry = this.entries.get(operation[1])
         if (entry?.isOrphan === false && siteOf(entry, name) !== undefined) this.#decide(entry, operation[2])
@@ -169,14 +169,14 @@ export class TransactionTable {
     const [, id, protocol, participants, , isChosen] = begin
     // T14: an id runs once. A generated one is new, and looking it up would cost a twentieth of a transaction.
     const isPast = isChosen && (this.finished.get(id) !== undefined || this.lost.has(id))
-    if (isPast || this.entries.has(id)) return this.observer?.repeated(id, caller)
+    if (isPast || this.entries.has(id)) return this.observer?.onRepeated(id, caller)
     const missing = participants.filter(name => !this.members.get(name)?.isParticipant)
-    if (missing.length > 0) return this.observer?.rejected(id, caller, missing)
+    if (missing.length > 0) return this.observer?.onRejected(id, caller, missing)
     // The most senior participant leads the termination.
     const ranked =
       protocol === 'group' ? participants : [...this.members.keys()].filter(name => participants.includes(name))
     const entry = this.#add(id, protocol, caller, ranked, false)
-    this.observer?.begun(entry, begin)
+    this.observer?.onBegun(entry, begin)
   }
 
   #add(
@@ -193,7 +193,7 @@ export class TransactionTable {
     return entry
   }
 
-  #yes(id: string, name: string): void {
+  #onYes(id: string, name: string): void {
     const entry = this.entries.get(id)
     if (entry?.protocol !== 'group') return
     const site = siteOf(entry, name)
@@ -202,7 +202,7 @@ export class TransactionTable {
     if (entry.sites.every(hasVoted)) this.#decide(entry, 'committed')
   }
 
-  #done(id: string, name: string): void {
+  #onDone(id: string, name: string): void {
     const entry = this.entries.get(id)
     if (!entry?.decision) return
     const site = siteOf(entry, name)
@@ -217,7 +217,7 @@ export class TransactionTable {
     const site = entry?.decision ? siteOf(entry, name) : undefined
     if (!isBusy(site)) return
     site!.heuristic = detail
-    this.observer?.deviated(entry!, site!)
+    this.observer?.onDeviated(entry!, site!)
   }
 
   #dismiss(id: string): void {
@@ -240,7 +240,7 @@ export class TransactionTable {
     invariant(this.entries.get(entry.id) === entry, 'the decision on a finished transaction never changes')
     entry.decision = decision
     entry.token = this.#token
-    this.observer?.decided(entry)
+    this.observer?.onDecided(entry)
     this.#finish(entry)
   }
 
@@ -260,7 +260,7 @@ export class TransactionTable {
       // After a total failure nobody can lead. There is no decision record, so no site has committed.
       const lacksLeader = entry.protocol === 'three-phase' && entry.sites.every(({ isGone }) => isGone)
       if (lacksVote || lacksLeader) this.#decide(entry, departureOf(name))
-      else this.observer?.departed(entry, name)
+      else this.observer?.onDeparted(entry, name)
     }
   }
 
@@ -270,7 +270,7 @@ export class TransactionTable {
       const site = siteOf(entry, name)
       if (site === undefined) continue
       site.isDone = true
-      if (entry.isOrphan) this.#unaware(entry, site)
+      if (entry.isOrphan) this.#onUnaware(entry, site)
       else if (entry.protocol === 'two-phase' && site === entry.sites[0]) this.#decide(entry, departureOf(name))
       this.#finish(entry)
     }
@@ -283,12 +283,12 @@ export class TransactionTable {
     const entry = known ?? this.#add(id, protocol, caller, participants, true)
     if (decision !== null) return this.#decide(entry, decision)
     const site = siteOf(entry, name)
-    if (entry.isOrphan && site !== undefined) this.#unaware(entry, site)
-    if (known === undefined) this.observer?.orphaned(entry)
+    if (entry.isOrphan && site !== undefined) this.#onUnaware(entry, site)
+    if (known === undefined) this.observer?.onOrphaned(entry)
   }
 
   /** An orphaned transaction aborts once it is certain that no participant has committed it. */
-  #unaware(entry: TransactionEntry, site: Site): void {
+  #onUnaware(entry: TransactionEntry, site: Site): void {
     site.hasVoted = true
     if (entry.sites.every(hasVoted)) this.#decide(entry, departureOf(entry.sites[0].name))
   }

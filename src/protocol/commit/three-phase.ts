@@ -23,7 +23,7 @@ export class ThreePhaseCommit extends TwoPhaseCommit {
     this.output.send(from, 'ack')
   }
 
-  protected override collected(): void {
+  protected override onCollected(): void {
     if (this.phase === 'acks') return this.decide('committed')
     const states = [this.state, ...this.peers.map(site => this.answers.get(site))]
     if (this.phase === 'states' && !states.includes('precommitted')) return this.decide(departureOf(this.sites[0]))

@@ -73,7 +73,7 @@ export class TwoPhaseCommit {
   }
 
   /** Every site that is not suspected has answered, and none has a decision. */
-  protected collected(): void {
+  protected onCollected(): void {
     // In the termination all survivors are ready, and the coordinator may have decided either way: they block.
     if (this.phase === 'votes') this.decide('committed')
   }
@@ -86,7 +86,7 @@ export class TwoPhaseCommit {
   }
 
   protected advance(): void {
-    if (this.phase !== 'following' && this.decision === undefined && this.awaited.length === 0) this.collected()
+    if (this.phase !== 'following' && this.decision === undefined && this.awaited.length === 0) this.onCollected()
   }
 
   protected decide(decision: Decision): void {

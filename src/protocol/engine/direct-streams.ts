@@ -237,7 +237,7 @@ export class DirectStreams {
     const environment = { ...this.#options, packetBytes, messageBytesMax, ...current }
     const { outbox, counters } = this.#options
     const stream: DirectStream = new DirectStream(peer, this.#lineageWith(peer.incarnation), environment, {
-      delivered: (slab, offset, end, count, _rank, seq, isAssembled) => {
+      onDelivered: (slab, offset, end, count, _rank, seq, isAssembled) => {
         const { reader } = stream.incoming
         const last = outbox.deliveries.at(-1)
         const isNext = last instanceof Delivery && this.#unread.get(last) === stream

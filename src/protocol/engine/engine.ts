@@ -180,16 +180,16 @@ export class Engine {
         send: (to, viewTag, rank, body) => sender.send(to, viewTag, viewTag === 0 ? NO_RANK : rank, body),
         probe: (to, viewTag, nonce) => sender.probe(to, viewTag, nonce),
         install: (view, index, departures) => this.#install(view, index, departures),
-        merged: (lineage, won) => {
+        onMerged: (lineage, won) => {
           counters.merges++
           outbox.deliveries.push({ type: 'merged', lineage, won })
         },
         warn: warning => outbox.events.push(warning),
-        unconfirmed: () => outbox.onUnconfirmed(),
+        onUnconfirmed: () => outbox.onUnconfirmed(),
         abandon: isStale => this.#abandon(isStale),
         persistVote: (promised, vote, act) => this.#persistVote(promised, vote, act),
-        excluded: (cut, isStale, isOutage) => this.#onExcluded(cut, isStale, isOutage),
-        closed: (code, reason) => this.#close(code as ErrorCode | undefined, reason),
+        onExcluded: (cut, isStale, isOutage) => this.#onExcluded(cut, isStale, isOutage),
+        onClosed: (code, reason) => this.#close(code as ErrorCode | undefined, reason),
       },
       nowMs,
     )
@@ -332,12 +332,12 @@ export class Engine {
   }
 
   /** The host of a member reports that no process listens at `endpoint`. */
-  refused(endpoint: Endpoint, nowMs: number): void {
+  onPortClosed(endpoint: Endpoint, nowMs: number): void {
     if (!this.#isClosed) this.#membership.installed?.onPortClosed(endpoint, nowMs)
   }
 
   /** Others reach this member at `endpoint` from now on. */
-  moved(endpoint: Endpoint, nowMs: number): void {
+  onMoved(endpoint: Endpoint, nowMs: number): void {
     if (this.#isClosed) return
     this.self.endpoint = endpoint
     this.#nowMs = nowMs
@@ -355,7 +355,7 @@ export class Engine {
   }
 
   /** The host was suspended for `ms`, and the clock stood still meanwhile. */
-  resumed(ms: number, nowMs: number): void {
+  onResumed(ms: number, nowMs: number): void {
     this.#membership.pauses.lastSuspension = { ms, atMs: nowMs }
     this.#membership.installed?.onResumed(nowMs)
   }
@@ -431,7 +431,7 @@ export class Engine {
   }
 
   /** This host has dropped datagrams, because the receive buffer was full. */
-  overflowed(datagrams: number): void {
+  onOverflow(datagrams: number): void {
     countDrop(this.counters, 'overflow', datagrams)
   }
 
@@ -521,7 +521,7 @@ export class Engine {
   }
 
   /** The application has received the group's state, so this member may vote. */
-  stateReceived(nowMs: number): void {
+  onStateReceived(nowMs: number): void {
     this.self.state = 'held'
     this.#membership.installed?.onStateReceived(nowMs)
   }

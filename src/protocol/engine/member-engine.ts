@@ -15,10 +15,10 @@ type State =
   | 'isTurnDue'
   | 'isStranded'
   | 'isLogged'
-type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'moved' | 'resize' | 'overflowed' | 'leave' | 'endTurn'
+type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'onMoved' | 'resize' | 'onOverflow' | 'leave' | 'endTurn'
 
-type FailureDetection = 'refused' | 'resumed' | 'probe'
-type ViewChanges = 'handOverJoiners' | 'reform' | 'stateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers'
+type FailureDetection = 'onPortClosed' | 'onResumed' | 'probe'
+type ViewChanges = 'handOverJoiners' | 'reform' | 'onStateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers'
 type Streams = 'announceStored' | 'announceResponders' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold'
 type Parking = 'parked' | 'park' | 'unpark'
 

@@ -33,16 +33,16 @@ export interface PacketParserOptions {
    * A packet that begins a train, or that is not data, arrived from `from`. Returns false if its sender must not send
    * such packets.
    */
-  received(bytes: Uint8Array, at: number, from: Endpoint): boolean
+  onPacket(bytes: Uint8Array, at: number, from: Endpoint): boolean
   /** The train object is used again after this call. */
-  data(train: Train): void
-  control(bytes: Uint8Array, at: number, from: Endpoint): void
-  parity(bytes: Uint8Array, at: number, from: Endpoint): void
-  tell(slab: Slab, at: number, from: Endpoint): void
+  onData(train: Train): void
+  onControl(bytes: Uint8Array, at: number, from: Endpoint): void
+  onParity(bytes: Uint8Array, at: number, from: Endpoint): void
+  onTell(slab: Slab, at: number, from: Endpoint): void
   /** A packet of another group, or of another program. */
-  foreign(bytes: Uint8Array, at: number, end: number, from: Endpoint): void
+  onForeign(bytes: Uint8Array, at: number, end: number, from: Endpoint): void
   /** A process of this group's name sent a packet of another protocol version. */
-  otherVersion(version: number, from: Endpoint): void
+  onOtherVersion(version: number, from: Endpoint): void
 }
 
 /**
@@ -72,8 +72,8 @@ export class PacketParser {
       const verdict = validateHeader(bytes, at, end, groupTag)
       if (verdict !== OK) {
         countDrop(counters, DROP_CAUSES[verdict])
-        if (verdict === FOREIGN) this.#options.foreign(bytes, at, end, from)
-        if (verdict === OTHER_VERSION) this.#options.otherVersion(versionOf(bytes, at), from)
+        if (verdict === FOREIGN) this.#options.onForeign(bytes, at, end, from)
+        if (verdict === OTHER_VERSION) this.#options.onOtherVersion(versionOf(bytes, at), from)
         // In a train the next packet begins where the kernel would split it, whatever length a corrupt packet claims.
         if (verdict !== CORRUPT) break
         at += this.#options.packetBytes()
@@ -85,12 +85,12 @@ export class PacketParser {
         this.#flush()
         if (!this.#options.isOpen()) return
         // Not only for the first packet: an outsider may put a packet of another kind or view before forged data.
-        if (!this.#options.received(bytes, at, from)) return countDrop(counters, 'source')
+        if (!this.#options.onPacket(bytes, at, from)) return countDrop(counters, 'source')
         hostDelay.packet = packet
         if (kind === DATA) train.add(at)
-        else if (kind === CONTROL) this.#options.control(bytes, at, from)
-        else if (kind === PARITY) this.#options.parity(bytes, at, from)
-        else this.#options.tell(slab, at, from)
+        else if (kind === CONTROL) this.#options.onControl(bytes, at, from)
+        else if (kind === PARITY) this.#options.onParity(bytes, at, from)
+        else this.#options.onTell(slab, at, from)
       } else if (flagsOf(bytes, at) & ARRIVAL_REQUEST) hostDelay.packet = packet
       at += lengthOf(bytes, at)
       if (kind !== DATA || at === end) continue
@@ -106,7 +106,7 @@ export class PacketParser {
   #flush(): void {
     const train = this.#train
     if (train.count === 0) return
-    if (this.#options.isOpen()) this.#options.data(train)
+    if (this.#options.isOpen()) this.#options.onData(train)
     train.begin(train.slab)
   }
 }

@@ -78,13 +78,13 @@ export class Router {
       counters,
       hostDelay,
       isOpen,
-      received: (bytes, at, from) => this.#isAllowed(bytes, at, from),
-      data: train => this.#onData(train),
-      control: (bytes, at, from) => this.#onControl(bytes, at, from),
-      parity: (bytes, at, from) => this.#onParity(bytes, at, from),
-      tell: (slab, at, from) => this.#onTell(slab, at, from),
-      foreign: (bytes, at, end, from) => to.sender.answerForeign(bytes, at, end, incarnation, from),
-      otherVersion: (version, from) => {
+      onPacket: (bytes, at, from) => this.#isAllowed(bytes, at, from),
+      onData: train => this.#onData(train),
+      onControl: (bytes, at, from) => this.#onControl(bytes, at, from),
+      onParity: (bytes, at, from) => this.#onParity(bytes, at, from),
+      onTell: (slab, at, from) => this.#onTell(slab, at, from),
+      onForeign: (bytes, at, end, from) => to.sender.answerForeign(bytes, at, end, incarnation, from),
+      onOtherVersion: (version, from) => {
         this.needsFullTurn = true
         to.membership.onOtherVersion(version, from, this.#nowMs)
       },

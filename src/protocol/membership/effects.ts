@@ -88,10 +88,10 @@ export interface MembershipEffects {
    */
   persistVote(promised: Ballot, vote: Vote<AgreedView | null> | null, act: () => void): void
   /** Reports a merge with another lineage. @param isOurs  this member's lineage is the one that continues */
-  merged(lineage: string, isOurs: boolean): void
+  onMerged(lineage: string, isOurs: boolean): void
   warn(warning: LineageWarning): void
   /** A minority has closed the view, so its safe messages in flight are not confirmed. */
-  unconfirmed(): void
+  onUnconfirmed(): void
   /** Drops the current view. The member then looks for another one. @param isStale  see staleness.ts */
   abandon(isStale: boolean): void
   /**
@@ -99,9 +99,9 @@ export interface MembershipEffects {
    * @param cut  the last packet of each member that counts, by rank; null: unknown
    * @param isOutage  the cause is that the servers have stopped or restarted
    */
-  excluded(cut: readonly number[] | null, isStale: boolean, isOutage: boolean): void
+  onExcluded(cut: readonly number[] | null, isStale: boolean, isOutage: boolean): void
   /** This member has left the group, as requested or because of an error. */
-  closed(code?: string, reason?: string): void
+  onClosed(code?: string, reason?: string): void
 }
 
 export type MembershipCounters = Pick<Stats, 'fills' | 'ballotsOutbid' | 'valuesReproposed'>

@@ -53,7 +53,7 @@ export interface InstalledViewEffects extends Pick<MembershipEffects, 'persistVo
   send(to: number | null, body: ControlBody): void
   /** Probes a member. Its answer contains `nonce`. */
   probe(rank: number, nonce: number): void
-  decided(decision: ViewDecision, nowMs: number): void
+  onDecided(decision: ViewDecision, nowMs: number): void
 }
 
 /**
@@ -128,12 +128,12 @@ export class InstalledView {
     this.#agreement = new ViewAgreement(view, rank, streams, counters, {
       profile: () => this.#encodedProfile,
       send: (to, body) => effects.send(to, body),
-      overdue: (other, nowMs) => this.detector.watch(other, nowMs),
+      onOverdue: (other, nowMs) => this.detector.watch(other, nowMs),
       plan: (staying, cut, nowMs) =>
         this.#agreement.isProposingToSurvivors
           ? this.#planForSurvivors(staying, cut, nowMs)
           : this.#plan(staying, cut, false, nowMs),
-      decided: (decision, nowMs) => effects.decided(decision, nowMs),
+      onDecided: (decision, nowMs) => effects.onDecided(decision, nowMs),
       persistVote: (promised, vote, act) => effects.persistVote(promised, vote, act),
     })
     this.leases = new ViewLeases(

@@ -430,7 +430,7 @@ export class Membership {
     if (installed.view.logged || this.#options.decisions.wasFullMember || this.#options.profile.role === 'non-voter') {
       this.#enter({ is: 'gone', installed })
       this.#options.exclusions.holdsState = installed.holdsState
-      return this.#effects.excluded(null, mayBeStale(installed, null, nowMs), isOutage)
+      return this.#effects.onExcluded(null, mayBeStale(installed, null, nowMs), isOutage)
     }
     this.#lineage = null
     this.#effects.abandon(mayBeStale(installed, null, nowMs))
@@ -461,7 +461,7 @@ export class Membership {
         send: (to, body) => this.#effects.send(to === null ? null : endpointOf(to), view.tag, rank, body),
         probe: (to, nonce) => this.#effects.probe(endpointOf(to), view.tag, nonce),
         persistVote: (promised, vote, act) => this.#effects.persistVote(promised, vote, act),
-        decided: (decision, nowMs) => {
+        onDecided: (decision, nowMs) => {
           this.#relay.resend({ tag: view.tag, rank }, decision, nowMs)
           // The last vote may have been this member's own, which has waited for the disk.
           if (this.#phase.is !== 'gone' && this.installed === installed) this.#carryOut(installed, decision, nowMs)
@@ -489,7 +489,7 @@ export class Membership {
 
   #carryOut(installed: InstalledView, decision: ViewDecision, nowMs: number): void {
     this.#relay.onClosed(installed, nowMs)
-    if (!isConfirming(installed.view, decision)) this.#effects.unconfirmed()
+    if (!isConfirming(installed.view, decision)) this.#effects.onUnconfirmed()
     const closing = new Closing(installed, decision, this.#options.self.incarnation, this.#options.decisions, nowMs)
     const phase = { is: 'closing', installed, closing } as const
     this.#enter(phase)
@@ -502,7 +502,7 @@ export class Membership {
     const { closed, decision } = closing
     const { next, cut, into, merged } = decision
     if (result === 'next') {
-      if (merged.length > 0) this.#effects.merged(next!.lineage, true)
+      if (merged.length > 0) this.#effects.onMerged(next!.lineage, true)
       // A member that remains alone may leave next, so it must let the others leave first, even if another member
       // proposed the decision (C4 in docs/internals/schedules.md).
       if (next!.members.length === 1 && !this.#relay.isResending) this.#relay.resend(closed, decision, nowMs)
@@ -540,7 +540,7 @@ export class Membership {
    */
   #giveWay(installed: InstalledView, into: string, closing: Closing | null, nowMs: number): void {
     this.#effects.abandon(mayBeStale(installed, closing?.decision ?? null, nowMs))
-    this.#effects.merged(into, false)
+    this.#effects.onMerged(into, false)
     if (this.isLeaving) this.#depart(closing?.closed ?? null, nowMs)
     else this.#enter(this.#discovering('given up', nowMs))
   }
@@ -624,13 +624,17 @@ export class Membership {
     this.#options.exclusions.holdsState = installed?.holdsState ?? false
     const decision = closing?.decision ?? null
     const isOutage = installed !== null && decision !== null && isLastDecision(installed.view, decision)
-    this.#effects.excluded(cut, installed === null || mayBeStale(installed, decision, nowMs), isOutage || hasRestarted)
+    this.#effects.onExcluded(
+      cut,
+      installed === null || mayBeStale(installed, decision, nowMs),
+      isOutage || hasRestarted,
+    )
   }
 
   #close(code?: string, reason?: string): void {
     if (this.#phase.is === 'gone') return
     this.#enter({ is: 'gone', installed: this.installed })
     this.#endLoneFounding('left')
-    this.#effects.closed(code, reason)
+    this.#effects.onClosed(code, reason)
   }
 }

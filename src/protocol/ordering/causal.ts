@@ -12,7 +12,7 @@ export interface CausalEffects extends OrderingEffects {
    */
   addVector(rank: number, seq: number, sums: Float64Array): void
   /** A packet arrived before one that it depends on. */
-  waits(): void
+  onWait(): void
 }
 
 /** The causal packets of one sender, in the order of their numbers. */
@@ -90,14 +90,14 @@ export class CausalOrder implements OrderClass {
     const lane = this.#lanes[rank]
     lane.queue.push(seq, isSafe)
     this.waiting++
-    if (lane.queue.length === 1 && !this.#isCovered(rank, lane)) this.#effects.waits()
+    if (lane.queue.length === 1 && !this.#isCovered(rank, lane)) this.#effects.onWait()
   }
 
   /**
    * Every member has delivered all packets of `rank` up to `seq`. Without this, `#last` could fall so far behind that
    * numbers compare wrongly.
    */
-  passed(rank: number, seq: number): void {
+  onPassed(rank: number, seq: number): void {
     this.#last[rank] = later(this.#last[rank], seq)
   }
 

@@ -30,7 +30,7 @@ export class FifoOrder implements OrderClass {
   }
 
   /** Nothing to do: this class does not remember delivered packets. */
-  passed(): void {}
+  onPassed(): void {}
 
   drain(): void {
     if (this.waiting === 0) return

@@ -20,7 +20,7 @@ export interface OrderClass {
   /** Adds packet `seq` of `rank`. Packets of one sender are added in the order of their numbers. */
   add(rank: number, seq: number, isSafe: boolean): void
   /** Every member has delivered every packet of `rank` up to `seq`. */
-  passed(rank: number, seq: number): void
+  onPassed(rank: number, seq: number): void
   /** Delivers every packet that need not wait any longer. */
   drain(): void
   /**

@@ -73,7 +73,7 @@ export class TotalOrder implements OrderClass {
   }
 
   /** Every packet of `rank` up to `seq` was placed and delivered. */
-  passed(rank: number, seq: number): void {
+  onPassed(rank: number, seq: number): void {
     this.#placed[rank] = later(this.#placed[rank], seq)
     this.#last[rank] = later(this.#last[rank], seq)
   }

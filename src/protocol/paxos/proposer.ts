@@ -33,7 +33,7 @@ export class Proposer<V> {
    * Voter `id` has promised this ballot.
    * @param accepted  its latest vote before that
    */
-  promised(id: number, accepted: Vote<V> | null): void {
+  onPromise(id: number, accepted: Vote<V> | null): void {
     // A later promise had no influence on the proposed value, and may contain votes of this very ballot.
     if (this.#proposal !== null || !this.#electorate.acceptors.includes(id)) return
     this.#promised.add(id)
@@ -67,7 +67,7 @@ export class Proposer<V> {
   }
 
   /** Voter `id` has voted in this ballot. */
-  accepted(id: number): void {
+  onAccepted(id: number): void {
     if (this.#proposal !== null) this.#accepted.add(id)
   }
 

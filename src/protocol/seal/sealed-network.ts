@@ -63,7 +63,7 @@ export interface SealOptions {
    * endpoint's packet.
    */
   readonly isPerEndpoint?: boolean
-  dropped?(cause: string, from: Endpoint): void
+  onDrop?(cause: string, from: Endpoint): void
 }
 
 /**
@@ -330,7 +330,7 @@ export class SealedNetwork extends NetworkDecorator {
   }
 
   #drop(cause: string, from: Endpoint, result = 0): number {
-    this.#options.dropped?.(cause, from)
+    this.#options.onDrop?.(cause, from)
     return result
   }
 }

@@ -38,12 +38,12 @@ export class AckAggregator {
 
   /** Returns false if the frame is malformed. */
   onAck(rank: number, { origins, received, stable }: tutti.Ack.$Properties): boolean {
-    const { rank: self, topology, stability, exists } = this.#options
+    const { rank: self, topology, stability, onAnnounced } = this.#options
     if (origins!.length !== received!.length || origins!.some(origin => origin >= topology.size)) return false
     if ((stable ? rank : self) !== 0) return false
     for (const [i, origin] of origins!.entries()) {
       const seq = serial(received![i])
-      exists(origin, seq, rank)
+      onAnnounced(origin, seq, rank)
       if (stable) this.#onStable(origin, seq)
       else stability.onReport(rank, origin, seq)
     }

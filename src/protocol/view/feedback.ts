@@ -72,7 +72,7 @@ export interface FeedbackOptions {
   /** The parked bytes that count against each of these senders' windows, or undefined if there are none. */
   parkedBytesOf(origins: readonly number[]): number[] | undefined
   /** Member `origin` has sent packets up to `last`, according to member `source`. */
-  exists(origin: number, last: number, source: number): void
+  onAnnounced(origin: number, last: number, source: number): void
   /** Member `rank` has received and read this one's stream up to these packets. See `SendStream.acknowledge`. */
   acknowledge(rank: number, received: number, consumed: number, arrivals?: ArrivalReport, promptAtMs?: number): void
   control(to: Endpoint | null, body: ControlBody): void

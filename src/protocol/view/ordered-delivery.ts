@@ -52,9 +52,9 @@ export interface OrderedDeliveryOptions {
   /** An order run shows that the sequencer holds the stream of `rank` up to packet `seq`. */
   onPlaced(rank: number, seq: number): void
   /** A message of `rank` was assembled from several packets. */
-  assembled(rank: number): void
+  onAssembled(rank: number): void
   /** Packet `seq` of `rank` requests a report. */
-  requested(rank: number, seq: number): void
+  onReportRequest(rank: number, seq: number): void
 }
 
 /**
@@ -92,7 +92,7 @@ export class OrderedDelivery implements DeliverySink {
   /** Order and safety of the packet that is being read. */
   #order = FIFO
   #safe: Safe = false
-  /** The packets left in the current call of `packets`, including the current one; undefined outside such a call. */
+  /** The packets left in the current call of `onPackets`, including the current one; undefined outside such a call. */
   #left: number | undefined
   readonly #open: OpenDeliveries
 
@@ -113,7 +113,7 @@ export class OrderedDelivery implements DeliverySink {
       isCommitted,
       deliver: deliver(CAUSAL),
       addVector: (rank, seq, sums) => this.#addVector(rank, seq, sums),
-      waits: () => options.counters.causalWaits++,
+      onWait: () => options.counters.causalWaits++,
     })
     this.#total = new TotalOrder(size, before, {
       isCommitted,
@@ -174,19 +174,19 @@ export class OrderedDelivery implements DeliverySink {
   }
 
   /** Delivers or queues the next packets of `rank`, up to packet `last`. */
-  packets(rank: number, last: number, source: PacketSource): void {
+  onPackets(rank: number, last: number, source: PacketSource): void {
     const reader = this.reader(rank)
     for (let left = distance(last, reader.upTo); left > 0; left--) {
       const seq = plus(reader.upTo, 1)
       this.#left = left
-      this.packet(rank, seq, source.slabOf(seq), source.offsetOf(seq))
+      this.onPacket(rank, seq, source.slabOf(seq), source.offsetOf(seq))
       if (left > 1) left -= this.#readAlike(reader, rank, left - 1, source)
     }
     this.#left = undefined
   }
 
   /**
-   * Adds up to `max` further packets to the delivery of the last one, as long as `packet` would do nothing else: they
+   * Adds up to `max` further packets to the delivery of the last one, as long as `onPacket` would do nothing else: they
    * are plain FIFO packets of whole messages. Returns their number.
    */
   #readAlike(reader: StreamReader, rank: number, max: number, source: PacketSource): number {
@@ -219,15 +219,15 @@ export class OrderedDelivery implements DeliverySink {
   }
 
   /** Delivers or queues the next packet of `rank`. */
-  packet(rank: number, seq: number, slab: Slab, at: number): void {
+  onPacket(rank: number, seq: number, slab: Slab, at: number): void {
     const { bytes } = slab
     const order = orderOf(bytes, at)
     const flags = flagsOf(bytes, at)
     const isSafe = (flags & SAFE) !== 0
     const reader = this.reader(rank)
     reader.upTo = seq
-    if (flags & REPORT_REQUEST) this.#options.requested(rank, seq)
-    if (isMilestone(seq)) this.#passed(rank, plus(seq, -this.#options.capacity))
+    if (flags & REPORT_REQUEST) this.#options.onReportRequest(rank, seq)
+    if (isMilestone(seq)) this.#onPassed(rank, plus(seq, -this.#options.capacity))
     if (order === FIFO && !isSafe && !this.#fifo.holds(rank)) {
       this.#order = FIFO
       this.#safe = false
@@ -271,8 +271,8 @@ export class OrderedDelivery implements DeliverySink {
    * Every member has delivered the packets of `rank` up to `seq`, because a sender is never a whole ring ahead of any
    * reader.
    */
-  #passed(rank: number, seq: number): void {
-    for (const order of this.#orders) order.passed(rank, seq)
+  #onPassed(rank: number, seq: number): void {
+    for (const order of this.#orders) order.onPassed(rank, seq)
   }
 
   /** Last packet of `rank` up to which every packet has been delivered. */
@@ -329,7 +329,7 @@ export class OrderedDelivery implements DeliverySink {
   }
 
   /** Messages that end in packet `seq` are delivered. Those of one train and channel become one `Delivery`. */
-  delivered(
+  onDelivered(
     slab: Slab,
     offset: number,
     end: number,
@@ -345,7 +345,7 @@ export class OrderedDelivery implements DeliverySink {
     invariant(count > 0, 'a delivery has a message')
     if (index !== undefined) this.index += count
     counters.messagesIn += count
-    if (isAssembled) this.#options.assembled(rank)
+    if (isAssembled) this.#options.onAssembled(rank)
     const reader = this.reader(rank)
     const { channel, hasSwitched } = reader
     const before = this.#open.of(channel)

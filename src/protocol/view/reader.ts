@@ -89,7 +89,7 @@ export class StreamReader implements SwitchSink {
     return this.#fragments.reduce((sum, fragments) => sum + (fragments?.partialBytes ?? 0), 0)
   }
 
-  switched(tag: number): void {
+  onSwitch(tag: number): void {
     this.channel = tag
     this.hasSwitched = true
   }

@@ -209,7 +209,7 @@ export class ReceiveStream {
 
   /** Passes packets in sequence, up to packet `limit`, to their orders. */
   handOver(limit: number, delivery: OrderedDelivery): void {
-    delivery.packets(this.#options.rank, earlier(this.window.received, limit), this.window)
+    delivery.onPackets(this.#options.rank, earlier(this.window.received, limit), this.window)
     invariant(distance(this.window.received, this.reader.upTo) >= 0, 'a member delivers only what it has received')
   }
 

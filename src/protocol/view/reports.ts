@@ -80,14 +80,14 @@ export class Reports implements Feedback {
   }
 
   receive(rank: number, { report, announce, beat, tally, ack }: Control, nowMs: number): boolean {
-    const { acknowledge, exists, incoming, stability, hostDelay } = this.#options
+    const { acknowledge, onAnnounced, incoming, stability, hostDelay } = this.#options
     if (report) {
       const promptAtMs = hostDelay.promptAtMs(report.waited, nowMs)
       acknowledge(rank, serial(report.received ?? 0), serial(report.consumed ?? 0), report, promptAtMs)
       this.#options.out.setBlocking(rank, report.busy === true)
       if (report.asks) this.#safe.onStableRequest()
     } else if (announce) {
-      exists(rank, serial(announce.last ?? 0), rank)
+      onAnnounced(rank, serial(announce.last ?? 0), rank)
       if (announce.waiting?.includes(this.#options.rank)) incoming.open(rank).onReportWanted()
       if (announce.stable != null) stability.onStable(rank, serial(announce.stable))
     } else if (beat) this.#onStatus(rank, beat, nowMs)
@@ -101,13 +101,13 @@ export class Reports implements Feedback {
   #onStatus(rank: number, status: tutti.Beat.$Properties, nowMs: number): void {
     const { received, consumed } = beatPositionsOf(status)
     const { ahead, missed, behind, parked, waited } = status
-    const { topology, counters, exists, stability, acknowledge, hostDelay, rank: self } = this.#options
+    const { topology, counters, onAnnounced, stability, acknowledge, hostDelay, rank: self } = this.#options
     const { size } = topology
     if (received?.length !== size || consumed?.length !== size) return countDrop(counters, 'malformed')
     // A member that is cut off from a sender learns here which packets exist, and which member can resend them.
     for (let origin = 0; origin < size; origin++) {
       const last = serial(received[origin])
-      exists(origin, last, rank)
+      onAnnounced(origin, last, rank)
       stability.onReport(rank, origin, last)
     }
     const arrivals = { ahead: ahead?.[self], missed: missed?.[self], behind, parked: parked?.[self] }

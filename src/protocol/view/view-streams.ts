@@ -137,8 +137,8 @@ export class ViewStreams {
       source: rank => this.#windowOf(rank),
       isCommitted: (rank, seq) => this.#isStable(rank, seq) || this.#commits?.has(rank, seq) === true,
       onPlaced: (rank, seq) => this.#commits?.onHeld(0, rank, seq),
-      assembled: rank => this.incoming.of(rank)?.onAssembled(),
-      requested: (rank, seq) => this.#feedback.reportWhenConsumed(rank, seq),
+      onAssembled: rank => this.incoming.of(rank)?.onAssembled(),
+      onReportRequest: (rank, seq) => this.#feedback.reportWhenConsumed(rank, seq),
     })
     this.restarted = new RestartedMessages(view, this.delivery)
     const reader = this.delivery.reader(this.rank)
@@ -150,7 +150,7 @@ export class ViewStreams {
       { ...shape, frame, receivers: size, windowBytes, unreadBytes, to: null, pool, throttle, hasShortStrides },
       outbox,
       {
-        onClosed: (seq, slab, at) => this.delivery.packet(this.rank, seq, slab, at),
+        onClosed: (seq, slab, at) => this.delivery.onPacket(this.rank, seq, slab, at),
         lastConsumed: () => reader.consumed,
       },
       new CausalStamp(this.delivery.causal, this.rank),
@@ -219,7 +219,7 @@ export class ViewStreams {
       received: origin => this.#received(origin),
       parkedBytesOf: origins =>
         environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin)),
-      exists: (origin, last, source) => this.#onAnnounced(origin, last, source === origin),
+      onAnnounced: (origin, last, source) => this.#onAnnounced(origin, last, source === origin),
       acknowledge: this.#acknowledge.bind(this),
       control,
     }

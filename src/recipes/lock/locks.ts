@@ -88,10 +88,10 @@ export class Locks {
       if (!change.isFree) this.#reaper.watch(from.incarnation)
       for (const name of spellingsOf(change.name)) this.#grant(name)
     })
-    replica.on('replaced', () => this.#replaced())
+    replica.on('replaced', () => this.#onReplaced())
     group.on('quorum', hasQuorum => hasQuorum && this.#review())
     group.internals.onLapse = () => this.#endLeases()
-    group.on('left', () => this.#left())
+    group.on('left', () => this.#onLeft())
     this.#review()
   }
 
@@ -133,7 +133,7 @@ export class Locks {
       }
       if (signal?.aborted) throw cancelled()
       // The signal has also aborted for an instant between two incarnations, so the decision comes a microtask later.
-      if (this.#group.signal.aborted) void Promise.resolve().then(() => this.#incarnationEnded())
+      if (this.#group.signal.aborted) void Promise.resolve().then(() => this.#onIncarnationEnded())
       const detach = onAbort(signal, () => fail(cancelled()))
       const end = this.#group.internals.readAheadDuring({
         behind: 'messages',
@@ -324,7 +324,7 @@ export class Locks {
     }
   }
 
-  #replaced(): void {
+  #onReplaced(): void {
     for (const [id, { name, lease }] of this.#held)
       if (this.#replica.state.get(name)?.claims[0].id !== id) lease.abort()
     this.#review()
@@ -338,14 +338,14 @@ export class Locks {
     onAbort(incarnationEnd, () => {
       this.#endLeases()
       // The next incarnation begins after this event.
-      void Promise.resolve().then(() => this.#incarnationEnded())
+      void Promise.resolve().then(() => this.#onIncarnationEnded())
     })
     return incarnationEnd
   }
 
   /** A member that is leaving gets no lock, and work that waited for one would hold it up. */
-  #incarnationEnded(): void {
-    if (this.#group.signal.aborted) this.#left()
+  #onIncarnationEnded(): void {
+    if (this.#group.signal.aborted) this.#onLeft()
     else this.#review()
   }
 
@@ -353,7 +353,7 @@ export class Locks {
     for (const { lease } of this.#held.values()) lease.abort()
   }
 
-  #left(): void {
+  #onLeft(): void {
     if (this.#group.internals.isHalted) return
     const { cause } = this.#group.signal.reason
     for (const { name, fail } of this.#waiting.values())

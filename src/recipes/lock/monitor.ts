@@ -89,7 +89,7 @@ export class LockMonitor {
           'Check that the work under the lock does not await this call'
         : 'Check whether its work hangs, or pass a signal to limit the wait'
     const remedy = `${member ?? FORMER} holds the lock ${quoted(name)}. ${advice}`
-    this.#group.internals.reporter.waiting({
+    this.#group.internals.reporter.onWaiting({
       call: 'lock',
       reason: 'held',
       members: member === undefined ? [] : [member],

@@ -38,7 +38,7 @@ export class Ephemerals {
   constructor(group: Group, replica: Replica<MapEntries, MapChange>) {
     this.#group = group
     this.#replica = replica
-    this.replaced()
+    this.onReplaced()
   }
 
   /** The last version of that entry, if this process owns it. */
@@ -59,26 +59,26 @@ export class Ephemerals {
     const removal = { keys }
     this.#removals.add(removal)
     if (this.#review !== undefined) {
-      if (keys === undefined) this.replaced()
+      if (keys === undefined) this.onReplaced()
       else this.#giveUp(keys)
     }
     return send.finally(() => this.#removals.delete(removal))
   }
 
-  changed({ key, entry }: Pick<MapEffect, 'key' | 'entry'>): void {
+  onChange({ key, entry }: Pick<MapEffect, 'key' | 'entry'>): void {
     // Only the outcome of a separation decides which entries return.
     if (this.#replica.isCatchingUp) return
     if (entry !== undefined && this.#isOwn(entry)) this.#own.set(key, entry)
     else this.#own.delete(key)
   }
 
-  removed({ cause, entries }: Removal): void {
+  onRemoved({ cause, entries }: Removal): void {
     if (this.#replica.isCatchingUp) return
     if (cause === 'write') this.#own.clear()
-    else if (this.#isOwn(entries[0])) this.replaced()
+    else if (this.#isOwn(entries[0])) this.onReplaced()
   }
 
-  replaced(): void {
+  onReplaced(): void {
     for (const { keys } of this.#removals) this.#giveUp(keys)
     void this.#compareAll()
   }
@@ -122,7 +122,7 @@ export class Ephemerals {
   /** Returns a promise if it begins to write the entry again. */
   #compare(key: string): Promise<void> | undefined {
     const [entry, own] = [this.#replica.state.get(key), this.#own.get(key)]
-    if (entry !== undefined) return void this.changed({ key, entry })
+    if (entry !== undefined) return void this.onChange({ key, entry })
     return own === undefined || this.#returning.has(own) ? undefined : this.#restore(key, own)
   }
 

@@ -41,7 +41,7 @@ export class MapListeners<V> {
   }
 
   /** The events of one write are emitted in one turn. */
-  changed(effects: readonly MapEffect[], from: Member): void {
+  onChange(effects: readonly MapEffect[], from: Member): void {
     if (this.#map.listenerCount('change') === 0) return
     const emit = ({ key, entry }: MapEffect): void =>
       this.#emitNow('change', key, entry && this.#group.internals.memory.cache.read<V>(entry), from)
@@ -51,13 +51,13 @@ export class MapListeners<V> {
   }
 
   /** These entries have gone with their owner. */
-  left({ keys, entries }: Removal): void {
+  onOwnerLeft({ keys, entries }: Removal): void {
     if (this.#map.listenerCount('change') === 0) return
     const emit = (key: string, i: number): void => this.#emitNow('change', key, undefined, entries[i].owner!)
     this.#queue.add(visiting(keys, emit), keys.length)
   }
 
-  discarded(entries: MapEntries): void {
+  onDiscarded(entries: MapEntries): void {
     this.#queue.add(this.#discarding(entries), entries.size)
   }
 
@@ -74,7 +74,7 @@ export class MapListeners<V> {
       // The replica of a Byzantine group reports it, so that a faulty member's value cannot end the process. No event
       // is ever queued there, since entries have no lifetimes and no copy is discarded.
       if (!this.#group.internals.hasLocks) throw error
-      this.#group.internals.reporter.listenerFailed(error)
+      this.#group.internals.reporter.onListenerError(error)
     }
   }
 }

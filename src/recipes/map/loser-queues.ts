@@ -32,13 +32,13 @@ export class LoserQueues {
     return this.#queues.has(key)
   }
 
-  lost(key: string, member: string): void {
+  onLost(key: string, member: string): void {
     const queue = this.#queues.get(key)
     if (queue === undefined) this.#begin(key, [member])
     else if (!queue.losers.includes(member)) queue.losers.push(member)
   }
 
-  won(key: string, member: string): void {
+  onWon(key: string, member: string): void {
     const losers = this.#queues.get(key)?.losers ?? []
     if (losers[0] === member || losers[0] === ANYONE) this.#pass(key)
     else if (losers.includes(member)) losers.splice(losers.indexOf(member), 1)

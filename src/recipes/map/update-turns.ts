@@ -69,12 +69,12 @@ export class UpdateTurns {
   }
 
   /** A conditional write has arrived. If it has failed and `isRepeated`, its member gets a turn. */
-  decided(key: string, from: Member, isWritten: boolean, isRepeated: boolean): void {
+  onDecided(key: string, from: Member, isWritten: boolean, isRepeated: boolean): void {
     const losers = this.#losers
     this.#hasSeenConflict ||=
       !isWritten && this.#group.internals.hasLocks && from.incarnation !== this.#group.self.incarnation
-    if (isWritten) losers.won(key, from.name)
-    else if (isRepeated && (this.#queues.has(key) || losers.has(key))) losers.lost(key, from.name)
+    if (isWritten) losers.onWon(key, from.name)
+    else if (isRepeated && (this.#queues.has(key) || losers.has(key))) losers.onLost(key, from.name)
   }
 
   async #compete(

@@ -62,7 +62,7 @@ export class MapWatchers {
     return watcher
   }
 
-  changed(effects: readonly MapEffect[]): void {
+  onChange(effects: readonly MapEffect[]): void {
     if (!this.#noteChange() || effects.length === 0) return
     if (effects.length === 1 && this.#pushAtOnce(effects[0])) return
     const undividedMax = effects[0].cause === 'write' ? effects.length : UNDIVIDED_MAX
@@ -72,7 +72,7 @@ export class MapWatchers {
     )
   }
 
-  removed(removal: Removal): void {
+  onRemoved(removal: Removal): void {
     if (!this.#noteChange()) return
     const { cause, keys } = removal
     const search: Search = found =>
@@ -81,7 +81,7 @@ export class MapWatchers {
   }
 
   /** Reports the difference. It compares the values, because equal versions of two histories may differ. */
-  replaced(before: MapEntries, state: MapEntries): void {
+  onReplaced(before: MapEntries, state: MapEntries): void {
     if (!this.#noteChange()) return
     const [index, after] = [this.#index, state.capture()]
     function* search(found: (change: KeyChange) => void): Iterable<number> {

@@ -18,7 +18,7 @@ export interface SnapshotHost {
   basis(): CopyBasis
   needsSnapshot(version: number): boolean
   /** The work on a snapshot has ended. `snapshot` is undefined if it had no result. */
-  snapshotted(snapshot: StoredSnapshot | undefined): void
+  onSnapshot(snapshot: StoredSnapshot | undefined): void
 }
 
 /** The digests of one version. */
@@ -66,7 +66,7 @@ export class CopySnapshots {
   }
 
   /** The copy has that state and version. Begins its snapshot if one is needed. */
-  reached(state: unknown, version: number): void {
+  onReached(state: unknown, version: number): void {
     const host = this.#host
     if (version <= this.#lastVersion || !host.needsSnapshot(version)) return
     const failed = (cause: unknown): void =>
@@ -126,6 +126,6 @@ export class CopySnapshots {
   *#report(version: number, steps: Steps<EncodedSnapshot | undefined>): Steps {
     const encoded = yield* steps
     this.#encoding.delete(version)
-    this.#host.snapshotted(encoded && { name: this.#name, version, length: encoded.bytes.length, ...encoded })
+    this.#host.onSnapshot(encoded && { name: this.#name, version, length: encoded.bytes.length, ...encoded })
   }
 }

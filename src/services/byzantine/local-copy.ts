@@ -176,7 +176,7 @@ export class LocalCopy {
   }
 
   #snapshotIfDue(): void {
-    this.snapshots!.reached(this.#state, this.#version)
+    this.snapshots!.onReached(this.#state, this.#version)
   }
 
   /** A value from a faulty member can make a listener throw, which must not end the process. */

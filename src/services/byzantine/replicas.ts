@@ -98,10 +98,10 @@ export class ByzantineReplicas implements BudgetedStates {
       store: snapshots,
       log: journal?.snapshotLog,
       isEncoding: (name, version) => this.#open.get(name)?.snapshots?.isEncoding(version) === true,
-      hasBase: name => this.#checkAgainstBase(name),
+      onBase: name => this.#checkAgainstBase(name),
       announce: ({ name, version, digest, length }) => this.#send(['hold', name, version, digest, length]),
     })
-    upgrade.completed = () => context.driver.schedule(0, this.#proposeLevel)
+    upgrade.onCompleted = () => context.driver.schedule(0, this.#proposeLevel)
   }
 
   get sizes(): Map<string, StateSize> {
@@ -136,7 +136,7 @@ export class ByzantineReplicas implements BudgetedStates {
       stored: () => this.table.get(name),
       basis: () => this.keeper.sourceOf(name),
       needsSnapshot: version => !lifecycle.isClosed && this.#needsSnapshot(name, version),
-      snapshotted: snapshot => this.#snapshotted(copy, snapshot),
+      onSnapshot: snapshot => this.#onSnapshot(copy, snapshot),
     })
     this.#context.driver.scope.adopt(copy.replica)
     this.#open.set(name, copy)
@@ -254,7 +254,7 @@ export class ByzantineReplicas implements BudgetedStates {
     else if (kind === 'part') this.table.part(name, sender, message[2], message[3], message[4])
     else if (kind === 'hold') {
       const replaced = this.table.hold(name, sender, message[2], message[3], message[4])
-      if (replaced !== undefined) this.keeper.compacted(name, replaced)
+      if (replaced !== undefined) this.keeper.onCompacted(name, replaced)
     } else {
       const isAccepted = this.table.change(name, sender, index, message[3])
       this.memory.onChanged(message[3].length)
@@ -309,7 +309,7 @@ export class ByzantineReplicas implements BudgetedStates {
     this.#attest(copy, stored)
   }
 
-  #snapshotted(copy: LocalCopy, snapshot: StoredSnapshot | undefined): void {
+  #onSnapshot(copy: LocalCopy, snapshot: StoredSnapshot | undefined): void {
     const { name } = copy.replica
     const stored = this.table.get(name)!
     this.keeper.touch(name)

@@ -38,14 +38,14 @@ export interface KeeperHost {
   /** Tells all members that this one holds the snapshot. */
   announce(snapshot: SnapshotId): void
   /** This member has the base of that state, perhaps only now. */
-  hasBase(name: string): void
+  onBase(name: string): void
 }
 
 /** A checkpoint's wait for its snapshots. */
 interface Collection {
   readonly ids: readonly SnapshotId[]
   readonly found: (StoredSnapshot | undefined)[]
-  readonly done: (snapshots: StoredSnapshot[]) => void
+  readonly onDone: (snapshots: StoredSnapshot[]) => void
 }
 
 /** Gets and holds the bytes of the large snapshots, of which the table has only the digests. */
@@ -65,7 +65,7 @@ export class SnapshotKeeper {
   constructor(context: MemberContext, host: KeeperHost) {
     this.#context = context
     this.#host = host
-    host.store.downloaded = snapshot => this.#found(snapshot)
+    host.store.onDownloaded = snapshot => this.#onFound(snapshot)
   }
 
   /** Never waits: a member can always build a state from what it has. */
@@ -89,13 +89,13 @@ export class SnapshotKeeper {
   }
 
   /** The table has replaced that history with the digest of a snapshot. */
-  compacted(name: string, history: ChangeHistory): void {
+  onCompacted(name: string, history: ChangeHistory): void {
     this.#fallbacks.set(name, this.#resolve(name, history))
   }
 
   /** Takes a snapshot that this member has made. */
   add(snapshot: StoredSnapshot): void {
-    this.#found(this.#host.store.add(snapshot, snapshot.bytes))
+    this.#onFound(this.#host.store.add(snapshot, snapshot.bytes))
   }
 
   /** The table is that of a checkpoint with these snapshots. */
@@ -113,11 +113,11 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Calls `done` once the snapshots of a checkpoint are here, which may be at once. Returns a function that cancels the
-   * wait.
+   * Calls `onDone` once the snapshots of a checkpoint are here, which may be at once. Returns a function that cancels
+   * the wait.
    */
-  collect(ids: readonly SnapshotId[], done: Collection['done']): () => void {
-    const collection = { ids, found: ids.map(id => this.#host.store.find(id)), done }
+  collect(ids: readonly SnapshotId[], onDone: Collection['onDone']): () => void {
+    const collection = { ids, found: ids.map(id => this.#host.store.find(id)), onDone }
     this.#collections.add(collection)
     this.#complete(collection)
     return () => {
@@ -147,7 +147,7 @@ export class SnapshotKeeper {
     }
   }
 
-  #found(snapshot: StoredSnapshot): void {
+  #onFound(snapshot: StoredSnapshot): void {
     for (const { ids, found } of this.#collections) {
       const index = ids.findIndex(id => isSameSnapshot(id, snapshot))
       if (index === -1) continue
@@ -167,10 +167,10 @@ export class SnapshotKeeper {
   }
 
   #complete(collection: Collection): void {
-    const { found, done } = collection
+    const { found, onDone } = collection
     if (!found.every(snapshot => snapshot !== undefined) || !this.#collections.delete(collection)) return
     this.#host.store.noteCheckpoint(found)
-    done(found)
+    onDone(found)
   }
 
   readonly #reviewTouched = (): void => {
@@ -193,7 +193,7 @@ export class SnapshotKeeper {
     else {
       this.#missingBases.delete(name)
       this.#fallbacks.delete(name)
-      this.#host.hasBase(name)
+      this.#host.onBase(name)
     }
     this.#reviewTarget(name, state)
   }

@@ -31,7 +31,7 @@ export class Call {
     return this.hasResult && (this.#won === undefined || this.vote!.isComplete)
   }
 
-  delivered(index: number, electorate: readonly Member[]): void {
+  onDelivered(index: number, electorate: readonly Member[]): void {
     this.#index = index
     this.vote = new AnswerVote(electorate)
     for (const [incarnation, answer] of this.#early) this.vote.cast(incarnation, answer)

@@ -89,14 +89,14 @@ export class Caller {
     for (const window of this.#windows.values()) this.#pump(window)
   }
 
-  delivered(id: number, index: number, electorate: readonly Member[]): void {
+  onDelivered(id: number, index: number, electorate: readonly Member[]): void {
     const entry = this.#open.get(id)
     if (entry === undefined) return
-    entry.call.delivered(index, electorate)
+    entry.call.onDelivered(index, electorate)
     this.#advance(entry)
   }
 
-  answered(from: Member, payload: AnswerPayload): void {
+  onAnswer(from: Member, payload: AnswerPayload): void {
     const entry = this.#open.get(payload.id) ?? this.#decided.get(payload.id)
     if (entry === undefined) return
     entry.answerBytes += payload.data.length
@@ -106,7 +106,7 @@ export class Caller {
   }
 
   /** That member will not answer the requests that have been delivered. */
-  lost(incarnation: string): void {
+  onLost(incarnation: string): void {
     for (const entry of [...this.#decided.values(), ...this.#open.values()]) {
       if (entry.call.vote === undefined) continue
       entry.call.cast(incarnation, null)

@@ -28,7 +28,7 @@ export interface ResponderHost {
   hasState(): boolean
   /** Resolves when the answer is sent, or is no longer needed. */
   respond(to: Member, id: number, status: AnswerStatus, data?: Uint8Array): Promise<unknown>
-  readerStuck(tag: number): void
+  onReaderStuck(tag: number): void
 }
 
 interface Job {
@@ -166,7 +166,7 @@ export class CallResponder {
       this.#stalledMs = isStalled ? this.#stalledMs + POLL_MS : 0
       if (this.#stalledMs >= READER_STUCK_MS) {
         this.#stalledMs = 0
-        this.#host.readerStuck(this.#jobs[0].payload.channel)
+        this.#host.onReaderStuck(this.#jobs[0].payload.channel)
       }
       this.#run()
     })

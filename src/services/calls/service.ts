@@ -146,7 +146,7 @@ export class Calls implements Service, ResponderHost {
     }
     this.#enrollment.view = view
     this.#roster.install(event, this.#enrollment.incarnation)
-    for (const { incarnation } of change.left) this.#caller.lost(incarnation)
+    for (const { incarnation } of change.left) this.#caller.onLost(incarnation)
     if (isFirst) this.#enroll(this.#enrollment)
     this.#caller.pump()
   }
@@ -156,11 +156,11 @@ export class Calls implements Service, ResponderHost {
     if (index === undefined || !(handlers || census || request)) return this.#channel.countMalformed()
     const enrollment = this.#enrollment
     if (enrollment === undefined) return
-    if (request) return this.#requested(enrollment, from, index, request)
+    if (request) return this.#onRequest(enrollment, from, index, request)
     const isOwn = from.incarnation === enrollment.incarnation
     if (handlers) {
       this.#roster.set(from.incarnation, handlers.channels)
-      if (handlers.number === 1) this.#caller.lost(from.incarnation)
+      if (handlers.number === 1) this.#caller.onLost(from.incarnation)
       if (isOwn) confirm(enrollment, handlers.number)
       this.#caller.pump()
     } else if (!isOwn && enrollment.announcing.size === 0) this.#announce()
@@ -168,7 +168,7 @@ export class Calls implements Service, ResponderHost {
 
   onTold({ from, data }: Message<'told'>): void {
     const { answer } = decode(data)
-    if (answer) this.#caller.answered(from, answer)
+    if (answer) this.#caller.onAnswer(from, answer)
     else this.#channel.countMalformed()
   }
 
@@ -222,7 +222,7 @@ export class Calls implements Service, ResponderHost {
       .catch(this.context.onSendError)
   }
 
-  readerStuck(tag: number): void {
+  onReaderStuck(tag: number): void {
     const problem =
       "the call cannot finish, because this member's handler waits for the loop that reads its messages. " +
       'Do not await `call` in that loop'
@@ -240,9 +240,9 @@ export class Calls implements Service, ResponderHost {
     })
   }
 
-  #requested({ incarnation }: Enrollment, from: Member, index: number, request: RequestPayload): void {
+  #onRequest({ incarnation }: Enrollment, from: Member, index: number, request: RequestPayload): void {
     const { id, channel: tag } = request
-    if (from.incarnation === incarnation) this.#caller.delivered(id, index, this.#roster.electorate(tag))
+    if (from.incarnation === incarnation) this.#caller.onDelivered(id, index, this.#roster.electorate(tag))
     if (!this.#roster.answers(incarnation, tag)) return
     const responder = this.#responders.get(tag)?.responder
     if (responder === undefined) this.respond(from, id, AnswerStatus.STOPPED)

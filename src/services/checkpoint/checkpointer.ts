@@ -192,7 +192,7 @@ export class Checkpointer {
       if (index > this.#deliveredIndex || persisted !== this.#journal.persisted)
         return { index: before?.states.index ?? 0 }
       const replicas = await this.#replicas.collect(false)
-      if (!this.#replicas.isLoading) for (const name of replicas.pinning) this.#warnings.pinned(name)
+      if (!this.#replicas.isLoading) for (const name of replicas.pinning) this.#warnings.onPinned(name)
       return { index: (await this.#write(draft, replicas, before)) ? index : (before?.states.index ?? 0) }
     })
   }
@@ -238,7 +238,7 @@ export class Checkpointer {
       await this.#store(states, last, chunks, () => !this.isClosed)
       if (persisted.isUndone(last)) return
       persisted.rebase(states)
-      if (!states.stateless && state === undefined && !witness) this.#warnings.skipped(states.index)
+      if (!states.stateless && state === undefined && !witness) this.#warnings.onSkipped(states.index)
     })
   }
 

@@ -19,17 +19,17 @@ export class CheckpointExchange {
   }
 
   /** Returns false for the messages of another channel. */
-  received(delivery: Delivery): boolean {
+  onDelivery(delivery: Delivery): boolean {
     if (delivery.channel !== this.#channel.tag) return false
     const { incarnation } = delivery.from
     const answers: CheckpointAnswer[] = []
     for (const { data } of delivery.messages()) {
       const message = FORMAT.read(data)
       if (message === null) this.#channel.countMalformed()
-      else if (message[0] === 'fetch') void this.#provider.requested(incarnation, message)
+      else if (message[0] === 'fetch') void this.#provider.onRequest(incarnation, message)
       else answers.push(message)
     }
-    this.fetcher.received(incarnation, answers, () => this.#channel.consume(delivery))
+    this.fetcher.onAnswers(incarnation, answers, () => this.#channel.consume(delivery))
     return true
   }
 

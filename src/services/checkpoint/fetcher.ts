@@ -37,7 +37,7 @@ export class CheckpointFetcher {
     this.#checkpoints = checkpoints
   }
 
-  installed(view: AgreedView): void {
+  onView(view: AgreedView): void {
     const providers = view.members.filter(({ voter, role }) => voter && role !== 'witness')
     this.#providers = hasFeature(view, LOG_UPKEEP) ? providers.map(({ incarnation }) => incarnation) : []
     if (!view.members.some(({ incarnation }) => incarnation === this.#download?.from)) this.#stop()
@@ -50,7 +50,7 @@ export class CheckpointFetcher {
   }
 
   /** @param release  opens the provider's window, once these answers are written */
-  received(from: string, answers: readonly CheckpointAnswer[], release: () => void): void {
+  onAnswers(from: string, answers: readonly CheckpointAnswer[], release: () => void): void {
     const download = this.#download
     if (download?.from !== from) return release()
     download.inbox.add(

@@ -86,7 +86,7 @@ export class CheckpointPolicy {
       .catch(error => {
         this.#dueBytes += this.#intervalBytes
         if (this.#checkpoints.isClosed) return
-        this.#warnings.checkpointFailed(error)
+        this.#warnings.onCheckpointFailed(error)
         this.#owed = CHECKPOINTS_AFTER_FAILURE
         this.#retry.onFailure(this.#intervalBytes)
       })
@@ -119,7 +119,7 @@ export class CheckpointPolicy {
     if (typeof outcome === 'string' && outcome !== 'later') requests.settled = requests.tried
     if (outcome === 'saved') {
       this.#isStaggered ||= grownBytes >= this.#intervalBytes
-      this.#warnings.checkpointSucceeded()
+      this.#warnings.onCheckpointSucceeded()
       this.#retry.onSuccess()
       this.#owed = Math.max(0, this.#owed - 1)
       return this.#schedule()
@@ -130,7 +130,7 @@ export class CheckpointPolicy {
     this.#states.release()
     if (typeof outcome === 'string') this.#reportIfLarge(outcome, grownBytes)
     else if (this.#attempts > QUIET_ATTEMPTS && grownBytes >= 2 * this.#intervalBytes)
-      for (const name of outcome.pinning) this.#warnings.pinned(name)
+      for (const name of outcome.pinning) this.#warnings.onPinned(name)
   }
 
   #schedule(): void {
@@ -144,6 +144,6 @@ export class CheckpointPolicy {
   }
 
   #reportIfLarge(reason: GrowthReason, bytes: number): void {
-    if (bytes >= LARGE_INTERVALS * this.#intervalBytes) this.#warnings.large(bytes, reason)
+    if (bytes >= LARGE_INTERVALS * this.#intervalBytes) this.#warnings.onLargeLog(bytes, reason)
   }
 }

@@ -24,14 +24,14 @@ export class CheckpointProvider {
     this.#checkpoints = checkpoints
   }
 
-  async requested(by: string, request: CheckpointFetch): Promise<void> {
+  async onRequest(by: string, request: CheckpointFetch): Promise<void> {
     const isWanted = (): boolean => this.#requests.get(by) === request
     const sender = new TransferSender(this.#channel, by, formatOf(request[1]), isWanted)
     this.#requests.set(by, request)
     const release = this.#context.journal!.retain()
-    const isComplete = await this.#send(sender, request).catch(cause => this.#failed(cause))
+    const isComplete = await this.#send(sender, request).catch(cause => this.#onError(cause))
     release()
-    if (!isComplete) await sender.fail('').catch(cause => this.#failed(cause))
+    if (!isComplete) await sender.fail('').catch(cause => this.#onError(cause))
     if (isWanted()) this.#requests.delete(by)
   }
 
@@ -50,7 +50,7 @@ export class CheckpointProvider {
     return sender.sendAll(splitChunks(chunksOf(state), sender.partBytes()))
   }
 
-  #failed(cause: unknown): false {
+  #onError(cause: unknown): false {
     if (!this.#checkpoints.isClosed && !this.#context.journal!.heals(cause))
       this.#context.reporter.alert(stateError('a checkpoint could not be sent to a witness', cause))
     return false

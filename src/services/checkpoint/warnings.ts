@@ -30,29 +30,29 @@ export class LogWarnings {
     this.#options = options
   }
 
-  pinned(state: string): void {
+  onPinned(state: string): void {
     const name = JSON.stringify(state)
     const drop = `group.dropState(${name}) or \`tutti state ${this.#options.group} --drop ${name}\``
     const problem = `the log cannot be trimmed, because it has changes of the state ${name}, which is not open at this member`
     this.#warn('TUTTI_LOG_PINNED', `${problem}. Open the state here, or drop it with ${drop}`, state)
   }
 
-  large(bytes: number, reason: GrowthReason): void {
+  onLargeLog(bytes: number, reason: GrowthReason): void {
     const problem = `the log has grown by ${sizeText(bytes)} without being trimmed`
     const accept = 'To accept the growth, set log.checkpointBytes to Infinity'
     this.#warn('TUTTI_LOG_LARGE', `${problem}. ${REMEDIES[reason]}. ${accept}`)
   }
 
-  checkpointFailed(error: unknown): void {
+  onCheckpointFailed(error: unknown): void {
     const problem = 'an automatic checkpoint failed. Nothing is lost, but the log grows until a retry succeeds'
     this.#warn('TUTTI_CHECKPOINT_FAILED', `${problem}. The error was: ${messageOf(error)}`)
   }
 
-  checkpointSucceeded(): void {
+  onCheckpointSucceeded(): void {
     this.#reported.delete('TUTTI_CHECKPOINT_FAILED')
   }
 
-  skipped(index: number): void {
+  onSkipped(index: number): void {
     const problem =
       `the messages up to index ${index} cannot be replayed, because another member has replaced them with a ` +
       'checkpoint of its application state'

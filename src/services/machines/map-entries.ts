@@ -135,12 +135,12 @@ export class MapEntries extends Map<string, MapEntry> {
     if (this.#departed.length > 0) this.purge(2)
     const previous = this.#previous(key)
     this.set(key, entry)
-    this.#changed(key, entry, previous, 'write')
+    this.#onChanged(key, entry, previous, 'write')
   }
 
   remove(key: string, cause: MapEffect['cause']): void {
     const previous = this.#previous(key)
-    if (this.delete(key)) this.#changed(key, undefined, previous, cause)
+    if (this.delete(key)) this.#onChanged(key, undefined, previous, cause)
   }
 
   removeAll(): void {
@@ -196,7 +196,12 @@ export class MapEntries extends Map<string, MapEntry> {
     return undefined
   }
 
-  #changed(key: string, entry: MapEntry | undefined, previous: MapEntry | undefined, cause: MapEffect['cause']): void {
+  #onChanged(
+    key: string,
+    entry: MapEntry | undefined,
+    previous: MapEntry | undefined,
+    cause: MapEffect['cause'],
+  ): void {
     this.effects?.push({ key, entry, previous, cause })
     if (entry !== undefined) this.#count(key, entry, 1)
     if (previous !== undefined) this.#count(key, previous, -1)

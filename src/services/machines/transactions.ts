@@ -30,10 +30,10 @@ const FORMATS = new Map<TableOperation[0], (value: unknown) => boolean>([
 export const TRANSACTIONS_MACHINE: ReplicaOptions<TransactionTable, TableOperation[]> = {
   initial: () => new TransactionTable(),
   apply(table, operations, { from, token }): undefined {
-    if (!Array.isArray(operations)) return void table.observer?.malformed()
+    if (!Array.isArray(operations)) return void table.observer?.onMalformed()
     for (const operation of operations) {
       if (FORMATS.get(operation?.[0])?.(operation)) table.apply(operation, from, token)
-      else table.observer?.malformed()
+      else table.observer?.onMalformed()
     }
   },
   noteLoss: table => table.noteLoss(),

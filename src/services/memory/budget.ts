@@ -155,7 +155,7 @@ export class MemoryBudget {
       const pauseMs = Math.min(2 * last.pauseMs, Math.max(COLLECT_MS_MAX, heapBytes / COLLECT_BYTES_PER_MS))
       this.#collection = { atMs: nowMs + pauseMs, pauseMs }
       this.#port!.collect?.().catch(cause =>
-        reporter.failed(new TuttiError('ERR_TUTTI_MEMORY', NO_COLLECTION, { cause })),
+        reporter.onError(new TuttiError('ERR_TUTTI_MEMORY', NO_COLLECTION, { cause })),
       )
     }
   }

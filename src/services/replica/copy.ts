@@ -472,7 +472,9 @@ export class Copy {
   /** The group continues with the content of this stale copy. */
   reportStale(): void {
     const problem = `the replicated state ${this.name} continues from a copy that may be stale`
-    this.#context.reporter.possibleLoss(`${problem}. Any changes that the group committed without this member are lost`)
+    this.#context.reporter.onPossibleLoss(
+      `${problem}. Any changes that the group committed without this member are lost`,
+    )
   }
 
   /** Reads this member's log, because nobody holds the state. @param upTo  index at which the backlog begins */

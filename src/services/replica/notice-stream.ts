@@ -11,13 +11,13 @@ const NOTICE_BYTES_MAX = 256 << 20
 /** Carries notices of any size as safe messages in total order. A notice counts at the place of its last piece. */
 export class NoticeStream {
   readonly #channel: ServiceChannel
-  readonly #failed: (error: TuttiError) => void
+  readonly #onError: (error: TuttiError) => void
   /** By incarnation of the sender. */
   readonly #partial = new Map<string, { readonly pieces: Uint8Array[]; length: number }>()
 
   constructor(channel: ServiceChannel, failed: (error: TuttiError) => void) {
     this.#channel = channel
-    this.#failed = failed
+    this.#onError = failed
   }
 
   send(notice: Notice): void {
@@ -31,7 +31,7 @@ export class NoticeStream {
     void Promise.allSettled(sends).then(results => {
       const last = results.at(-1)!
       // After an exclusion, the report in the next view replaces the notice.
-      if (last.status === 'rejected' && !isGone(last.reason)) this.#failed(last.reason)
+      if (last.status === 'rejected' && !isGone(last.reason)) this.#onError(last.reason)
     })
   }
 

@@ -147,7 +147,7 @@ export class OpenState implements CopyListener {
     const problem = `\`apply\` of the replicated state ${this.copy.name} failed: ${messageOf(error)}`
     const remedy = this.copy.machine instanceof CustomMachine ? '. To refuse a change, use `return reply(…)`' : ''
     const { reporter } = this.#registry.context
-    reporter.listenerFailed(new TuttiError('ERR_TUTTI_LISTENER', problem + remedy, { cause: error }))
+    reporter.onListenerError(new TuttiError('ERR_TUTTI_LISTENER', problem + remedy, { cause: error }))
   }
 
   onReplaced(): void {
@@ -203,7 +203,7 @@ export class OpenState implements CopyListener {
     const { context } = this.#registry
     if (!this.isUsed)
       context.reporter.warn(error.code, `${error.message}. This member does not keep a copy of that state`)
-    else if (!this.isOpening) context.reporter.listenerFailed(error)
+    else if (!this.isOpening) context.reporter.onListenerError(error)
     this.close(error, true)
   }
 
@@ -288,7 +288,7 @@ export class OpenState implements CopyListener {
     try {
       if (this.#handle !== undefined) emit(this.#handle.replica)
     } catch (error) {
-      this.#registry.context.reporter.listenerFailed(error)
+      this.#registry.context.reporter.onListenerError(error)
     }
   }
 }

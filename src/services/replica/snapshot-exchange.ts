@@ -106,7 +106,7 @@ export class SnapshotSender {
       const pacing = { nextTurn: () => this.#step(this.#context.nextTurn()) }
       await sender.sendAll(chunksOf(snapshot.chunks, pacing, sender.partBytes()))
     } catch (error) {
-      this.#context.reporter.listenerFailed(error)
+      this.#context.reporter.onListenerError(error)
       fail(error)
     } finally {
       if (isWanted()) this.#transfers.delete(key)

@@ -16,7 +16,7 @@ export class StateBuilder {
   readonly machine: Machine
   readonly #faults: ChangeFaults
   readonly #pace: Pace
-  readonly #applied: (change: unknown) => void
+  readonly #onApplied: (change: unknown) => void
   #loaded: LoggedState | undefined
   #dropIndex = 0
 
@@ -24,7 +24,7 @@ export class StateBuilder {
     this.machine = machine
     this.#faults = faults
     this.#pace = pace
-    this.#applied = applied
+    this.#onApplied = applied
   }
 
   /** What the state takes so far, or 0 if it does not keep its size. */
@@ -62,6 +62,6 @@ export class StateBuilder {
 
   #apply(change: EncodedChange): void {
     this.#loaded ??= { state: this.machine.initial(), index: this.#dropIndex, basis: 'unrecorded' }
-    this.#applied(applyChange(this.machine, this.#loaded, change, this.#faults))
+    this.#onApplied(applyChange(this.machine, this.#loaded, change, this.#faults))
   }
 }

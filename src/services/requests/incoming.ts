@@ -110,11 +110,11 @@ export class IncomingRequest implements RequestEnding {
     try {
       this.answer(REPLY, frame)
     } catch (error) {
-      this.failed(error)
+      this.onFailed(error)
     }
   }
 
-  failed(error: unknown): void {
+  onFailed(error: unknown): void {
     this.fail(frameOf(String(error).slice(0, REASON_CHARACTERS_MAX)))
   }
 

@@ -194,7 +194,7 @@ export class OutgoingRequests {
       const waiting = first?.waiting(clock.now() - first.queuedAtMs!)
       if (waiting === undefined) continue
       queue.isReported = true
-      reporter.waiting(waiting)
+      reporter.onWaiting(waiting)
     }
     if (this.#queues.size > 0) driver.schedule(POLL_MS, this.#reportWaits)
   }

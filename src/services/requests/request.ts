@@ -33,7 +33,7 @@ export class Reply extends ReceivedBytes {}
 /** Ends a request at the member that answers it. */
 export interface RequestEnding {
   reply(data: Uint8Array | string): void
-  failed(error: unknown): void
+  onFailed(error: unknown): void
 }
 
 /** A request that another member has sent with `ask`. It waits for `reply`. */
@@ -57,7 +57,7 @@ export class Request extends ReceivedBytes {
 
   /** @internal A listener threw an error, which the other member receives. */
   fail(error: unknown): void {
-    this.#ending?.failed(error)
+    this.#ending?.onFailed(error)
     this.#ending = null
   }
 }

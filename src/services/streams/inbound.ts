@@ -28,7 +28,7 @@ export class InboundStreams {
     this.#emit = emit
   }
 
-  received(from: Member, part: StreamPart): void {
+  onPart(from: Member, part: StreamPart): void {
     const key = `${from.incarnation} ${part[1]}`
     const stream = this.#open.get(key)
     if (part[0] === 'open') return stream ? this.#channel.countMalformed() : this.#begin(key, from, part)
@@ -36,7 +36,7 @@ export class InboundStreams {
     if (stream === undefined) return
     if (part[0] !== 'data') this.#open.delete(key)
     if (part[0] === 'abort') return this.#fail(stream, aborted(from, part[2]))
-    const isValid = part[0] === 'data' ? stream.arrived(part[2], part[3]) : stream.ended(part[2])
+    const isValid = part[0] === 'data' ? stream.onChunk(part[2], part[3]) : stream.onEnd(part[2])
     if (!isValid) this.#channel.countMalformed()
   }
 
@@ -49,7 +49,7 @@ export class InboundStreams {
     }
   }
 
-  joined(): void {
+  onJoined(): void {
     const early = this.#early ?? []
     this.#early = null
     for (const stream of early) this.#offer(stream)
@@ -73,14 +73,14 @@ export class InboundStreams {
       this.#channel.countMalformed()
       return report(['failed', id, 'the meta is malformed'])
     }
-    const unheard = (error: TuttiError) => this.#context.reporter.alert(error)
+    const onUnheardError = (error: TuttiError) => this.#context.reporter.alert(error)
     const stream = new GroupReadStream(from, meta, {
       id,
       tag,
       windowBytes,
       clock: this.#context.clock,
       report,
-      unheard,
+      onUnheardError,
     })
     this.#open.set(key, stream)
     if (this.#early === null) this.#offer(stream)

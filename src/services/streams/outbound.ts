@@ -70,14 +70,14 @@ export class OutboundStreams {
     return stream
   }
 
-  installed(view: ViewEvent, stayed: ReadonlySet<string>): void {
+  onView(view: ViewEvent, stayed: ReadonlySet<string>): void {
     this.#view = view
     for (const { stream } of this.#open.values()) stream.keep(stayed)
     this.#beginDue()
   }
 
   /** This member has delivered the beginning of its own stream, in the same view as all others. */
-  delivered(id: number): void {
+  onDelivered(id: number): void {
     const outbound = this.#open.get(id)
     if (outbound?.phase !== 'sent') return
     if (!hasFeature(this.#view!.agreed, STREAMS)) {
@@ -86,11 +86,11 @@ export class OutboundStreams {
       return this.#begin([outbound])
     }
     outbound.phase = 'started'
-    outbound.stream.started(this.#others)
+    outbound.stream.onStarted(this.#others)
   }
 
-  reported(from: Member, report: StreamReport): void {
-    this.#open.get(report[1])?.stream.reported(from, report)
+  onReport(from: Member, report: StreamReport): void {
+    this.#open.get(report[1])?.stream.onReport(from, report)
   }
 
   /** @param tag  only the streams of this channel */
@@ -177,13 +177,13 @@ export class OutboundStreams {
       chunkBytesMax: this.#channel.payloadBytesMax - ENVELOPE_BYTES_MAX,
       send: part => this.#send(part),
       nextTurn: context.nextTurn,
-      waits: () => {
+      onWait: () => {
         const outbound = this.#open.get(id)
         if (outbound !== undefined) outbound.waitsSince = context.engine.progress(null)
         context.waits.begin()
       },
       hasArrived: () => this.#hasArrived(this.#open.get(id)?.waitsSince),
-      closed: () => {
+      onClosed: () => {
         this.#open.get(id)?.closed.abort()
         this.#open.delete(id)
       },

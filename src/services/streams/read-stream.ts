@@ -20,7 +20,7 @@ export interface ReaderLink {
   readonly clock: ClockPort
   report(report: StreamReport): void
   /** The stream has failed, and has no listener for that. */
-  unheard(error: TuttiError): void
+  onUnheardError(error: TuttiError): void
 }
 
 /** The bytes that another member writes to `createWriteStream`. It ends only after all of them, and fails otherwise. */
@@ -81,10 +81,11 @@ export class GroupReadStream extends Readable {
   }
 
   /** @internal Returns false if the sender has broken the protocol. */
-  arrived(offset: number, chunk: Uint8Array): boolean {
-    if (offset !== this.#arrivedBytes) return this.#broken('a part of it is missing')
+  onChunk(offset: number, chunk: Uint8Array): boolean {
+    if (offset !== this.#arrivedBytes) return this.#failBroken('a part of it is missing')
     this.#arrivedBytes += chunk.length
-    if (this.#arrivedBytes > this.#reportedBytes + this.#link.windowBytes) return this.#broken('it exceeds its window')
+    if (this.#arrivedBytes > this.#reportedBytes + this.#link.windowBytes)
+      return this.#failBroken('it exceeds its window')
     const last = this.#chunks.at(-1)
     if (last !== undefined && last.length + chunk.length <= JOINED_BYTES_MAX)
       this.#chunks[this.#chunks.length - 1] = Buffer.concat([last, chunk])
@@ -94,8 +95,8 @@ export class GroupReadStream extends Readable {
   }
 
   /** @internal Returns false if the sender has broken the protocol. */
-  ended(length: number): boolean {
-    if (length !== this.#arrivedBytes) return this.#broken('a part of it is missing')
+  onEnd(length: number): boolean {
+    if (length !== this.#arrivedBytes) return this.#failBroken('a part of it is missing')
     this.#isWhole = true
     this.#pump()
     return true
@@ -106,7 +107,7 @@ export class GroupReadStream extends Readable {
    */
   fail(error: TuttiError): void {
     if (this.destroyed) return
-    this.prependOnceListener('error', () => this.listenerCount('error') > 0 || this.#link.unheard(error))
+    this.prependOnceListener('error', () => this.listenerCount('error') > 0 || this.#link.onUnheardError(error))
     this.destroy(error)
   }
 
@@ -160,7 +161,7 @@ export class GroupReadStream extends Readable {
     this.#link.report(report)
   }
 
-  #broken(why: string): false {
+  #failBroken(why: string): false {
     this.fail(new TuttiError('ERR_TUTTI_STREAM', `the stream of ${this.from.name} is incomplete: ${why}`))
     return false
   }

@@ -39,7 +39,7 @@ export class Receivers {
   }
 
   /** @param sentBytes  nobody can have read more */
-  reported({ incarnation }: Member, report: StreamReport, sentBytes: number): void {
+  onReport({ incarnation }: Member, report: StreamReport, sentBytes: number): void {
     const receiver = this.#all.get(incarnation)
     if (receiver?.state !== 'reading') return
     const change = (fields: Partial<StreamReceiver>) => void this.#all.set(incarnation, { ...receiver, ...fields })

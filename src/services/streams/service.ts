@@ -39,7 +39,7 @@ export class Streams implements Service {
     // A member that is in both views, but was elsewhere in between, has missed messages.
     const stayed = new Set(event.change.stayed.map(({ incarnation }) => incarnation))
     this.#inbound.keep(stayed)
-    this.outbound.installed(event, stayed)
+    this.outbound.onView(event, stayed)
   }
 
   onMessage({ from, data }: Message<'message'>): void {
@@ -47,18 +47,18 @@ export class Streams implements Service {
     if (part === null) return this.#channel.countMalformed()
     const isOpen = part[0] === 'open'
     if (from.incarnation === this.#context.self.incarnation) {
-      if (isOpen) this.outbound.delivered(part[1])
-    } else if (this.#isSupported || !isOpen) this.#inbound.received(from, part)
+      if (isOpen) this.outbound.onDelivered(part[1])
+    } else if (this.#isSupported || !isOpen) this.#inbound.onPart(from, part)
   }
 
   onTold({ from, data }: Message<'told'>): void {
     const report = REPORTS.read(data)
     if (report === null) this.#channel.countMalformed()
-    else this.outbound.reported(from, report)
+    else this.outbound.onReport(from, report)
   }
 
   onJoined(): void {
-    this.#inbound.joined()
+    this.#inbound.onJoined()
   }
 
   /** The application has closed the channel with that tag. */

@@ -30,10 +30,10 @@ export interface WriterLink {
   send(part: StreamPart): Promise<unknown>
   nextTurn(): Promise<void>
   /** The writer begins to wait for its receivers. */
-  waits(): void
+  onWait(): void
   /** Whether all members hold what the writer had sent when it began to wait. */
   hasArrived(): boolean
-  closed(): void
+  onClosed(): void
 }
 
 /**
@@ -91,20 +91,20 @@ export class GroupWriteStream extends Writable {
 
   /** @internal Stops waiting for a receiver, which counts as 'failed'. Its reader fails once it is a window behind. */
   drop(receiver: Member, reason: string): void {
-    this.reported(receiver, ['failed', this.#link.id, reason])
+    this.onReport(receiver, ['failed', this.#link.id, reason])
   }
 
   /** @internal */
-  started(receivers: readonly Member[]): void {
+  onStarted(receivers: readonly Member[]): void {
     this.#receivers = new Receivers(receivers)
-    for (const [from, report] of this.#early.splice(0)) this.reported(from, report)
+    for (const [from, report] of this.#early.splice(0)) this.onReport(from, report)
     this.#resumeIfRead()
   }
 
   /** @internal */
-  reported(from: Member, report: StreamReport): void {
+  onReport(from: Member, report: StreamReport): void {
     if (this.#receivers === null) return void this.#early.push([from, report])
-    this.#receivers.reported(from, report, this.#sentBytes)
+    this.#receivers.onReport(from, report, this.#sentBytes)
     this.#resumeIfRead()
   }
 
@@ -128,7 +128,7 @@ export class GroupWriteStream extends Writable {
   /** @internal */
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#detach()
-    this.#link.closed()
+    this.#link.onClosed()
     this.#awaited?.resume()
     this.#awaited = null
     // Also after the end, which may be lost with this member's view. If the send fails, the receivers' next view lacks
@@ -177,7 +177,7 @@ export class GroupWriteStream extends Writable {
   /** Waits until the stream has started and every receiver has read that many bytes, or until it is destroyed. */
   #untilRead(bytes: number): Promise<void> | undefined {
     if (this.destroyed || this.#receivers?.isAnyBehind(bytes) === false) return undefined
-    this.#link.waits()
+    this.#link.onWait()
     return new Promise(resume => {
       this.#awaited = { bytes, resume }
     })

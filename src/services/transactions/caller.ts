@@ -95,9 +95,9 @@ export class TransactionCaller {
   }
 
   /** The table has the transaction. */
-  begun(id: string): void {
+  onBegun(id: string): void {
     this.#undelivered.delete(id)
-    this.#arrived(id)
+    this.#onArrived(id)
     this.resume()
   }
 
@@ -105,12 +105,12 @@ export class TransactionCaller {
     return this.#calls.get(id)?.signal?.aborted === true
   }
 
-  decided(id: string, decision: Decision, { index, token }: ChangeOrigin): void {
+  onDecided(id: string, decision: Decision, { index, token }: ChangeOrigin): void {
     if (decision === 'committed') this.#take(id)?.resolve({ id, index, token })
     else this.#abort(id, decision)
   }
 
-  rejected(id: string, missing: readonly string[]): void {
+  onRejected(id: string, missing: readonly string[]): void {
     this.#undelivered.delete(id)
     const remedy =
       'A participant must be in the view, and must have opened these transactions. Call waitFor() to wait for that'
@@ -154,7 +154,7 @@ export class TransactionCaller {
     for (const id of this.#calls.keys()) this.#take(id)!.reject(error)
   }
 
-  #arrived(id: string): void {
+  #onArrived(id: string): void {
     this.#bytesOnTheirWay -= this.#onTheirWay.get(id) ?? 0
     this.#onTheirWay.delete(id)
   }
@@ -205,7 +205,7 @@ export class TransactionCaller {
   #take(id: string): Call | undefined {
     const call = this.#calls.get(id)
     this.#calls.delete(id)
-    this.#arrived(id)
+    this.#onArrived(id)
     if (call !== undefined) this.#ready.delete(call)
     call?.detach()
     return call

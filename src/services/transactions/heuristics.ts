@@ -44,7 +44,7 @@ export class Heuristics {
   }
 
   /** This member's resource cannot carry out the outcome. */
-  detected(id: string, outcome: Outcome, detail: string): void {
+  onDetected(id: string, outcome: Outcome, detail: string): void {
     this.#unrecorded.set(id, { outcome, detail })
     this.#send(id, detail)
     this.#host.context.reporter.alert(heuristicOutcome(id, outcome, this.#self, detail))
@@ -56,7 +56,7 @@ export class Heuristics {
   }
 
   /** The table has a site's report. */
-  recorded({ id, decision }: TransactionEntry, { name, heuristic }: Site): void {
+  onRecorded({ id, decision }: TransactionEntry, { name, heuristic }: Site): void {
     if (name === this.#self) this.#unrecorded.delete(id)
     else this.#host.context.reporter.alert(heuristicOutcome(id, outcomeOf(decision!), name, heuristic!))
   }

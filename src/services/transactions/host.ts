@@ -21,7 +21,7 @@ export interface CommitHost {
   nextId(): string
   /** A transaction or a call may have to wait. */
   watch(): void
-  closed(name: string): void
+  onClosed(name: string): void
 }
 
 /** Something that waits for other members. */

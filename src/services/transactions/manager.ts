@@ -109,16 +109,16 @@ export class TransactionManager implements SessionOwner {
     this.resource =
       participant &&
       new ResourceManager(participant, scope, prepareMsMax, host.orderOf(participant.resource), host.context, {
-        voted: (id, refusal) => this.session.vote(id, refusal),
-        done: id => this.session.batcher.addId('done', id),
-        deviated: (id, outcome, detail) => this.heuristics.detected(id, outcome, detail),
+        onVote: (id, refusal) => this.session.vote(id, refusal),
+        onDone: id => this.session.batcher.addId('done', id),
+        onDeviated: (id, outcome, detail) => this.heuristics.onDetected(id, outcome, detail),
       })
     replica.on('change', (_operations, origin) => {
-      this.session.changed(origin)
+      this.session.onChange(origin)
       for (const query of this.#queries) query.check()
     })
-    replica.on('replaced', table => this.#replaced(table))
-    // `#replaced` carries the transactions of the former table over, so nothing is lost that needs a warning.
+    replica.on('replaced', table => this.#onReplaced(table))
+    // `#onReplaced` carries the transactions of the former table over, so nothing is lost that needs a warning.
     replica.on('discarded', () => {})
     this.session = this.#open()
   }
@@ -264,7 +264,7 @@ export class TransactionManager implements SessionOwner {
     return branch === undefined ? this.#recovered.includes(id) : branch.outcome === undefined
   }
 
-  lost(ids: readonly string[]): void {
+  onLost(ids: readonly string[]): void {
     const held = ids.filter(id => this.holds(id))
     this.#alert(
       held,
@@ -273,7 +273,7 @@ export class TransactionManager implements SessionOwner {
     )
   }
 
-  registered(): void {
+  onRegistered(): void {
     const { table } = this
     const { lineage } = this.#host.context.view!
     const { ids = [], finished = 0, lossCount = 0 } = this.#abandoned ?? {}
@@ -303,18 +303,18 @@ export class TransactionManager implements SessionOwner {
         "this member's resource has prepared transactions that the group has no record of. " +
           'Commit or abort them by hand',
       )
-      this.lost(held.filter(isUnknown))
+      this.onLost(held.filter(isUnknown))
       this.#reportLostElsewhere()
     })
     this.heuristics.publish()
     this.caller.resume()
   }
 
-  stabilized(token: bigint): void {
+  onStable(token: bigint): void {
     this.#stableToken = token
   }
 
-  broken(error?: unknown): void {
+  onBroken(error?: unknown): void {
     if (this.#isClosed) return
     const { context, replicas } = this.#host
     if (error !== undefined && !isGone(error)) {
@@ -366,7 +366,7 @@ export class TransactionManager implements SessionOwner {
     ]
     await this.write(packState(operations)).catch(this.#host.context.onSendError)
     this.#replica.close()
-    this.#host.closed(this.name)
+    this.#host.onClosed(this.name)
   }
 
   #open(): TableSession {
@@ -392,9 +392,9 @@ export class TransactionManager implements SessionOwner {
     )
   }
 
-  #replaced(table: TransactionTable): void {
+  #onReplaced(table: TransactionTable): void {
     if (this.#isClosed) return
-    this.broken()
+    this.onBroken()
     const former = this.table
     const isSameLineage = this.#host.context.view!.lineage === this.#lineage
     this.table = table

@@ -14,10 +14,10 @@ const DETAIL_LENGTH_MAX = 200
 
 export interface ResourceListener {
   /** The resource has voted: yes, unless there is a refusal. */
-  voted(id: string, refusal: string | undefined): void
-  done(id: string): void
+  onVote(id: string, refusal: string | undefined): void
+  onDone(id: string): void
   /** The resource has ended the part against the outcome. */
-  deviated(id: string, outcome: Outcome, detail: string): void
+  onDeviated(id: string, outcome: Outcome, detail: string): void
 }
 
 /** Creates its signal on demand, because that costs more than the rest of a transaction. */
@@ -96,7 +96,7 @@ export class ResourceManager {
   }
 
   finish(id: string, outcome: Outcome): void {
-    if (this.conflicts.has(id) && !this.branches.has(id)) return this.#listener.done(id)
+    if (this.conflicts.has(id) && !this.branches.has(id)) return this.#listener.onDone(id)
     const branch = this.branches.get(id) ?? this.#add(id)
     if (branch.outcome !== undefined) return
     branch.outcome = outcome
@@ -137,14 +137,14 @@ export class ResourceManager {
     } catch (error) {
       refusal = textOf(error).slice(0, DETAIL_LENGTH_MAX)
     }
-    if (branch.deadlineMs !== undefined) this.#prepared(branch, refusal)
+    if (branch.deadlineMs !== undefined) this.#onPrepared(branch, refusal)
     // The handler has overrun its limit, and may have taken the part after `abort`.
     else if (branch.outcome !== undefined || this.#isClosed) void this.#run(branch, 'abort')
   }
 
-  #prepared(branch: Branch, refusal: string | undefined): void {
+  #onPrepared(branch: Branch, refusal: string | undefined): void {
     branch.deadlineMs = undefined
-    if (branch.outcome === undefined) this.#listener.voted(branch.tx.id, refusal)
+    if (branch.outcome === undefined) this.#listener.onVote(branch.tx.id, refusal)
     else void this.#run(branch, 'abort')
   }
 
@@ -162,7 +162,7 @@ export class ResourceManager {
       const text = textOf(cause).replace(/\p{Cc}/gu, ' ')
       if (cause instanceof HeuristicError) {
         this.#end(branch)
-        return this.#listener.deviated(id, branch.outcome ?? 'aborted', text.slice(0, DETAIL_LENGTH_MAX))
+        return this.#listener.onDeviated(id, branch.outcome ?? 'aborted', text.slice(0, DETAIL_LENGTH_MAX))
       }
       this.#holdUp(branch, handler)
       const problem = `${handler} of transaction ${id} threw, and is repeated until it succeeds: ${text}`
@@ -173,7 +173,7 @@ export class ResourceManager {
       })
     }
     this.#end(branch)
-    this.#listener.done(id)
+    this.#listener.onDone(id)
   }
 
   #holdUp(branch: Branch, handler: 'commit' | 'abort'): void {
@@ -206,7 +206,7 @@ export class ResourceManager {
         ? `prepare waited ${limit} for the commit of transaction ${awaited}`
         : `prepare took ${limit}`
       branch.tx.end(why)
-      this.#prepared(branch, why)
+      this.#onPrepared(branch, why)
     }
   }
 }

@@ -33,7 +33,7 @@ export class CommitService implements Service, CommitHost {
   members: readonly Member[] = []
   isExtended = false
   pending: Pending | null = null
-  readonly #blocked: (members: readonly string[]) => void
+  readonly #onBlocked: (members: readonly string[]) => void
   readonly #managers = new Map<string, TransactionManager>()
   /** By the name of a resource. */
   readonly #orders = new Map<string, HandlerOrder>()
@@ -55,7 +55,7 @@ export class CommitService implements Service, CommitHost {
     this.context = context
     this.durability = replicas.durability
     this.replicas = replicas
-    this.#blocked = blocked
+    this.#onBlocked = blocked
   }
 
   /** Resolves when this member is registered in the table. */
@@ -94,7 +94,7 @@ export class CommitService implements Service, CommitHost {
     this.context.driver.schedule(WATCH_MS, this.#poll)
   }
 
-  closed(name: string): void {
+  onClosed(name: string): void {
     this.#managers.delete(name)
   }
 
@@ -119,7 +119,7 @@ export class CommitService implements Service, CommitHost {
   }
 
   abandon(): void {
-    for (const manager of this.#managers.values()) manager.broken()
+    for (const manager of this.#managers.values()) manager.onBroken()
   }
 
   leave(done: () => void): void {
@@ -163,7 +163,7 @@ export class CommitService implements Service, CommitHost {
     stalls.push(...this.#openings.keys())
     const lasting = stalls.filter(({ subject }) => this.#stalls.some(former => former.subject === subject))
     const blockers = [...new Set(lasting.flatMap(({ isBlocked, members }) => (isBlocked ? members : [])))]
-    if (blockers.join() !== this.#blockers.join()) this.#blocked(blockers)
+    if (blockers.join() !== this.#blockers.join()) this.#onBlocked(blockers)
     this.#stalls = stalls
     this.#blockers = blockers
     this.pending = null

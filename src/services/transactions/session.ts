@@ -29,13 +29,13 @@ export interface SessionOwner {
   /** Whether the resource has that part, and no outcome for it. */
   holds(id: string): boolean
   /** The group has lost the outcomes of these transactions. */
-  lost(ids: readonly string[]): void
+  onLost(ids: readonly string[]): void
   /** The table has the session's *open*. */
-  registered(): void
+  onRegistered(): void
   /** The table is stable up to the change with that token. */
-  stabilized(token: bigint): void
+  onStable(token: bigint): void
   /** The session has lost a message or its registration. */
-  broken(error?: unknown): void
+  onBroken(error?: unknown): void
 }
 
 /**
@@ -70,7 +70,7 @@ export class TableSession implements TableObserver {
   }
 
   /** The table has applied a change. */
-  changed(origin: ChangeOrigin): void {
+  onChange(origin: ChangeOrigin): void {
     const isRegistered = this.#owner.table.members.get(this.#self)?.session === this.id
     if (this.phase === 'opening' && isRegistered) this.#resume()
     if (this.phase !== 'open') return
@@ -81,7 +81,7 @@ export class TableSession implements TableObserver {
     const effects = this.#effects
     this.#effects = []
     this.whenStable(() => {
-      this.#owner.stabilized(origin.token)
+      this.#owner.onStable(origin.token)
       for (const effect of effects) effect(origin)
     })
   }
@@ -118,12 +118,12 @@ export class TableSession implements TableObserver {
     else this.batcher.add(['decide', id, abort])
   }
 
-  begun(entry: TransactionEntry, [, id, protocol, participants, parts]: OperationOf<'begin'>): void {
+  onBegun(entry: TransactionEntry, [, id, protocol, participants, parts]: OperationOf<'begin'>): void {
     const site = siteOf(entry, this.#self)
     if (site === undefined) return
     const { caller, resource } = this.#owner
     this.#host.watch()
-    caller.begun(id)
+    caller.onBegun(id)
     if (protocol !== 'group') {
       this.coordination.begin(entry, site)
       if (caller.isCancelled(id)) this.coordination.machines.get(id)!.cancel()
@@ -131,26 +131,26 @@ export class TableSession implements TableObserver {
     if (site.hasPart) this.#effects.push(() => resource?.prepare(id, parts, participants.indexOf(this.#self)))
   }
 
-  rejected(id: string, caller: string, missing: string[]): void {
-    if (caller === this.#self) this.#owner.caller.rejected(id, missing)
+  onRejected(id: string, caller: string, missing: string[]): void {
+    if (caller === this.#self) this.#owner.caller.onRejected(id, missing)
   }
 
-  repeated(id: string, name: string): void {
+  onRepeated(id: string, name: string): void {
     if (name !== this.#self) return
     const { caller, table, heuristics } = this.#owner
-    caller.begun(id)
-    if (table.lost.has(id)) return this.lost(id)
+    caller.onBegun(id)
+    if (table.lost.has(id)) return this.onLost(id)
     const decision = table.entries.get(id)?.decision ?? table.finished.get(id)
     const heuristic = heuristics.errorOf(id)
     if (decision === undefined) return
     this.#effects.push(origin => {
       if (heuristic !== undefined) caller.fail(heuristic)
-      else if (decision !== 'aborted') caller.decided(id, decision, origin)
+      else if (decision !== 'aborted') caller.onDecided(id, decision, origin)
       else caller.fail(new TransactionError('ERR_TUTTI_TRANSACTION', id, 'has aborted before: retry with another id'))
     })
   }
 
-  decided(entry: TransactionEntry): void {
+  onDecided(entry: TransactionEntry): void {
     const { id } = entry
     const decision = entry.decision!
     const { caller, resource, heuristics } = this.#owner
@@ -160,26 +160,26 @@ export class TableSession implements TableObserver {
     this.#effects.push(origin => {
       // T6: a participant without a vote may hold its part too.
       if (isBusy(site) && !heuristics.has(id)) resource?.finish(id, outcomeOf(decision))
-      if (caller.has(id)) caller.decided(id, decision, origin)
+      if (caller.has(id)) caller.onDecided(id, decision, origin)
     })
   }
 
-  deviated(entry: TransactionEntry, site: Site): void {
-    this.#owner.heuristics.recorded(entry, site)
+  onDeviated(entry: TransactionEntry, site: Site): void {
+    this.#owner.heuristics.onRecorded(entry, site)
   }
 
-  lost(id: string): void {
+  onLost(id: string): void {
     this.#owner.caller.fail(
       new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, 'has an outcome that the group has lost'),
     )
-    this.#owner.lost([id])
+    this.#owner.onLost([id])
   }
 
-  departed({ id }: TransactionEntry, name: string): void {
+  onDeparted({ id }: TransactionEntry, name: string): void {
     this.#departures.push([id, name])
   }
 
-  orphaned(entry: TransactionEntry): void {
+  onOrphaned(entry: TransactionEntry): void {
     this.#host.watch()
     if (siteOf(entry, this.#self)?.hasVoted !== false) return
     // T13: without logs, a member that lacks the part may have committed it and forgotten that.
@@ -187,7 +187,7 @@ export class TableSession implements TableObserver {
     this.batcher.add(isSure || !this.#host.isExtended ? restoreOf(entry, null) : ['lost', entry.id])
   }
 
-  malformed(): void {
+  onMalformed(): void {
     this.#host.channel.countMalformed()
   }
 
@@ -203,14 +203,14 @@ export class TableSession implements TableObserver {
     table.observer = this
     this.reportDepartures()
     for (const entry of table.entries.values()) {
-      if (entry.decision !== null) this.decided(entry)
-      else if (entry.isOrphan) this.orphaned(entry)
+      if (entry.decision !== null) this.onDecided(entry)
+      else if (entry.isOrphan) this.onOrphaned(entry)
       // Presumed abort: the recovering coordinator finds a start record without a decision record.
       else if (entry.protocol === 'two-phase' && entry.sites[0].name === this.#self)
         this.batcher.add(['decide', entry.id, departureOf(this.#self)])
     }
     this.#host.watch()
-    this.#owner.registered()
+    this.#owner.onRegistered()
   }
 
   #tell(to: string, id: string, step: CommitStep): void {
@@ -223,6 +223,6 @@ export class TableSession implements TableObserver {
   }
 
   #break(error?: unknown): void {
-    if (this.phase !== 'ended') this.#owner.broken(error)
+    if (this.phase !== 'ended') this.#owner.onBroken(error)
   }
 }

@@ -21,7 +21,7 @@ export interface JoinerLink extends Pacing {
   readonly sender: TransferSender
   /** Before 0.2: false, because members do not understand 'fragment'. */
   canFragment(): boolean
-  failed(error: unknown): void
+  onError(error: unknown): void
 }
 
 /**
@@ -68,14 +68,14 @@ export class LogLink {
 
   async #transmit(message: LogTransferMessage): Promise<void> {
     if (!this.isOpen) return
-    const { sender, failed } = this.#link
+    const { sender, onError } = this.#link
     try {
       const data = pack(message)
       this.isOpen = await (data.length <= sender.payloadBytesMax ? sender.send(data) : this.#fragment(data))
     } catch (error) {
       this.isOpen = false
-      failed(error)
-      await sender.fail(error).catch(failed)
+      onError(error)
+      await sender.fail(error).catch(onError)
     }
   }
 

@@ -23,8 +23,8 @@ export interface LogReceiverHost {
   /** Messages with a higher index are not those of the group. */
   cut(index: number): void
   /** The log has everything before this member's first view. */
-  completed(): void
-  failed(error: unknown): void
+  onCompleted(): void
+  onError(error: unknown): void
 }
 
 /** A message of the provider, with its size. */
@@ -45,7 +45,7 @@ export class LogReceiver {
   constructor(provider: Member, index: number, host: LogReceiverHost) {
     this.provider = provider
     this.#host = host
-    this.#run(index).catch(error => this.#isOver || host.failed(error))
+    this.#run(index).catch(error => this.#isOver || host.onError(error))
   }
 
   stop(): void {
@@ -99,7 +99,7 @@ export class LogReceiver {
         await journal.whenHeld(Math.max(persisted.index, persisted.checkpointIndex))
         if (this.#isOver) return
         const missing = journal.takeMissing()
-        if (missing === 0) return host.completed()
+        if (missing === 0) return host.onCompleted()
         expected = missing
         await host.request(['more', persisted.index, missing])
       }
@@ -117,7 +117,7 @@ export class LogReceiver {
     for await (const [message, bytes] of this.inbox) {
       if (this.#isOver) break
       this.receivedBytes += bytes
-      this.#host.journal.arrived(bytes)
+      this.#host.journal.onPartArrived(bytes)
       if (message[0] === 'failed') throw this.#failure(message[1].replace(/\p{Cc}/gu, ''))
       if (message[0] !== 'fragment') return message
       pieces.push(message[1])

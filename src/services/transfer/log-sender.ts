@@ -27,7 +27,7 @@ export interface LogSenderHost {
    * has left the view.
    */
   confirm(): Promise<boolean>
-  failed(error: unknown): void
+  onError(error: unknown): void
 }
 
 /** Sends this member's log to the joiners of one stint. */
@@ -57,7 +57,7 @@ export class LogSender {
    * @param joiners  incarnations of the members to which this one sends its log
    * @param boundary  number of the record of that view
    */
-  installed(joiners: readonly string[], boundary: number): void {
+  onView(joiners: readonly string[], boundary: number): void {
     for (const [gone, { release }] of this.#joiners) {
       if (joiners.includes(gone)) continue
       this.#joiners.delete(gone)
@@ -66,11 +66,11 @@ export class LogSender {
     for (const joiner of joiners) {
       if (this.#joiners.has(joiner)) continue
       this.#joiners.set(joiner, { boundary, release: this.#journal.retain('records'), hasAsked: false })
-      for (const request of this.#early.take(joiner)) this.requested(joiner, request)
+      for (const request of this.#early.take(joiner)) this.onRequest(joiner, request)
     }
   }
 
-  requested(by: string, request: LogRequest): void {
+  onRequest(by: string, request: LogRequest): void {
     const joiner = this.#joiners.get(by)
     if (joiner === undefined) {
       if (request[0] !== 'more') this.#early.replace(by, request)
@@ -82,7 +82,7 @@ export class LogSender {
     const link = this.#host.link(by, () => this.#joiners.get(by) === joiner)
     const given = request[0] !== 'more' ? this.#give(link, joiner.boundary, request) : this.#giveMore(link, request)
     this.#giving++
-    given.catch(this.#host.failed).finally(() => this.#giving--)
+    given.catch(this.#host.onError).finally(() => this.#giving--)
   }
 
   /** Sends the records between the last message of the joiner and its first view. */

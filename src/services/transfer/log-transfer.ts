@@ -86,10 +86,10 @@ export class LogTransfer implements Transfer {
     const sender = new LogSender(this.#journal, this.checkpoints, {
       link: (to, isWanted) => this.#linkToJoiner(to, isWanted),
       confirm: () => succeeds(this.#durability.confirm()),
-      failed: error => (this.#journal.heals(error) && !this.#isSoleProvider) || this.#fail(error),
+      onError: error => (this.#journal.heals(error) && !this.#isSoleProvider) || this.#fail(error),
     })
     this.#context.stint.signal.addEventListener('abort', () => {
-      sender.installed([], 0)
+      sender.onView([], 0)
       this.#sender = null
       this.#stopReceiving()
     })
@@ -136,8 +136,8 @@ export class LogTransfer implements Transfer {
     this.#features = view.features
     const boundary = this.#journal.persisted.viewWithTag(view.tag)?.number ?? 0
     this.#sender ??= this.#beginStint()
-    this.#sender.installed(receivers, boundary)
-    this.#exchange.fetcher.installed(view)
+    this.#sender.onView(receivers, boundary)
+    this.#exchange.fetcher.onView(view)
     if (provider === null) return this.#complete()
     this.#limitThrottle()
     // The others can agree on a view before they learn that this member has the log.
@@ -154,17 +154,17 @@ export class LogTransfer implements Transfer {
         this.#replay.removed = await keepRemoved(this.#context, this.checkpoints, index)
       },
       cut: index => this.#replay.cut(index),
-      completed: () => {
+      onCompleted: () => {
         this.#complete()
         this.#events.flush()
       },
-      failed: error => this.#fail(error),
+      onError: error => this.#fail(error),
     })
   }
 
   hold(batch: DeliveredEvent[]): boolean {
     if (this.#isLive) {
-      this.#replay.passed(batch)
+      this.#replay.onPassed(batch)
       return false
     }
     for (const event of batch.splice(0)) {
@@ -180,14 +180,14 @@ export class LogTransfer implements Transfer {
   }
 
   onDelivery(delivery: Delivery): boolean {
-    if (delivery.channel !== this.#channel.tag) return this.#exchange.received(delivery)
+    if (delivery.channel !== this.#channel.tag) return this.#exchange.onDelivery(delivery)
     const { incarnation } = delivery.from
     const arrivals: Arrival[] = []
     for (const { data } of delivery.messages()) {
       const message = FORMAT.read(data)
       if (message === null) this.#channel.countMalformed()
       else if (message[0] === 'after' || message[0] === 'since' || message[0] === 'more')
-        this.#sender?.requested(incarnation, message)
+        this.#sender?.onRequest(incarnation, message)
       else arrivals.push([message, data.length])
     }
     const release = (): void => this.#channel.consume(delivery)
@@ -240,7 +240,7 @@ export class LogTransfer implements Transfer {
       sender: new TransferSender(this.#channel, to, LOG_TRANSFER, isWanted),
       nextTurn: this.#context.nextTurn,
       canFragment: () => (this.#features & SHARED_STATE) !== 0,
-      failed: cause => {
+      onError: cause => {
         // The send has failed with the error that closed this member, which is reported already.
         if (this.checkpoints.isClosed) return
         this.#context.reporter.alert(stateError('the log could not be sent to a joiner', cause))

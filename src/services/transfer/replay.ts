@@ -74,7 +74,7 @@ export class Replay {
    * These events go to the application without the log. Removes from them the messages that the application has from
    * the checkpoint of a member that was ahead of this one.
    */
-  passed(batch: DeliveredEvent[]): void {
+  onPassed(batch: DeliveredEvent[]): void {
     for (let i = 0; i < batch.length; i++) {
       const event = batch[i]
       if (!(event instanceof Delivery) || event.index === undefined) continue

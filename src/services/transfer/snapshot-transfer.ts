@@ -68,7 +68,7 @@ export class SnapshotTransfer implements Transfer {
   /** Settles when the application's last `restore` has. */
   #restoring: Promise<unknown> = Promise.resolve()
   /** See `end`. */
-  #ended = (): void => {}
+  #onEnded = (): void => {}
   /** Bytes of the state that have arrived. */
   receivedBytes = 0
 
@@ -188,7 +188,7 @@ export class SnapshotTransfer implements Transfer {
   end(ended: () => void): void {
     if (this.#incoming?.arrival !== 'whole') this.abandon()
     if (this.#incoming === null) ended()
-    else this.#ended = ended
+    else this.#onEnded = ended
   }
 
   /** This member's part in the group has ended, or the sender's. */
@@ -256,7 +256,7 @@ export class SnapshotTransfer implements Transfer {
       const isOurs = !(error instanceof TuttiError)
       const problem = isOurs ? `state.restore failed: ${why}` : why
       this.#listener.onError(new TuttiError('ERR_TUTTI_STATE', problem, cause))
-      this.#ended()
+      this.#onEnded()
     }
   }
 
@@ -304,7 +304,7 @@ export class SnapshotTransfer implements Transfer {
     }
     this.#release(events)
     this.#listener.onRestored()
-    this.#ended()
+    this.#onEnded()
   }
 }
 

@@ -161,7 +161,7 @@ export class SimCluster<App extends Application = Application> {
   /** Awaits the steps of a run, and ends it. `judgeOwn` applies the workload's own checkers. */
   async verdict(steps: Promise<void>, judgeOwn: () => OwnVerdict): Promise<Verdict> {
     const { sim, timeline } = this
-    await steps.catch(error => timeline.failed('sim', error))
+    await steps.catch(error => timeline.onFailed('sim', error))
     const { errorsBreak: checker = 'no-errors' } = this.#plan
     const own = judgeOwn()
     const violations = [...timeline.errors.map(error => ({ checker, ...error })), ...own.violations, ...this.check()]
@@ -248,7 +248,7 @@ export class SimCluster<App extends Application = Application> {
       host.release = release ?? host.release
       host.application = undefined
       host.process = new HostProcess(name, ++host.starts, host.release, this.#site, how =>
-        host.application?.stopped?.(how),
+        host.application?.onStopped?.(how),
       )
       if (host.process.isOld) this.#oldStarts++
       host.application = this.#plan.run(host.process)
@@ -265,7 +265,7 @@ export class SimCluster<App extends Application = Application> {
     const process = this.process(host)
     if (!process?.isActive) return
     this.note(`${host} ${how}s for ${ms} ms`)
-    this.application(host)!.paused?.(ms)
+    this.application(host)!.onPaused?.(ms)
     process.pause(ms, how)
   }
 

@@ -265,7 +265,7 @@ export class FaultInjector<Own extends string = never> {
         this.#cluster.processes.flatMap(({ host, id }) => (side.includes(host) === isInside ? id : [])),
       )
       for (const host of this.#cluster.hosts)
-        this.#cluster.application(host)?.walledOff?.(this.#cluster.sim.nowMs, side.includes(host))
+        this.#cluster.application(host)?.onWalledOff?.(this.#cluster.sim.nowMs, side.includes(host))
       return this.#last()
     },
     partition: () => {

@@ -38,7 +38,7 @@ export async function timeWritesBeside(
         .send('', { durable: true })
         .then(
           () => waiting.delete(writer),
-          error => cluster.timeline.failed(writer.id, error),
+          error => cluster.timeline.onFailed(writer.id, error),
         )
     }
     await sim.run(LOOK_MS)

@@ -19,14 +19,14 @@ export interface Application {
   readonly isReady?: boolean
   /** Leaves the group, and records a failure to do so. Default: `process.leave()`. */
   leave?(): void
-  paused?(ms: number): void
+  onPaused?(ms: number): void
   /** A rejecting firewall divides the hosts, and this one is inside it or outside. */
-  walledOff?(id: number, isInside: boolean): void
+  onWalledOff?(id: number, isInside: boolean): void
   /**
    * Called when its process has ended.
    * @param how  the cause, such as "killed"
    */
-  stopped?(how: string): void
+  onStopped?(how: string): void
 }
 
 /** What the processes of one cluster share. */

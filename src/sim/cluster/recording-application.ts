@@ -22,11 +22,11 @@ export class RecordingApplication<All extends Observation, Stage extends Recordi
     return this.#pending > 0 ? `waits for ${this.#pending} calls` : undefined
   }
 
-  paused(ms: number): void {
+  onPaused(ms: number): void {
     this.note({ type: 'pause', ms })
   }
 
-  stopped(how: string): void {
+  onStopped(how: string): void {
     this.stage.record(this.process.id, { type: 'stop', how })
   }
 
@@ -34,14 +34,14 @@ export class RecordingApplication<All extends Observation, Stage extends Recordi
     if (this.process.isRunning) this.stage.record(this.process.id, observation)
   }
 
-  protected failed({ code, message }: TuttiError): void {
+  protected onFailed({ code, message }: TuttiError): void {
     this.note({ type: 'error', code, message })
   }
 
   /** The application is `unfinished` until the call settles. A rejection is recorded as an error. */
   protected async track(call: Promise<unknown>): Promise<void> {
     this.#pending++
-    await call.catch(error => this.failed(error))
+    await call.catch(error => this.onFailed(error))
     this.#pending--
   }
 }

@@ -26,7 +26,7 @@ export class Timeline {
     return this.note(who, `${figure} ${details}`)
   }
 
-  failed(process: string, error: unknown): void {
+  onFailed(process: string, error: unknown): void {
     this.errors.push({ process, what: `failed: ${messageOf(error)}` })
     this.note(process, String((error as Error).stack ?? error))
   }

@@ -9,10 +9,10 @@ export interface TapHost {
   /** Converts a time of the simulator, by default the present, to one of the scene. */
   timeOf(simMs?: number): number
   /** Called for each new packet. Its legs are added afterwards. */
-  sent(mark: PacketMark, packet: Dissected): void
+  onSent(mark: PacketMark, packet: Dissected): void
   loses(mark: PacketMark, to: string): boolean
   /** Called when a packet is going to reach a member. */
-  arrives(mark: PacketMark, packet: Dissected, to: string, simMs: number): void
+  onArrival(mark: PacketMark, packet: Dissected, to: string, simMs: number): void
   /** The `viewKey` of a member's view. */
   viewOf(lane: string): string | undefined
 }
@@ -49,7 +49,7 @@ export class PacketTap implements Wiretap {
     this.#host = host
   }
 
-  sent(lane: string, bytes: Uint8Array, packetBytes: number): void {
+  onSent(lane: string, bytes: Uint8Array, packetBytes: number): void {
     this.#train = []
     this.#packetBytes = packetBytes
     for (let at = 0; at < bytes.length; at += packetBytes)
@@ -60,26 +60,26 @@ export class PacketTap implements Wiretap {
     return this.#train.some(({ mark }) => this.#host.loses(mark, to))
   }
 
-  missed(to: string): void {
+  onMissed(to: string): void {
     for (const { mark } of this.#train) this.#endNowhere(mark, to, true)
   }
 
-  misdirected(to: string): void {
+  onMisdirected(to: string): void {
     for (const { mark } of this.#train) {
       this.#endNowhere(mark, to, false)
       mark.isRedundant ||= mark.legs.length === 1
     }
   }
 
-  carried(to: string, offset: number, simMs: number | undefined): void {
+  onCarried(to: string, offset: number, simMs: number | undefined): void {
     const { mark, packet, informed } = this.#train[offset / this.#packetBytes]
     if (simMs === undefined) return this.#endNowhere(mark, to, true)
     const shown: PacketMark = this.#revealsLoss(packet, to) ? { ...mark, type: 'hint', legs: [] } : mark
-    if (shown !== mark) this.#host.sent(shown, packet)
+    if (shown !== mark) this.#host.onSent(shown, packet)
     shown.legs.push({ to, atMs: this.#host.timeOf(simMs), isLost: false })
     if (!informed.has(to)) mark.isRedundant = false
     informed.add(to)
-    this.#host.arrives(shown, packet, to, simMs)
+    this.#host.onArrival(shown, packet, to, simMs)
   }
 
   #tap(lane: string, bytes: Uint8Array): Tapped {
@@ -92,7 +92,7 @@ export class PacketTap implements Wiretap {
     const mark: PacketMark = { kind: 'packet', atMs, lane, type, label, isRedundant: last !== undefined, legs: [] }
     const tapped = { mark, packet, informed: (last?.informed ?? new Set<string>()).add(lane) }
     if (REPEATED.includes(type)) this.#said.set(gist, tapped)
-    this.#host.sent(mark, packet)
+    this.#host.onSent(mark, packet)
     return tapped
   }
 

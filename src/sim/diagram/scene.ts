@@ -27,7 +27,7 @@ export interface SceneOptions {
   /** The options of the member on a host. */
   readonly join?: (lane: string) => JoinOptions
   /** The application, called when a member has joined. */
-  readonly joined?: (group: Group, lane: string) => void
+  readonly onJoined?: (group: Group, lane: string) => void
   /** Lets a script tamper with a member's ports. */
   readonly ports?: (ports: Ports, lane: string) => Ports
   readonly dissector?: Dissector
@@ -64,12 +64,12 @@ export class Scene {
     this.sim = new Simulation({ seed: options.seed, latencyMs: LATENCY_MS })
     const tap = new PacketTap(options.dissector ?? new GroupDissector(), (LATENCY_MS[0] + LATENCY_MS[1]) / 2, {
       timeOf: (simMs = this.sim.nowMs) => this.#timeOf(simMs),
-      sent: (mark, packet) => {
+      onSent: (mark, packet) => {
         this.#keep(mark)
         if (isInformative(packet)) this.learn(mark.lane, known => known.read(packet, mark.lane, mark.atMs))
       },
       loses: (mark, to) => this.loses(mark, to),
-      arrives: (mark, packet, to, simMs) => this.#expect(mark, packet, to, simMs),
+      onArrival: (mark, packet, to, simMs) => this.#expect(mark, packet, to, simMs),
       viewOf: lane => this.#knowledge.get(lane)?.viewKey,
     })
     this.sim.tap(tap)
@@ -99,7 +99,7 @@ export class Scene {
 
   /** Starts a member, and resolves when it has joined. It does not advance simulated time. */
   async start(lane: string): Promise<Group> {
-    const { join, joined, ports: tamper } = this.#options
+    const { join, onJoined, ports: tamper } = this.#options
     this.enter(lane, 'joining')
     // The lane shows that a member waits, so it need not warn.
     const options = { name: lane, waiting: () => {}, ...join?.(lane) }
@@ -112,7 +112,7 @@ export class Scene {
     this.groups.set(lane, group)
     this.enter(lane, 'running')
     this.#listen(group, lane)
-    joined?.(group, lane)
+    onJoined?.(group, lane)
     return group
   }
 

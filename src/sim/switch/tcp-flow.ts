@@ -18,7 +18,7 @@ export interface TcpPath {
   forward(frame: QueuedFrame): void
   /** Draws when the acknowledgement of a frame that leaves the port now reaches the sender. */
   acknowledgedAtMs(): number
-  received(bytes: number): void
+  onReceived(bytes: number): void
 }
 
 /**
@@ -58,7 +58,7 @@ export class TcpFlow {
     while (this.#sent - this.#acknowledged < this.#window) {
       const segment = ++this.#sent
       const leave = (): void => {
-        this.#path.received(SEGMENT_BYTES)
+        this.#path.onReceived(SEGMENT_BYTES)
         this.#world.at(this.#path.acknowledgedAtMs(), new CallbackEvent(() => this.#acknowledge(segment)))
       }
       this.#path.forward({ bytes: FRAME_BYTES, leave })

@@ -135,7 +135,7 @@ test('B28: the last batch of an epoch is synced, in a log that earlier releases 
     raiseVersion: vi.fn(),
   }
   const journal = await ByzantineJournal.open(port as never, first, 'a')
-  journal.start({ progressed() {} } as never)
+  journal.start({ onProgress() {} } as never)
   journal.ledger.position = position
   const batch = lastBatch(successionOf('abcd', 'abce', 'abc'))
   journal.vote({ height: 5, round: 0, change: null, lock: null, batch }, [], () => {})

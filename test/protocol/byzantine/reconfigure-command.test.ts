@@ -48,7 +48,7 @@ async function command(
   const observer = new Observer('g', ports[0], checkOptions('g', { secret }).keyring)
   const operator = new Operator(observer as never, { now: () => world.nowMs, sleep: ms => world.sleep(ms) })
   const note = (wait: number | string) => waits.push(wait)
-  return reconfigure(operator, { approve, timeoutMs: 10_000, waiting: note, postponed: note })
+  return reconfigure(operator, { approve, timeoutMs: 10_000, onWaiting: note, onPostponed: note })
 }
 
 test('two operators and a call replace a key while a member is down', { tags: 'slow' }, async () => {

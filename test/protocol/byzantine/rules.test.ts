@@ -120,7 +120,7 @@ test('B10: the journal releases a vote when it is synced, not when it is written
   const port = { last: 0, checkpoints: [], read: () => [], start: vi.fn(), append: vi.fn(() => 1) }
   const journal = await ByzantineJournal.open(port as never, signing.roster, signing.roster.names[signing.rank])
   const stored = vi.fn()
-  journal.start({ progressed() {}, full() {}, checkpointFailed() {}, failed() {} })
+  journal.start({ onProgress() {}, full() {}, onCheckpointFailed() {}, failed() {} })
   journal.vote(blankRecord(HEIGHT), [], stored)
   const [disk] = port.start.mock.calls[0]
   disk.written(1)

@@ -121,14 +121,14 @@ describe('the floor', () => {
 
   test('does not sink with an outage of the quorum', () => {
     const floor = new MinimumRate(1_000)
-    floor.measured(0, 1_000, 60_000)
-    floor.measured(160_000, 0, 10)
+    floor.onMeasured(0, 1_000, 60_000)
+    floor.onMeasured(160_000, 0, 10)
     expect(bytesOf(floor)).toBeGreaterThan(100_000)
   })
 
   test('keeps no debt of packets above it', () => {
     const floor = new MinimumRate(1_000)
-    floor.measured(160_000, 0, 10)
+    floor.onMeasured(160_000, 0, 10)
     floor.beginTurn(true, 1, 0)
     for (let i = 0; i < 10_000; i++) floor.spend(1_000)
     expect(bytesOf(floor) / 1_000_000).toBeCloseTo(1, 1)
@@ -136,7 +136,7 @@ describe('the floor', () => {
 
   test('is measured again after a term', () => {
     const floor = new MinimumRate(1_000)
-    floor.measured(160_000, 0, 10)
+    floor.onMeasured(160_000, 0, 10)
     const isMeasuringAt = (ms: number): boolean => {
       floor.beginTurn(true, 1, ms)
       return floor.isMeasuring

@@ -13,7 +13,7 @@ async function open(host = simHost()) {
   const port = await host.until(host.open({ isByzantine: true }))
   const [start, save] = [vi.spyOn(port, 'start'), vi.spyOn(port, 'save')]
   const journal = await host.until(ByzantineJournal.open(port, roster, roster.names[3]))
-  journal.start({ progressed() {}, stalled() {}, checkpointSucceeded() {}, checkpointFailed() {} })
+  journal.start({ onProgress() {}, stalled() {}, onCheckpointSucceeded() {}, onCheckpointFailed() {} })
   const checkpointAt = height =>
     openingAt({
       ...journal.ledger.origin,

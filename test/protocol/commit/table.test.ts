@@ -59,7 +59,7 @@ test.each([
 
 test('malformed operations are counted and dropped', () => {
   const [table, malformed] = [halfVoted(), vi.fn()]
-  table.observer = { malformed } as never
+  table.observer = { onMalformed: malformed } as never
   for (const change of [null, [null], [['yes', 'x']], [['decide', 'x', 'maybe']], [['constructor']]])
     TRANSACTIONS_MACHINE.apply(table, change as never, { from: { name: 'b', incarnation: 'b' } } as never)
   expect(malformed).toHaveBeenCalledTimes(5)

@@ -67,7 +67,7 @@ class Bench {
       }),
       isCommitted: (rank, seq) => distance(this.delivery.reader(rank).upTo, seq) >= 0,
       onPlaced: () => {},
-      assembled: () => {},
+      onAssembled: () => {},
     })
     for (; this.#at < MILESTONES; this.#at++) {
       for (const rank of [0, 1]) this.take(rank, (this.#at * MILESTONE) | 0, FIFO, 0, message(''))
@@ -83,7 +83,7 @@ class Bench {
   take(rank: number, seq: number, order: number, flags: number, body: Uint8Array): void {
     const slab = new Slab(packet(rank, seq, order, flags, body), null)
     this.#packets.set(rank * 2 ** 32 + seq, slab)
-    this.delivery.packet(rank, seq, slab, 0)
+    this.delivery.onPacket(rank, seq, slab, 0)
   }
 
   get texts(): string[] {
@@ -117,7 +117,7 @@ describe('after 2^31 packets of one order the first message of another is delive
 })
 
 test('the counts of causal packets continue beyond 2^32', () => {
-  const effects = { isCommitted: () => true, deliver: () => {}, addVector: () => {}, waits: () => {} }
+  const effects = { isCommitted: () => true, deliver: () => {}, addVector: () => {}, onWait: () => {} }
   const causal = new CausalOrder(3, -17, effects)
   const stamp = new CausalStamp(causal, 0)
   const say = () => {
@@ -164,6 +164,8 @@ describe('after 2^31 packets more', () => {
     expect(safe.settled).toEqual([])
     unconfirmed.settle([own(plus(last, 1), true)], 'a')
     expect(safe.settled).toEqual(['sent'])
-    expect(unconfirmed.lost({ lineage: 'x', upTo: plus(last, 1), isKnown: true, isCausalKnown: true })).toEqual([])
+    expect(unconfirmed.onViewLost({ lineage: 'x', upTo: plus(last, 1), isKnown: true, isCausalKnown: true })).toEqual(
+      [],
+    )
   })
 })

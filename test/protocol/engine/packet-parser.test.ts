@@ -72,14 +72,14 @@ function handedOn(
     packetBytes: () => PACKET_BYTES,
     counters,
     isOpen: () => got.filter(({ kind }) => kind === CONTROL).length < closesAfter,
-    otherVersion: () => expect.unreachable(),
-    foreign: () => {},
-    received: (bytes, at) => {
+    onOtherVersion: () => expect.unreachable(),
+    onForeign: () => {},
+    onPacket: (bytes, at) => {
       expect(bytes).toBe(slab.bytes)
       heard.push(at)
       return true
     },
-    data: train => {
+    onData: train => {
       expect(train.slab).toBe(slab)
       trains.push(train.count)
       checked.push(train.offsets[0])
@@ -92,9 +92,9 @@ function handedOn(
       expect(train.longest).toBe(PACKET_BYTES)
       got.push(...offsets.map(at => ({ kind: DATA, at })))
     },
-    control: (_bytes, at) => checked.push(at) && got.push({ kind: CONTROL, at }),
+    onControl: (_bytes, at) => checked.push(at) && got.push({ kind: CONTROL, at }),
     hostDelay: { packet: 0 },
-    tell: (_slab, at) => checked.push(at) && got.push({ kind: TELL, at }),
+    onTell: (_slab, at) => checked.push(at) && got.push({ kind: TELL, at }),
   }
   new PacketParser(options).take(datagram, slab, FROM)
   return { got, trains, heard, checked, counters, sent }
@@ -161,12 +161,12 @@ test('a datagram is dropped from the first truncated packet on', () => {
     let taken = 0
     const ignore = () => {}
     const options = {
-      received: () => true,
-      control: ignore,
-      tell: ignore,
+      onPacket: () => true,
+      onControl: ignore,
+      onTell: ignore,
       hostDelay: { packet: 0 },
-      otherVersion: ignore,
-      foreign: ignore,
+      onOtherVersion: ignore,
+      onForeign: ignore,
       isOpen: () => true,
     }
     new PacketParser({
@@ -174,7 +174,7 @@ test('a datagram is dropped from the first truncated packet on', () => {
       groupTag: GROUP_TAG,
       packetBytes: () => PACKET_BYTES,
       counters,
-      data: ({ count }) => {
+      onData: ({ count }) => {
         taken += count
       },
     }).take(datagram.subarray(0, PACKET_BYTES + length), slab, FROM)
@@ -195,9 +195,9 @@ test('the packet of a train that requests a report is the one that is timed', ()
     counters: newCounters(),
     hostDelay,
     isOpen: () => true,
-    received: () => true,
-    data: ({ count, flags }) => trains.push([count, flags, hostDelay.packet]),
-    ...{ control: never, tell: never, otherVersion: never, foreign: never },
+    onPacket: () => true,
+    onData: ({ count, flags }) => trains.push([count, flags, hostDelay.packet]),
+    ...{ onControl: never, onTell: never, onOtherVersion: never, onForeign: never },
   }).take(datagram, slab, FROM)
   expect(trains).toEqual([[6, ARRIVAL_REQUEST, 3]])
 })

@@ -65,7 +65,7 @@ export class SentMessages {
   }
 
   #lose(to: string | null, outcome: ViewOutcome): void {
-    for (const { sent, error } of this.#unconfirmedOf(to).lost(outcome)) {
+    for (const { sent, error } of this.#unconfirmedOf(to).onViewLost(outcome)) {
       this.#note({ type: 'lost', id: this.#ids.get(sent)!, code: error.code })
     }
   }

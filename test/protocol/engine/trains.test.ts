@@ -32,7 +32,7 @@ function disturbed(packet: Uint8Array, random: SeededRandom): Uint8Array[] {
 }
 
 function receive({ streams, environment }, datagrams: Uint8Array[][]) {
-  const handlers = { isOpen: () => true, received: () => true, data: train => streams.onData(train, 0) }
+  const handlers = { isOpen: () => true, onPacket: () => true, onData: train => streams.onData(train, 0) }
   const parser = new PacketParser({ ...environment, ...handlers, packetBytes: () => PACKET_BYTES })
   for (const packets of datagrams) {
     const bytes = new Uint8Array(Buffer.concat(packets))

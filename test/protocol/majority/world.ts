@@ -22,11 +22,17 @@ export class MajorityWorld extends SeatedWorld {
   drop(isLost: (datagram: Datagram) => boolean): void {
     const reader = new ControlReader()
     let datagram: Omit<Datagram, 'to'>
-    const sent = (from: string, bytes: Uint8Array) => {
+    const onSent = (from: string, bytes: Uint8Array) => {
       const control = kindOf(bytes, 0) === CONTROL ? reader.read(bytes, 0, { address: from, port: 1 }) : null
       datagram = { from, isData: kindOf(bytes, 0) === DATA, control }
     }
-    this.tap({ sent, withholds: to => isLost({ ...datagram, to }), missed() {}, misdirected() {}, carried() {} })
+    this.tap({
+      onSent,
+      withholds: to => isLost({ ...datagram, to }),
+      onMissed() {},
+      onMisdirected() {},
+      onCarried() {},
+    })
   }
 
   /** Puts the member that far away in each direction. */

@@ -48,7 +48,7 @@ class Member {
       addVector: (rank, seq, sums) => {
         for (const [other, rise] of world.find(rank, seq).rises.entries()) sums[other] += rise
       },
-      waits: () => this.waits++,
+      onWait: () => this.waits++,
       deliver: (rank, seq, isSafe) => this.#deliver(world.find(rank, seq), isSafe),
     })
   }

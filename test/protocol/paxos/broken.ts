@@ -73,8 +73,8 @@ class BoundBy extends Proposer<Value> {
     this.#isBetter = isBetter
   }
 
-  override promised(id: number, accepted: Vote<Value> | null): void {
-    super.promised(id, accepted)
+  override onPromise(id: number, accepted: Vote<Value> | null): void {
+    super.onPromise(id, accepted)
     if (accepted === null || this.proposed !== null) return
     if (this.#vote === null || this.#isBetter(accepted, this.#vote)) this.#vote = accepted
   }
@@ -101,8 +101,8 @@ class Counting extends Proposer<Value> {
     this.#voterIds = voters
   }
 
-  override promised(id: number, accepted: Vote<Value> | null): void {
-    super.promised(id, accepted)
+  override onPromise(id: number, accepted: Vote<Value> | null): void {
+    super.onPromise(id, accepted)
     this.#promises.push(id)
   }
 
@@ -110,8 +110,8 @@ class Counting extends Proposer<Value> {
     return this.#isEnough.promises?.(this.#voterIds, this.#promises) ?? super.isPromised
   }
 
-  override accepted(id: number): void {
-    super.accepted(id)
+  override onAccepted(id: number): void {
+    super.onAccepted(id)
     this.#votes.push(id)
   }
 

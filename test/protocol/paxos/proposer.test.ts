@@ -15,7 +15,7 @@ const voted = <V>(round: number, value: V) => ({ ballot: ballotOf(round, 0), val
 
 function promisedBy(...ids: number[]): Proposer<string> {
   const proposer = new Proposer<string>(OWN, electorateOfVoters(VOTERS))
-  for (const id of ids) proposer.promised(id, null)
+  for (const id of ids) proposer.onPromise(id, null)
   return proposer
 }
 
@@ -25,7 +25,7 @@ describe('prepare', () => {
     expect(proposer.isPromised).toBe(false)
     expect(() => proposer.propose('red')).toThrow('invariant')
     expect(proposer.proposed).toBe(null)
-    proposer.promised(5, null)
+    proposer.onPromise(5, null)
     expect(proposer.isPromised).toBe(true)
     proposer.propose('red')
     expect(proposer.proposed).toBe('red')
@@ -37,7 +37,7 @@ describe('prepare', () => {
 
   test('promises and votes of a process that is not a voter do not count', () => {
     const proposer = promisedBy(7, 9)
-    proposer.promised(STRANGER, voted(3, 'blue'))
+    proposer.onPromise(STRANGER, voted(3, 'blue'))
     expect(proposer.isPromised).toBe(false)
     expect(proposer.bound).toBe(null)
   })
@@ -45,7 +45,7 @@ describe('prepare', () => {
   test('if the number of voters is even, half of them are enough if the most senior one is among them', () => {
     const promisedOf = (...ids: number[]) => {
       const proposer = new Proposer<string>(OWN, electorateOfVoters([7, 2]))
-      for (const id of ids) proposer.promised(id, null)
+      for (const id of ids) proposer.onPromise(id, null)
       return proposer.isPromised
     }
     expect(promisedOf(7)).toBe(true)
@@ -71,7 +71,7 @@ describe('the value', () => {
     ] as const
     for (let first = 0; first < told.length; first++) {
       const proposer = new Proposer<string>(OWN, electorateOfVoters(VOTERS))
-      for (const [id, vote] of [...told.slice(first), ...told.slice(0, first)]) proposer.promised(id, vote)
+      for (const [id, vote] of [...told.slice(first), ...told.slice(0, first)]) proposer.onPromise(id, vote)
       expect(proposer.bound).toBe('blue')
       expect(() => proposer.propose('red')).toThrow('invariant')
       expect(() => proposer.propose('green')).toThrow('invariant')
@@ -82,16 +82,16 @@ describe('the value', () => {
 
   test('P2c, b: must be that of a single vote among the quorum, even if that vote cannot have decided', () => {
     const proposer = promisedBy(7, 9)
-    proposer.promised(5, voted(1, 'red'))
+    proposer.onPromise(5, voted(1, 'red'))
     expect(proposer.bound).toBe('red')
   })
 
   test('of one ballot that was decoded twice is the first object', () => {
     const [one, other] = [{ colour: 'red' }, { colour: 'red' }]
     const proposer = new Proposer<{ colour: string }>(OWN, electorateOfVoters(VOTERS))
-    proposer.promised(7, voted(3, one))
-    proposer.promised(2, voted(3, other))
-    proposer.promised(9, null)
+    proposer.onPromise(7, voted(3, one))
+    proposer.onPromise(2, voted(3, other))
+    proposer.onPromise(9, null)
     expect(proposer.bound).toBe(one)
     expect(() => proposer.propose(other)).toThrow('invariant')
     proposer.propose(one)
@@ -100,7 +100,7 @@ describe('the value', () => {
   test('in five ballots like those of "The Part-Time Parliament", 2.1, is that of the latest earlier vote', () => {
     const boundOf = (round: number, told: [number, ReturnType<typeof voted<string>> | null][]) => {
       const proposer = new Proposer<string>(ballotOf(round, 0), electorateOfVoters(VOTERS))
-      for (const [id, vote] of told) proposer.promised(id, vote)
+      for (const [id, vote] of told) proposer.onPromise(id, vote)
       expect(proposer.isPromised).toBe(true)
       return proposer.bound
     }
@@ -149,8 +149,8 @@ describe('the value', () => {
     proposer.propose('red')
     // Voter 2 may have voted in a ballot that the quorum has ended. Voter 4 may have voted in this very ballot before
     // the second request.
-    proposer.promised(2, voted(4, 'blue'))
-    proposer.promised(4, { ballot: OWN, value: 'red, decoded anew' })
+    proposer.onPromise(2, voted(4, 'blue'))
+    proposer.onPromise(4, { ballot: OWN, value: 'red, decoded anew' })
     expect(proposer.bound).toBe(null)
     proposer.propose('red')
     expect(proposer.proposed).toBe('red')
@@ -161,13 +161,13 @@ describe('accept', () => {
   test('the value is chosen once a quorum has accepted it, and stays chosen', () => {
     const proposer = promisedBy(7, 9, 5)
     proposer.propose('red')
-    proposer.accepted(7)
-    proposer.accepted(9)
+    proposer.onAccepted(7)
+    proposer.onAccepted(9)
     expect(proposer.isChosen).toBe(false)
-    proposer.accepted(5)
+    proposer.onAccepted(5)
     expect(proposer.isChosen).toBe(true)
-    proposer.accepted(2)
-    proposer.promised(4, null)
+    proposer.onAccepted(2)
+    proposer.onPromise(4, null)
     expect(proposer.isChosen).toBe(true)
     expect(proposer.proposed).toBe('red')
   })
@@ -175,16 +175,16 @@ describe('accept', () => {
   test('the voters that accept can be others than those that promised', () => {
     const proposer = promisedBy(7, 9, 5)
     proposer.propose('red')
-    for (const id of [5, 2, 4]) proposer.accepted(id)
+    for (const id of [5, 2, 4]) proposer.onAccepted(id)
     expect(proposer.isChosen).toBe(true)
   })
 
   test('a vote counts once, only from a voter, and not before there is a proposal', () => {
     const proposer = promisedBy(7, 9, 5)
-    for (const id of [7, 2, 9, 4, 5]) proposer.accepted(id)
+    for (const id of [7, 2, 9, 4, 5]) proposer.onAccepted(id)
     proposer.propose('red')
     expect(proposer.isChosen).toBe(false)
-    for (const id of [7, 9, STRANGER, 9, 7]) proposer.accepted(id)
+    for (const id of [7, 9, STRANGER, 9, 7]) proposer.onAccepted(id)
     expect(proposer.isChosen).toBe(false)
   })
 
@@ -197,7 +197,7 @@ describe('accept', () => {
 
 test('without voters no ballot is promised and no value chosen', () => {
   const proposer = new Proposer<string>(OWN, electorateOfVoters([]))
-  proposer.promised(7, null)
+  proposer.onPromise(7, null)
   expect(proposer.isPromised).toBe(false)
   expect(proposer.isChosen).toBe(false)
 })

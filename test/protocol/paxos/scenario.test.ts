@@ -20,7 +20,7 @@ class Parliament {
     const proposer = new Proposer<string>(ballotOf(round, 0), electorateOfVoters(this.#voters))
     for (const id of ids) {
       const acceptor = this.#acceptors.get(id)!
-      if (acceptor.prepare(proposer.ballot)) proposer.promised(id, acceptor.accepted)
+      if (acceptor.prepare(proposer.ballot)) proposer.onPromise(id, acceptor.accepted)
     }
     return proposer
   }
@@ -29,7 +29,7 @@ class Parliament {
   propose(proposer: Proposer<string>, value: string, ...ids: number[]): void {
     proposer.propose(proposer.bound ?? value)
     for (const id of ids)
-      if (this.#acceptors.get(id)!.accept(proposer.ballot, proposer.proposed!)) proposer.accepted(id)
+      if (this.#acceptors.get(id)!.accept(proposer.ballot, proposer.proposed!)) proposer.onAccepted(id)
   }
 }
 

@@ -202,12 +202,12 @@ export class Synod {
     const { current } = message.to
     if (current === null || current.ballot !== message.ballot) return
     if (message.kind === 'accepted') {
-      current.accepted(message.from)
+      current.onAccepted(message.from)
       if (current.isChosen) this.judge.told(current.proposed!)
       return
     }
     const { accepted } = message
-    current.promised(message.from, accepted && { ballot: accepted.ballot, value: { ...accepted.value } })
+    current.onPromise(message.from, accepted && { ballot: accepted.ballot, value: { ...accepted.value } })
     if (isPrompt && current.isPromised && current.proposed === null) this.#tell(message.to)
   }
 

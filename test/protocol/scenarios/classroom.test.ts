@@ -25,11 +25,11 @@ async function room(size: number, network: Partial<SimulationOptions> = {}, opti
   await sim.run(1_000)
   const sent: { name: string; bytes: number }[] = []
   sim.tap({
-    sent: (_, train) => sent.push(...packetsOf(train).map(({ name, bytes }) => ({ name, bytes: bytes.length }))),
+    onSent: (_, train) => sent.push(...packetsOf(train).map(({ name, bytes }) => ({ name, bytes: bytes.length }))),
     withholds: () => false,
-    missed() {},
-    misdirected() {},
-    carried() {},
+    onMissed() {},
+    onMisdirected() {},
+    onCarried() {},
   })
   return {
     sim,

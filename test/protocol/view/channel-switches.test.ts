@@ -67,7 +67,7 @@ function read(packets: readonly Uint8Array[], { readsSwitches = true, slabBytes 
   const reader: StreamReader = new StreamReader(
     { rank: 0, firstSeq: FIRST_SEQ, capacity: CAPACITY, messageBytesMax: 100_000, assembly, readsSwitches },
     {
-      delivered: ({ bytes }, offset, end, count, _rank, seq) => {
+      onDelivered: ({ bytes }, offset, end, count, _rank, seq) => {
         reader.onDelivered(seq)
         for (let i = 0; i < count; i++) {
           const length = readU32(bytes, offset)

@@ -93,7 +93,7 @@ function read(packets: readonly Uint8Array[]) {
   const runs: [number, number][] = []
   let of = 0
   const sink = {
-    delivered: ({ bytes }: Slab, offset: number, end: number) => {
+    onDelivered: ({ bytes }: Slab, offset: number, end: number) => {
       for (let at = offset; at < end; ) {
         const length = readU32(bytes, at)
         const text = Buffer.from(bytes.subarray(at + PREFIX_BYTES, at + PREFIX_BYTES + length)).toString('latin1')

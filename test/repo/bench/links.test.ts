@@ -15,7 +15,7 @@ const brief = (name: string): LinkScenario => ({ ...scenario(name), warmUpMs: 20
 test('the meter counts within its period, and small messages that have not arrived with their age', () => {
   const meter = new Meter(1_000, { warmUpMs: 100, measureMs: 1_000 })
   for (const nowMs of [1_099, 1_100, 2_099, 2_100]) meter.bulk(10, nowMs)
-  for (let ms = 1_000; ms < 2_100; ms += 10) meter.small(smallMessage('other', ms), ms + 3)
+  for (let ms = 1_000; ms < 2_100; ms += 10) meter.onSmallMessage(smallMessage('other', ms), ms + 3)
   expect(meter.read(['sender', 'other'])).toEqual({ bytes: 20, p99Ms: { sender: 1_070, other: 3 } })
 })
 
@@ -23,9 +23,9 @@ test('the meter of a feed times messages from when they were due, and missing on
   const meter = new FeedMeter(1_000, { intervalMs: 10, batchMessages: 2, warmUpMs: 100, measureMs: 1_000 })
   for (let serial = 0; serial < 220; serial++) {
     const dueMs = 1_000 + 10 * Math.floor(serial / 2)
-    meter.arrived('late at first', serial, dueMs + (serial < 20 ? 500 : 3))
-    if (serial !== 120) meter.arrived('one missing', serial, dueMs + 3)
-    meter.arrived('after the end', serial, 9_000)
+    meter.onArrival('late at first', serial, dueMs + (serial < 20 ? 500 : 3))
+    if (serial !== 120) meter.onArrival('one missing', serial, dueMs + 3)
+    meter.onArrival('after the end', serial, 9_000)
   }
   expect(meter.read('late at first')).toEqual({ p99Ms: 3, maxMs: 3 })
   expect(meter.read('one missing')).toEqual({ p99Ms: 3, maxMs: 500 })

@@ -283,8 +283,8 @@ export const byzantineMutants = [
   {
     name: 'byzantine: B34 a member forgets the changes before it has the snapshot',
     file: 'src/services/byzantine/replicas.ts',
-    find: 'this.keeper.compacted(name, replaced)',
-    replace: 'this.keeper.compacted(name, { ...replaced, changes: [] })',
+    find: 'this.keeper.onCompacted(name, replaced)',
+    replace: 'this.keeper.onCompacted(name, { ...replaced, changes: [] })',
     tests: ['test/protocol/byzantine/large-states.test.ts'],
   },
   {

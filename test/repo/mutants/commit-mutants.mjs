@@ -61,7 +61,7 @@ export const commitMutants = [
     name: 'commit: votes before prepare has resolved (T7)',
     file: `${SERVICE}/resource-manager.ts`,
     find: '// T7: the vote follows the handler.',
-    replace: 'this.#listener.voted(id, undefined)',
+    replace: 'this.#listener.onVote(id, undefined)',
     tests: API,
   },
   {
@@ -75,7 +75,7 @@ export const commitMutants = [
     name: 'commit: sends done before the handler has resolved (T9)',
     file: `${SERVICE}/resource-manager.ts`,
     find: '// T9: *done* follows the handler.',
-    replace: 'this.#listener.done(id)',
+    replace: 'this.#listener.onDone(id)',
     tests: FAULTS,
   },
   {
@@ -138,7 +138,7 @@ export const commitMutants = [
     name: 'commit: finishes a transaction with a heuristic outcome (T15)',
     file: `${SERVICE}/resource-manager.ts`,
     find: 'if (cause instanceof HeuristicError) {',
-    replace: 'if (cause instanceof HeuristicError) {\nthis.#listener.done(id)',
+    replace: 'if (cause instanceof HeuristicError) {\nthis.#listener.onDone(id)',
     tests: OUTCOMES,
   },
   {

@@ -71,7 +71,7 @@ export const followerMutants = [
   {
     name: 'followers: does not probe members that fail to promise',
     file: 'src/protocol/membership/agreement/view-agreement.ts',
-    find: 'if (isOverdue) for (const rank of waiting) this.#effects.overdue(rank, nowMs)',
+    find: 'if (isOverdue) for (const rank of waiting) this.#effects.onOverdue(rank, nowMs)',
     replace: '',
     tests,
   },

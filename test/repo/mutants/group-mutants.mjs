@@ -10,8 +10,8 @@ export const groupMutants = [
   {
     name: 'checks the source of the first packet of a datagram only',
     file: 'src/protocol/engine/packet-parser.ts',
-    find: "if (!this.#options.received(bytes, at, from)) return countDrop(counters, 'source')",
-    replace: "if (!this.#options.received(bytes, at, from) && at === begin) return countDrop(counters, 'source')",
+    find: "if (!this.#options.onPacket(bytes, at, from)) return countDrop(counters, 'source')",
+    replace: "if (!this.#options.onPacket(bytes, at, from) && at === begin) return countDrop(counters, 'source')",
     tests: ['test/protocol/hostile/outsider.test.ts'],
   },
   {

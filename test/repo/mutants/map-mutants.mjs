@@ -129,7 +129,7 @@ export const mapMutants = [
   {
     name: 'maps: hides a separation from watchers',
     file: 'src/recipes/map.ts',
-    find: 'this.#watchers.replaced(former, state)',
+    find: 'this.#watchers.onReplaced(former, state)',
     replace: 'void former',
     tests: ['test/recipes/map/calls.test.ts'],
   },

@@ -17,14 +17,14 @@ export class FailedCall extends Error {
  * must keep answering. The thread starts with the first call. If it crashes, the next call starts another one.
  */
 export class SimulatorThread {
-  readonly #failed: (error: Error) => void
+  readonly #onError: (error: Error) => void
   /** The callers that wait for an answer, in the order of their calls. */
   readonly #waiting: ((answer: SimulatorAnswer) => void)[] = []
   #worker: Worker | undefined
 
   /** @param failed  called if a run fails, or the thread crashes */
   constructor(failed: (error: Error) => void) {
-    this.#failed = failed
+    this.#onError = failed
   }
 
   /** Resolves with the result as JSON, or rejects with a `FailedCall`. */
@@ -44,10 +44,10 @@ export class SimulatorThread {
   #start(): Worker {
     return new Worker(distFile('src/cli/demo/web/simulator-worker.js'))
       .on('message', (answer: SimulatorAnswer) => {
-        if (answer.status === 500) this.#failed(new FailedCall(answer))
+        if (answer.status === 500) this.#onError(new FailedCall(answer))
         this.#waiting.shift()!(answer)
       })
-      .on('error', this.#failed)
+      .on('error', this.#onError)
       .on('exit', () => {
         this.#worker = undefined
         for (const resolve of this.#waiting.splice(0)) resolve({ status: 500, body: 'the simulator has stopped' })

@@ -35,10 +35,10 @@ export interface AgreementEffects {
   /** Sends to one member, or to all (null). */
   send(to: number | null, body: ControlBody): void
   /** Reports a member that is slow to answer. It may have failed together with the members that watch it. */
-  overdue(rank: number, nowMs: number): void
+  onOverdue(rank: number, nowMs: number): void
   /** The decision to propose if the members in `staying` continue, and packets up to `cut` count. */
   plan(staying: readonly number[], cut: readonly number[], nowMs: number): ViewDecision
-  decided(decision: ViewDecision, nowMs: number): void
+  onDecided(decision: ViewDecision, nowMs: number): void
   /** Stores a vote, and calls `act` when it is on disk; see `MembershipEffects`. */
   persistVote(promised: Ballot, vote: Vote<AgreedView | null>, act: () => void): void
 }
@@ -235,7 +235,7 @@ export class ViewAgreement {
     own.digests.set(rank, received)
     // Only survivors have proposed so far. Each abandons its ballot with this promise, so nobody will learn of an
     // earlier choice.
-    own.proposer.promised(rank, own.survivors ? null : accepted)
+    own.proposer.onPromise(rank, own.survivors ? null : accepted)
   }
 
   onFill(ballot: Ballot, cut: readonly number[], standIns: StandIns, heard: readonly number[], nowMs: number): void {
@@ -267,7 +267,7 @@ export class ViewAgreement {
     const own = this.#own
     if (own === null || own.proposer.ballot !== ballot) return
     own.heard.add(rank)
-    own.proposer.accepted(rank)
+    own.proposer.onAccepted(rank)
   }
 
   /** Another member has promised a higher ballot. This member's own one has failed, and it waits for the other. */
@@ -375,7 +375,7 @@ export class ViewAgreement {
     }
     if (proposer.isChosen) {
       this.chosen = proposer.proposed
-      this.#effects.decided(this.chosen!, nowMs)
+      this.#effects.onDecided(this.chosen!, nowMs)
     }
   }
 
@@ -427,7 +427,7 @@ export class ViewAgreement {
     // Multicast may not reach a member that unicast would reach.
     const isOverdue = own.timer.intervalMs > 4 * RESEND_MS_MIN
     const waiting = isForVoters || isOverdue ? this.waiting(excluded) : []
-    if (isOverdue) for (const rank of waiting) this.#effects.overdue(rank, nowMs)
+    if (isOverdue) for (const rank of waiting) this.#effects.onOverdue(rank, nowMs)
     for (const rank of isForVoters ? waiting : waiting.slice(0, UNICASTS_MAX)) this.#effects.send(rank, body)
   }
 }

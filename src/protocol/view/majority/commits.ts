@@ -72,10 +72,10 @@ export class Commits {
 
   /** Returns false if the frame is malformed. */
   onAck(rank: number, { origins, received, asks }: tutti.Ack.$Properties): boolean {
-    const { topology, contacts, exists } = this.#options
+    const { topology, contacts, onAnnounced } = this.#options
     if (origins!.length !== received!.length || origins!.some(origin => origin >= topology.size)) return false
     for (let i = 0; i < origins!.length; i++) {
-      exists(origins![i], serial(received![i]), rank)
+      onAnnounced(origins![i], serial(received![i]), rank)
       this.onHeld(rank, origins![i], serial(received![i]))
     }
     if (asks) this.#send(contacts.endpoints[rank], [...new Set([...origins!, ...this.#unstable()])])

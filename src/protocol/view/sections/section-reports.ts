@@ -172,8 +172,8 @@ export class SectionReports implements Feedback {
   }
 
   #onAnnounce(origin: number, { last, stable, sections, waiting }: tutti.Announce.$Properties): void {
-    const { topology, rank, exists } = this.#options
-    exists(origin, serial(last ?? 0), origin)
+    const { topology, rank, onAnnounced } = this.#options
+    onAnnounced(origin, serial(last ?? 0), origin)
     if (stable != null) this.#unstable.onStable(origin, serial(stable))
     if (waiting?.includes(rank)) this.#dueDirectly.add(origin)
     if (!sections?.includes(topology.sectionOf(rank))) return

@@ -46,13 +46,13 @@ export class UnstableStreams {
    * member's own stream.
    */
   merge(source: number, origins: readonly number[], received: readonly number[], stable: readonly number[]): boolean {
-    const { rank, topology, stability, exists } = this.#options
+    const { rank, topology, stability, onAnnounced } = this.#options
     let isOwnOutdated = false
     for (const [i, origin] of origins.entries()) {
       const isOutdated = distance(stability.of(origin), serial(stable[i])) > 0
       if (origin === rank) isOwnOutdated = isOutdated
       else {
-        exists(origin, serial(received[i]), source)
+        onAnnounced(origin, serial(received[i]), source)
         this.onStable(origin, serial(stable[i]))
       }
       // The core answers with its next heartbeat.

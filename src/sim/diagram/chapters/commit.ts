@@ -47,7 +47,7 @@ async function perform(seed: number, protocol: Protocol, precommits = false): Pr
         { label: 'Outcome', value: [...outcomes].join(' and ') || '–' },
       ]
     },
-    joined: (group, lane) => {
+    onJoined: (group, lane) => {
       group.on('blocked', reason => {
         if (reason === 'commit' && scene.lanes.get(lane) === 'holding') scene.enter(lane, 'blocked')
       })

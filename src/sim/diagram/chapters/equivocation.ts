@@ -55,7 +55,7 @@ async function perform(seed: number): Promise<Scene> {
       networks.set(lane, ports.network)
       return ports
     },
-    joined: (group, lane) => {
+    onJoined: (group, lane) => {
       group.on('message', () => awaited.delete(`${lane} delivers`))
       group.on('faulty', ({ member }) => {
         if (awaited.delete(`${lane} convicts`)) scene.note(lane, `${member.name} lied`, 'bad')

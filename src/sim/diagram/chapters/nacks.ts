@@ -40,7 +40,7 @@ async function perform(seed: number, waits: boolean): Promise<Scene> {
         { label: 'Suppressed', value: `${suppressed}` },
       ]
     },
-    joined: group => group.on('message', () => delivered++),
+    onJoined: group => group.on('message', () => delivered++),
     // No option turns suppression off. But a member whose random numbers are all zero draws a wait of zero.
     ports: ports => ({ ...ports, random: { next: () => (waits || scene.nowMs < 0 ? ports.random.next() : 0) } }),
   })

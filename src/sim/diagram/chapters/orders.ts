@@ -44,7 +44,7 @@ async function perform(seed: number, order: Order): Promise<Scene> {
       ]
     },
     join: () => ({ order }),
-    joined: (group, lane) =>
+    onJoined: (group, lane) =>
       group.on('message', message => {
         delivered++
         if (message.text() === 'Q') asked.add(lane)

@@ -33,7 +33,7 @@ async function perform(seed: number): Promise<Scene> {
       return [SENDER, WAITER].map(lane => ({ label: `State of ${lane}`, value: shown[lane]?.trim() ?? '–' }))
     },
     join: lane => ({ state: listState(states, scene, lane) }),
-    joined: (group, lane) => group.on('message', message => states.get(lane)!.push(message.text())),
+    onJoined: (group, lane) => group.on('message', message => states.get(lane)!.push(message.text())),
   })
   const { sim, groups, lanes } = scene
   await scene.form(LANES)

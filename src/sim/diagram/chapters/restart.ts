@@ -44,7 +44,7 @@ async function perform(seed: number): Promise<Scene> {
       ]
     },
     join: lane => ({ log: { dir: 'log', sync: 'always' }, state: listState(states, scene, lane) }),
-    joined: (group, lane) => group.on('message', message => states.get(lane)!.push(message.text())),
+    onJoined: (group, lane) => group.on('message', message => states.get(lane)!.push(message.text())),
   })
   const { sim, groups } = scene
   const have = (count: number) => (): boolean => [...groups.keys()].every(lane => states.get(lane)!.length === count)

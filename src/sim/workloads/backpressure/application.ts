@@ -103,8 +103,8 @@ export class Shop implements Application {
     return !joined.failure && !(await operations.run(name, 'open', {}, () => this.#open())).failure
   }
 
-  stopped(how: string): void {
-    if (!this.#process.isLeaving) this.#failed(`its end: ${how}`)
+  onStopped(how: string): void {
+    if (!this.#process.isLeaving) this.#onFailed(`its end: ${how}`)
   }
 
   leave(): Promise<ApiCall> {
@@ -189,16 +189,16 @@ export class Shop implements Application {
 
   #listen(): void {
     const group = this.#group
-    group.on('error', error => this.#failed(error))
-    group.on('lost', () => this.#failed('lost messages'))
-    group.signal.addEventListener('abort', () => this.#process.isLeaving || this.#failed('its exclusion'))
+    group.on('error', error => this.#onFailed(error))
+    group.on('lost', () => this.#onFailed('lost messages'))
+    group.signal.addEventListener('abort', () => this.#process.isLeaving || this.#onFailed('its exclusion'))
     group.on('request', request => request.reply('30 cents'))
     group.channel(CALLS).on('message', () => {})
     for (const stream of STREAMS) {
       const reader = this.#stage.plan.readers.find(reader => reader.name === this.name && reader.stream === stream)
       const emitter: EventEmitter = this.#messenger(stream)
       if (reader === undefined) for (const type of ['message', 'told']) emitter.on(type, event => this.#read(event))
-      else this.#iterate(reader).catch(error => this.#failed(error))
+      else this.#iterate(reader).catch(error => this.#onFailed(error))
     }
   }
 
@@ -261,7 +261,7 @@ export class Shop implements Application {
     return stream === 'group' ? this.#group : this.#group.channel(stream)
   }
 
-  #failed(error: unknown): void {
+  #onFailed(error: unknown): void {
     this.#stage.history.errors.push({ member: this.name, ...failureOf(error) })
   }
 }

@@ -42,12 +42,12 @@ export class AuditedLife implements HonestLife {
     return this.#open.size
   }
 
-  joined(group: Group): void {
+  onJoined(group: Group): void {
     this.#joined = group
     group.on('faulty', ({ member }) => this.accused.push(member.name))
   }
 
-  transmitted(bytes: Uint8Array): void {
+  onTransmitted(bytes: Uint8Array): void {
     const frame = kindOf(bytes, 0) === CONTROL ? this.#reader.read(bytes, 0) : null
     if (frame?.proposal || frame?.vote || frame?.change) this.frames.push(frame)
     const status = frame?.status && STATUS.decode(frame.status.status)

@@ -103,11 +103,11 @@ export class ChainHost implements Application {
       },
     }
     const joining = this.#isLiar ? process.joinThrough(options, this.#lie) : process.join(options)
-    this.#track(joining.then(group => this.#joined(group)))
+    this.#track(joining.then(group => this.#onJoined(group)))
     return this
   }
 
-  stopped(): void {
+  onStopped(): void {
     this.group = this.replica = undefined
     this.#isOpening = false
     this.chain = ''
@@ -142,7 +142,7 @@ export class ChainHost implements Application {
     return this.liar
   }
 
-  #joined(group: Group): void {
+  #onJoined(group: Group): void {
     this.group = group
     this.#hasJoined = true
     group.on('error', error => this.#note(error))

@@ -170,7 +170,7 @@ class CallsRun {
       for (const call of calls) if (isOpen(call) && !process.isLeaving) call.outcome = 'crashed'
     }
     const application = { process, state: 0, calls, stopped }
-    this.#join(application).catch(error => this.#cluster.timeline.failed(process.host, error))
+    this.#join(application).catch(error => this.#cluster.timeline.onFailed(process.host, error))
     return application
   }
 
@@ -197,7 +197,7 @@ class CallsRun {
     group.on('message', message => {
       application.state = (application.state * 31 + Number(message.text())) % 1_000_003
     })
-    group.on('error', error => application.process.isRunning && this.#cluster.timeline.failed(name, error))
+    group.on('error', error => application.process.isRunning && this.#cluster.timeline.onFailed(name, error))
     group.on('excluded', () => this.#cluster.timeline.count(name, 'exclusions'))
     group.on('merged', (_, won) => won || this.#cluster.timeline.count(name, 'lost merges'))
     group.on('dissent', ({ from }) => this.#cluster.timeline.count(name, 'outvoted answers', from.name))
@@ -225,7 +225,7 @@ class CallsRun {
     })
     answering.then(
       () => this.#registrations.push({ replica: idOf(group.self), lineage: group.view.lineage, life: group.signal }),
-      (error: TuttiError) => error.code === 'ERR_TUTTI_LEFT' || this.#cluster.timeline.failed(group.self.name, error),
+      (error: TuttiError) => error.code === 'ERR_TUTTI_LEFT' || this.#cluster.timeline.onFailed(group.self.name, error),
     )
   }
 

@@ -51,7 +51,7 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
         process.kill({}, `could not join: ${error.message}`)
       })
       // A member that lacks lifetimes cannot open a map that has had them.
-      if (group !== undefined) await this.#joined(group, !(isVisitor && lacks.lacksEntries))
+      if (group !== undefined) await this.#onJoined(group, !(isVisitor && lacks.lacksEntries))
     })
   }
 
@@ -148,8 +148,8 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
     return Object.fromEntries(this.#map ?? [])
   }
 
-  async #joined(group: Group, opens: boolean): Promise<void> {
-    group.on('error', error => this.failed(error))
+  async #onJoined(group: Group, opens: boolean): Promise<void> {
+    group.on('error', error => this.onFailed(error))
     group.on('view', async ({ members }, { stayed }) => {
       const view = viewOf(group, members)
       this.#heardAs = view.self

@@ -20,7 +20,7 @@ export class LedgerUser extends RecordingApplication<MachinesObservation, Machin
 
   constructor(process: HostProcess, stage: MachinesStage) {
     super(process, stage)
-    void this.track(this.#open().catch(error => isRefusalOfLeaver(error, process) || this.failed(error)))
+    void this.track(this.#open().catch(error => isRefusalOfLeaver(error, process) || this.onFailed(error)))
   }
 
   get isReady(): boolean {
@@ -44,7 +44,7 @@ export class LedgerUser extends RecordingApplication<MachinesObservation, Machin
 
   async #open(): Promise<void> {
     const group = await this.process.join(this.stage.options)
-    group.on('error', error => this.failed(error))
+    group.on('error', error => this.onFailed(error))
     group.on('view', ({ id, members }) =>
       this.note({ type: 'note', text: `view ${id}: ${members.map(each => each.name)}` }),
     )

@@ -53,7 +53,7 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
     this.#dir = dir
     const lacksRecovery = process.lacks('recovery')
     this.note({ type: 'start', host, name: this.name, role, disk: dir && `${host}/${dir}`, isOld, lacksRecovery })
-    subscribe(VIEWS, this.#installed)
+    subscribe(VIEWS, this.#onInstalled)
     void this.#run()
   }
 
@@ -112,9 +112,9 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
     if (this.process.isActive) void this.#call('leave', () => this.process.leave())
   }
 
-  override stopped(how: string): void {
-    unsubscribe(VIEWS, this.#installed)
-    super.stopped(how)
+  override onStopped(how: string): void {
+    unsubscribe(VIEWS, this.#onInstalled)
+    super.onStopped(how)
   }
 
   async #run(): Promise<void> {
@@ -162,7 +162,7 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
   }
 
   /** The diagnostics channel also has the views before `join` resolves. */
-  readonly #installed = (message: unknown): void => {
+  readonly #onInstalled = (message: unknown): void => {
     const { group, view } = message as { group: Group; view: View }
     if (group.self.endpoint !== this.#network?.endpoint) return
     const names = (isVoter: boolean) => view.members.filter(({ voter }) => voter === isVoter).map(({ name }) => name)
@@ -176,7 +176,7 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
     group.on('blocked', (reason, names) =>
       this.note({ type: 'note', text: `is blocked (${[reason, ...names].join(' ')})` }),
     )
-    group.on('error', error => this.failed(error))
+    group.on('error', error => this.onFailed(error))
   }
 
   async #open(): Promise<void> {

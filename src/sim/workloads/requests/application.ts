@@ -51,18 +51,18 @@ export class RequestsApplication implements Application {
   constructor(process: HostProcess, stage: RequestsStage, options: JoinOptions) {
     this.process = process
     this.#stage = stage
-    this.#join(options).catch(error => stage.timeline.failed(process.host, error))
+    this.#join(options).catch(error => stage.timeline.onFailed(process.host, error))
   }
 
   get unfinished(): string | undefined {
     return this.#pending.size === 0 ? undefined : `waits for ${this.#pending.size} requests`
   }
 
-  paused(ms: number): void {
+  onPaused(ms: number): void {
     this.#pausedMs += ms
   }
 
-  stopped(): void {
+  onStopped(): void {
     if (!this.process.isLeaving) for (const record of this.#pending) record.outcome ??= 'crashed'
   }
 
@@ -83,7 +83,7 @@ export class RequestsApplication implements Application {
     const group = await process.join(options)
     group.on('message', () => {})
     group.on('reset', () => {})
-    group.on('error', error => process.isRunning && timeline.failed(process.host, error))
+    group.on('error', error => process.isRunning && timeline.onFailed(process.host, error))
     group.on('excluded', () => timeline.count(process.host, 'exclusions'))
     group.on('merged', (_, won) => won || timeline.count(process.host, 'lost merges'))
     if (process.lacks('requests') || !process.isRunning || process.isLeaving) return

@@ -38,10 +38,10 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
     super(process, stage)
     this.note({ type: 'start', lacksPresence: process.lacks('presence'), meta })
     process.join({ ...stage.options, meta }).then(
-      group => this.#joined(group, isWorker),
+      group => this.#onJoined(group, isWorker),
       (error: TuttiError) => {
         // A group cannot have both metadata and a member that lacks it.
-        if (!(stage.isMixed && error.code === 'ERR_TUTTI_VERSION')) this.failed(error)
+        if (!(stage.isMixed && error.code === 'ERR_TUTTI_VERSION')) this.onFailed(error)
         process.kill({}, `could not join: ${error.message}`)
       },
     )
@@ -63,7 +63,7 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
       typeof list === 'number'
         ? shards(group, 'jobs', list, work, { signal })
         : shards(group, 'jobs', list, work, { signal })
-    const ended = call.catch(error => this.failed(error))
+    const ended = call.catch(error => this.onFailed(error))
     onAbort(signal, () => this.track(ended))
   }
 
@@ -92,7 +92,7 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
     }
     const result = ifAvailable ? release.lock(group!, LOCK, hold, { ifAvailable }) : release.lock(group!, LOCK, hold)
     const failed = (error: TuttiError) => {
-      if (!isRefusalOfLeaver(error, this.process)) this.failed(error)
+      if (!isRefusalOfLeaver(error, this.process)) this.onFailed(error)
       return 'failed' as const
     }
     void this.track(result.catch(failed).then(outcome => this.note({ type: 'return', call, outcome })))
@@ -101,17 +101,17 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
   leave(): void {
     if (!this.process.isActive) return
     this.note({ type: 'leave' })
-    this.process.leave().catch((error: TuttiError) => error.code === 'ERR_TUTTI_LEAVE_TIMEOUT' || this.failed(error))
+    this.process.leave().catch((error: TuttiError) => error.code === 'ERR_TUTTI_LEAVE_TIMEOUT' || this.onFailed(error))
   }
 
-  #joined(group: Group, isWorker: boolean): void {
-    if (!this.process.lacks('presence')) group.on('view', (view, change) => this.#view(group, view, change))
+  #onJoined(group: Group, isWorker: boolean): void {
+    if (!this.process.lacks('presence')) group.on('view', (view, change) => this.#onView(group, view, change))
     group.on('excluded', () => {
       this.#wasExcluded = true
     })
     group.on('message', () => {})
     group.on('reset', () => {})
-    group.on('error', error => this.failed(error))
+    group.on('error', error => this.onFailed(error))
     this.#watchLife(group)
     if (isWorker) this.startWork()
   }
@@ -124,7 +124,7 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
     })
   }
 
-  #view(group: Group, { lineage, id, members }: View, { departures, stayed }: ViewChange): void {
+  #onView(group: Group, { lineage, id, members }: View, { departures, stayed }: ViewChange): void {
     this.note({
       type: 'view',
       lineage,
@@ -155,7 +155,7 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
     try {
       this.process.group!.offer(shard)
     } catch (error) {
-      this.failed(error as TuttiError)
+      this.onFailed(error as TuttiError)
     }
   }
 

@@ -49,7 +49,7 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
     this.host = host
     const role = host.isWitness ? 'witness' : process.isOld ? 'old release' : 'member'
     this.note({ type: 'start', role, servers: process.servers })
-    this.#call('join', {}, async () => this.#joined(await process.join(this.#options())))
+    this.#call('join', {}, async () => this.#onJoined(await process.join(this.#options())))
   }
 
   has(state: StateName): boolean {
@@ -163,13 +163,13 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
     }
   }
 
-  #joined(group: Group): void {
-    group.on('view', view => this.#view(view))
+  #onJoined(group: Group): void {
+    group.on('view', view => this.#onView(view))
     group.on('message', () => {})
     group.on('reset', () => this.note({ type: 'note', text: 'reset' }))
     group.on('excluded', (_, reason) => this.note({ type: 'note', text: `is excluded: ${reason}` }))
     group.on('quorum', has => this.note({ type: 'note', text: has ? 'has a quorum' : 'has no quorum' }))
-    group.on('error', error => this.failed(error))
+    group.on('error', error => this.onFailed(error))
     for (const state of this.host.opens) this.open(state)
     // An older member keeps the keys of runOnce only after its own first call.
     if (this.stage.plan.isMixed) this.runOnce('start')
@@ -179,10 +179,10 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
       await this.#hold('leader', lease)
       this.isLeader = false
     }
-    this.process.release.leader(group, 'leader', lead).catch(error => this.failed(error))
+    this.process.release.leader(group, 'leader', lead).catch(error => this.onFailed(error))
   }
 
-  #view({ lineage, id, members }: View): void {
+  #onView({ lineage, id, members }: View): void {
     this.viewAtMs = this.stage.sim.nowMs
     const names = (votes: boolean) => members.filter(({ voter }) => voter === votes).map(({ name }) => name)
     this.note({ type: 'view', lineage, id, voters: names(true), others: names(false) })
@@ -207,7 +207,7 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
   }
 
   /** Holds a lease until it aborts, or until the work is done. */
-  walledOff(id: number, isInside: boolean): void {
+  onWalledOff(id: number, isInside: boolean): void {
     this.note({ type: 'firewall', id, isInside })
   }
 

@@ -60,14 +60,14 @@ export class Streamer implements Application {
     this.process = process
     this.#stage = stage
     this.listensOn = process.lacks('streams') ? [] : ['', CHANNEL].filter(() => stage.random.chance(0.85))
-    this.#join(options).catch(error => stage.timeline.failed(process.host, error))
+    this.#join(options).catch(error => stage.timeline.onFailed(process.host, error))
   }
 
   get unfinished(): string | undefined {
     return this.#open.size === 0 ? undefined : `has ${this.#open.size} open streams`
   }
 
-  stopped(): void {
+  onStopped(): void {
     if (!this.process.isLeaving) for (const each of this.#open) each.outcome ??= 'crashed'
   }
 
@@ -87,7 +87,7 @@ export class Streamer implements Application {
     group.on('rejoining', incarnation => this.lives.add(incarnation))
     group.on('message', () => {})
     group.on('reset', () => {})
-    group.on('error', error => this.process.isRunning && this.#stage.timeline.failed(host, error))
+    group.on('error', error => this.process.isRunning && this.#stage.timeline.onFailed(host, error))
     group.on('excluded', () => this.#stage.timeline.count(host, 'exclusions'))
     group.on('merged', (_, won) => won || this.#stage.timeline.count(host, 'lost merges'))
     for (const channel of this.listensOn)

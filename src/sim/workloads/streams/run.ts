@@ -61,8 +61,8 @@ class StreamsRun implements StreamsStage {
   }
 
   play(): Promise<Verdict> {
-    subscribe('tutti:view', this.#installed)
-    const steps = this.#schedule().finally(() => unsubscribe('tutti:view', this.#installed))
+    subscribe('tutti:view', this.#onInstalled)
+    const steps = this.#schedule().finally(() => unsubscribe('tutti:view', this.#onInstalled))
     return this.#cluster.verdict(steps, () => ({ violations: checkStreams(this.streams.map(({ record }) => record)) }))
   }
 
@@ -92,7 +92,7 @@ class StreamsRun implements StreamsStage {
     return () => this.#viewWatchers.delete(look)
   }
 
-  readonly #installed = (message: unknown): void => {
+  readonly #onInstalled = (message: unknown): void => {
     for (const [look, group] of this.#viewWatchers) if (group === (message as { group: Group }).group) look()
   }
 

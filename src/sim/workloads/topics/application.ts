@@ -87,7 +87,7 @@ export class TopicsApplication implements Application {
     process
       .join(options)
       .then(group => this.#open(group))
-      .catch(error => scene.timeline.failed(process.id, error))
+      .catch(error => scene.timeline.onFailed(process.id, error))
   }
 
   get unfinished(): string | undefined {
@@ -97,7 +97,7 @@ export class TopicsApplication implements Application {
     return behind && `has not read all of ${behind.record.pattern}`
   }
 
-  stopped(): void {
+  onStopped(): void {
     for (const call of this.#pending) call.outcome = 'ended'
     // Its messages may have been delivered in part.
     this.record.life++
@@ -158,7 +158,7 @@ export class TopicsApplication implements Application {
       view = message.view
     })
     for (const topic of [...TOPICS, UNSAFE_TOPIC])
-      bus.subscribe<number>(topic, data => this.#received(data, topic, token, view))
+      bus.subscribe<number>(topic, data => this.#onMessage(data, topic, token, view))
     // After a pause, the event for one separation can come when the next has begun already.
     group.channel('bus').prependListener('view', (_, { stayed }) => {
       this.#isSeparated ||= this.#hasOptions && stayed.length === 0
@@ -184,7 +184,7 @@ export class TopicsApplication implements Application {
     group.on('message', () => {})
     group.on('blocked', reason => reason === 'no-quorum' && this.#quorumLosses++)
     group.on('quorum', () => this.#quorumLosses++)
-    group.on('error', error => this.process.isRunning && this.#failedLate(error))
+    group.on('error', error => this.process.isRunning && this.#onLateFailure(error))
     this.#bus = bus
     if (!isPlain && scene.random.chance(0.8)) this.#subscribeAny()
     if (scene.random.chance(0.5)) this.act()
@@ -193,12 +193,12 @@ export class TopicsApplication implements Application {
   /**
    * Handles the failure of a call that has already resolved for lack of a quorum, which the group reports as an event.
    */
-  #failedLate(error: TuttiError): void {
+  #onLateFailure(error: TuttiError): void {
     const isRefusal = error.code === 'ERR_TUTTI_UNSUPPORTED' && namesOneOf(error.message, this.#oldMembers)
-    if (!isRefusal && !isRefusalOfLeaver(error, this.process)) this.#scene.timeline.failed(this.process.id, error)
+    if (!isRefusal && !isRefusalOfLeaver(error, this.process)) this.#scene.timeline.onFailed(this.process.id, error)
   }
 
-  #received(id: number, topic: string, token: Token | undefined, view: number): void {
+  #onMessage(id: number, topic: string, token: Token | undefined, view: number): void {
     const { order, safe } = this.#scene.calls[id]
     this.record.receipts.push({ id, topic, token, view, life: this.record.life, segment: this.#segment })
     if (order === 'total' && safe) this.#token = token
@@ -324,7 +324,7 @@ export class TopicsApplication implements Application {
     this.#scene.timeline.count(this.process.id, 'subscriptions', `${pattern}, ${overflow}, ${highWaterMark}`)
     this.record.subscriptions.push(reader.record)
     this.#readers.add(reader)
-    this.#read(reader, delayMs).catch(error => this.#scene.timeline.failed(this.process.id, error))
+    this.#read(reader, delayMs).catch(error => this.#scene.timeline.onFailed(this.process.id, error))
   }
 
   #unsubscribe(reader: Reader): void {

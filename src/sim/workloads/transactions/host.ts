@@ -102,7 +102,7 @@ export class ResourceHost implements Application {
     this.#session?.process.kill(options)
   }
 
-  stopped(how: string): void {
+  onStopped(how: string): void {
     this.#session = undefined
     this.note({ type: 'note', text: `stops: ${how}` })
     this.note({ type: 'stop' })
