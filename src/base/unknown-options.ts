@@ -1,7 +1,7 @@
 // Handles options that a call does not know. New calls reject them. Calls that ignored them in a release must keep
 // working, so they warn instead. Neither check allocates anything if the options are right.
 import { optionError } from './errors.js'
-import { emitWarning, isFirst } from './input/warnings.js'
+import { claimWarning, emitWarning } from './input/warnings.js'
 
 /** What a message calls an unknown name. */
 type NameKind = 'option' | 'field' | 'command' | 'fault'
@@ -21,13 +21,13 @@ export function warnOfUnknownOptions(
   if (options === undefined || options === null) return
   if (!isOptions(options)) {
     const advice = options instanceof AbortSignal && known.has('signal') ? 'pass { signal }' : listOf(kind, known)
-    if (isFirst(call, '')) warn(`${call} ignores ${kindOf(options)} in place of its options; ${advice}`)
+    if (claimWarning(call, '')) warn(`${call} ignores ${kindOf(options)} in place of its options; ${advice}`)
     return
   }
   for (const key in options) {
     // An instance of a class has fields of its own besides the options that it implements.
     if (known.has(key) || Reflect.get(options, key) === undefined || !isPlain(options)) continue
-    if (isFirst(call, `.${key}`)) warn(`${call} ignores the ${unknownName(kind, key, known)}`)
+    if (claimWarning(call, `.${key}`)) warn(`${call} ignores the ${unknownName(kind, key, known)}`)
   }
 }
 
@@ -38,14 +38,14 @@ export function warnOfMisspeltOptions(call: string, object: object, optional: re
   const absent = optional.filter(name => !(name in object))
   for (const key of Object.keys(object)) {
     const meant = absent.find(name => isSlip(key, name))
-    if (meant !== undefined && isFirst(call, `.${key}`))
+    if (meant !== undefined && claimWarning(call, `.${key}`))
       warn(`${call} ignores the unknown option ${key} (did you mean ${meant}?)`)
   }
 }
 
 /** For a known option that cannot have its effect here. */
 export function warnOfIgnoredOption(call: string, option: string, advice: string): void {
-  if (isFirst(call, `.${option}`)) warn(`${call} ignores the option ${option}: ${advice}`)
+  if (claimWarning(call, `.${option}`)) warn(`${call} ignores the option ${option}: ${advice}`)
 }
 
 /** @throws TuttiError ERR_TUTTI_OPTION unless `options` is undefined or an object with known keys */

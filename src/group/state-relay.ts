@@ -98,7 +98,7 @@ export class StateRelay<State, Change> {
    * @param what  the name of the call, for the error
    * @throws TuttiError if the state cannot be opened, or a member's release would not pass the change to its reader
    */
-  maySend(what: string): boolean {
+  prepareSend(what: string): boolean {
     this.#messaging.context.lifecycle.check(undefined)
     if (hasFeature(this.#replicas.position.view, TOPICS)) return this.#open()
     const { outdated, silent, isOverdue } = this.#messaging.releases.ask(TOPICS, this.#review)

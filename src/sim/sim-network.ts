@@ -290,7 +290,7 @@ export class SimNetwork {
       multicast && this.options.multicast === false ? from.group.size - 1 : 1,
     )
     const isWatched = this.watches.see(from, plain)
-    if (this.#usesSwitch()) return this.#transmitBySwitch(from, to, multicast, sent, packetBytes, isWatched)
+    if (this.#updateSwitching()) return this.#transmitBySwitch(from, to, multicast, sent, packetBytes, isWatched)
     this.wiretap?.onSent(from.process.name, plain, packetBytes)
     this.traffic.wireBytes += length + packets * FRAMING_BYTES
     const leavesMs = Math.max(this.#world.nowMs, from.leftMs)
@@ -310,7 +310,7 @@ export class SimNetwork {
     }
   }
 
-  #usesSwitch(): boolean {
+  #updateSwitching(): boolean {
     const isNeeded = this.options.links !== undefined || this.options.multicast === false
     // The queues drain first, so that no packet overtakes those that wait there.
     this.#isSwitched =

@@ -113,13 +113,13 @@ export class SimWorld {
 
   #release(): boolean {
     let isAnyOver = false
-    for (const wait of this.#waits) isAnyOver = this.#settled(wait) || isAnyOver
+    for (const wait of this.#waits) isAnyOver = this.#pollWait(wait) || isAnyOver
     if (isAnyOver) this.#waits = this.#waits.filter(wait => !wait.isOver)
     return isAnyOver
   }
 
   /** Returns whether the wait has ended: its condition is true or throws, or its time is over. */
-  #settled(wait: Wait): boolean {
+  #pollWait(wait: Wait): boolean {
     try {
       const done = wait.done()
       wait.isOver = done || wait.untilMs <= this.#nowMs

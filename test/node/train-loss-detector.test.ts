@@ -10,7 +10,7 @@ function run(watch: TrainLossDetector, seconds: number, onTrain: () => void) {
       result.whole[second]++
       onTrain()
     }
-    if (watch.tick()) result.reports++
+    if (watch.pollFailure()) result.reports++
   }
   return result
 }

@@ -6,8 +6,8 @@ const WARNINGS_PER_SUBJECT_MAX = 16
 /** For each subject, such as a call, the mistakes that this process has been told about. */
 const warned = new Map<string, Set<string>>()
 
-/** Whether this mistake still needs its warning. Returns true only once. */
-export function isFirst(subject: string, mistake: string): boolean {
+/** Returns true if the caller should warn of this mistake, which happens only once. */
+export function claimWarning(subject: string, mistake: string): boolean {
   const mistakes = warned.get(subject) ?? new Set()
   if (mistakes.has(mistake) || mistakes.size >= WARNINGS_PER_SUBJECT_MAX) return false
   warned.set(subject, mistakes.add(mistake))
@@ -20,5 +20,5 @@ export const emitWarning = (code: string, text: string): void =>
 
 /** Warns that `input` has more than one plausible meaning. `text` says which one applies, and what to write instead. */
 export function warnOfAmbiguity(kind: 'path' | 'address' | 'number' | 'data', input: string, text: string): void {
-  if (isFirst(kind, input)) emitWarning('TUTTI_AMBIGUOUS_INPUT', text)
+  if (claimWarning(kind, input)) emitWarning('TUTTI_AMBIGUOUS_INPUT', text)
 }

@@ -83,7 +83,7 @@ export class TopicPublisher {
 
   /** The fast path for a message that is not safe. Returns undefined if the message has to wait; use `send` then. */
   offer(bytes: Uint8Array, delivery: PublishMode): Promise<void> | undefined {
-    const mayOffer = this.#queue.size === 0 && this.#maySend(bytes, delivery)
+    const mayOffer = this.#queue.size === 0 && this.#prepareSend(bytes, delivery)
     return mayOffer && this.#receiver!.channel.offer(bytes, delivery) ? SENT : undefined
   }
 
@@ -146,7 +146,7 @@ export class TopicPublisher {
     for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
       try {
         if (next.signal?.aborted) throw aborted(next.signal)
-        if (!this.#mayTransmit(next.outgoing)) return
+        if (!this.#prepareTransmit(next.outgoing)) return
         next.sent.resolve(this.#transmit(next.outgoing, next.signal))
       } catch (error) {
         next.sent.reject(error)
@@ -232,7 +232,7 @@ export class TopicPublisher {
   }
 
   #enqueue(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
-    if (this.#queue.size === 0 && this.#mayTransmit(outgoing)) return this.#transmit(outgoing, signal)
+    if (this.#queue.size === 0 && this.#prepareTransmit(outgoing)) return this.#transmit(outgoing, signal)
     const queuedMax = this.#receiver?.channel.messaging.context.options.waitingSendsMax
     if (queuedMax !== undefined && this.#queue.size >= queuedMax) throw tooMany(queuedMax)
     const sent = deferred<unknown>()
@@ -241,8 +241,8 @@ export class TopicPublisher {
     return sent.promise
   }
 
-  #mayTransmit(outgoing: Outgoing): boolean {
-    if (!this.#maySend(outgoing.content, outgoing.delivery)) return false
+  #prepareTransmit(outgoing: Outgoing): boolean {
+    if (!this.#prepareSend(outgoing.content, outgoing.delivery)) return false
     const { channel, retention } = this.#receiver!
     // The channel would confirm a message even if too few servers are left to keep it.
     if (!awaitsQuorum(outgoing) || retention === undefined || retention.hasEnoughVoters) return true
@@ -251,14 +251,14 @@ export class TopicPublisher {
   }
 
   /** @throws if the message can never be sent */
-  #maySend(content: Outgoing['content'], { order }: PublishMode): boolean {
+  #prepareSend(content: Outgoing['content'], { order }: PublishMode): boolean {
     if (this.#joinFailure !== undefined) throw this.#joinFailure.error
     if (this.#receiver === undefined) return false
     const { retention } = this.#receiver
     if (content instanceof Uint8Array) return order !== 'total' || !retention?.isUnsettled
     if (retention === undefined)
       throw new TuttiError('ERR_TUTTI_UNSUPPORTED', 'a Byzantine group does not retain values: keep them in a map')
-    return retention.maySend(content[0] === 'retain' ? 'a retained value' : 'bus.clear')
+    return retention.prepareSend(content[0] === 'retain' ? 'a retained value' : 'bus.clear')
   }
 
   #transmit(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {

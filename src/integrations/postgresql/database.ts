@@ -61,7 +61,7 @@ export class Database<Part> implements PostgresParticipant<Part> {
   async recover(scope: string): Promise<string[]> {
     this.#schema = await inspect(this.#connections)
     const prefix = gidOf({ scope, id: '' })
-    if (await this.#isFirstRun(this.#schema, prefix)) this.#marked = new Set()
+    if (await this.#recordFirstRun(this.#schema, prefix)) this.#marked = new Set()
     const rows = await this.#connections.transaction<{ gid: string }>(
       `SELECT gid FROM pg_prepared_xacts
        WHERE database = current_database() AND starts_with(gid, ${pg.escapeLiteral(prefix)}) ORDER BY prepared`,
@@ -122,7 +122,7 @@ export class Database<Part> implements PostgresParticipant<Part> {
   /**
    * Records that this participant writes markers, in a row that is never pruned. Resolves with true if the row is new.
    */
-  async #isFirstRun({ committed }: Schema, prefix: string): Promise<boolean> {
+  async #recordFirstRun({ committed }: Schema, prefix: string): Promise<boolean> {
     if (committed === undefined) return false
     const rows = await this.#connections.transaction(
       `INSERT INTO ${committed} (gid) VALUES (${pg.escapeLiteral(`since ${prefix}`)}) ON CONFLICT DO NOTHING RETURNING gid`,

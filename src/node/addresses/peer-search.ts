@@ -91,7 +91,7 @@ export class PeerSearch {
     writeU16(envelope, 0, ENVELOPE_MAGIC)
     envelope.set(packet, ENVELOPE_BYTES)
     const first = this.#turn
-    const looksBehind = this.#looksBehind(nowMs)
+    const looksBehind = this.#pollLookBehind(nowMs)
     const isHeard = ({ heardAtMs }: Candidate): boolean => this.isAlone && nowMs - heardAtMs < HEARD_MS
     for (let i = 0; i < this.#ranges.length; i++) {
       const turn = (first + i) % this.#ranges.length
@@ -120,7 +120,7 @@ export class PeerSearch {
     return packets
   }
 
-  #looksBehind(nowMs: number): boolean {
+  #pollLookBehind(nowMs: number): boolean {
     if (!this.isAlone) return false
     this.#behindAtMs ??= nowMs + BEHIND_MS
     if (nowMs < this.#behindAtMs) return false

@@ -107,8 +107,8 @@ export class FaultyNetwork extends NetworkDecorator {
 
   #receive(datagram: Uint8Array, deliver: Deliver): void {
     const { loss, duplicate } = this.#faults
-    const received = packetsOf(datagram).filter(() => !this.#happens(loss))
-    const copies = received.filter(() => this.#happens(duplicate))
+    const received = packetsOf(datagram).filter(() => !this.#drawChance(loss))
+    const copies = received.filter(() => this.#drawChance(duplicate))
     this.#pass(received, deliver)
     this.#pass(copies, deliver)
   }
@@ -120,7 +120,7 @@ export class FaultyNetwork extends NetworkDecorator {
       const delayMs = this.#drawDelayMs()
       const train = trains.get(delayMs)
       // A corrupted packet arrives alone: in a train, a receiver may drop all packets behind a broken header.
-      if (this.#happens(this.#faults.corrupt)) this.#later(delayMs, this.#corrupted(packet), deliver)
+      if (this.#drawChance(this.#faults.corrupt)) this.#later(delayMs, this.#corrupted(packet), deliver)
       else if (train === undefined) trains.set(delayMs, [packet])
       else train.push(packet)
     }
@@ -141,7 +141,7 @@ export class FaultyNetwork extends NetworkDecorator {
   #drawDelayMs(): number {
     const { delayMsMin, delayMsMax, reorder } = this.#faults
     const delayMs = Math.ceil(delayMsMin + this.#draw() * (delayMsMax - delayMsMin))
-    if (!this.#happens(reorder)) return delayMs
+    if (!this.#drawChance(reorder)) return delayMs
     return delayMs + REORDER_MS
   }
 
@@ -152,7 +152,7 @@ export class FaultyNetwork extends NetworkDecorator {
     return copy
   }
 
-  #happens(chance: number): boolean {
+  #drawChance(chance: number): boolean {
     return this.#draw() < chance
   }
 

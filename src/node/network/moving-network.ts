@@ -193,14 +193,14 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
       // Without FFI, a socket also receives from the interfaces on which other sockets of its host listen.
       const isSearching =
         this.#mayChoose && (this.#peerLocation !== 'on other hosts' || this.inner.memberships?.hasOthers)
-      if (isSearching && this.#isElsewhere(bytes, from)) return
+      if (isSearching && this.#planMove(bytes, from)) return
       this.#quietLooks = 0
     }
     this.#handler?.datagram(bytes, from, isMulticast, slab, isLast)
   }
 
-  /** Whether the datagram came from another interface. If so, the port moves there soon. */
-  #isElsewhere(bytes: Uint8Array, { address }: Endpoint): boolean {
+  /** Returns whether the datagram came from another interface. If so, schedules a move to that interface. */
+  #planMove(bytes: Uint8Array, { address }: Endpoint): boolean {
     if (this.#interfaces.size > MEMBERS_MAX) this.#interfaces.clear()
     if (!this.#interfaces.has(address))
       this.#interfaces.set(

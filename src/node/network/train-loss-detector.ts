@@ -39,7 +39,7 @@ export class TrainLossDetector {
   }
 
   /** Called every second. Returns true once if trains keep failing. */
-  tick(): boolean {
+  pollFailure(): boolean {
     this.#packets /= 2
     this.#repeated /= 2
     const trial = this.#trial

@@ -242,7 +242,7 @@ export class UdpNetwork implements NetworkPort {
 
   multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
     checkTrain(length, packetBytes)
-    if (this.#mustSplit(length, packetBytes)) {
+    if (this.#decideSplit(length, packetBytes)) {
       for (let at = 0; at < length; at += packetBytes)
         this.multicast(bytes, offset + at, Math.min(packetBytes, length - at), packetBytes, isData)
       return
@@ -273,13 +273,13 @@ export class UdpNetwork implements NetworkPort {
       const traffic = isSearch(bytes, offset, length) ? 'search' : 'view'
       if (length > packetBytes || !this.#silent.admit(to, traffic, length, nowMs)) return
     }
-    if (to.address === this.endpoint.address || !this.#mustSplit(length, packetBytes))
+    if (to.address === this.endpoint.address || !this.#decideSplit(length, packetBytes))
       return this.#sender.send(bytes, offset, length, packetBytes, to)
     for (let at = 0; at < length; at += packetBytes)
       this.#sender.send(bytes, offset + at, Math.min(packetBytes, length - at), packetBytes, to)
   }
 
-  #mustSplit(length: number, packetBytes: number): boolean {
+  #decideSplit(length: number, packetBytes: number): boolean {
     return length > packetBytes && !this.#trains.admit(Math.ceil(length / packetBytes))
   }
 
@@ -415,7 +415,7 @@ export class UdpNetwork implements NetworkPort {
 
   #check(): void {
     this.#silent.prune(now())
-    if (this.#trains.tick()) this.#warn?.(droppedTrains(this.at))
+    if (this.#trains.pollFailure()) this.#warn?.(droppedTrains(this.at))
     // The count of drops can be read only by FFI.
     if (this.#sending.native) this.#checkOverflow()
     if (this.#size.follow(this.#search && this.#targets)) this.#handler?.resized?.()

@@ -126,7 +126,7 @@ export class VotingAdmission {
    * of this session was decided after that one ended, so later heights are safe. Before there is a quorum to decide
    * such a batch, 2k others vouch that they heard this session while their epoch had decided nothing.
    */
-  mayVote(
+  pollVote(
     hasDecidedClaim: boolean,
     position: CheckpointPosition,
     reachable: readonly ByzantinePeer[],

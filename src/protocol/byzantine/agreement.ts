@@ -110,7 +110,7 @@ export class Agreement {
       multicast: frame => host.send(null, frame),
       store: (record, stored) => this.#store(record, stored),
       compose: isRequired => this.#compose(isRequired),
-      isValid: batch => this.#pool.isValid(batch, this.ledger.position, this.signing),
+      validate: batch => this.#pool.validate(batch, this.ledger.position, this.signing),
       holds: (batch, provider) => host.content.want(batch.claims, provider),
     }
     this.signing = this.#newSigning()
@@ -222,14 +222,14 @@ export class Agreement {
     const { ledger } = this
     const { height, lacksState } = ledger
     const { faultsMax, epoch } = this.#setup.roster
-    const isBehind = !this.isOpen || this.#catchUp.needsCheckpoint(height, reachable, faultsMax, nowMs)
+    const isBehind = !this.isOpen || this.#catchUp.pollCheckpointNeed(height, reachable, faultsMax, nowMs)
     const isNeeded = isBehind || isForced || lacksState
     const heightMin = lacksState && !isBehind ? ledger.oldest - 1 : Math.max(height, epoch.base)
     // Without a history, a member cannot tell whether the earlier checkpoints of a later epoch are those of its roster.
     const signers = height === 1 && this.isOpen ? reachable.filter(({ status }) => !status!.epoch) : reachable
     const offers = isNeeded ? certifiedCheckpoints(signers, heightMin, faultsMax) : []
     const listed = offers.find(({ value }) => value.digest === this.#checkpoint?.value.digest)
-    const offer = listed ?? (isNeeded && this.#isLent(heightMin, nowMs) ? this.#checkpoint : offers.at(0))
+    const offer = listed ?? (isNeeded && this.#continueDownload(heightMin, nowMs) ? this.#checkpoint : offers.at(0))
     const isChanged = offer?.value.digest !== this.#checkpoint?.value.digest
     this.#checkpoint = offer
     if (isChanged) this.#release()
@@ -291,10 +291,10 @@ export class Agreement {
   }
 
   /** A provider keeps the checkpoint that is being downloaded, even once it lists newer ones. */
-  #isLent(heightMin: number, nowMs: number): boolean {
+  #continueDownload(heightMin: number, nowMs: number): boolean {
     const checkpoint = this.#checkpoint?.value
     if (checkpoint === undefined || checkpoint.height < heightMin) return false
-    return this.#host.content.isArriving(checkpoint, nowMs) && this.#catchUp.persistsWith(checkpoint, nowMs)
+    return this.#host.content.isArriving(checkpoint, nowMs) && this.#catchUp.persistWith(checkpoint, nowMs)
   }
 
   #vote(nowMs: number): void {
@@ -305,7 +305,8 @@ export class Agreement {
     // The timeout comes first, or a primary that censors would get this member's vote at every new height.
     for (let round = -1; round !== consensus.round; ) {
       round = consensus.round
-      if (this.#pacemaker.isDue(consensus, sinceMs, this.#host.skips(consensus.primary), nowMs)) consensus.timeOut()
+      if (this.#pacemaker.pollTimeout(consensus, sinceMs, this.#host.skips(consensus.primary), nowMs))
+        consensus.timeOut()
       else consensus.vote()
     }
   }
@@ -332,7 +333,7 @@ export class Agreement {
     const isDue =
       height === 1 ||
       isRequired ||
-      (claims.length > 0 && this.#spacing.admits(claims, this.#host.traffic(), this.#nowMs))
+      (claims.length > 0 && this.#spacing.admit(claims, this.#host.traffic(), this.#nowMs))
     if (!isDue) return null
     return { height, previous: position.digest || digestOf(session), author: rank, claims }
   }

@@ -48,7 +48,7 @@ export class CatchUp {
   }
 
   /** Skipping costs the application messages, so the word of k members is not enough while batches still arrive. */
-  needsCheckpoint(height: number, peers: readonly ByzantinePeer[], faultsMax: number, nowMs: number): boolean {
+  pollCheckpointNeed(height: number, peers: readonly ByzantinePeer[], faultsMax: number, nowMs: number): boolean {
     const dropped = peers.filter(({ status }) => status!.oldest > height).length
     const isBehind = dropped > 0 && peers.filter(peer => peer.height > height).length > faultsMax
     this.#doubtedMs = isBehind ? Math.min(this.#doubtedMs, nowMs) : Number.POSITIVE_INFINITY
@@ -59,7 +59,7 @@ export class CatchUp {
    * Whether to continue with a checkpoint that still arrives, although it is no longer listed. A faulty provider may
    * be slow on purpose, so the time is bounded. The link may be slow instead, so the bound doubles when it is reached.
    */
-  persistsWith({ digest }: CheckpointId, nowMs: number): boolean {
+  persistWith({ digest }: CheckpointId, nowMs: number): boolean {
     if (this.#unlisted?.digest !== digest) this.#unlisted = { digest, untilMs: nowMs + this.#unlistedMs }
     if (nowMs < this.#unlisted.untilMs) return true
     this.#unlistedMs *= 2

@@ -73,7 +73,7 @@ export class ClaimPool {
     if (number <= numbers[sender]) return false
     const slots = from === sender ? (this.#sent.get(sender) ?? []) : [this.#relayed.get(from)]
     if (slots.some(each => each !== undefined && isSame(each, claim))) return false
-    if (from !== signing.rank && !this.#isAuthentic(claim, signing)) {
+    if (from !== signing.rank && !this.#authenticate(claim, signing)) {
       this.#faults.reject(from)
       return false
     }
@@ -84,7 +84,7 @@ export class ClaimPool {
   }
 
   /** Whether the batch can follow that position. */
-  isValid(
+  validate(
     { previous, claims, succession }: ClaimBatch,
     position: CheckpointPosition,
     signing: StatementSigner,
@@ -97,7 +97,7 @@ export class ClaimPool {
     const follows = (claim: Claim, i: number): boolean =>
       claim.sender > (claims[i - 1]?.sender ?? -1) && claim.number === position.numbers[claim.sender] + 1
     return (
-      previous === position.digest && claims.every(follows) && claims.every(claim => this.#isAuthentic(claim, signing))
+      previous === position.digest && claims.every(follows) && claims.every(claim => this.#authenticate(claim, signing))
     )
   }
 
@@ -119,7 +119,8 @@ export class ClaimPool {
     }
   }
 
-  #isAuthentic(claim: Claim, signing: StatementSigner): boolean {
+  /** Returns whether the claim's sender has signed it. Accuses a sender that has signed a rival claim too. */
+  #authenticate(claim: Claim, signing: StatementSigner): boolean {
     const { sender, number, session, digest, length, signature } = claim
     const rivals = this.all.filter(each => each.sender === sender && each.number === number)
     if (rivals.some(each => isSame(each, claim))) return true

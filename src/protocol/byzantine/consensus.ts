@@ -22,7 +22,7 @@ export interface ConsensusHost extends FaultSink {
   store(record: VoterRecord, stored: () => void): void
   /** Composes a new batch. Returns null if this member has nothing to propose and no batch is required. */
   compose(isRequired: boolean): ClaimBatch | null
-  isValid(batch: ClaimBatch): boolean
+  validate(batch: ClaimBatch): boolean
   /** Whether this member has the data of the batch. If not, it fetches them, first from `provider`. */
   holds(batch: ClaimBatch, provider: number): boolean
 }
@@ -133,7 +133,7 @@ export class Consensus {
       vote.digest === batchDigest(batch) &&
       this.#signing.verify(vote.signer, this.#signing.voteText(vote), vote.signature) &&
       this.#isJustified(proposal) &&
-      this.#host.isValid(batch)
+      this.#host.validate(batch)
     if (!isSound) return this.#host.reject(vote.signer)
     this.tally.add(vote, true)
     this.#proposal = proposal

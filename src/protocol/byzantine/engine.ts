@@ -691,7 +691,7 @@ export class ByzantineEngine implements MemberEngine {
 
   #advance(reachable: readonly ByzantinePeer[]): void {
     while (this.#epoch.agreement.isOpen) {
-      if (!this.#epoch.agreement.isVoter && this.#mayVote(reachable)) {
+      if (!this.#epoch.agreement.isVoter && this.#pollVote(reachable)) {
         this.#epoch.agreement.admit(this.#nowMs)
         this.#announce()
       }
@@ -716,8 +716,8 @@ export class ByzantineEngine implements MemberEngine {
     if (this.view !== null) this.#deliver(entry, 'live')
   }
 
-  #mayVote(reachable: readonly ByzantinePeer[]): boolean {
-    return this.#epoch.admission.mayVote(this.#blockSender.decided > 0, this.#ledger.position, reachable, this.#nowMs)
+  #pollVote(reachable: readonly ByzantinePeer[]): boolean {
+    return this.#epoch.admission.pollVote(this.#blockSender.decided > 0, this.#ledger.position, reachable, this.#nowMs)
   }
 
   #claim(reachable: readonly ByzantinePeer[]): void {

@@ -82,16 +82,16 @@ export class GroupStream {
   /** When a block that waits should try again. */
   get deadlineMs(): number {
     let atMs = this.#quorum.deadlineMs
-    if (this.admitsBlock()) return atMs
+    if (this.admitBlock()) return atMs
     for (const { stream } of this.#stragglers.values()) atMs = Math.min(atMs, stream.deadlineMs)
     return Math.min(atMs, this.#floor.packetAtMs)
   }
 
   /** Whether the stragglers let another packet of a block leave. */
-  admitsBlock(): boolean {
+  admitBlock(): boolean {
     if (!this.hasStragglers) return true
     if (this.#isCatchingUp) return this.#floor.admitsPacket
-    for (const { stream } of this.#stragglers.values()) if (!stream.admits()) return this.#floor.admitsPacket
+    for (const { stream } of this.#stragglers.values()) if (!stream.admit()) return this.#floor.admitsPacket
     return true
   }
 
@@ -133,8 +133,8 @@ export class GroupStream {
     const behind = aheadOf(quorum.last, report.seen)
     if (peer.isExempt || behind < 0) return
     const seen = (quorum.last - behind) | 0
-    const isLate = this.#watch.isLate(rank, seen, nowMs)
-    const isOverflowing = this.#watch.isOverflowing(rank, seen, report.missed)
+    const isLate = this.#watch.detectQueue(rank, seen, nowMs)
+    const isOverflowing = this.#watch.detectOverflow(rank, seen, report.missed)
     const straggler = this.#stragglers.get(rank)
     if (straggler !== undefined) {
       straggler.stream.onReport(rank, { ...report, seen: seen - straggler.offset }, nowMs)

@@ -27,11 +27,12 @@ export class Pacemaker {
   }
 
   /**
+   * Sets `deadlineMs` to the end of the current round, and returns whether that time has come.
    * @param waitingSinceMs  when the oldest claim became ready. The wait spans heights, so a primary that keeps deciding
    *   batches without that claim is replaced like a silent one
    * @param isSkipped  see `skippedPrimaries`
    */
-  isDue(consensus: Consensus, waitingSinceMs: number, isSkipped: boolean, nowMs: number): boolean {
+  pollTimeout(consensus: Consensus, waitingSinceMs: number, isSkipped: boolean, nowMs: number): boolean {
     const { round } = consensus
     const sinceMs = round === 0 ? waitingSinceMs : this.#attendedSinceMs(consensus, nowMs)
     this.deadlineMs = sinceMs + (isSkipped ? 0 : this.#timeoutMs * 2 ** Math.min(round, DOUBLINGS_MAX))

@@ -32,8 +32,11 @@ export class Spacing {
     this.deadlineMs = Number.POSITIVE_INFINITY
   }
 
-  /** Whether a batch of these claims may be proposed now. The sender of a large block is idle until its decision. */
-  admits(claims: readonly Claim[], { carriedBytes, isLinkFull }: BulkTraffic, nowMs: number): boolean {
+  /**
+   * Returns whether a batch of these claims may be proposed now, and if so, counts it. The sender of a large block is
+   * idle until its decision.
+   */
+  admit(claims: readonly Claim[], { carriedBytes, isLinkFull }: BulkTraffic, nowMs: number): boolean {
     const dueMs = this.#lastAtMs + this.#msMax
     const isSmall = claims.every(({ length }) => length < BLOCK_BYTES_MIN / 2)
     if (isSmall && isLinkFull && carriedBytes - this.#lastAtBytes < this.#bytes && nowMs < dueMs) {

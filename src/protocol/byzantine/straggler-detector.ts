@@ -60,7 +60,7 @@ export class StragglerDetector {
   }
 
   /** Takes a report on packet `seen`. Returns whether packets wait in a queue of that receiver alone. */
-  isLate(rank: number, seen: number, nowMs: number): boolean {
+  detectQueue(rank: number, seen: number, nowMs: number): boolean {
     const request = this.#requests.get(seen)
     if (request === undefined) return false
     const receiver = this.#receiverOf(rank)
@@ -74,7 +74,7 @@ export class StragglerDetector {
    * Takes a report. Returns whether the port of that receiver alone overflows, or undefined if the report does not
    * tell.
    */
-  isOverflowing(rank: number, seen: number, missed: number): boolean | undefined {
+  detectOverflow(rank: number, seen: number, missed: number): boolean | undefined {
     const receiver = this.#receiverOf(rank)
     const { from } = receiver
     if (from !== undefined && distance(seen, from.seen) < SPAN_PACKETS) return undefined

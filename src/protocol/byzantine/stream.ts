@@ -57,8 +57,8 @@ export class PacketStream implements SentPackets {
     return this.#ends[this.#ends.length - 1 - distance(this.last, seq)]
   }
 
-  admits(): boolean {
-    return !this.isControlled || this.control.admitsPacket()
+  admit(): boolean {
+    return !this.isControlled || this.control.admitPacket()
   }
 
   /** Numbers a packet. Returns whether it requests a report. */

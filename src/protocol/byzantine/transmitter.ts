@@ -208,8 +208,8 @@ export class Transmitter {
   /** Sends at most one train. Returns false if nothing may leave. */
   #sendNext(): boolean {
     const next = this.#nextBacklog()
-    const hasBlock = this.#push !== null && this.#group.admitsBlock()
-    if ((next === undefined && !hasBlock) || !this.#admits()) return false
+    const hasBlock = this.#push !== null && this.#group.admitBlock()
+    if ((next === undefined && !hasBlock) || !this.#admit()) return false
     const isContested = next !== undefined && hasBlock
     if (next === undefined || (isContested && this.#pushLeadBytes < 0)) this.#sendBlock(this.#push!)
     else this.#sendBacklog(...next)
@@ -218,7 +218,7 @@ export class Transmitter {
   }
 
   #nextBacklog(): [rank: number, backlog: RepairBacklog] | undefined {
-    for (const entry of this.#backlogs) if (this.#isDue(entry[1]) && entry[1].stream.admits()) return entry
+    for (const entry of this.#backlogs) if (this.#isDue(entry[1]) && entry[1].stream.admit()) return entry
     return undefined
   }
 
@@ -231,9 +231,9 @@ export class Transmitter {
     return this.#nowMs < this.rests.endMs && this.#quorum.control.path.isLinkLimited && backlog.isBulk
   }
 
-  #admits(): boolean {
+  #admit(): boolean {
     if (this.#allowance?.admitsPacket === false) this.#allowance.refill(this.#nowMs)
-    return this.#allowance?.admitsPacket !== false && this.#quorum.admits()
+    return this.#allowance?.admitsPacket !== false && this.#quorum.admit()
   }
 
   #sendBlock(part: Part): void {
@@ -242,7 +242,7 @@ export class Transmitter {
       if (quorum.isControlled) stamp(train, at, GROUP_STREAM, this.#group.add(bytes), quorum.last)
       this.#allowance?.spend(this.#copies * bytes)
       this.#pushLeadBytes += bytes
-      return this.#group.admitsBlock() && this.#admits()
+      return this.#group.admitBlock() && this.#admit()
     })
     this.pushedAtMs = this.#nowMs
     if (part.begin >= part.end) this.#push = null
@@ -268,7 +268,7 @@ export class Transmitter {
     return (train, at, bytes) => {
       if (stream.isControlled) stamp(train, at, DIRECT_STREAM, stream.add(bytes), stream.last)
       this.#spendDirect(bytes)
-      return !this.#isRequestDue && stream.admits() && this.#admits()
+      return !this.#isRequestDue && stream.admit() && this.#admit()
     }
   }
 

@@ -109,8 +109,8 @@ export class CongestionControl {
     this.#resize(0)
   }
 
-  /** Whether another packet may be opened. */
-  admitsPacket(): boolean {
+  /** Returns whether another packet may be opened. A refusal marks the round as limited by the window. */
+  admitPacket(): boolean {
     const hasRoom = this.#packets.packedBytes <= this.#packedBytesMax
     if (hasRoom && this.#pacer.hasCredit) return true
     this.#hasBurst ||= !hasRoom && this.#turnAtMs < this.flight.unansweredSinceMs + FIRST_OVERDUE_MS / 2
@@ -120,7 +120,7 @@ export class CongestionControl {
 
   /**
    * How many bytes may be sent before a packet must wait or request a report. Up to this number, the caller may skip
-   * `admitsPacket`, and call `spend` in place of `onPacketClosed`.
+   * `admitPacket`, and call `spend` in place of `onPacketClosed`.
    */
   get freeBytes(): number {
     const { packedBytes } = this.#packets

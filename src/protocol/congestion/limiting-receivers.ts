@@ -100,7 +100,7 @@ export class LimitingReceivers {
   }
 
   /** The next packet requests a report. Returns whether it asks everybody, because the request after it is too late. */
-  polls(): boolean {
+  decidePoll(): boolean {
     const { window, flow } = this.#stream
     const nextBytes = 2 * window.packedBytes - this.#requestedBytes
     this.#requestedBytes = window.packedBytes

@@ -44,8 +44,8 @@ export class Throttle {
     return nowMs - this.#requestedBeforeMs < BULK_MS ? this.congestion!.path.estimate.roundTripMs : 0
   }
 
-  /** Whether another packet may be opened. */
-  admitsPacket(): boolean {
+  /** Returns whether another packet may be opened. Begins a new grant if the last one is used up. */
+  admitPacket(): boolean {
     return this.#freeBytes > 0 || this.#askForPacket()
   }
 
@@ -65,7 +65,7 @@ export class Throttle {
 
   #askForPacket(): boolean {
     this.#grant()
-    return this.#askAllowance() && this.congestion?.admitsPacket() !== false
+    return this.#askAllowance() && this.congestion?.admitPacket() !== false
   }
 
   /** Whether to wake a blocked writer. */

@@ -591,7 +591,7 @@ export class Engine {
 
   #tryLeave(nowMs: number): void {
     const membership = this.#membership
-    const step = this.#departure.pollStep(membership.isLeaving, isGiving => this.#isHeld(isGiving), nowMs)
+    const step = this.#departure.pollStep(membership.isLeaving, isGiving => this.#pollHeld(isGiving), nowMs)
     if (step === 'leave') membership.leave(nowMs, this.#departure.ballotByMs)
     else if (step === 'give up') {
       const reason =
@@ -601,8 +601,8 @@ export class Engine {
     }
   }
 
-  /** Some accepted messages are not sent, or events about them have not been emitted. */
-  #isHeld(isGiving: boolean): boolean {
+  /** Returns whether some accepted messages are not sent, or events about them have not been emitted. */
+  #pollHeld(isGiving: boolean): boolean {
     const out = this.#current?.out
     // Refused messages count only while the group keeps some of them, to submit them again.
     const isHeld = out?.isHeld && (out.pending !== null || this.#departure.doSendsWait())

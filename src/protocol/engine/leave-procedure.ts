@@ -44,10 +44,10 @@ export class LeaveProcedure {
     if (this.#atMs === Number.POSITIVE_INFINITY) this.#atMs = nowMs
   }
 
-  /** The next step. @param isHeld  whether accepted messages are not sent yet */
+  /** The next step. @param pollHeld  whether accepted messages are not sent yet */
   pollStep(
     isUnderWay: boolean,
-    isHeld: (isProviding: boolean) => boolean,
+    pollHeld: (isProviding: boolean) => boolean,
     nowMs: number,
   ): 'wait' | 'leave' | 'give up' {
     if (this.#atMs === Number.POSITIVE_INFINITY) return 'wait'
@@ -57,7 +57,7 @@ export class LeaveProcedure {
     if (overdueMs >= LEAVE_PAUSE_MS) this.#atMs = nowMs
     else if (overdueMs >= 0) return 'give up'
     if (isUnderWay) return 'wait'
-    this.hasUnsent = isHeld(this.#isProviding())
+    this.hasUnsent = pollHeld(this.#isProviding())
     return !(this.hasUnsent || this.#isProviding()) || nowMs >= this.#atMs + DRAIN_MS_MAX ? 'leave' : 'wait'
   }
 }

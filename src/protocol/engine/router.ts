@@ -78,7 +78,7 @@ export class Router {
       counters,
       hostDelay,
       isOpen,
-      onPacket: (bytes, at, from) => this.#isAllowed(bytes, at, from),
+      onPacket: (bytes, at, from) => this.#admitPacket(bytes, at, from),
       onData: train => this.#onData(train),
       onControl: (bytes, at, from) => this.#onControl(bytes, at, from),
       onParity: (bytes, at, from) => this.#onParity(bytes, at, from),
@@ -101,7 +101,7 @@ export class Router {
     this.needsFullTurn = false
   }
 
-  #isAllowed(bytes: Uint8Array, at: number, from: Endpoint): boolean {
+  #admitPacket(bytes: Uint8Array, at: number, from: Endpoint): boolean {
     const { current } = this.#to.views
     if (current === null || viewTagOf(bytes, at) !== current.view.tag) return true
     return current.contacts.onPacket(rankOf(bytes, at), kindOf(bytes, at) === DATA, from, this.#nowMs)

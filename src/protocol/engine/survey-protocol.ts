@@ -58,7 +58,7 @@ export abstract class SurveyProtocol {
     from: Endpoint,
     nowMs: number,
   ): void {
-    if (!this.#isDue(from, nowMs)) return
+    if (!this.#admitSurvey(from, nowMs)) return
     const bytesMax = Math.min(bytes, this.#sender.controlBytes)
     const voters = wantsVoters ? this.others.filter(({ voter }) => voter) : []
     const next = wantsNext ? this.others.map(({ endpoint }) => endpoint) : []
@@ -73,7 +73,8 @@ export abstract class SurveyProtocol {
       if (voter !== undefined && this.#named.size < NAMED_MAX) this.#named.set(keyOf(voter.endpoint), voter.endpoint)
   }
 
-  #isDue({ address, port }: Endpoint, nowMs: number): boolean {
+  /** Returns whether to answer that observer, which gets at most one answer in ANSWER_MS. */
+  #admitSurvey({ address, port }: Endpoint, nowMs: number): boolean {
     for (const [endpoint, atMs] of this.#answeredAtMs) {
       if (nowMs - atMs >= ANSWER_MS) this.#answeredAtMs.delete(endpoint)
     }

@@ -166,7 +166,7 @@ export class InstalledView {
     const announceAtMs = this.#isProfileInView ? Number.POSITIVE_INFINITY : nowMs
     this.#announcements = new ResendTimer(announceAtMs, WISH_MS_MIN, ANNOUNCE_MS_MAX)
     this.#frames = new AgreementFrames(this.#agreement, view, rank, streams, nowMs, (suspects, proposer, nowMs) =>
-      this.#suspicions.areShared(suspects, proposer, nowMs),
+      this.#suspicions.verifySuspicions(suspects, proposer, nowMs),
     )
     const isAwaited = self.state === 'awaited' && view.members[rank].state === 'awaited'
     this.#lacksState = isAwaited || (view.logged && !self.hasLog)

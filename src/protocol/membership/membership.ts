@@ -310,7 +310,7 @@ export class Membership {
     if (this.#phase.is !== 'in view' || this.#phase.installed !== installed) return
     if (installed.mustDropOut(nowMs)) return this.#onExcluded(null, null, nowMs)
     if (installed.hasQuorum) return
-    const { act, reason } = choose(STRANDED, installed.quorumLoss.situation(nowMs), this.#options.sightings, nowMs)
+    const { act, reason } = choose(STRANDED, installed.quorumLoss.pollSituation(nowMs), this.#options.sightings, nowMs)
     const isPresumed = reason === 'presumed'
     // The others may have decided on another next view, so this one is not a decision.
     if (act === 'found') {
@@ -595,9 +595,9 @@ export class Membership {
     if (act === 'start over') return this.#onExcluded(null, null, nowMs, (beacon.era ?? 0) > installed.view.era)
     if (act === 'give way' && this.#phase.is === 'in view') return this.#giveWay(installed, lineage, null, nowMs)
     if (act === 'stop') return this.#close('ERR_TUTTI_LINEAGE', rivalry(from, 'this'))
-    if (reason === 'rival' && this.#beacons.mayReport(nowMs))
+    if (reason === 'rival' && this.#beacons.admitReport(nowMs))
       this.#effects.warn({ type: reason, problem: rivalry(from, 'that') })
-    if ((reason === 'conflict' || reason === 'outdated') && this.#beacons.mayReport(nowMs))
+    if ((reason === 'conflict' || reason === 'outdated') && this.#beacons.admitReport(nowMs))
       this.#effects.warn({ type: reason, at: from })
     if (act !== 'join') return this.#beacons.onIgnored(from, installed, nowMs)
     invariant(!!beacon.canDecide && lineage !== installed.view.lineage, 'only another lineage with a quorum wins')

@@ -21,7 +21,7 @@ export class ParityHold {
   #lag = PARITY_SPAN
 
   /** Notes a NACK. Returns whether so many members lose packets that its repairs will probably find partners. */
-  pays(requester: number, last: number): boolean {
+  decideHold(requester: number, last: number): boolean {
     if (this.packetMs === 0) return false
     const others = this.#requests.filter(
       each => each.requester !== requester && distance(last, each.last) <= RECENT_PACKETS,

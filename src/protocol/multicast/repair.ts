@@ -25,7 +25,7 @@ export interface RepairSource {
 
 /** See `ParityHold`. */
 export interface RepairHold {
-  pays(requester: number, last: number): boolean
+  decideHold(requester: number, last: number): boolean
   onFirstRequest(age: number): void
   msFor(age: number): number
 }
@@ -135,7 +135,7 @@ export class Repair {
     // One random wait for all packets of a NACK. With a wait for each packet, every holder would be the first for some
     // of them.
     const atMs = isSender ? Number.NEGATIVE_INFINITY : nowMs + this.#timing.repairBackoffMs()
-    const isHeld = rank === this.#self && round === 0 && this.#hold?.pays(requester, source.last)
+    const isHeld = rank === this.#self && round === 0 && this.#hold?.decideHold(requester, source.last)
     const isHeardByAll = this.#timing.suppresses || round >= SENDER_ROUNDS
     const to = isHeardByAll ? null : requester
     // Relative to this number, a range is limited to packets that exist before the loop walks through it. The numbers

@@ -90,7 +90,7 @@ export class CausalOrder implements OrderClass {
     const lane = this.#lanes[rank]
     lane.queue.push(seq, isSafe)
     this.waiting++
-    if (lane.queue.length === 1 && !this.#isCovered(rank, lane)) this.#effects.onWait()
+    if (lane.queue.length === 1 && !this.#pollCovered(rank, lane)) this.#effects.onWait()
   }
 
   /**
@@ -117,7 +117,7 @@ export class CausalOrder implements OrderClass {
 
   #drain(rank: number, lane: CausalQueue): void {
     const { queue } = lane
-    while (queue.length > 0 && this.#isCovered(rank, lane) && this.#mayDeliver(rank, lane)) {
+    while (queue.length > 0 && this.#pollCovered(rank, lane) && this.#pollDeliverable(rank, lane)) {
       const { first, isFirstSafe } = queue
       invariant(lane.follows(this.#delivered, rank), 'a causal packet follows all that its vector names')
       lane.shift()
@@ -129,7 +129,8 @@ export class CausalOrder implements OrderClass {
     }
   }
 
-  #isCovered(rank: number, lane: CausalQueue): boolean {
+  /** Returns whether all causes of the first packet are delivered. Reads its vector once, and notes a missing cause. */
+  #pollCovered(rank: number, lane: CausalQueue): boolean {
     const { needs } = lane
     const delivered = this.#delivered
     if (!lane.isRead) {
@@ -148,11 +149,11 @@ export class CausalOrder implements OrderClass {
   }
 
   /**
-   * Whether the first packet, if it is safe, can be delivered: all members must hold it and every packet that it
-   * depends on (C8). It depends only on packets that were delivered when its vector was covered. Packets that other
-   * members send later do not count, because the packet could otherwise wait forever.
+   * Returns whether the first packet, if it is safe, can be delivered: all members must hold it and every packet that
+   * it depends on (C8). The first call fixes those as the packets delivered so far. Packets that other members send
+   * later do not count, because the packet could otherwise wait forever.
    */
-  #mayDeliver(rank: number, lane: CausalQueue): boolean {
+  #pollDeliverable(rank: number, lane: CausalQueue): boolean {
     if (!lane.queue.isFirstSafe) return true
     lane.past ??= this.#last.slice()
     const effects = this.#effects

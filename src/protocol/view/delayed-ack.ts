@@ -15,7 +15,7 @@ const URGENT = 3
 export class DelayedAck {
   deadlineMs = Number.POSITIVE_INFINITY
   readonly #spacing: RunSpacing | undefined
-  /** The most urgent of the packets that `isDelaying` has not seen yet. */
+  /** The most urgent of the packets that `continueDelay` has not seen yet. */
   #urgency = NONE
 
   constructor(spacing?: RunSpacing) {
@@ -27,8 +27,8 @@ export class DelayedAck {
     this.#urgency = Math.max(this.#urgency, isBulk ? BULKY : isSafeRun && this.#spacing ? SPACED : URGENT)
   }
 
-  /** Whether acknowledgements are still delayed. If not, the caller must send all pending ones. */
-  isDelaying(nowMs: number): boolean {
+  /** Returns whether acknowledgements stay delayed. If not, the delay ends, and the caller must send them all. */
+  continueDelay(nowMs: number): boolean {
     if (this.#urgency !== NONE) this.deadlineMs = Math.min(this.deadlineMs, this.#dueAtMs(nowMs))
     this.#urgency = NONE
     if (nowMs < this.deadlineMs) return this.deadlineMs !== Number.POSITIVE_INFINITY

@@ -51,8 +51,8 @@ export class Heartbeats {
     this.#stampedAtMs = new Float64Array(options.topology.coreSize)
   }
 
-  /** Whether a heartbeat is due. If so, schedules the next one. */
-  isDue(nowMs: number): boolean {
+  /** Returns whether a heartbeat is due. If so, schedules the next one. */
+  pollSend(nowMs: number): boolean {
     if (nowMs < this.atMs) return false
     this.#sentAtMs = nowMs
     this.atMs = nowMs + (this.#isInPhase ? IN_PHASE_MS : this.#randomIntervalMs())

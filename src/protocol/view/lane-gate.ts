@@ -65,15 +65,15 @@ export class LaneGate {
     return this.#hasRoomForTrains(SERVICE) ? read.lowest : consumed.lowest
   }
 
-  /** Whether a message of that lane may open a packet. */
-  mayOpen(lane: Lane): boolean {
+  /** Returns whether a message of that lane may open a packet, and opens or closes the lane accordingly. */
+  admitToNewPacket(lane: Lane): boolean {
     this.#packetLane = this.#firstWithRoom()
     if (lane >= this.#packetLane) this.#closed &= ~(1 << lane)
-    return this.mayShare(lane)
+    return this.admitToOpenPacket(lane)
   }
 
-  /** Whether a message of that lane may join the open packet. */
-  mayShare(lane: Lane): boolean {
+  /** Returns whether a message of that lane may join the open packet. If not, closes the lane. */
+  admitToOpenPacket(lane: Lane): boolean {
     if (lane >= this.#packetLane) return true
     this.#closed |= 1 << lane
     return false

@@ -251,9 +251,9 @@ export class OrderedDelivery implements DeliverySink {
     if (order === TOTAL && this.#isSequencer) this.sequencer.note(rank, seq, isSafe)
   }
 
-  /** Whether this turn sends the pending order runs and reports on safe packets. */
-  isAckDue(nowMs: number): boolean {
-    if (this.delayedAck.isDelaying(nowMs)) return false
+  /** Returns whether this turn must send the pending order runs and reports on safe packets. */
+  pollAck(nowMs: number): boolean {
+    if (this.delayedAck.continueDelay(nowMs)) return false
     this.hasSafeNews ||= this.#hasSafeArrived
     this.#hasSafeArrived = false
     return true

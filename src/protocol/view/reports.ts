@@ -152,7 +152,7 @@ export class Reports implements Feedback {
       const isWanted = this.#safe.takeStableRequest()
       if (!this.#areToAll && (this.#safe.advanceStable(out.received.min, out.lastSafe) || isWanted)) this.probeTail()
     }
-    if (this.#heartbeats.isDue(nowMs)) this.#heartbeats.send(() => this.#digest(nowMs), nowMs)
+    if (this.#heartbeats.pollSend(nowMs)) this.#heartbeats.send(() => this.#digest(nowMs), nowMs)
   }
 
   #report(nowMs: number): void {

@@ -249,7 +249,12 @@ export class SendStream {
     const packer = this.#packer
     const length = data.length | 0
     if (!packer.isOpen || packer.room < length + 2 * PREFIX_BYTES || messageClass !== this.#class) return false
-    if (this.isPaused || this.#pending !== null || this.#needsNewPacket(messageClass) || !this.#lanes.mayShare(lane))
+    if (
+      this.isPaused ||
+      this.#pending !== null ||
+      this.#needsNewPacket(messageClass) ||
+      !this.#lanes.admitToOpenPacket(lane)
+    )
       return false
     packer.begin(length)
     packer.write(data, 0)
@@ -453,7 +458,7 @@ export class SendStream {
   /** Opens a packet with room for a message. Returns false while the window is closed. */
   #makeRoom(messageClass: number, lane: Lane): boolean {
     const packer = this.#packer
-    if (packer.isOpen) return this.#lanes.mayShare(lane)
+    if (packer.isOpen) return this.#lanes.admitToOpenPacket(lane)
     if (orderOfClass(messageClass) !== CAUSAL)
       return this.#open(messageClass, lane) && this.#writeChannelTag(messageClass)
     const entriesMax = entriesIn((this.#packetBytes - HEADER_BYTES) / 2)
@@ -475,7 +480,7 @@ export class SendStream {
   #open(messageClass: number, lane: Lane): boolean {
     const { window } = this
     const packer = this.#packer
-    if (!this.#lanes.mayOpen(lane) || !this.throttle.admitsPacket()) return false
+    if (!this.#lanes.admitToNewPacket(lane) || !this.throttle.admitPacket()) return false
     if (packer.slabIsFull) this.emit()
     packer.open(plus(window.last, 1), this.received.min, messageClass)
     this.#class = messageClass
@@ -522,11 +527,11 @@ export class SendStream {
     invariant(!this.isWedged, 'a wedged stream sends no new packet')
     const packer = this.#packer
     const at = packer.packetAt
-    if (this.share?.requestsReport()) packer.addFlags(REPORT_REQUEST)
+    if (this.share?.pollReportRequest()) packer.addFlags(REPORT_REQUEST)
     const { window, throttle } = this
     const counted = orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.countedBytes
     if (counted > 0 && throttle.onPacketClosed(counted))
-      packer.addFlags(ARRIVAL_REQUEST | (throttle.congestion!.limiting?.polls() ? POLL : 0))
+      packer.addFlags(ARRIVAL_REQUEST | (throttle.congestion!.limiting?.decidePoll() ? POLL : 0))
     if (counted === this.#packetBytes && throttle.isLinkLimited) packer.addFlags(BULK)
     if (packer.exceedsStride) this.emit()
     packer.close()

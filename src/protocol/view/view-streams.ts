@@ -482,7 +482,7 @@ export class ViewStreams {
       out.emit()
     }
     const isOrdering = this.rank === 0 && out.isOrdered
-    const isAckDue = delivery.isAckDue(nowMs) || isOrdering
+    const isAckDue = delivery.pollAck(nowMs) || isOrdering
     const status = this.#isQuiet ? null : this.#feedback.piggybackFor(out.trainPackets)
     const hasStatus = status !== null
     if (isOrdering && out.trainPackets <= 1) out.throttle.congestion?.skipBaseProbe()

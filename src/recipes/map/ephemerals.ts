@@ -68,14 +68,14 @@ export class Ephemerals {
   onChange({ key, entry }: Pick<MapEffect, 'key' | 'entry'>): void {
     // Only the outcome of a separation decides which entries return.
     if (this.#replica.isCatchingUp) return
-    if (entry !== undefined && this.#isOwn(entry)) this.#own.set(key, entry)
+    if (entry !== undefined && this.#recognizeOwn(entry)) this.#own.set(key, entry)
     else this.#own.delete(key)
   }
 
   onRemoved({ cause, entries }: Removal): void {
     if (this.#replica.isCatchingUp) return
     if (cause === 'write') this.#own.clear()
-    else if (this.#isOwn(entries[0])) this.onReplaced()
+    else if (this.#recognizeOwn(entries[0])) this.onReplaced()
   }
 
   onReplaced(): void {
@@ -89,7 +89,7 @@ export class Ephemerals {
     this.#own.clear()
   }
 
-  #isOwn({ owner }: MapEntry): boolean {
+  #recognizeOwn({ owner }: MapEntry): boolean {
     return owner !== undefined && this.#incarnations.add(this.#group.self.incarnation).has(owner.incarnation)
   }
 

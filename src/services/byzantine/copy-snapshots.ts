@@ -73,7 +73,7 @@ export class CopySnapshots {
       host.reporter.alert(stateError(`the replicated state ${this.#name} has no snapshot`, cause))
     const stored = host.stored()!
     this.#lastVersion = version
-    if (version === stored.graphVersion && stored.base === null && !this.#canReplaceInitial(state)) return
+    if (version === stored.graphVersion && stored.base === null && !this.#checkReplaceable(state)) return
     try {
       const { parts, isGraph } = atOnce(partsOf(this.#machine, state, treeEncodingAt(version, stored.graphVersion)))
       const steps = this.#encode(
@@ -100,7 +100,7 @@ export class CopySnapshots {
   }
 
   /** A state that a snapshot would alter is better built from `initial`, for as long as its changes can be kept. */
-  #canReplaceInitial(state: unknown): boolean {
+  #checkReplaceable(state: unknown): boolean {
     const machine = this.#machine
     if (!(machine instanceof CustomMachine) || !machine.isPacked) return true
     const { loss } = attempt(() => atOnce(machine.pack(state, true))) ?? { loss: 'it is not plain data' }

@@ -13,7 +13,7 @@ export class Absences {
   #sinceMs = new Map<string, number>()
   #alarmMs = Number.POSITIVE_INFINITY
 
-  /** @param due  called when `areLong` may have another answer */
+  /** @param due  called when `pollLong` may have another answer */
   constructor(context: MemberContext, due: () => void) {
     this.#context = context
     this.#onDue = due
@@ -31,8 +31,8 @@ export class Absences {
     this.#sinceMs.clear()
   }
 
-  /** Whether all these holders have been absent for `ms`. If not, `onDue` is called later. */
-  areLong(holders: readonly Holder[], ms = ABSENCE_MS): boolean {
+  /** Returns whether all these holders have been absent for `ms`. If not, `onDue` is called later. */
+  pollLong(holders: readonly Holder[], ms = ABSENCE_MS): boolean {
     const { clock, driver } = this.#context
     const atMs = Math.max(...holders.map(({ process }) => this.#sinceMs.get(process)!)) + ms
     const waitMs = atMs - clock.now()

@@ -101,7 +101,7 @@ export class ElectedSource implements StateSource {
   onEntry(name: string): void {
     const { id, view, self, directory, notices } = this.round
     const holders = view.members[0].incarnation === self ? directory!.outdated(name) : []
-    if (holders.length > 0 && this.#absences.areLong(holders)) notices.send(['accept', id, name])
+    if (holders.length > 0 && this.#absences.pollLong(holders)) notices.send(['accept', id, name])
   }
 
   seek(copy: Copy): void {
@@ -116,7 +116,7 @@ export class ElectedSource implements StateSource {
     const awaited = round.directory!.awaited(copy.name)
     const isWaitUseless =
       awaited.length > 0 &&
-      (copy.machine.expendable || (copy.traits.isLeased && this.#absences.areLong(awaited, HANDOVER_MS)))
+      (copy.machine.expendable || (copy.traits.isLeased && this.#absences.pollLong(awaited, HANDOVER_MS)))
     if (holders.length > 0) round.announceFetch(copy, holders)
     else if (role !== 'seeking') round.announceStatus(copy)
     else if (isWaitUseless) round.notices.send(['accept', round.id, copy.name])

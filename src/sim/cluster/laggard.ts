@@ -42,7 +42,7 @@ export async function timeWritesBeside(
         )
     }
     await sim.run(LOOK_MS)
-    if (!changes.isUnderWay()) for (const write of waiting.values()) write.stallMs += LOOK_MS
+    if (!changes.pollUnderWay()) for (const write of waiting.values()) write.stallMs += LOOK_MS
   }
   end()
   await sim.run(LAG_MS)
@@ -81,7 +81,7 @@ class ViewChanges {
     this.#firstId = writers[0].group!.view.id
   }
 
-  isUnderWay(): boolean {
+  pollUnderWay(): boolean {
     for (const line of this.#trace.slice(this.#read))
       if ('event' in line && line.event === 'promised') this.#closedTags.add(line.tag)
     this.#read = this.#trace.length

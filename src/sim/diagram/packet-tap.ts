@@ -74,7 +74,7 @@ export class PacketTap implements Wiretap {
   onCarried(to: string, offset: number, simMs: number | undefined): void {
     const { mark, packet, informed } = this.#train[offset / this.#packetBytes]
     if (simMs === undefined) return this.#endNowhere(mark, to, true)
-    const shown: PacketMark = this.#revealsLoss(packet, to) ? { ...mark, type: 'hint', legs: [] } : mark
+    const shown: PacketMark = this.#noteNews(packet, to) ? { ...mark, type: 'hint', legs: [] } : mark
     if (shown !== mark) this.#host.onSent(shown, packet)
     shown.legs.push({ to, atMs: this.#host.timeOf(simMs), isLost: false })
     if (!informed.has(to)) mark.isRedundant = false
@@ -97,7 +97,7 @@ export class PacketTap implements Wiretap {
   }
 
   /** Notes which packets a member is told of. Returns true if a heartbeat or a tail probe is the first to tell it. */
-  #revealsLoss({ view, position, mentions = [] }: Dissected, to: string): boolean {
+  #noteNews({ view, position, mentions = [] }: Dissected, to: string): boolean {
     if (position === undefined && view !== this.#host.viewOf(to)) return false
     const keyOf = (origin: string): string => `${view}\n${origin}\n${to}`
     const news = (position ? [position] : mentions).filter(

@@ -4,7 +4,7 @@ export class Policer {
   #filledAtMs = 0
 
   /** Whether the frame conforms. A full bucket admits any frame, and a larger one leaves it in debt. */
-  admits(bytes: number, nowMs: number, bytesPerMs: number, burstBytes: number): boolean {
+  admit(bytes: number, nowMs: number, bytesPerMs: number, burstBytes: number): boolean {
     this.#tokens = Math.min(burstBytes, this.#tokens + (nowMs - this.#filledAtMs) * bytesPerMs)
     this.#filledAtMs = nowMs
     if (this.#tokens < Math.min(bytes, burstBytes)) return false

@@ -58,8 +58,8 @@ export class Switch {
   forward(to: string, frame: QueuedFrame, multicast: boolean): Fate {
     const host = this.#host(to)
     const shape = this.#links.of(to)
-    if (this.#loses(host, shape) || (multicast && this.#random.chance(shape.multicastLoss))) return 'lost'
-    if (!this.#conforms(host, shape, frame)) return 'dropped'
+    if (this.#drawLoss(host, shape) || (multicast && this.#random.chance(shape.multicastLoss))) return 'lost'
+    if (!this.#police(host, shape, frame)) return 'dropped'
     const queue = multicast && shape.multicastBytesPerMs !== undefined ? host.multicasts : host.port
     const earlyBytes = this.#random.between(0, Math.min(EARLY_DROP_BYTES_MAX, EARLY_DROP_SHARE_MAX * shape.queueBytes))
     return queue.offer(frame, shape.queueBytes - earlyBytes) ? 'queued' : 'dropped'
@@ -74,7 +74,7 @@ export class Switch {
    * Gilbert's two-state model. A burst ends with probability 1 / `burstPackets`, and begins often enough to make `loss`
    * the mean.
    */
-  #loses(host: Host, { loss, burstPackets }: LinkShape): boolean {
+  #drawLoss(host: Host, { loss, burstPackets }: LinkShape): boolean {
     if (burstPackets === 1 || loss === 0) return this.#random.chance(loss)
     const ends = Math.min(1 / burstPackets, (1 - loss) / loss)
     const begins = Math.min(1, loss / (1 - loss) / burstPackets)
@@ -82,9 +82,9 @@ export class Switch {
     return host.isInBurst
   }
 
-  #conforms({ policer }: Host, { policerBytesPerMs, policerBurstBytes }: LinkShape, { bytes }: QueuedFrame): boolean {
+  #police({ policer }: Host, { policerBytesPerMs, policerBurstBytes }: LinkShape, { bytes }: QueuedFrame): boolean {
     if (policerBytesPerMs === undefined) return true
-    return policer.admits(bytes, this.#world.nowMs, policerBytesPerMs, policerBurstBytes)
+    return policer.admit(bytes, this.#world.nowMs, policerBytesPerMs, policerBurstBytes)
   }
 
   #host(name: string): Host {

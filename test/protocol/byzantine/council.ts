@@ -100,7 +100,7 @@ export class Seat {
         if (!this.isDiskSlow) this.sync()
       },
       compose: () => batchOf(this.signing.rank, label),
-      isValid: () => true,
+      validate: () => true,
       holds: () => this.hasData,
       reject: (rank: number) => void this.rejected.push(rank),
       accuse: (accusation: Accusation) => void this.accusations.push(accusation),

@@ -48,7 +48,7 @@ const lastBatch = (succession: Succession): ClaimBatch => ({
   succession,
 })
 const isValid = (succession: Succession, roster = first): boolean =>
-  new ClaimPool({ reject() {}, accuse() {} }).isValid(
+  new ClaimPool({ reject() {}, accuse() {} }).validate(
     lastBatch(succession),
     position,
     new StatementSigner(roster, 0, roster.signatures, LINEAGE),

@@ -160,8 +160,12 @@ test('B13: a checkpoint needs k + 1 signers, and must lie ahead', () => {
 test('k members that report a batch as gone do not make a member skip at once', () => {
   const peers = (...oldest: number[]) => oldest.map(each => ({ height: 9, status: { oldest: each } })) as never
   const catchUp = new CatchUp()
-  expect([0, 999, 1_000].map(nowMs => catchUp.needsCheckpoint(5, peers(9, 1), 1, nowMs))).toEqual([false, false, true])
-  expect(new CatchUp().needsCheckpoint(5, peers(9, 9), 1, 0)).toBe(true)
+  expect([0, 999, 1_000].map(nowMs => catchUp.pollCheckpointNeed(5, peers(9, 1), 1, nowMs))).toEqual([
+    false,
+    false,
+    true,
+  ])
+  expect(new CatchUp().pollCheckpointNeed(5, peers(9, 9), 1, 0)).toBe(true)
 })
 
 test('B14: the timer runs once a quorum is in this round or a later one', () => {
@@ -201,7 +205,7 @@ function claimOf(sender: number, number: number, fields: Partial<Claim> = {}): C
 
 test('a batch has only the signed next claim of each sender, once', () => {
   const isValid = (...claims: Claim[]) =>
-    new ClaimPool({ reject() {}, accuse() {} }).isValid({ ...x, claims }, position, signing)
+    new ClaimPool({ reject() {}, accuse() {} }).validate({ ...x, claims }, position, signing)
   expect(isValid(claimOf(0, 5), claimOf(2, 5))).toBe(true)
   expect(isValid(claimOf(0, 5), claimOf(0, 5))).toBe(false)
   expect(isValid(claimOf(0, 4))).toBe(false)

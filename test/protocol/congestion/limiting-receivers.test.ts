@@ -21,7 +21,7 @@ function sender() {
   function poll(lateMs: ByRank = { [SLOW]: 10 }, missed: ByRank = {}) {
     nowMs += POLL_INTERVAL_MS
     window.packedBytes = window.last += 99
-    limiting.polls()
+    limiting.decidePoll()
     window.packedBytes = ++window.last
     limiting.endTurn(nowMs)
     for (let rank = 0; rank < MEMBERS; rank++)

@@ -17,7 +17,7 @@ export const congestionMutants = [
   {
     name: 'congestion: ignores the congestion window',
     file: 'src/protocol/view/send-stream.ts',
-    find: ' || !this.throttle.admitsPacket()',
+    find: ' || !this.throttle.admitPacket()',
     replace: '',
     tests: ['test/protocol/congestion/groups.test.ts'],
   },

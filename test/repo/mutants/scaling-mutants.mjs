@@ -134,8 +134,8 @@ export const scalingMutants = [
   mutant(
     'locks do not wait for the lease of a host with the only table',
     'services/replica/elected-source',
-    'areLong(awaited, HANDOVER_MS)',
-    'areLong(awaited, 0 * HANDOVER_MS)',
+    'pollLong(awaited, HANDOVER_MS)',
+    'pollLong(awaited, 0 * HANDOVER_MS)',
     'recipes/absent-lock-table',
   ),
   mutant(

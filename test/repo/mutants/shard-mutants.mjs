@@ -67,7 +67,7 @@ export const shardMutants = [
   meta(
     'admits metadata beyond the limit of a view',
     'src/protocol/membership/agreement/next-view.ts',
-    '    .filter(hasRoom)\n',
+    '    .filter(takeRoom)\n',
     '',
   ),
   {

@@ -27,16 +27,16 @@ export class AgreementFrames {
   readonly #size: number
   readonly #installedAtMs: number
   #roundMax = ROUNDS_AT_ONCE
-  readonly #areShared: (suspects: readonly number[], proposer: number, nowMs: number) => boolean
+  readonly #verifySuspicions: (suspects: readonly number[], proposer: number, nowMs: number) => boolean
 
-  /** @param areShared  whether this member agrees with a proposer's suspicions */
+  /** @param verifySuspicions  whether this member agrees with a proposer's suspicions */
   constructor(
     agreement: ViewAgreement,
     view: AgreedView,
     self: number,
     streams: ClosableStreams,
     installedAtMs: number,
-    areShared: (suspects: readonly number[], proposer: number, nowMs: number) => boolean,
+    verifySuspicions: (suspects: readonly number[], proposer: number, nowMs: number) => boolean,
   ) {
     this.#agreement = agreement
     this.#view = view
@@ -44,7 +44,7 @@ export class AgreementFrames {
     this.#streams = streams
     this.#size = streams.topology.size
     this.#installedAtMs = installedAtMs
-    this.#areShared = areShared
+    this.#verifySuspicions = verifySuspicions
   }
 
   /** Handles a frame from member `rank`. Returns false if it is malformed. */
@@ -71,7 +71,7 @@ export class AgreementFrames {
   #onPrepare(rank: number, { ballot, accused, heard }: tutti.Prepare.$Properties, nowMs: number): boolean {
     const suspects = accused ?? []
     if (!this.#isBallot(ballot, rank) || suspects.some(suspect => suspect >= this.#size)) return false
-    this.#agreement.onPrepare(ballot, heard ?? [], this.#areShared(suspects, rank, nowMs), nowMs)
+    this.#agreement.onPrepare(ballot, heard ?? [], this.#verifySuspicions(suspects, rank, nowMs), nowMs)
     return true
   }
 

@@ -229,7 +229,7 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
   const seats = new Set(staying.map(({ seat }) => seat))
   const isNew = ({ incarnation }: Peer) => !present.has(incarnation)
   let metaRoom = VIEW_META_BYTES_MAX - totalMetaBytes(staying)
-  const hasRoom = ({ profile: { meta } }: Joiner) => {
+  const takeRoom = ({ profile: { meta } }: Joiner) => {
     metaRoom -= metaBytes(meta)
     return meta === undefined || metaRoom >= 0
   }
@@ -238,6 +238,6 @@ function admissible(view: AgreedView, staying: readonly Peer[], joiners: readonl
     .filter(joiner => missingFeature(view, joiner) === null)
     .filter(({ profile: { seat } }) => seat === undefined || (!seats.has(seat) && seats.add(seat)))
     .filter(({ peer }) => isNew(peer) && !names.has(peer.name) && names.add(peer.name))
-    .filter(hasRoom)
+    .filter(takeRoom)
     .slice(0, Math.min(MEMBERS_MAX - staying.length, Math.max(JOINERS_MAX_MIN, staying.length)))
 }

@@ -214,7 +214,7 @@ export class ViewAgreement {
 
   /** Phase 1a. @param isShared  whether this member agrees with the proposer's suspicions */
   onPrepare(ballot: Ballot, heard: readonly number[], isShared: boolean, nowMs: number): void {
-    if (!this.#isFresh(ballot) || !isShared) return
+    if (!this.#admitBallot(ballot) || !isShared) return
     const isNew = ballot !== this.#acceptor.promised
     if (isNew && this.isClosing) {
       this.#failures++
@@ -239,7 +239,7 @@ export class ViewAgreement {
   }
 
   onFill(ballot: Ballot, cut: readonly number[], standIns: StandIns, heard: readonly number[], nowMs: number): void {
-    if (!this.#isFresh(ballot) || ballot !== this.#acceptor.promised) return
+    if (!this.#admitBallot(ballot) || ballot !== this.#acceptor.promised) return
     this.#fetch(ballot, cut, standIns)
     this.#onProgress(heard.includes(this.#self), nowMs)
   }
@@ -253,7 +253,7 @@ export class ViewAgreement {
 
   /** Phase 2a. */
   onAccept(ballot: Ballot, decision: ViewDecision, heard: readonly number[], nowMs: number): void {
-    if (!this.#isFresh(ballot)) return
+    if (!this.#admitBallot(ballot)) return
     // A member whose vote may count must send no more reports (C1 in docs/internals/schedules.md), even if it has not
     // promised before.
     this.#streams.wedge()
@@ -281,8 +281,8 @@ export class ViewAgreement {
     this.#onProgress(true, nowMs)
   }
 
-  /** Whether `ballot` is at least the promised one. Otherwise, tells its proposer that it is outbid. */
-  #isFresh(ballot: Ballot): boolean {
+  /** Notes the ballot's round. Returns whether it is at least the promised ballot, or else tells its proposer. */
+  #admitBallot(ballot: Ballot): boolean {
     this.round = Math.max(this.round, roundOf(ballot))
     if (this.chosen !== null || proposerOf(ballot) === this.#self) return false
     if (ballot >= this.#acceptor.promised) return true

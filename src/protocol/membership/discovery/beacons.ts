@@ -156,8 +156,8 @@ export class Beacons {
     evictOldest(this.#unknownPeers.set(keyOf(endpoint), endpoint), MEMBERS_MAX)
   }
 
-  /** Limits the reports about a lineage that cannot merge with this one. */
-  mayReport(nowMs: number): boolean {
+  /** Returns true at most once in CONFLICT_MS, to limit the reports about a lineage that cannot merge with this one. */
+  admitReport(nowMs: number): boolean {
     if (nowMs < this.#conflictAtMs + CONFLICT_MS) return false
     this.#conflictAtMs = nowMs
     return true

@@ -203,11 +203,11 @@ export class SuspicionReports {
   }
 
   /**
-   * Whether this member agrees with all suspicions of a proposer. Otherwise a proposer with one broken link could
-   * exclude a healthy member (C12 in docs/internals/schedules.md). This member probes the others itself. A follower
-   * leaves that to the voters, because its promise decides nothing.
+   * Returns whether this member agrees with all suspicions of a proposer, and probes the suspects that it doubts.
+   * Without this check, a proposer with one broken link could exclude a healthy member (C12 in
+   * docs/internals/schedules.md). A follower leaves the check to the voters, because its promise decides nothing.
    */
-  areShared(suspects: readonly number[], proposer: number, nowMs: number): boolean {
+  verifySuspicions(suspects: readonly number[], proposer: number, nowMs: number): boolean {
     if (this.#isFollower) return true
     const unshared = suspects.filter(rank => !this.#suspicions.isShared(rank, proposer, nowMs))
     for (const rank of unshared) this.#detector.verify(rank, nowMs)

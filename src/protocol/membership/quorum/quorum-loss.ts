@@ -74,13 +74,19 @@ export class QuorumLoss {
     return ![...proposers()].some(rank => detector.suspects.has(rank))
   }
 
-  situation(nowMs: number): Stranded {
+  pollSituation(nowMs: number): Stranded {
     const { view, self, role } = this.#context
     const member = { isLogged: view.logged, isFullMember: isFullMember(view, self), neverVotes: role === 'non-voter' }
-    return { forMs: nowMs - this.quorumAtMs, isReady: this.#isReady(nowMs), forkDelayMs: this.#forkDelayMs, ...member }
+    return {
+      forMs: nowMs - this.quorumAtMs,
+      isReady: this.#pollReady(nowMs),
+      forkDelayMs: this.#forkDelayMs,
+      ...member,
+    }
   }
 
-  #isReady(nowMs: number): boolean {
+  /** Counts the survivors every COUNT_MS. Returns whether they have been enough for SURVIVOR_LISTEN_MS. */
+  #pollReady(nowMs: number): boolean {
     if (nowMs < this.#countAtMs) return false
     this.#countAtMs = nowMs + COUNT_MS
     const isReady = this.#isCandidate && this.#silent(nowMs).length === 0 && this.#areEnough(nowMs)

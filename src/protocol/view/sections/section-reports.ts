@@ -224,7 +224,7 @@ export class SectionReports implements Feedback {
     if (!this.#isDrained) this.#unstable.add(rank)
     this.#answerDirectly()
     if (!out.isWedged) this.#report(nowMs)
-    if (this.#heartbeats.isDue(nowMs)) this.#endPeriod(nowMs)
+    if (this.#heartbeats.pollSend(nowMs)) this.#endPeriod(nowMs)
     if (out.isWedged) return
     this.#head?.endTurn(nowMs)
     this.#overdue.update(nowMs)

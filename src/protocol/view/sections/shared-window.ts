@@ -44,8 +44,8 @@ export class SharedWindow {
     this.#resize(this.#initialBytes)
   }
 
-  /** Whether the packet after the last closed one requests a report. */
-  requestsReport(): boolean {
+  /** Returns whether the packet after the last closed one must request a report. If so, counts that request. */
+  pollReportRequest(): boolean {
     const packets = this.#packets
     const bytes = packets.packedBytes - packets.bytesUpTo(this.#requested) + this.#packetBytes
     const isDue = bytes >= this.#flow.windowBytes / 4 || distance(packets.last, this.#requested) >= packets.capacity / 4
