@@ -109,10 +109,10 @@ export class StateRelay<State, Change> {
   }
 
   /**
-   * Whether a change may still be discarded and sent again, so that a message sent now could overtake it. This ends
-   * with a call of `review`, or when a `send` settles.
+   * Returns whether a change may still be discarded and sent again, so that a message sent now could overtake it. This
+   * ends with a call of `review`, or when a `send` settles.
    */
-  get isUnsettled(): boolean {
+  pollUnsettled(): boolean {
     this.#hasWaited &&= this.#replicas.writes.to(this.#name)?.isDrained === false
     return this.#hasWaited && !this.#messaging.context.lifecycle.isClosed
   }

@@ -159,7 +159,7 @@ export class TopicPublisher {
   #closeIfIdle(): void {
     const closed = this.#closed
     if (closed === undefined || this.#calls > 0) return
-    if (this.#receiver?.retention?.isUnsettled) return
+    if (this.#receiver?.retention?.pollUnsettled()) return
     this.#closed = undefined
     this.#receiver?.channel.group.off('blocked', this.#onBlocked)
     this.#unwatchOutages?.()
@@ -255,7 +255,7 @@ export class TopicPublisher {
     if (this.#joinFailure !== undefined) throw this.#joinFailure.error
     if (this.#receiver === undefined) return false
     const { retention } = this.#receiver
-    if (content instanceof Uint8Array) return order !== 'total' || !retention?.isUnsettled
+    if (content instanceof Uint8Array) return order !== 'total' || !retention?.pollUnsettled()
     if (retention === undefined)
       throw new TuttiError('ERR_TUTTI_UNSUPPORTED', 'a Byzantine group does not retain values: keep them in a map')
     return retention.prepareSend(content[0] === 'retain' ? 'a retained value' : 'bus.clear')

@@ -209,6 +209,7 @@ export class DelayController implements Controller {
       return bytes + this.#increase(round, queueMs, targetMs)
     }
     if (isRecovering) return bytes
+    external.onExcessDelay(round, bytes)
     const isFutile = external.isFutile(round, bytes)
     if (!isFutile && bytes > this.#bytesMin(round)) return this.#decrease(Math.min(0.9, 1 - excessMs / delayMs))
     const { priorWindowBytes } = external

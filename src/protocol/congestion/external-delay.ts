@@ -49,10 +49,14 @@ export class ExternalDelay {
     this.ms = this.#life > 0 ? Math.max(0, Math.min(this.ms, this.#smoothedMs - leastMs)) : 0
   }
 
-  /** Called for a round above the target delay. Returns whether backing off has only lowered the rate. */
-  isFutile({ bytesPerMs, streams, knowsAllStreams }: Round, windowBytes: number): boolean {
+  /** A round was above the target delay. The first such round begins a back-off, and is its baseline. */
+  onExcessDelay({ bytesPerMs }: Round, windowBytes: number): void {
     this.priorWindowBytes = Math.max(this.priorWindowBytes, windowBytes)
     this.#priorBytesPerMs ||= bytesPerMs
+  }
+
+  /** Whether the current back-off has only lowered the rate. */
+  isFutile({ bytesPerMs, streams, knowsAllStreams }: Round, windowBytes: number): boolean {
     const windowShare = windowBytes / this.priorWindowBytes
     // Under external delay the rate falls with the window; otherwise it stays. The threshold lies in between.
     const rateShare = streams === 1 ? Math.sqrt(windowShare) : FUTILE_SHARED_RATE

@@ -68,8 +68,8 @@ export class Throttle {
     return this.#askAllowance() && this.congestion?.admitPacket() !== false
   }
 
-  /** Whether to wake a blocked writer. */
-  get isOpen(): boolean {
+  /** Returns whether to wake a blocked writer. One that waits for `bytesPerSecondMax` reserves its turn. */
+  pollOpen(): boolean {
     return this.#askAllowance() && this.congestion?.isOpen !== false
   }
 

@@ -446,7 +446,7 @@ export class Engine {
     if (this.#isClosed || this.#membership.isListening) return
     this.#bulkStreams.endTurn()
     const current = this.#current
-    current?.onMembership(this.#membership.hasQuorum, this.#membership.installed?.isWaking ?? false)
+    current?.onMembership(this.#membership.hasQuorum, this.#membership.installed?.updateWaking() ?? false)
     current?.endTurn(nowMs)
     for (const stream of this.#direct.all) {
       stream.endTurn(nowMs, this.#departure.hasBegun)

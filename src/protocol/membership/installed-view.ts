@@ -289,7 +289,12 @@ export class InstalledView {
    * in total order may then be stale.
    */
   get isWaking(): boolean {
-    if (this.#isWaking && this.hasFreshQuorum) this.#isWaking = false
+    return this.#isWaking && !this.hasFreshQuorum
+  }
+
+  /** Ends the waking for good once a quorum has been heard from. Returns `isWaking`. */
+  updateWaking(): boolean {
+    this.#isWaking = this.isWaking
     return this.#isWaking
   }
 

@@ -231,7 +231,7 @@ export class SendStream {
   /** Emits 'drain' or 'room' once the window has room again for a lane in which a message was refused. */
   emitDrain(): void {
     if (this.#lanes.awaited === 0 || this.isWedged || this.isPaused || this.#pending !== null) return
-    if (!this.#lanes.hasReopened || !this.throttle.isOpen) return
+    if (!this.#lanes.hasReopened || !this.throttle.pollOpen()) return
     this.#outbox.events.push({ type: this.#lanes.wake() === APPLICATION ? 'drain' : 'room' })
   }
 

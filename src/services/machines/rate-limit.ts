@@ -55,7 +55,7 @@ export class WindowRules {
     // Hits from a clock that is ahead must not end the windows of other keys.
     const beganMs = Math.min(startMs, this.#clock.timeOfDay())
     const window = windows.get(key)
-    if (window !== undefined && startMs < window.startMs + windowMs && !this.#isCutShort(window, startMs)) {
+    if (window !== undefined && startMs < window.startMs + windowMs && !this.#checkCutShort(window, startMs)) {
       if (startMs > window.startMs - windowMs) window.hits += hits
       return
     }
@@ -67,10 +67,10 @@ export class WindowRules {
   }
 
   /**
-   * Whether a window that starts in the future has already run its full length, so that hits with another start belong
-   * to the next window.
+   * Returns whether a window that starts in the future has already run its full length, so that hits with another
+   * start belong to the next window.
    */
-  #isCutShort(window: LimitWindow, startMs: number): boolean {
+  #checkCutShort(window: LimitWindow, startMs: number): boolean {
     if (startMs === window.startMs) return false
     const endMs = this.endOf(window)
     return endMs < window.startMs + this.windowMs && endMs <= this.#clock.timeOfDay()

@@ -19,7 +19,7 @@ export const topicMutants = [
   {
     name: 'topics: a plain message overtakes a retained one that is repeated',
     file: 'src/integrations/bus/publisher.ts',
-    find: "return order !== 'total' || !retention?.isUnsettled",
+    find: "return order !== 'total' || !retention?.pollUnsettled()",
     replace: 'return order !== undefined',
     tests,
   },

@@ -139,6 +139,7 @@ export class Admission {
       return
     }
     if (this.#isReplayed(claimed, from)) return
+    if (isSame(claimed.endpoint, from)) evictOldest(this.#direct.add(claimed.incarnation), MEMBERS_MAX)
     const profile = decodeProfile(join.profile)
     const sameNameRank = view.members.findIndex(
       peer => peer.name === name || (peer.seat !== undefined && peer.seat === profile.seat),
@@ -220,9 +221,7 @@ export class Admission {
 
   /** Whether a third party has replayed a joiner's request, in order to receive and alter the joiner's packets. */
   #isReplayed({ incarnation, endpoint }: Peer, from: Endpoint): boolean {
-    if (!isSame(endpoint, from)) return !this.#options.hasPeers || this.#direct.has(incarnation)
-    evictOldest(this.#direct.add(incarnation), MEMBERS_MAX)
-    return false
+    return !isSame(endpoint, from) && (!this.#options.hasPeers || this.#direct.has(incarnation))
   }
 
   /** Whether a member of that lineage may be about to end it in favour of this one. */
