@@ -3,7 +3,7 @@ import { PersistentState } from '../../src/log/persistent-state.js'
 import { LOG_TRANSFER, LogLink } from '../../src/services/transfer/log-link.js'
 import { FORMAT } from '../../src/services/transfer/log-messages.js'
 import { LogReceiver } from '../../src/services/transfer/log-receiver.js'
-import { TransferSender } from '../../src/services/transfer/sender.js'
+import { TransferSender } from '../../src/services/transfer-sender.js'
 import { World } from '../setup/world.js'
 
 test('a record that an older joiner cannot receive fails the transfer at both ends', async () => {

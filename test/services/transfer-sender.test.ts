@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { TuttiError } from '../../src/base/errors.js'
 import { type ChunkSource, chunksOf } from '../../src/services/chunks.js'
-import { type TransferFormat, TransferSender } from '../../src/services/transfer/sender.js'
+import { type TransferFormat, TransferSender } from '../../src/services/transfer-sender.js'
 
 const FORMAT: TransferFormat = {
   part: part => Buffer.from(`>${part}`),

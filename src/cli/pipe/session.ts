@@ -13,7 +13,6 @@ import {
 } from 'tutti'
 import { deferred } from '../../base/async.js'
 import { version } from '../../base/version.js'
-import { DeferredEvents } from './asides.js'
 import {
   type CheckpointCommand,
   type ExtensionCommand,
@@ -25,6 +24,7 @@ import {
   type TellCommand,
   viewFields,
 } from './codec.js'
+import { DeferredEvents } from './deferred-events.js'
 import type { EventOutput } from './event-output.js'
 import { ExtensionHost, type OpenExtensions } from './extension-host.js'
 import { badCommand, commandError } from './fields.js'

@@ -4,7 +4,7 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
 import { chunksOf } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
-import { type TransferFormat, TransferSender } from '../transfer/sender.js'
+import { type TransferFormat, TransferSender } from '../transfer-sender.js'
 import type { BackupAnswer } from './messages.js'
 
 const BATCH_BYTES = 1 << 20

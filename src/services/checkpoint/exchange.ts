@@ -4,7 +4,7 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Checkpointer } from './checkpointer.js'
 import { type CheckpointAnswer, FORMAT } from './exchange-messages.js'
 import { CheckpointFetcher } from './fetcher.js'
-import { CheckpointProvider } from './supplier.js'
+import { CheckpointProvider } from './provider.js'
 
 /** Both sides of the channel on which witnesses fetch checkpoints. */
 export class CheckpointExchange {

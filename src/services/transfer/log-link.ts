@@ -1,8 +1,8 @@
 import { TuttiError } from '../../base/errors.js'
 import { CHUNK_BYTES_MAX, chunksOf, type Pacing, splitChunks } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
+import type { TransferFormat, TransferSender } from '../transfer-sender.js'
 import type { LogTransferMessage } from './log-messages.js'
-import type { TransferFormat, TransferSender } from './sender.js'
 
 /** Upper bounds for the envelope of a 'records' message, and for that of each record. */
 const ENVELOPE_BYTES = 12

@@ -6,8 +6,8 @@ import type { Member } from '../../base/types.js'
 import { foreignView, RECORD_TYPES } from '../../log/record.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
+import { Inbox } from '../inbox.js'
 import { divergence, marksOf } from './divergence.js'
-import { Inbox } from './inbox.js'
 import { FORMAT, type LogRequest, type LogTransferMessage } from './log-messages.js'
 
 export interface LogReceiverHost {

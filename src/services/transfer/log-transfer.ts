@@ -16,13 +16,13 @@ import { CheckpointPolicy } from '../checkpoint/policy.js'
 import { LogWarnings } from '../checkpoint/warnings.js'
 import type { Durability } from '../durability.js'
 import { pack } from '../msgpack/index.js'
+import { TransferSender } from '../transfer-sender.js'
 import { LOG_TRANSFER, LogLink } from './log-link.js'
 import { FORMAT } from './log-messages.js'
 import { type Arrival, LogReceiver } from './log-receiver.js'
 import { LogSender } from './log-sender.js'
 import { keepRemoved } from './removal.js'
 import { Replay } from './replay.js'
-import { TransferSender } from './sender.js'
 
 /**
  * The transfer in a group that keeps logs. A joiner receives the messages that its own log lacks, writes them to it,

@@ -7,8 +7,8 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
 import { EarlyMessages } from '../early-messages.js'
-import { Inbox } from './inbox.js'
-import { limitTooSmall, type TransferFormat, TransferSender } from './sender.js'
+import { Inbox } from '../inbox.js'
+import { limitTooSmall, type TransferFormat, TransferSender } from '../transfer-sender.js'
 import { StateProvenance } from './state-provenance.js'
 
 /** Messages of the transfer have this channel, and begin with a byte that tells what follows. */

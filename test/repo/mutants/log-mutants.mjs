@@ -59,14 +59,14 @@ export const logMutants = [
   ),
   mutant(
     'gives a witness a checkpoint with messages that its log lacks',
-    'services/checkpoint/supplier.ts',
+    'services/checkpoint/provider.ts',
     ' || lastIndexIn(state.states) > upTo',
     '',
     'services/checkpoint-supplier',
   ),
   mutant(
     'gives a witness a checkpoint that lacks a state',
-    'services/checkpoint/supplier.ts',
+    'services/checkpoint/provider.ts',
     ' || state.states.lag > 0',
     '',
     'services/checkpoint-supplier',

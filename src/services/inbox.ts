@@ -1,5 +1,5 @@
-import { deferred } from '../../base/async.js'
-import { Fifo } from '../../runtime/fifo.js'
+import { deferred } from '../base/async.js'
+import { Fifo } from '../runtime/fifo.js'
 
 /** The receiving end of a transfer: the messages that have arrived, in order. */
 export class Inbox<Message> implements AsyncIterableIterator<Message> {

@@ -1,7 +1,7 @@
-import { isGone, messageOf, TuttiError } from '../../base/errors.js'
-import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { CONTROL } from '../../runtime/traffic.js'
-import { CHUNK_BYTES_MAX } from '../chunks.js'
+import { isGone, messageOf, TuttiError } from '../base/errors.js'
+import type { ServiceChannel } from '../runtime/service-channel.js'
+import { CONTROL } from '../runtime/traffic.js'
+import { CHUNK_BYTES_MAX } from './chunks.js'
 
 /** An envelope may need a second byte for the length of a full part. */
 const LENGTH_BYTES = 1

@@ -6,7 +6,7 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { tutti } from '../../wire/generated/control.js'
 import { splitChunks } from '../chunks.js'
 import { pack } from '../msgpack/index.js'
-import { type TransferFormat, TransferSender } from '../transfer/sender.js'
+import { type TransferFormat, TransferSender } from '../transfer-sender.js'
 import type { Checkpointer } from './checkpointer.js'
 import type { CheckpointAnswer, CheckpointFetch } from './exchange-messages.js'
 

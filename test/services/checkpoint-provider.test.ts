@@ -7,7 +7,7 @@ import { Journal } from '../../src/runtime/journal.js'
 import type { ServiceChannel } from '../../src/runtime/service-channel.js'
 import type { Checkpointer } from '../../src/services/checkpoint/checkpointer.js'
 import { FORMAT } from '../../src/services/checkpoint/exchange-messages.js'
-import { CheckpointProvider } from '../../src/services/checkpoint/supplier.js'
+import { CheckpointProvider } from '../../src/services/checkpoint/provider.js'
 import { simHost } from '../log/hosts.js'
 
 /** The last answer of a server with such a checkpoint. */
