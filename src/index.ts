@@ -211,7 +211,7 @@ export {
   type Tally,
 } from './services/calls/types.js'
 export { pack, unpack } from './services/msgpack/index.js'
-export type { StateCallOptions, StateInfo } from './services/replica/administration.js'
+export type { StateCallOptions, StateInfo } from './services/replica/directory/administration.js'
 export type {
   ChangeContext,
   ChangeOptions,

@@ -1,7 +1,7 @@
 import type { StateInfo } from 'tutti'
 import { clause, listed } from '../base/prose.js'
 import type { SeatInfo } from '../base/reports.js'
-import type { Verification } from '../services/replica/administration.js'
+import type { Verification } from '../services/replica/directory/administration.js'
 import { table, wrapped } from './columns.js'
 import { printable } from './terminal.js'
 import { toJson } from './values.js'

@@ -40,7 +40,7 @@ import { DURABILITY_CHANNEL, type Durability } from './durability.js'
 import type { CopySetting } from './replica/copy.js'
 import { stepsOf } from './replica/machine.js'
 import { REPLICAS_CHANNEL } from './replica/messages.js'
-import { isPauseNotice } from './replica/pause-announcer.js'
+import { isPauseNotice } from './replica/snapshots/pause-announcer.js'
 import { LOG_CHANNEL } from './transfer/log-messages.js'
 
 type Event = DeliveredEvent | StateEvent

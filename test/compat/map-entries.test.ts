@@ -2,7 +2,7 @@
 
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { ReplicaLog } from '../../src/services/replica/replica-log.js'
+import { ReplicaLog } from '../../src/services/replica/log/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { follow, mapWorld } from '../setup/maps.js'
 import { allowWarnings } from '../warnings/warnings.js'

@@ -1,7 +1,7 @@
 // @module-tag slow
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { ReplicaLog } from '../../src/services/replica/replica-log.js'
+import { ReplicaLog } from '../../src/services/replica/log/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
 import { LoggedWorld } from '../setup/logged-world.js'
 import { buildRelease, hasRelease, V0_2 } from './release.js'

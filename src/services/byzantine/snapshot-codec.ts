@@ -8,7 +8,7 @@ import { SLICE_BYTES } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
 import { CustomMachine } from '../replica/custom-machine.js'
 import type { Machine } from '../replica/options.js'
-import { ContentDecoder, snapshotOf, type TreeEncoding } from '../replica/snapshot.js'
+import { ContentDecoder, snapshotOf, type TreeEncoding } from '../replica/snapshots/snapshot.js'
 import type { Steps } from './scheduler.js'
 
 /** Handling a part or a change costs about as much as this many further bytes. */

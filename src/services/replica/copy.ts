@@ -37,6 +37,7 @@ import type { Slices } from '../msgpack/slices.js'
 import { atOnce } from '../msgpack/slices.js'
 import { type StateTraits, traitsOf } from './built-in.js'
 import { CustomMachine } from './custom-machine.js'
+import type { ReplicaLog } from './log/replica-log.js'
 import {
   applyChange,
   type ChangeFaults,
@@ -50,11 +51,10 @@ import {
 } from './machine.js'
 import type { ChangeOrigin, Machine, SnapshotDecoder } from './options.js'
 import { FOLLOWS, NeedsHolder } from './options.js'
-import type { Pace } from './pause-announcer.js'
-import type { ReplicaLog } from './replica-log.js'
-import { restore, type StateSnapshot, snapshotOf } from './snapshot.js'
-import { IncomingSnapshot, wholeBytesMax } from './snapshot-exchange.js'
-import type { StateReads } from './state-reads.js'
+import type { Pace } from './snapshots/pause-announcer.js'
+import { restore, type StateSnapshot, snapshotOf } from './snapshots/snapshot.js'
+import { IncomingSnapshot, wholeBytesMax } from './snapshots/snapshot-exchange.js'
+import type { StateReads } from './snapshots/state-reads.js'
 import { branch, commonCount, isSameVersion, UNCHANGED, type Version, versionAt } from './version.js'
 
 /** A longer backlog is applied over several turns before the new state replaces the old one. */

@@ -7,7 +7,7 @@ import type { Slices } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
 import { builtInMachine } from './built-in.js'
 import { APPROXIMATE, type ChangeContext, type ChangeOrigin, type Machine, type StateMachine } from './options.js'
-import { encodeResult, NO_RESULT } from './results.js'
+import { encodeResult, NO_RESULT } from './writes/results.js'
 
 const RESULTS_MAX = 100_000
 

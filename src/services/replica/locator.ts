@@ -1,8 +1,8 @@
 import type { Member } from '../../base/types.js'
 import type { Durability } from '../durability.js'
 import type { Copy, CopySetting } from './copy.js'
-import type { Loads } from './loads.js'
-import type { SnapshotSender } from './snapshot-exchange.js'
+import type { Loads } from './directory/loads.js'
+import type { SnapshotSender } from './snapshots/snapshot-exchange.js'
 import type { Version } from './version.js'
 
 /** Why a copy is not current. */

@@ -3,9 +3,16 @@ import { hasFeature, LARGE_STATES } from '../../wire/features.js'
 import { unpackState } from '../msgpack/index.js'
 import { CustomMachine } from './custom-machine.js'
 import type { ChangeOrigin, Machine, SnapshotDecoder } from './options.js'
-import { type ChangeRequest, isRequest, unpackRequest } from './request.js'
-import { ResultTable } from './result-table.js'
-import { type ChangeResult, decodeResult, FAILED, failedResult, forgottenResult, RESULT_BYTES_MAX } from './results.js'
+import { type ChangeRequest, isRequest, unpackRequest } from './writes/request.js'
+import { ResultTable } from './writes/result-table.js'
+import {
+  type ChangeResult,
+  decodeResult,
+  FAILED,
+  failedResult,
+  forgottenResult,
+  RESULT_BYTES_MAX,
+} from './writes/results.js'
 
 /** A call of this member that waits for the result of its change. */
 export interface ResultSlot {

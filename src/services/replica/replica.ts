@@ -3,7 +3,7 @@ import type { TuttiError } from '../../base/errors.js'
 import { notConstructible } from '../../base/errors.js'
 import { warnOfUnknownChangeOptions } from './option-checks.js'
 import type { AnyResult, ChangeOptions, ChangeOrigin, Machine } from './options.js'
-import type { SnapshotDialect } from './snapshot.js'
+import type { SnapshotDialect } from './snapshots/snapshot.js'
 
 interface ReplicaEvents<State, Change> {
   /** A change has been applied. */

@@ -3,10 +3,10 @@ import { listed } from '../../base/prose.js'
 import type { Member } from '../../base/types.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { pack } from '../msgpack/index.js'
-import { lendSnapshot } from './borrowed-snapshots.js'
 import type { Copy } from './copy.js'
 import { type LocalStates, type Locator, needsLog, type StateBlocker } from './locator.js'
 import type { ToAll } from './messages.js'
+import { lendSnapshot } from './snapshots/borrowed-snapshots.js'
 import { type Version, versionAt } from './version.js'
 
 interface Search {

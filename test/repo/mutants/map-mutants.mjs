@@ -2,7 +2,7 @@
 export const mapMutants = [
   {
     name: 'maps: rebuilds all closed maps at once',
-    file: 'src/services/replica/builder-batch.ts',
+    file: 'src/services/replica/log/builder-batch.ts',
     find: 'this.#bytes - before > this.#bytesMax',
     replace: 'false',
     tests: ['test/services/memory-budget.test.ts'],
@@ -37,7 +37,7 @@ export const mapMutants = [
   },
   {
     name: 'maps: keeps every closed copy',
-    file: 'src/services/replica/closed-copies.ts',
+    file: 'src/services/replica/log/closed-copies.ts',
     find: 'this.bytes > BYTES_MAX',
     replace: 'false',
     tests: ['test/services/memory-budget.test.ts'],
@@ -93,7 +93,7 @@ export const mapMutants = [
   },
   {
     name: 'maps: confirms a write that becomes safe just before a second exclusion',
-    file: 'src/services/replica/write-queue.ts',
+    file: 'src/services/replica/writes/write-queue.ts',
     find: 'hasLostView || ',
     replace: '',
     tests: ['test/recipes/map/lifetimes.test.ts'],
@@ -135,7 +135,7 @@ export const mapMutants = [
   },
   {
     name: 'maps: sends new changes to an older member',
-    file: 'src/services/replica/write-queue.ts',
+    file: 'src/services/replica/writes/write-queue.ts',
     find: 'if (refusal !== undefined) return write.settle(refusal)',
     replace: 'void refusal',
     tests: ['test/compat/map-entries.test.ts'],
@@ -163,7 +163,7 @@ export const mapMutants = [
   },
   {
     name: 'maps: takes a map from an older member that has skipped changes',
-    file: 'src/services/replica/directory-round.ts',
+    file: 'src/services/replica/directory/directory-round.ts',
     find: 'machine.extension ? having(needed) : ',
     replace: '',
     tests: ['test/compat/map-entries.test.ts'],
@@ -184,7 +184,7 @@ export const mapMutants = [
   },
   {
     name: 'maps: lets an older release open a log with new changes',
-    file: 'src/services/replica/replica-log.ts',
+    file: 'src/services/replica/log/replica-log.ts',
     find: 'this.#journal.port.raiseVersion?.((features & LARGE_STATES) === 0 ? older : FRAMES_LOG_VERSION)',
     replace: '',
     tests: ['test/compat/map-entries.test.ts'],

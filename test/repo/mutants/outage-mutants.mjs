@@ -59,7 +59,7 @@ export const outageMutants = [
   ),
   mutant(
     'writes before a former member is back',
-    'src/services/replica/directory-locator.ts',
+    'src/services/replica/directory/directory-locator.ts',
     "this.#formerMembers.areAwaited ? 'held' : ",
     '',
   ),

@@ -133,7 +133,7 @@ export const scalingMutants = [
   ),
   mutant(
     'locks do not wait for the lease of a host with the only table',
-    'services/replica/elected-source',
+    'services/replica/directory/elected-source',
     'pollLong(awaited, HANDOVER_MS)',
     'pollLong(awaited, 0 * HANDOVER_MS)',
     'recipes/absent-lock-table',

@@ -48,7 +48,7 @@ export const silenceMutants = [
   ],
   [
     'a misled survivor overrules the quorum',
-    'src/services/replica/unstable-tails.ts',
+    'src/services/replica/directory/unstable-tails.ts',
     'this.#stableCounts.get(name) ?? version.count',
     'version.count',
     STATE,

@@ -34,7 +34,7 @@ export const staleMutants = [
   ],
   [
     'an elected copy aborts what is undecided',
-    'src/services/replica/elected-source.ts',
+    'src/services/replica/directory/elected-source.ts',
     'if (isStale || loss !== undefined) copy',
     'if (loss !== undefined) copy',
     COPIES,
@@ -55,7 +55,7 @@ export const staleMutants = [
   ],
   [
     'a member that returns to survivors warns of a loss',
-    'src/services/replica/elected-source.ts',
+    'src/services/replica/directory/elected-source.ts',
     ' && copy.mustReportStale',
     '',
     STATE,

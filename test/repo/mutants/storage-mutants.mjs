@@ -80,7 +80,7 @@ export const storageMutants = [
   mutant(
     'saves a change that waits (R22)',
     GATED,
-    'src/services/replica/replica-log.ts',
+    'src/services/replica/log/replica-log.ts',
     'Math.min(journal.persisted.index, this.#context.deliveredIndex)',
     'journal.persisted.index',
   ),

@@ -53,7 +53,7 @@ export const topicMutants = [
   },
   {
     name: 'topics: waits for ever for a write that only the others have delivered',
-    file: 'src/services/replica/write-queue.ts',
+    file: 'src/services/replica/writes/write-queue.ts',
     find: '    if (attempt.isDetached && hasLostView) this.abandon()\n',
     replace: '',
     tests,

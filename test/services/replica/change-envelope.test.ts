@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { pack, packChange } from '../../../src/services/msgpack/index.js'
-import { ChangeEnvelope } from '../../../src/services/replica/change-envelope.js'
+import { ChangeEnvelope } from '../../../src/services/replica/writes/change-envelope.js'
 
 const OPTIONS = { forOldMembers: false }
 const envelope = new ChangeEnvelope('größe')

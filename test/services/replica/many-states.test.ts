@@ -2,7 +2,7 @@
 
 import { ReplicatedMap } from 'tutti/map'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { StashPass } from '../../../src/services/replica/state-stash.js'
+import { StashPass } from '../../../src/services/replica/log/state-stash.js'
 import { SimFile } from '../../../src/sim/sim-file.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { LOGS, servers } from './shop.js'

@@ -1,8 +1,8 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { ResultTable } from '../../../src/services/replica/result-table.js'
-import { DROPPED } from '../../../src/services/replica/results.js'
+import { ResultTable } from '../../../src/services/replica/writes/result-table.js'
+import { DROPPED } from '../../../src/services/replica/writes/results.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { SOAK } from '../../tier.js'
 

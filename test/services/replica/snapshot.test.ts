@@ -7,8 +7,8 @@ import { packGraph } from '../../../src/services/msgpack/graph-writer.js'
 import { packState, unpackState } from '../../../src/services/msgpack/index.js'
 import { atOnce } from '../../../src/services/msgpack/slices.js'
 import { CustomMachine } from '../../../src/services/replica/custom-machine.js'
-import { ResultTable } from '../../../src/services/replica/result-table.js'
-import { ContentDecoder, snapshotOf } from '../../../src/services/replica/snapshot.js'
+import { ContentDecoder, snapshotOf } from '../../../src/services/replica/snapshots/snapshot.js'
+import { ResultTable } from '../../../src/services/replica/writes/result-table.js'
 import { SOAK } from '../../tier.js'
 
 const machineWith = (options = {}) =>

@@ -19,11 +19,11 @@ import { isYounger, type LineageClaim, PROVISIONAL_FORKS, precedes } from '../qu
  * - They are still searching. An heir with the option `state` founds the group before they do, if it has listened for
  *   long enough. They join it, and receive its state. An heir with only replicated states just repeats its request to
  *   join. The newcomer with the lowest incarnation then founds a group, but for a short time lets nobody open a state
- *   without the heir (services/replica/former-members.ts). One of the next two cases follows.
+ *   without the heir (services/replica/directory/former-members.ts). One of the next two cases follows.
  * - Their group would lose a merge against the heir alone, and is a 'yielding group'. The heir ignores its invitations,
  *   and founds a lineage beside it. The newcomers end their lineage, join the heir, and receive its state.
  * - Their group would win, and is a 'prevailing group'. The heir joins it. Their snapshot replaces the heir's `state`.
- *   The heir offers its replicated states (services/replica/elected-directory.ts). Each of them survives unless the
+ *   The heir offers its replicated states (services/replica/directory/elected-directory.ts). Each of them survives unless the
  *   newcomers have changed that state too.
  *
  * The heir is older, so it wins a tie against one newcomer. But it counts as one member, so *two* newcomers win once

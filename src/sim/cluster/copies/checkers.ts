@@ -4,7 +4,7 @@ import { packGraph } from '../../../services/msgpack/graph-writer.js'
 import { atOnce } from '../../../services/msgpack/slices.js'
 import { CustomMachine } from '../../../services/replica/custom-machine.js'
 import type { Inspection, Replica } from '../../../services/replica/replica.js'
-import { ContentDecoder, snapshotOf } from '../../../services/replica/snapshot.js'
+import { ContentDecoder, snapshotOf } from '../../../services/replica/snapshots/snapshot.js'
 import type { Violation } from '../../checkers/index.js'
 import { differenceOf } from './difference.js'
 

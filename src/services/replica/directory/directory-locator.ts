@@ -1,0 +1,333 @@
+import { listed } from '../../../base/prose.js'
+import type { Member, View } from '../../../base/types.js'
+import { CLIENTS, FEATURES, hasFeature, MAP_ENTRIES } from '../../../wire/features.js'
+import { Topology } from '../../../wire/topology.js'
+import { isTable } from '../built-in.js'
+import type { LocalStates, Locator, StateBlocker } from '../locator.js'
+import type { DirectoryReport, KnownState, Notice } from '../messages.js'
+import { type Version, versionAt } from '../version.js'
+import { Absences } from './absences.js'
+import type { Directory } from './directory.js'
+import { DirectoryRound, type LastDirectory } from './directory-round.js'
+import { ElectedSource } from './elected-source.js'
+import { FormerMembers } from './former-members.js'
+import { HolderProbes } from './holder-probes.js'
+import { LogSource } from './log-source.js'
+import type { NoticeStream } from './notice-stream.js'
+import type { StateSource } from './state-source.js'
+
+/**
+ * Keeps this member's copies and the group's directory in agreement.
+ *
+ * In each round every member reports what it knows and holds, and the reports make the directory. A member with nothing
+ * to report waits for another one to begin, so a group without replicated states sends nothing. After that, notices
+ * update the directory, and `reconcile` takes one step at a time for each copy.
+ *
+ * This exchange is the same in every group. Where a copy comes from is not: see elected-source.ts for groups without
+ * logs, and log-source.ts for groups with logs.
+ */
+export class DirectoryLocator implements Locator {
+  /** The source of the current round. Undefined if this member has no view, or if the view has members of 0.1. */
+  source: StateSource | undefined
+  readonly #states: LocalStates
+  readonly #notices: NoticeStream
+  readonly #process: string
+  readonly #absences: Absences
+  readonly #formerMembers: FormerMembers
+  readonly #probes: HolderProbes
+  #last: LastDirectory = { lineage: '', hasStayed: false, known: [] }
+  /** Incarnations of the members that have loaded all tables, and so may vote. */
+  #haveLoadedTables = new Set<string>()
+  /** Incarnations of the members that have had this member's last directory, and have been in each view since. */
+  #haveLastDirectory: ReadonlySet<string> = new Set()
+  /** By name: the copies that this member held in its last directory. */
+  #held: ReadonlyMap<string, number> = new Map()
+
+  constructor(states: LocalStates, notices: NoticeStream) {
+    this.#states = states
+    this.#notices = notices
+    this.#process = states.context.self.incarnation
+    this.#absences = new Absences(states.context, () => {
+      if (this.round?.directory !== undefined) this.#review(this.round.directory.entries.keys())
+    })
+    this.#formerMembers = new FormerMembers(states.context, () => {
+      if (this.round?.ownReport === 'held') this.report()
+    })
+    this.#probes = new HolderProbes(states, () => this.round)
+  }
+
+  get round(): DirectoryRound | undefined {
+    return this.source?.round
+  }
+
+  /** Ends the round, and saves its directory for the next report. */
+  end(hasStayed: boolean): void {
+    const { round } = this
+    if (round?.directory !== undefined) {
+      const { known, tombstones } = round.directory
+      const buried = tombstones.length > 0 && { tombstones }
+      this.#last = { lineage: round.view.lineage, hasStayed: true, known, ...buried }
+      this.#haveLastDirectory = new Set(round.reports.keys())
+      const own = [...round.directory.entries.values()].flatMap(({ statuses }) => statuses.get(round.self) ?? [])
+      this.#held = new Map(own.filter(({ role }) => role === 'holding').map(({ name, copy }) => [name, copy]))
+    }
+    if (!hasStayed) {
+      this.#last = { ...this.#last, hasStayed }
+      this.#haveLoadedTables.clear()
+      this.#absences.clear()
+      this.#haveLastDirectory = new Set()
+    }
+    this.source = undefined
+  }
+
+  /** Before 0.2: the last view had no directory, so the copies that were current in it define the states. */
+  inherit(): void {
+    const { view, index } = this.#states.position
+    const version = versionAt(view.lineage, index)
+    const copies = this.#states.copies().filter(({ isCurrent, isLoading }) => isCurrent || isLoading)
+    for (const copy of copies) copy.renumber(version)
+    const known = copies.map(({ name }) => ({ name, version, isBranching: true, holders: [] }))
+    this.#last = { lineage: view.lineage, hasStayed: true, known }
+  }
+
+  /** Gives the states of the last directory, and their copies, other versions for the same content. */
+  renumber(versionOf: (name: string, version: Version) => Version): void {
+    const known = this.#last.known.map(state => {
+      const version = versionOf(state.name, state.version)
+      this.#states.copy(state.name)?.replaceVersion(state.version, version)
+      return { ...state, version }
+    })
+    this.#last = { ...this.#last, known }
+  }
+
+  /** There is a new view. @param gone  incarnations of the members that have left as requested */
+  begin(view: View, gone: readonly string[], hasStayed: boolean): void {
+    this.#formerMembers.onView(this.#states.position.view, !hasStayed)
+    const present = view.members.map(({ incarnation }) => incarnation)
+    this.#haveLoadedTables = new Set(present.filter(each => this.#haveLoadedTables.has(each)))
+    this.#haveLastDirectory = new Set(present.filter(each => this.#haveLastDirectory.has(each)))
+    const known = this.#last.known.map(state => ({
+      ...state,
+      isBranching: state.isBranching || view.lineage !== this.#last.lineage,
+      holders: state.holders.filter(({ incarnation }) => !gone.includes(incarnation)),
+    }))
+    this.#beginRound(view, 0, known)
+  }
+
+  /** The state is gone, and every member has disowned its copy. */
+  onDropped(name: string, view: View): void {
+    const known = this.#last.known.filter(state => state.name !== name)
+    const { tombstones } = this.#last
+    if (tombstones) this.#last = { ...this.#last, tombstones: tombstones.filter(([each]) => each !== name) }
+    this.#beginRound(view, this.#states.position.index, known)
+  }
+
+  /** Sends this member's report, which makes the others send theirs. */
+  report(): void {
+    const { round } = this
+    if (round === undefined || round.ownReport === 'sent') return
+    round.ownReport = this.#formerMembers.areAwaited ? 'held' : 'sent'
+    if (round.ownReport === 'held') return
+    const statuses = this.#states.copies().map(copy => round.statusOf(copy))
+    const isWitness = this.#states.context.options.witness
+    const isRepresented = this.#isRepresented(round)
+    const known = this.#last.known.map(state => ({
+      ...state,
+      ...(isRepresented && { holders: [] }),
+      ...(this.#hasClosed(state.name) && { isClosed: true as const }),
+    }))
+    const report = { ...this.#last, known, process: this.#process, isWitness, features: FEATURES, statuses }
+    this.#notices.send(['report', round.id, report])
+  }
+
+  /** Whether the view change has overtaken this member's notice that it has closed the state. */
+  #hasClosed(name: string): boolean {
+    return this.#held.has(name) && this.#held.get(name) !== this.#states.copy(name)?.id
+  }
+
+  /** Whether this follower can omit the lists of holders, which may be long, because a core member reports them. */
+  #isRepresented({ view, self }: DirectoryRound): boolean {
+    const core = view.members
+      .slice(0, new Topology(this.#states.position.view).coreSize)
+      .map(({ incarnation }) => incarnation)
+    return !core.includes(self) && core.some(each => this.#haveLastDirectory.has(each))
+  }
+
+  /** A notice of the current round. */
+  onNotice(from: Member, notice: Notice): void {
+    const round = this.round!
+    const { directory } = round
+    const { incarnation } = from
+    if (directory === undefined)
+      return notice[0] === 'report' ? this.#onReport(round, incarnation, notice[2]) : undefined
+    switch (notice[0]) {
+      case 'status':
+        directory.update(incarnation, notice[2])
+        return this.#onAnnounced(round, incarnation, notice[2].name)
+      case 'fetch':
+        this.#onFetch(round, directory, incarnation, notice)
+        return this.#onAnnounced(round, incarnation, notice[2].name)
+      case 'close':
+        directory.close(incarnation, notice[2])
+        return this.#onAnnounced(round, incarnation, notice[2])
+      case 'dead':
+        directory.forget(notice[2])
+        return this.#review([...directory.entries.keys()])
+      case 'accept':
+        directory.acceptLoss(notice[2])
+        return this.#review([notice[2]])
+    }
+  }
+
+  reconcile(name: string): void {
+    const { round } = this
+    if (round?.directory === undefined) return this.report()
+    if (round.announcing.has(name)) return
+    const copy = this.#states.copy(name)
+    const status = round.directory.statusOf(name, round.self)
+    if (copy === undefined) {
+      if (status !== undefined) round.announceClose(name)
+    } else if (copy.isCurrent) {
+      if (status?.role !== 'holding' || status.copy !== copy.id || status.isUnused !== round.statusOf(copy).isUnused)
+        round.announceStatus(copy)
+    } else if (!copy.isLoading) this.source!.seek(copy)
+  }
+
+  count(name: string, { incarnation }: Member, index: number): Version | null {
+    return this.source?.count(name, incarnation, index) ?? null
+  }
+
+  isWritable(name: string): boolean {
+    return this.source?.isWritable(name) ?? false
+  }
+
+  lacking(feature: number): string | undefined {
+    if (hasFeature(this.#states.position.view, feature) || this.round?.directory === undefined) return undefined
+    const { view, directory } = this.round
+    const older = view.members.filter(({ incarnation }) => !directory.hasFeature(incarnation, feature))
+    return older.map(({ name }) => name).join(', ') || undefined
+  }
+
+  isSeniorHolder(name: string): boolean {
+    const { round } = this
+    const feature = this.#states.copy(name)?.machine.extension ? MAP_ENTRIES : 0
+    if (round?.directory === undefined) return false
+    const { directory, self } = round
+    const holders = directory.holdersOf(name).filter(({ incarnation }) => directory.hasFeature(incarnation, feature))
+    // Before 0.6: a witness acts only if it has an application with the state open.
+    const senior =
+      holders.find(holder => !directory.isWitness(holder)) ??
+      holders.find(({ incarnation }) => directory.hasFeature(incarnation, CLIENTS))
+    return senior?.incarnation === self
+  }
+
+  stateBlocker(name: string): StateBlocker | undefined {
+    return this.missingReports ?? this.source?.stateBlocker(name)
+  }
+
+  get missingReports(): StateBlocker | undefined {
+    const { round } = this
+    if (round === undefined || round.directory !== undefined) return undefined
+    const members = round.view.members
+      .filter(({ incarnation }) => !round.reports.has(incarnation))
+      .map(({ name }) => name)
+    return {
+      members,
+      remedy:
+        `the list of replicated states has not come from ${listed(members)}. ` +
+        'Check the process and the network there',
+    }
+  }
+
+  /** The highest count among the versions of the states. With logs, that is the index of the last change. */
+  get changeCount(): number {
+    const states = [...(this.round?.directory?.entries.values() ?? this.#last.known)]
+    return states.reduce((count, { version }) => Math.max(count, version.count), 0)
+  }
+
+  /** Without logs, a joiner votes once it knows the states and has the tables, so that every quorum does. */
+  mayVote(incarnation: string): boolean {
+    if (!this.source?.votersNeedTables || this.#haveLoadedTables.has(incarnation)) return true
+    const { round } = this.source
+    const { tombstones = [] } = round.directory ?? this.#last
+    return (round.directory?.entries.size ?? this.#last.known.length) + tombstones.length === 0
+  }
+
+  /**
+   * Whether a joiner's vote may depend on a report that has not come. A joiner cannot know whether the group has
+   * states.
+   */
+  get awaitsReports(): boolean {
+    return this.source?.votersNeedTables === true && this.source.round.directory === undefined
+  }
+
+  #beginRound(view: View, index: number, known: readonly KnownState[]): void {
+    this.#last = { ...this.#last, known }
+    const newRound = <Kind extends Directory>(): DirectoryRound<Kind> =>
+      new DirectoryRound(view, index, this.#last, this.#states, this.#notices)
+    this.source = this.#states.position.view.logged
+      ? new LogSource(newRound(), this.#states)
+      : new ElectedSource(newRound(), this.#states, this.#absences, this.#probes)
+    this.source.onRound()
+    const copies = this.#states.copies()
+    // A request for a snapshot that was not delivered in its round is ignored.
+    for (const copy of copies) if (!copy.isCurrent && !copy.isLoading) copy.suspend()
+    if (known.length + copies.length > 0 || this.#last.tombstones?.length) this.report()
+  }
+
+  #onReport(round: DirectoryRound, from: string, report: DirectoryReport): void {
+    this.report()
+    round.reports.set(from, report)
+    if (round.reports.size < round.view.members.length) return
+    const copies = this.#states.copies()
+    this.source!.onReports()
+    this.#review(new Set([...round.directory!.entries.keys(), ...copies.map(({ name }) => name)]))
+  }
+
+  /** The snapshot is the state at this place of the total order, and the receiver keeps the changes that follow. */
+  #onFetch(
+    { self }: DirectoryRound,
+    directory: Directory,
+    from: string,
+    [, , status, provider, transfer]: Extract<Notice, ['fetch', ...unknown[]]>,
+  ): void {
+    const { name } = status
+    const { sender } = this.#states
+    const copy = this.#states.copy(name)
+    const isServed = provider !== from && directory.holds(name, provider)
+    directory.update(from, { ...status, role: isServed ? 'receiving' : 'seeking' })
+    if (provider === self && isServed) {
+      if (!copy?.isCurrent) sender.tell(from, ['closed', name, transfer])
+      else void sender.send(from, copy, transfer, directory.featuresOf(from))
+    }
+    if (from !== self || copy?.incoming?.transfer !== transfer) return
+    if (!isServed) return copy.suspend()
+    copy.beginBacklog(directory.entries.get(name)!.version)
+    copy.loadSnapshot()
+  }
+
+  #onAnnounced(round: DirectoryRound, by: string, name: string): void {
+    if (by === round.self) round.announcing.delete(name)
+    this.#states.loads.update(round.directory!, by, name)
+    if (round.directory!.statusOf(name, by)?.role !== 'receiving') this.#states.sender.cancel(by, name)
+    this.#review([name])
+  }
+
+  #review(names: Iterable<string>): void {
+    const { directory, view } = this.round!
+    for (const name of names) {
+      this.reconcile(name)
+      this.source!.onEntry(name)
+      if (directory!.entries.has(name)) this.#states.onStateSeen(name)
+    }
+    const tables = [...directory!.entries.keys()].filter(
+      name => isTable(name, this.#states.position.view) && directory!.holdersOf(name).length > 0,
+    )
+    for (const { incarnation, voter } of view.members) {
+      if (this.#haveLoadedTables.has(incarnation) || !tables.every(name => directory!.holds(name, incarnation)))
+        continue
+      this.#haveLoadedTables.add(incarnation)
+      if (!voter) this.#states.context.driver.reviewVotes()
+    }
+  }
+}

@@ -1,0 +1,127 @@
+import { invariant } from '../../../base/errors.js'
+import type { Member, View } from '../../../base/types.js'
+import { hasFeature, LARGE_STATES, MACHINES } from '../../../wire/features.js'
+import { isKept, traitsOf } from '../built-in.js'
+import type { Copy } from '../copy.js'
+import { CustomMachine } from '../custom-machine.js'
+import type { LocalStates } from '../locator.js'
+import type { DirectoryReport, KnownState, Notice, ReplicaStatus } from '../messages.js'
+import { isSameVersion } from '../version.js'
+import type { Directory } from './directory.js'
+import type { NoticeStream } from './notice-stream.js'
+
+/** What a member remembers of its last directory, and reports in the next round. */
+export interface LastDirectory extends Pick<DirectoryReport, 'lineage' | 'hasStayed' | 'tombstones'> {
+  known: readonly KnownState[]
+}
+
+/**
+ * This member's part in the period for which one directory lasts. A view begins a round, and so does a dropped state.
+ *
+ * A round first collects a report from every member, and has no directory until then. After that, the member
+ * *announces* what happens to its copies. The directory learns of an announcement only when it is delivered. So the
+ * member takes no further step for that state meanwhile, or it would repeat the step that it has just taken.
+ */
+export class DirectoryRound<Kind extends Directory = Directory> {
+  readonly id: string
+  readonly view: View
+  /** This member's incarnation. */
+  readonly self: string
+  readonly last: LastDirectory
+  readonly notices: NoticeStream
+  readonly reports = new Map<string, DirectoryReport>()
+  /** `held`: the report is due, but waits for former members (former-members.ts). */
+  ownReport: 'not due' | 'held' | 'sent' = 'not due'
+  /** Names of the states for which an announcement of this member is on its way. */
+  readonly announcing = new Set<string>()
+  readonly #states: LocalStates
+  #directory: Kind | undefined
+
+  /** @param index  the index of the drop that begins the round, or 0 if a view begins it */
+  constructor(view: View, index: number, last: LastDirectory, states: LocalStates, notices: NoticeStream) {
+    this.id = `${states.position.view.tag.toString(36)} ${index}`
+    this.view = view
+    this.self = states.context.self.incarnation
+    this.last = last
+    this.notices = notices
+    this.#states = states
+  }
+
+  /** Undefined until every member's report is delivered. */
+  get directory(): Kind | undefined {
+    return this.#directory
+  }
+
+  setDirectory(directory: Kind): void {
+    invariant(this.#directory === undefined, 'a round has one directory')
+    this.#directory = directory
+    this.#states.loads.onDirectory(directory)
+  }
+
+  /** The status that this member would announce for the copy now. */
+  statusOf({ name, id, version, isCurrent, isLoading, traits, size }: Copy): ReplicaStatus {
+    const role = isCurrent ? 'holding' : isLoading ? 'receiving' : 'seeking'
+    const isUnused = traits.announcesUse && !this.#states.isUsed(name)
+    const bytes = (isCurrent && size?.bytes) || undefined
+    return { name, copy: id, version, role, ...(isUnused && { isUnused }), ...(bytes && { bytes }) }
+  }
+
+  /** The role that the directory gives this copy. Undefined if it only knows an earlier copy or version. */
+  roleOf({ name, id, version }: Copy): ReplicaStatus['role'] | undefined {
+    const status = this.#directory!.statusOf(name, this.self)
+    return status?.copy === id && isSameVersion(status.version, version) ? status.role : undefined
+  }
+
+  /** The members that keep the state even if their application does not open it. */
+  keepersOf(name: string): Member[] {
+    const agreed = this.#states.position.view
+    if (!hasFeature(agreed, traitsOf(name).keptByCoreWith ?? 0)) return []
+    return this.view.members.filter(member => {
+      const isWitness = this.#directory!.isWitness(member)
+      return (member.voter || isWitness) && isKept(name, isWitness, agreed)
+    })
+  }
+
+  /**
+   * The other holders from which the copy may take a snapshot.
+   * @param needed  the features without which a holder may have skipped changes
+   */
+  providersOf({ name, machine }: Copy, needed = 0): Member[] {
+    const directory = this.#directory!
+    const holders = directory.holdersOf(name).filter(({ incarnation }) => incarnation !== this.self)
+    const having = (features: number): Member[] =>
+      holders.filter(each => directory.hasFeature(each.incarnation, features))
+    if (!(machine instanceof CustomMachine)) return machine.extension ? having(needed) : holders
+    // Before 0.4: each snapshot may be lossy in its own way. Upgraded providers all descend from the same one.
+    // Before 0.5: a snapshot takes one turn, and its parts may be split.
+    return [LARGE_STATES, MACHINES].map(having).find(({ length }) => length > 0) ?? having(needed & MACHINES)
+  }
+
+  announceStatus(copy: Copy): void {
+    this.#announce(copy.name, ['status', this.id, this.statusOf(copy)])
+  }
+
+  announceClose(name: string): void {
+    this.#announce(name, ['close', this.id, name])
+  }
+
+  /** Asks one of the holders for a snapshot. `DirectoryLocator` goes on when the request is delivered. */
+  announceFetch(copy: Copy, holders: readonly Member[]): void {
+    const { id, view, self } = this
+    // A custom snapshot keeps its provider busy, and the senior member is the sequencer.
+    const spares = copy.machine instanceof CustomMachine && holders.length > 1
+    const choice = holders.filter(holder => !spares || holder !== view.members[0])
+    // Joiners that come together choose different providers.
+    const provider = choice[view.members.findIndex(({ incarnation }) => incarnation === self) % choice.length]
+    const transfer = this.#states.nextId()
+    copy.expect(provider, transfer)
+    this.#announce(copy.name, ['fetch', id, this.statusOf(copy), provider.incarnation, transfer])
+  }
+
+  #announce(name: string, notice: Notice): void {
+    this.announcing.add(name)
+    // The changes that this member made earlier would be void after the notice.
+    if (notice[0] === 'close') this.#states.channel.afterOwn(() => this.notices.send(notice))
+    else this.notices.send(notice)
+  }
+}

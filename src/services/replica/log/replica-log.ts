@@ -1,0 +1,470 @@
+import { NOTHING } from '../../../base/async.js'
+import { attempt, messageOf } from '../../../base/errors.js'
+import type { Member } from '../../../base/types.js'
+import type { ChannelMessage } from '../../../log/channel-messages.js'
+import { channelMessages } from '../../../log/channel-messages.js'
+import {
+  firstState,
+  type LoadedState,
+  lastState,
+  type ReplicaSnapshot,
+  replicaHeads,
+  savedReplicas,
+} from '../../../log/checkpoint-state.js'
+import type { PersistentState } from '../../../log/persistent-state.js'
+import {
+  FRAMES_LOG_VERSION,
+  MACHINES_LOG_VERSION,
+  QUEUES_LOG_VERSION,
+  SEATS_LOG_VERSION,
+} from '../../../log/segment.js'
+import { publishedMembers } from '../../../protocol/view/published.js'
+import type { MemberContext } from '../../../runtime/context.js'
+import type { Journal } from '../../../runtime/journal.js'
+import { channelTag } from '../../../wire/channel-tags.js'
+import { COMPACT_QUEUES, commonFeatures, hasFeature, LARGE_STATES, MACHINES, unionOf } from '../../../wire/features.js'
+import type { AgreedView } from '../../../wire/view-codec.js'
+import { unpackState } from '../../msgpack/index.js'
+import { builtInMachine } from '../built-in.js'
+import type { LoggedEvent } from '../machine.js'
+import { type ChangeFaults, type EncodedChange, stepsOf } from '../machine.js'
+import { REPLICAS_CHANNEL, type StoredState, TO_ALL } from '../messages.js'
+import type { Machine } from '../options.js'
+import { FOLLOWS, NeedsHolder } from '../options.js'
+import type { Pace } from '../snapshots/pause-announcer.js'
+import { featuresNeededBy } from '../snapshots/snapshot.js'
+import { isRequest } from '../writes/request.js'
+import { ClosedCopies } from './closed-copies.js'
+import { ReplayBatcher, type ReplaySource } from './replay-batcher.js'
+import type { LoggedState } from './state-builder.js'
+import { StateBuilder } from './state-builder.js'
+import type { StashedState, StashPass, StateStash } from './state-stash.js'
+
+const TAG = channelTag(REPLICAS_CHANNEL)
+/** How long the result of `#search` stays valid. A joiner repeats its request several times in this period. */
+const SEARCH_VALID_MS = 2_000
+/** A state can cost a pass through the log, so a member with more of them fetches the others. */
+const CONTINUED_STATES_MAX = 16
+
+interface LogVisitor {
+  onSaved(saved: ReplicaSnapshot): Promise<void> | undefined
+  onEvent(event: LoggedEvent): Promise<void> | undefined
+}
+
+/** The last event of a state. An initial state is no change, so it has the index of the drop before it, or 0. */
+type LastEvent = Pick<LoggedEvent, 'kind' | 'index'>
+
+/** The replicated states in this member's log: the snapshots of the last checkpoint, and the changes since then. */
+export class ReplicaLog {
+  /** The features that a replay of the log is known to need. */
+  features = 0
+  readonly closedCopies = new ClosedCopies()
+  readonly stash: StateStash
+  readonly #replays = new ReplayBatcher(read => this.#read(checkpoint => read(this.#replaySource(checkpoint))))
+  readonly #journal: Journal
+  readonly #context: MemberContext
+  readonly #pace: Pace
+  /** By name. Complete only if `#isScanned`; deliveries keep it up to date. */
+  #lastEvents = new Map<string, LastEvent>()
+  #isScanned = false
+  /** The states in the last checkpoint, and the number of the newest checkpoint when that was read. */
+  #saved: { readonly checkpoint: number | undefined; readonly names: ReadonlySet<string> } | undefined
+  /** By name: the record of an initial state that is all of its state, and that a load is about to ask for. */
+  readonly #initials = new Map<string, LoggedEvent>()
+  /** The last `#search`: the last record that it covers, and when it ended. */
+  #searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
+  #isSearching = false
+  /** The log as this process has found it. Undefined if it was empty. */
+  readonly #found: { readonly persisted: PersistentState; readonly lastCut: number } | undefined
+  #continuedStates = 0
+  #requests = 0
+  #compaction: Promise<unknown> | undefined
+
+  constructor(journal: Journal, context: MemberContext, pace: Pace, stash: StateStash) {
+    const { persisted } = journal
+    this.#found = persisted.last && { persisted, lastCut: persisted.lastCut }
+    this.#pace = pace
+    this.stash = stash
+    this.#journal = journal
+    this.#context = context
+  }
+
+  /**
+   * Whether a release that lacks these features would skip changes in a replay. A member that has restarted, or has not
+   * opened the state, must read its log to know. Until it has, the result is undefined.
+   */
+  needsAny(features: number): boolean | undefined {
+    if (commonFeatures(this.features, features) !== 0) return true
+    if (this.#context.clock.now() < this.#searched.atMs + SEARCH_VALID_MS) return false
+    if (!this.#isSearching) void this.#search()
+    return undefined
+  }
+
+  onDelivered(name: string, index: number, kind: LastEvent['kind']): void {
+    if (kind === 'drop') this.closedCopies.delete(name)
+    if (kind !== 'initial' && this.#initials.size > 0) this.#initials.delete(name)
+    this.stash.onDelivered(name, index)
+    noteEvent(this.#lastEvents, name, { kind, index })
+  }
+
+  /** @param isAwaited  this member is loading the state */
+  onInitial(name: string, index: number, parts: readonly Uint8Array[], isAwaited: boolean): void {
+    if (isAwaited && this.#isAbsent(name))
+      this.#initials.set(name, { kind: 'initial', name, index, parts: parts.map(part => Buffer.from(part)) })
+    this.onDelivered(name, index, 'initial')
+    this.fitInitial(parts)
+  }
+
+  /** The log has, or is about to get, the record of an initial state. */
+  fitInitial([head]: readonly Uint8Array[]): void {
+    this.raiseFormat(MACHINES)
+    if (head !== undefined) this.require(featuresNeededBy(head) & LARGE_STATES)
+  }
+
+  /** Raises the log's format if earlier releases would skip this change in a replay. */
+  fitFormat(machine: Machine, change: unknown): void {
+    if (typeof change === 'object' && change !== null) this.require(machine.extension?.neededByChange(change) ?? 0)
+  }
+
+  /** A replay needs these features. The log's format rises with the next record. */
+  require(features: number): void {
+    if (features === 0) return
+    this.features = unionOf(this.features, features)
+    this.raiseFormat(features)
+  }
+
+  /** Keeps earlier releases from opening this log, but not from joining the group. */
+  raiseFormat(features: number): void {
+    const older = (features & MACHINES) === 0 ? SEATS_LOG_VERSION : MACHINES_LOG_VERSION
+    this.#journal.port.raiseVersion?.((features & LARGE_STATES) === 0 ? older : FRAMES_LOG_VERSION)
+    if (hasFeature({ features }, COMPACT_QUEUES)) this.#journal.port.raiseVersion?.(QUEUES_LOG_VERSION)
+  }
+
+  /** The member has lost its view, so its log may be truncated and continued from that of another member. */
+  invalidate(): void {
+    this.closedCopies.clear()
+    this.stash.clear()
+    this.#initials.clear()
+    this.#saved = undefined
+    this.#lastEvents = new Map()
+    this.#isScanned = false
+    this.#searched = { record: 0, atMs: Number.NEGATIVE_INFINITY }
+  }
+
+  /** Resolves when the log has the group's history up to that index. */
+  async whenComplete(upTo: number): Promise<void> {
+    const journal = this.#journal
+    await new Promise<void>(resolve => journal.whenDelivered(upTo, resolve))
+    await journal.whenWritten(journal.last)
+  }
+
+  /**
+   * Whether the group's history has the messages up to `index` of a member that was last in `view`. Undefined if the
+   * log cannot tell.
+   */
+  has({ lineage, id, tag }: AgreedView, index: number): boolean | undefined {
+    const views = this.#journal.persisted.validViews
+    const at = views.findLastIndex(({ view }) => view.lineage === lineage && (view.tag === tag || view.id < id))
+    return at < 0 ? undefined : index <= (views[at + 1]?.index ?? index)
+  }
+
+  /** Whether `loadBesideHolder` may work: this process continues an earlier one's log, and has removed nothing. */
+  get isContinued(): boolean {
+    const { persisted } = this.#journal
+    const isWhole = persisted === this.#found?.persisted && persisted.lastCut === this.#found.lastCut
+    return isWhole && this.#continuedStates < CONTINUED_STATES_MAX
+  }
+
+  /** See `SnapshotSource.requests`. */
+  get requests(): number {
+    return this.#requests
+  }
+
+  requestCheckpoint(): void {
+    this.#requests++
+  }
+
+  get isCompacting(): boolean {
+    return this.#compaction !== undefined
+  }
+
+  /** Like `load`, but throws `NeedsHolder` unless the result is certain to equal the copies of the others. */
+  async loadBesideHolder(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
+    if (!this.isContinued) throw new NeedsHolder()
+    this.#continuedStates++
+    const saved = await this.#read(async last => last?.states)
+    const isOlder = saved !== undefined && ((saved.features ?? 0) & LARGE_STATES) === 0
+    if (isOlder || !this.isExactAfter(saved?.index ?? 0)) throw new NeedsHolder()
+    const onThrow: ChangeFaults['onThrow'] = (error, origin) => {
+      if (error instanceof NeedsHolder) throw error
+      faults.onThrow(error, origin)
+    }
+    const exact = machine.besideHolder ? { ...machine, ...machine.besideHolder } : machine
+    return this.load(name, exact, upTo, { ...faults, onThrow })
+  }
+
+  /** Before 0.4: false, because the copies of the others may descend from a lossy snapshot since that message. */
+  isExactAfter(index: number): boolean {
+    return this.#journal.persisted.validViews.every(
+      ({ view }, at, views) => hasFeature(view, MACHINES) || (views[at + 1]?.index ?? index) < index,
+    )
+  }
+
+  /** Computes a state. It has all changes up to that index, and may have later ones. */
+  async load(name: string, machine: Machine, upTo: number, faults: ChangeFaults): Promise<LoggedState> {
+    await this.#compaction
+    const builder = this.builderOf(machine, faults)
+    const fromLog = (pass?: StashPass): Promise<void> => this.#build(name, builder, upTo, pass)
+    const fromStash = (state: StashedState): Promise<void> => this.#buildFromMemory(builder, state, upTo)
+    const initial = this.#initials.get(name)
+    if (machine[FOLLOWS]) await fromLog()
+    else if (initial === undefined) {
+      if (!this.#isAbsent(name)) await this.stash.load(name, upTo, { fromStash, fromLog })
+    } else if (initial.index <= upTo) {
+      this.#initials.delete(name)
+      await builder.take(initial)
+    }
+    return builder.end()
+  }
+
+  /** @param pass  takes the other states */
+  #build(name: string, builder: StateBuilder, upTo: number, pass: StashPass | undefined): Promise<void> {
+    // Only then does the scan meet every event that was delivered.
+    if (!this.#isFinal) pass?.void()
+    return this.#read(async last => {
+      // Each state may need another checkpoint of an earlier release.
+      if (last !== undefined && !last.states.features) pass?.void()
+      const checkpoint = await this.#baseOf([name], last)
+      const saved = savedReplicas(checkpoint)
+      for (const each of saved.values()) {
+        if (each.name === name) await builder.begin({ ...each, chunks: this.fitting(each.chunks) })
+        else if (pass !== undefined) await pass.keepSaved(each)
+      }
+      const hasNews = (name: string): boolean =>
+        (this.#lastEvents.get(name)?.index ?? -1) > (saved.get(name)?.index ?? -1)
+      const stashed = pass === undefined ? [] : [...this.#lastEvents.keys()].filter(other => pass.wants(other))
+      if (checkpoint !== last || !this.#isScanned || [name, ...stashed].some(hasNews))
+        await this.#survey(checkpoint, event => {
+          if (event.name !== name) return pass?.keepEvent(event)
+          return event.index <= upTo ? builder.take(event) : undefined
+        })
+      pass?.complete()
+      const follows = builder.machine[FOLLOWS]
+      await follows?.take(this.#messagesOf(follows.tag, upTo))
+    })
+  }
+
+  async #buildFromMemory(builder: StateBuilder, { saved, events }: StashedState, upTo: number): Promise<void> {
+    const { budget } = this.#context
+    if (saved !== undefined) await builder.begin({ ...saved, chunks: this.fitting(saved.chunks) })
+    for (const event of events) {
+      if (event.index > upTo) return
+      if (event.kind !== 'change') await builder.take(event)
+      else {
+        builder.take(event)
+        if (budget.spend(stepsOf(event.change.bytes))) await budget.renewed()
+      }
+    }
+  }
+
+  /** Whether the log is known to have no trace of a state. */
+  #isAbsent(name: string): boolean {
+    const saved = this.#saved
+    if (saved === undefined || saved.checkpoint !== this.#journal.port.checkpoints.at(-1)) return false
+    return this.#isScanned && !this.#lastEvents.has(name) && !saved.names.has(name)
+  }
+
+  /** Whether the log has the group's history, and deliveries will continue it. */
+  get #isFinal(): boolean {
+    return !this.#journal.isIncomplete && this.#context.latestView !== null
+  }
+
+  builderOf(machine: Machine, faults: ChangeFaults): StateBuilder {
+    return new StateBuilder(machine, faults, this.#pace, change => this.fitFormat(machine, change))
+  }
+
+  /** The checkpoint from which these states are computed. */
+  async #baseOf(names: readonly string[], last: LoadedState | undefined): Promise<LoadedState | undefined> {
+    const { port, persisted } = this.#journal
+    return names.some(name => mayHaveSkipped(last, name)) ? firstState(port, persisted, last!) : last
+  }
+
+  /**
+   * Scans the log from a checkpoint up to this member's last delivery, since later changes may not be durable. Returns
+   * the last event of each state, and keeps these for later calls.
+   */
+  async #survey(
+    checkpoint: LoadedState | undefined,
+    visit?: (event: LoggedEvent) => Promise<void> | void,
+  ): Promise<ReadonlyMap<string, LastEvent>> {
+    const journal = this.#journal
+    const upTo = Math.min(journal.persisted.index, this.#context.deliveredIndex)
+    const events = this.#isFinal ? this.#lastEvents : new Map(this.#lastEvents)
+    await journal.whenWritten(journal.last)
+    await this.#scan(firstRecordAfter(checkpoint), upTo, event => {
+      noteEvent(events, event.name, { kind: event.kind, index: event.index })
+      return visit?.(event)
+    })
+    this.#isScanned ||= events === this.#lastEvents
+    return events
+  }
+
+  /** The messages of a channel that the log still has, up to that index. */
+  async *#messagesOf(tag: number, upTo: number): AsyncGenerator<ChannelMessage> {
+    const { port, persisted, last } = this.#journal
+    const from = this.#journal.recordOf(persisted.trimmedIndex) + 1
+    for await (const message of channelMessages(port, persisted, tag, { from, upTo: last })) {
+      if (message.index > upTo) return
+      yield message
+    }
+  }
+
+  /** Visits the changes of a state after index `after`. Returns false if they do not bring such a copy up to date. */
+  replay(name: string, after: number, upTo: number, apply: (change: EncodedChange) => void): Promise<boolean> {
+    return this.#replays.add({ name, after, upTo, apply })
+  }
+
+  #replaySource(checkpoint: LoadedState | undefined): ReplaySource {
+    const journal = this.#journal
+    const { trimmedIndex } = journal.persisted
+    const saved = savedReplicas(checkpoint)
+    return {
+      // The trimmed records matter only if they had changes of this state.
+      continues: ({ name, after }) => after >= Math.min(trimmedIndex, saved.get(name)?.index ?? trimmedIndex),
+      scan: (after, upTo, visit) => this.#scan(journal.recordOf(Math.max(after, trimmedIndex)) + 1, upTo, visit),
+    }
+  }
+
+  /** The states in the log, as of this member's last delivery. */
+  list(): Promise<StoredState[]> {
+    return this.#read(async checkpoint => {
+      const events = this.#isScanned ? this.#lastEvents : await this.#survey(checkpoint)
+      const stored = new Map(checkpoint?.states.replicas.map(({ name, index }) => [name, index]))
+      for (const [name, { index, kind }] of events) {
+        if (index <= (stored.get(name) ?? -1)) continue
+        if (kind === 'drop') stored.delete(name)
+        else stored.set(name, index)
+      }
+      return [...stored]
+    })
+  }
+
+  /** Whether a state of `list` has had no change since the record of its initial value. */
+  isInitial(name: string): boolean {
+    return this.#lastEvents.get(name)?.kind === 'initial'
+  }
+
+  /** Visits all states in the checkpoint from which those with these names are computed, and then the later events. */
+  visit(names: readonly string[], { onSaved, onEvent }: LogVisitor): Promise<void> {
+    return this.#read(async last => {
+      const checkpoint = await this.#baseOf(names, last)
+      for (const saved of savedReplicas(checkpoint).values()) await onSaved(saved)
+      await this.#survey(checkpoint, onEvent)
+    })
+  }
+
+  /** Makes `load` wait while closed states are in memory for a checkpoint, so that none has two copies. */
+  beforeLoads<T>(compaction: Promise<T>): Promise<T> {
+    this.#compaction = compaction.catch(NOTHING).then(() => {
+      this.#compaction = undefined
+    })
+    return compaction
+  }
+
+  /** Yields the chunks of a checkpoint, and raises the log's format as far as its snapshots need. */
+  async *fitting(chunks: ReplicaSnapshot['chunks']): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      this.require(featuresNeededBy(chunk))
+      yield chunk
+    }
+  }
+
+  /**
+   * Scans the log for changes that older releases cannot apply. That includes the records that a checkpoint covers,
+   * because a joiner that is not far behind gets those.
+   */
+  async #search(): Promise<void> {
+    const journal = this.#journal
+    const { last } = journal
+    const before = this.#searched
+    const release = journal.retain()
+    this.#isSearching = true
+    try {
+      await journal.whenWritten(last)
+      for await (const head of replicaHeads(await lastState(journal.port, journal.persisted)))
+        this.require(featuresNeededBy(head))
+      await this.#scan(before.record + 1, journal.persisted.index, event => {
+        const machine = builtInMachine(event.name)
+        if (event.kind === 'change' && machine?.extension) this.fitFormat(machine, decoded(event.change))
+      })
+      if (before === this.#searched) this.#searched = { record: last, atMs: this.#context.clock.now() }
+    } catch (error) {
+      const problem = `cannot tell whether a member of an older release may join: ${messageOf(error)}`
+      if (!this.#context.lifecycle.isClosed) this.#context.reporter.warn('ERR_TUTTI_LOG', problem)
+    } finally {
+      this.#isSearching = false
+      release()
+    }
+  }
+
+  async #read<T>(read: (checkpoint: LoadedState | undefined) => Promise<T>): Promise<T> {
+    const { port, persisted } = this.#journal
+    const [checkpoint, events] = [port.checkpoints.at(-1), this.#isFinal && this.#lastEvents]
+    const release = this.#journal.retain()
+    try {
+      const last = await lastState(port, persisted)
+      // An earlier release may have left states out of its checkpoint.
+      if (events === this.#lastEvents && (last === undefined || last.states.features))
+        this.#saved = { checkpoint, names: new Set(last?.states.replicas.map(({ name }) => name)) }
+      return await read(last)
+    } finally {
+      release()
+    }
+  }
+
+  /** @param from  number of the first record  @param upTo  index of the last message */
+  async #scan(from: number, upTo: number, visit: (event: LoggedEvent) => Promise<void> | void): Promise<void> {
+    const { port, persisted, last } = this.#journal
+    const { budget } = this.#context
+    let logged: readonly Member[] | undefined
+    /** The members as `apply` saw them live. Logged members have more fields, which must not get into the state. */
+    let published: readonly Member[] = []
+    for await (const each of channelMessages(port, persisted, TAG, { from, upTo: last })) {
+      const { data, view, index, token } = each
+      const members: readonly Member[] = view.members
+      if (index > upTo) return
+      if (members !== logged) [logged, published] = [members, publishedMembers(members)]
+      const message = TO_ALL.read(data)
+      if (message?.[0] === 'drop') visit({ kind: 'drop', name: message[1], index })
+      else if (message?.[0] === 'initial') {
+        this.fitInitial(message[2])
+        await visit({ kind: 'initial', name: message[1], index, parts: message[2].map(part => Buffer.from(part)) })
+      } else if (message?.[0] === 'change') {
+        const [, name, bytes] = message
+        const origin = { from: published[members.indexOf(each.from)], index, token, version: index }
+        if (isRequest(bytes)) this.require(MACHINES)
+        visit({ kind: 'change', name, index, change: { bytes, origin, view } })
+      }
+      if (budget.spend(stepsOf(data))) await budget.renewed()
+    }
+  }
+}
+
+/** A scan and the deliveries both feed `events`, so an event may come twice, or after a later one. */
+function noteEvent(events: Map<string, LastEvent>, name: string, event: LastEvent): void {
+  const last = events.get(name)
+  if (last !== undefined && event.index <= last.index) return
+  if (event.kind !== 'initial') events.set(name, event)
+  else if (last?.kind !== 'change') events.set(name, { kind: 'initial', index: last?.index ?? 0 })
+}
+
+/** Whether an earlier release, which may not know all changes of that state, has written the checkpoint. */
+export const mayHaveSkipped = (checkpoint: LoadedState | undefined, name: string): boolean =>
+  checkpoint !== undefined && !checkpoint.states.features && builtInMachine(name)?.extension !== undefined
+
+/** Undefined for a change that every release skips. The members that had the state open have reported it. */
+const decoded = ({ bytes }: EncodedChange): unknown => attempt(() => unpackState(bytes))
+
+/** A checkpoint with a lag lacks changes of the records that it covers. */
+const firstRecordAfter = (checkpoint: LoadedState | undefined): number =>
+  checkpoint?.states.lag === 0 ? checkpoint.number + 1 : 1

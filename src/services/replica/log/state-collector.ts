@@ -1,0 +1,199 @@
+import type { TuttiError } from '../../../base/errors.js'
+import { lastState, type ReplicaSnapshot, savedReplicas } from '../../../log/checkpoint-state.js'
+import { isDamage } from '../../../log/disk.js'
+import { COMPACT_QUEUES, commonFeatures, hasFeature, LARGE_STATES, MACHINES, unionOf } from '../../../wire/features.js'
+import type { CollectedStates, SnapshotSource } from '../../checkpoint/checkpointer.js'
+import { chunksOf } from '../../chunks.js'
+import { atOnce } from '../../msgpack/slices.js'
+import { builtInMachine, traitsOf } from '../built-in.js'
+import type { Copy } from '../copy.js'
+import { CustomMachine } from '../custom-machine.js'
+import type { DirectoryLocator } from '../directory/directory-locator.js'
+import type { LocalStates } from '../locator.js'
+import { replaying, sharingDecoder } from '../machine.js'
+import type { StoredState } from '../messages.js'
+import { FOLLOWS } from '../options.js'
+import type { BorrowedSnapshots } from '../snapshots/borrowed-snapshots.js'
+import { featuresIn, snapshotOf } from '../snapshots/snapshot.js'
+import { BuilderBatch } from './builder-batch.js'
+import { StateCarrier } from './carried-state.js'
+import type { ClosedCopy } from './closed-copies.js'
+import { mayHaveSkipped, type ReplicaLog } from './replica-log.js'
+
+type Snapshots = Map<string, ReplicaSnapshot | undefined>
+
+const isLoading = (copy: Copy | undefined): boolean => copy?.isCurrent === false && copy.mayBeLarge
+
+/**
+ * Gathers the states for a checkpoint. One that is not open here is taken from the last checkpoint if it is unchanged,
+ * and is otherwise computed from the log, carried, or borrowed from a holder. Failing all that, it pins the log.
+ */
+export class StateCollector implements SnapshotSource {
+  readonly #states: LocalStates
+  readonly #log: ReplicaLog
+  readonly #locator: DirectoryLocator
+  readonly #borrowed: BorrowedSnapshots
+
+  constructor(states: LocalStates, log: ReplicaLog, locator: DirectoryLocator, borrowed: BorrowedSnapshots) {
+    this.#states = states
+    this.#log = log
+    this.#locator = locator
+    this.#borrowed = borrowed
+  }
+
+  get isLoading(): boolean {
+    return this.#states.copies().some(isLoading)
+  }
+
+  get closesGate(): boolean {
+    return this.#states.copies().some(({ machine }) => machine instanceof CustomMachine)
+  }
+
+  get requests(): number {
+    return this.#log.requests
+  }
+
+  release(): void {
+    this.#log.closedCopies.clear()
+  }
+
+  fitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+    return this.#log.fitting(chunks)
+  }
+
+  async collect(mayPostpone: boolean): Promise<CollectedStates> {
+    const [states, log] = [this.#states, this.#log]
+    const { port, persisted } = states.context.journal!
+    const stored = await log.list()
+    const checkpoint = await lastState(port, persisted)
+    const saved = savedReplicas(checkpoint)
+    const features = featuresIn(states.position.view)
+    // A state that is loading pins the log for once, rather than get a second copy.
+    const isDue = ([name, index]: StoredState): boolean =>
+      mayHaveSkipped(checkpoint, name) || (saved.get(name)?.index !== index && !isLoading(states.copy(name)))
+    const carried = stored.filter(isDue).flatMap(([name]) => (this.#mayCarry(name) && !log.isInitial(name) ? name : []))
+    if (carried.length > 0 && mayPostpone) return { snapshots: [], pinning: carried, features }
+    if (carried.length > 0) log.require(LARGE_STATES)
+
+    const own = await Promise.all(states.copies().flatMap(copy => (copy.isCurrent ? this.#snapshotOf(copy) : [])))
+    // A state that has just come from another member can be ahead of this log.
+    const snapshots = own.filter(({ index }) => index <= persisted.index)
+    const open = new Set(snapshots.map(({ name }) => name))
+    const closed = stored.filter(([name]) => !open.has(name))
+    const due = new Map(closed.filter(isDue))
+    const carriers = new Map<string, StateCarrier>()
+    for (const name of due.keys())
+      if (carried.includes(name) || log.isInitial(name)) carriers.set(name, new StateCarrier(name, saved.get(name)))
+    const computed = await log.beforeLoads(this.#compact(due, carriers))
+
+    const pinning: string[] = []
+    for (const [name, index] of closed) {
+      const snapshot = computed.get(name) ?? (due.has(name) ? await this.#borrow(name) : undefined) ?? saved.get(name)
+      if (snapshot !== undefined) snapshots.push(snapshot)
+      if (snapshot === undefined || snapshot.index < index) pinning.push(name)
+    }
+    return { snapshots, pinning, features }
+  }
+
+  /** The index covers all messages in the state, so that the checkpoint is void if one of them is an orphan. */
+  async #snapshotOf(copy: Copy): Promise<ReplicaSnapshot> {
+    const { deliveredIndex } = this.#states.context
+    const { name, index, chunks, features } = await copy.snapshot(this.#states.position.view.features)
+    // An older member must not join while the checkpoint is written.
+    this.#log.require(commonFeatures(features, unionOf(LARGE_STATES, COMPACT_QUEUES)))
+    return { name, index: copy.machine[FOLLOWS] ? Math.max(index, deliveredIndex) : index, chunks }
+  }
+
+  /** Whether no member has the state open, and all could read a checkpoint that carries it. */
+  #mayCarry(name: string): boolean {
+    const { machine, followsLog } = traitsOf(name)
+    const { round } = this.#locator
+    if (machine !== undefined || followsLog || round === undefined || this.#states.copy(name)) return false
+    // Nobody reports in a view without open states.
+    const isClosed = round.directory === undefined ? round.ownReport !== 'sent' : !round.directory.entries.has(name)
+    return isClosed && hasFeature(this.#states.position.view, LARGE_STATES)
+  }
+
+  /** A witness fetches whole checkpoints instead. */
+  async #borrow(name: string): Promise<ReplicaSnapshot | undefined> {
+    const { options, lifecycle } = this.#states.context
+    const { round } = this.#locator
+    const holder = round?.directory?.holdersOf(name).find(({ incarnation }) => incarnation !== round.self)
+    if (holder === undefined || options.witness || lifecycle.isClosed || this.#states.copy(name)) return undefined
+    // Before 0.4: the snapshot could be lossy, or in a format that locks that member out.
+    return hasFeature(this.#states.position.view, MACHINES) ? this.#borrowed.fetch(name, holder) : undefined
+  }
+
+  /**
+   * The snapshots of built-in and carried states, from as few passes through the log as the memory allows.
+   * @param indexes  by name: the index of the last change or drop
+   */
+  async #compact(
+    indexes: ReadonlyMap<string, number>,
+    carriers: ReadonlyMap<string, StateCarrier>,
+  ): Promise<Snapshots> {
+    const snapshots: Snapshots = new Map()
+    const closedCopies = new Map(this.#log.closedCopies)
+    this.release()
+    let left = await this.#pass(indexes, carriers, closedCopies, snapshots)
+    while (left.size > 0) left = await this.#pass(left, new Map(), closedCopies, snapshots)
+    return snapshots
+  }
+
+  /** Adds to `snapshots`. Returns the part of `indexes` that it has postponed. */
+  async #pass(
+    indexes: ReadonlyMap<string, number>,
+    carriers: ReadonlyMap<string, StateCarrier>,
+    closedCopies: ReadonlyMap<string, ClosedCopy>,
+    snapshots: Snapshots,
+  ): Promise<Map<string, number>> {
+    const { context, memory } = this.#states
+    const batch = new BuilderBatch(memory.rebuiltBytesMax)
+    const { builders, postponed } = batch
+    // An application has given its own state the name of a map. The caller reports that it pins the log.
+    const giveUp =
+      (name: string) =>
+      (error: unknown): void => {
+        if (hasLogFailed(error)) throw error
+        builders.delete(name)
+      }
+    for (const [name, lastIndex] of indexes) {
+      const machine = carriers.has(name) ? undefined : builtInMachine(name, context.clock)
+      if (machine === undefined) continue
+      const closed = closedCopies.get(name)
+      const kept = closed && { name, index: closed.index, chunks: closed.machine.snapshot!(closed.state) }
+      if (kept !== undefined && kept.index >= lastIndex) {
+        snapshots.set(name, kept)
+        continue
+      }
+      const replayed = replaying(machine)
+      const sharing = closed && { ...replayed, decoder: () => sharingDecoder(replayed, closed.state) }
+      // The members that had the state open have reported a change that cannot be decoded.
+      builders.set(name, this.#log.builderOf(sharing ?? replayed, { onUndecodable() {}, onThrow: giveUp(name) }))
+      if (kept !== undefined)
+        await batch.feed(name, builder => builder.begin({ ...kept, chunks: chunksOf(kept.chunks, context) }))
+    }
+    if (builders.size + carriers.size === 0) return new Map()
+    await this.#log.visit([...builders.keys()], {
+      onSaved: saved => batch.feed(saved.name, builder => builder.begin(saved))?.catch(giveUp(saved.name)),
+      onEvent(event) {
+        const { name } = event
+        const isWanted = event.index <= (indexes.get(name) ?? 0)
+        if (isWanted || event.kind === 'initial') carriers.get(name)?.take(event)
+        return isWanted ? batch.feed(name, builder => builder.take(event))?.catch(giveUp(name)) : undefined
+      },
+    })
+    for (const [name, carrier] of carriers) snapshots.set(name, carrier.end())
+    for (const [name, builder] of builders) {
+      const { state, index } = builder.end()
+      const chunks: Uint8Array[] = []
+      for await (const chunk of chunksOf(atOnce(snapshotOf(builder.machine, { state })).chunks, context))
+        chunks.push(chunk)
+      snapshots.set(name, { name, index, chunks })
+    }
+    return new Map([...indexes].filter(([name]) => postponed.has(name)))
+  }
+}
+
+const hasLogFailed = (error: unknown): boolean =>
+  isDamage(error) || (error as Partial<TuttiError>)?.code === 'ERR_TUTTI_LOG'

@@ -1,0 +1,343 @@
+// A write queue takes this member's changes to one state from the call to its result. Sending a change is not enough:
+// it may be *void*, so that no member applies it (elected-source.ts), and an exclusion may hide what became of it.
+//
+//   #unsent ─► #undelivered ─► #withheld ─► settled      A write skips #unsent and #withheld if it need not wait.
+//                  ▲  │ void       │ interrupted, and has an id
+//                  │  ▼            │
+//                #repeats ◄────────┘
+//
+// These rules always hold:
+//
+// - A write is sent only from a current copy, in the view that the copy knows.
+// - A write takes effect at most once. It is sent again only if it was void, or if it has an id, by which every copy
+//   recognises a repetition (request.ts).
+// - Void writes keep their order. They are repeated before the unsent ones, and a new write queues behind both.
+// - A safe write resolves only when this member's copy has it, and the view has enough voters. The error of an
+//   interrupted write waits for a current copy too, so that the caller can check the state.
+// - ERR_TUTTI_EXCLUDED means that no member has applied the write. If one may have, the code is ERR_TUTTI_FATE_UNKNOWN.
+//
+// Each attempt has two outcomes. `onDelivered` tells what the state did with the message. After that, `#onSent` or
+// `#onLost` tells whether the message is safe, and decides about the call. Both ignore a void attempt, because its
+// write is queued again or has failed already. An unsafe write resolves as soon as it is on its way.
+//
+// The order in `flush` matters. It concludes the withheld writes first, because some of them become repetitions, which
+// must go out before the unsent writes.
+
+import { aborted, onAbort } from '../../../base/async.js'
+import { TuttiError } from '../../../base/errors.js'
+import type { MulticastOptions } from '../../../runtime/service-channel.js'
+import { type Traffic, WRITE } from '../../../runtime/traffic.js'
+import { needsUpgrade } from '../../compat/releases.js'
+import type { Copy } from '../copy.js'
+import { mayReply } from '../custom-machine.js'
+import type { LocalStates } from '../locator.js'
+import type { ResultSlot } from '../machine.js'
+import type { ChangeOptions, Need } from '../options.js'
+import { repetitionOf } from './request.js'
+
+interface Write extends ResultSlot {
+  /** The message of the latest attempt. */
+  message: Uint8Array
+  /** The first message of a change with an id. */
+  readonly request: Uint8Array | undefined
+  /** An earlier attempt may have been applied. */
+  isInDoubt: boolean
+  /** `Copy.recorded` and `Copy.losses` before the first attempt that may have been applied. See `#stamp`. */
+  recorded: number
+  losses: number
+  readonly safe: boolean
+  readonly conditional: boolean
+  readonly traffic: Traffic
+  readonly needs: Need | undefined
+  readonly isObsolete: (() => boolean) | undefined
+  /** Withdraws the message while it waits for the window. */
+  readonly withdrawal: AbortController | undefined
+  readonly settle: (error?: unknown) => void
+}
+
+/** One transmission of a write. */
+interface Attempt {
+  readonly write: Write
+  /** `counted`: the group has applied it, but this member's copy was not current then. */
+  outcome: 'unknown' | 'void' | 'counted' | 'applied'
+  /** The caller does not wait for the outcome. */
+  isDetached: boolean
+}
+
+export class WriteQueue {
+  readonly #copy: Copy
+  readonly #states: LocalStates
+  /** The writes that were void, and the interrupted ones with an id. They precede the unsent ones. */
+  readonly #repeats = new Set<Write>()
+  #unsent = new Set<Write>()
+  #undelivered: Attempt[] = []
+  /** Results that the caller gets once the copy is current, so that it can look at the state. */
+  readonly #withheld = new Map<Write, TuttiError | undefined>()
+  #closed: TuttiError | undefined
+
+  constructor(copy: Copy, states: LocalStates) {
+    this.#copy = copy
+    this.#states = states
+  }
+
+  /** The first write that waits for the state or for voters, rather than for its delivery. */
+  get firstWaiting(): object | undefined {
+    const [[repeat], [unsent], [withheld]] = [this.#repeats, this.#unsent, this.#withheld.keys()]
+    return repeat ?? unsent ?? withheld
+  }
+
+  /** Whether a write is waiting until the state is writable. */
+  get hasUnsent(): boolean {
+    return this.#repeats.size + this.#unsent.size > 0
+  }
+
+  /** Whether every write has been applied or has failed. */
+  get isDrained(): boolean {
+    return !this.hasUnsent && this.#undelivered.length === 0
+  }
+
+  add(
+    message: Uint8Array,
+    { id, safe = true, conditional = false, signal, traffic = WRITE, needs, isObsolete }: ChangeOptions,
+  ): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted) throw aborted(signal)
+      const withdrawal = conditional || signal !== undefined ? new AbortController() : undefined
+      const detach = onAbort(signal, () => {
+        this.#fail(write, aborted(signal!))
+        withdrawal?.abort()
+      })
+      const settle = (error?: unknown): void => {
+        detach()
+        if (error !== undefined) return reject(write.isInDoubt && !signal?.aborted ? unknownFate(error) : error)
+        const result = safe ? write.result : undefined
+        if (result?.error === undefined) resolve(result?.value)
+        else reject(result.error)
+      }
+      const write: Write = {
+        message,
+        request: id === undefined || id === null ? undefined : message,
+        result: undefined,
+        isInDoubt: false,
+        recorded: 0,
+        losses: 0,
+        safe,
+        conditional,
+        traffic,
+        needs,
+        isObsolete,
+        withdrawal,
+        settle,
+      }
+      if (!this.hasUnsent && this.#isWritable()) return this.#send(write)
+      this.#unsent.add(write)
+      this.#states.context.waits.begin()
+    })
+  }
+
+  /** A message of this member has its place in the total order. Returns the call, unless the message is void. */
+  onDelivered(message: Buffer, outcome: Attempt['outcome']): ResultSlot | undefined {
+    const at = this.#undelivered.findIndex(({ write }) => message.equals(write.message))
+    if (at < 0) return undefined
+    const attempt = at === 0 ? this.#undelivered.shift()! : this.#undelivered.splice(at, 1)[0]
+    attempt.outcome = outcome
+    if (outcome !== 'void') return attempt.write
+    if (this.#closed !== undefined) attempt.write.settle(this.#closed)
+    else if (attempt.write.withdrawal?.signal.aborted) this.#finish(attempt.write, outdated())
+    else this.#repeats.add(attempt.write)
+    this.#states.context.waits.begin()
+    return undefined
+  }
+
+  /** Sends and settles what has waited, as far as the state allows. */
+  flush(): void {
+    if (!this.#copy.isCurrent) return
+    for (const [write, error] of this.#withheld) {
+      if (error === undefined && !this.#states.hasEnoughVoters) continue
+      this.#withheld.delete(write)
+      this.#conclude(write, error)
+    }
+    if (!this.#isWritable()) return
+    for (const writes of [this.#repeats, this.#unsent]) {
+      for (const write of writes) this.#send(write)
+      writes.clear()
+    }
+  }
+
+  /**
+   * Requeues the writes that still wait for the send window. Without logs, a new round would otherwise reorder them:
+   * 1. Write A is sent, and write B waits for the window.
+   * 2. This member's report overtakes B, because notices have their own lane.
+   * 3. A is delivered before the last report, and is void. B is delivered after it, and is applied before A's repeat.
+   * @param isAffected  selects writes by their need. Default: all
+   */
+  takeBack(isAffected: (need: Need | undefined) => boolean = () => true): void {
+    const affected = this.#undelivered.filter(({ write }) => isAffected(write.needs))
+    if (affected.length === 0) return
+    const withdrawn = this.#states.channel.withdraw(new Set(affected.map(({ write }) => write.message)))
+    if (withdrawn.size === 0) return
+    const attempts = this.#undelivered.filter(({ write }) => withdrawn.has(write.message))
+    this.#undelivered = this.#undelivered.filter(({ write }) => !withdrawn.has(write.message))
+    for (const attempt of attempts) attempt.outcome = 'void'
+    this.#unsent = new Set([...attempts.map(({ write }) => write), ...this.#unsent])
+    this.#states.context.waits.begin()
+  }
+
+  /** Withdraws the conditional writes, and puts withheld results in doubt, because the copy may be outdated. */
+  suspend(): void {
+    this.#withdrawConditional()
+    for (const [write, error] of this.#withheld) this.#withheld.set(write, error ?? unknownFate())
+  }
+
+  /** Forgets the unsafe writes when the member loses its view. Their calls have resolved, so no error follows. */
+  abandon(): void {
+    this.#undelivered = this.#undelivered.filter(({ isDetached }) => !isDetached)
+  }
+
+  /** Rejects the unsent writes that were computed from the copy, which has been replaced or changed by a view. */
+  rejectConditional(): void {
+    this.#withdrawConditional()
+    for (const write of [...this.#repeats, ...this.#unsent]) if (write.conditional) this.#fail(write, outdated())
+  }
+
+  close(error: TuttiError): void {
+    this.#closed = error
+    for (const write of [...this.#repeats, ...this.#unsent]) this.#fail(write, error)
+    for (const [write, cause] of this.#withheld) this.#fail(write, cause ?? unknownFate())
+  }
+
+  #withdrawConditional(): void {
+    for (const { write } of this.#undelivered) if (write.conditional) write.withdrawal?.abort()
+  }
+
+  #send(write: Write): void {
+    if (write.isObsolete?.()) return write.settle()
+    const refusal = write.needs && this.#admit(write.needs)
+    if (refusal !== undefined) return write.settle(refusal)
+    if (write.request !== undefined) this.#stamp(write, write.request)
+    const attempt: Attempt = { write, outcome: 'unknown', isDetached: false }
+    this.#undelivered.push(attempt)
+    const { message, safe, traffic, withdrawal } = write
+    this.#multicast(message, { safe, traffic, signal: withdrawal?.signal }).then(
+      () => this.#onSent(attempt),
+      (error: TuttiError) => this.#onLost(attempt, error.code === 'ERR_TUTTI_ABORTED' ? outdated() : error),
+    )
+  }
+
+  /** Whether a change that is sent now is expected to be applied, and not to be void. */
+  #isWritable(): boolean {
+    const { locator, hasEnoughVoters, context, position } = this.#states
+    if (this.#copy.traits.trailsOtherWrites && this.#states.writes.hasUnsent) return false
+    // The engine may be in a view that this member's copy knows nothing of.
+    const isInView = context.latestView?.tag === position.view.tag
+    return this.#copy.isCurrent && hasEnoughVoters && isInView && locator?.isWritable(this.#copy.name) === true
+  }
+
+  /** A change with that need is about to be sent. Returns an error if this view does not allow that. */
+  #admit({ feature, use }: Need): TuttiError | undefined {
+    const older = this.#states.locator!.lacking(feature)
+    if (older !== undefined) return needsUpgrade(use, feature, `upgrade ${older}`)
+    // The log's format rises only with the next record. If it were raised when the change is applied, the change could
+    // be the last record of a log that an older release still opens.
+    this.#states.log?.require(feature)
+    return undefined
+  }
+
+  /** Resolves when the message is safe, and durable in a group with logs; if not `safe`, when it is on its way. */
+  #multicast(message: Uint8Array, options: MulticastOptions): Promise<unknown> {
+    const { channel, position, durability } = this.#states
+    const sent = channel.multicast(message, options)
+    if (!options.safe || !position.view.logged) return sent
+    // Before 0.5: no gate holds a change back until it is durable.
+    return sent.then(() => (position.index <= durability.index ? undefined : durability.confirmOwn()))
+  }
+
+  /**
+   * Prepares an attempt of a change with an id. Copies recognise a repetition by its recorded result, but they forget
+   * old results. So a repetition says how many results had been recorded before the first attempt. A copy that has
+   * forgotten more than that cannot tell whether an unknown id is new, and skips the change.
+   */
+  #stamp(write: Write, request: Uint8Array): void {
+    const { recorded, losses } = this.#copy
+    write.result = undefined
+    // The count falls if a restart from logs has removed the last changes.
+    write.recorded = write.isInDoubt ? Math.min(write.recorded, recorded) : recorded
+    if (!write.isInDoubt) write.losses = losses
+    // If the state has lost changes since, the first attempt and its result may be among them. With -1, the copies
+    // return the result if they have it, but never apply the change.
+    else write.message = repetitionOf(request, losses === write.losses ? write.recorded : -1)
+  }
+
+  #onSent(attempt: Attempt): void {
+    const { write, outcome } = attempt
+    if (outcome === 'void') return
+    attempt.isDetached = !write.safe
+    const hasLostView = this.#states.locator === undefined
+    // With logs, even an unsafe write is sent as a safe message. So its send may resolve only with the exclusion, after
+    // `abandon` has run. This member will never deliver it, and must not wait for that.
+    if (attempt.isDetached && hasLostView) this.abandon()
+    if (!write.safe || (outcome === 'applied' && this.#states.hasEnoughVoters)) write.settle()
+    // The message is safe, but this member was excluded before it could deliver it. The others have delivered it, but
+    // it may have been void there, or none of them may have held the state.
+    else if (outcome === 'unknown') this.#onLost(attempt, this.#closed ?? unknownFate())
+    else
+      this.#finish(write, hasLostView || (outcome === 'applied' && !this.#copy.isCurrent) ? unknownFate() : undefined)
+  }
+
+  #onLost(attempt: Attempt, error: TuttiError): void {
+    if (attempt.outcome === 'void') return
+    const at = this.#undelivered.indexOf(attempt)
+    if (at >= 0) this.#undelivered.splice(at, 1)
+    this.#finish(attempt.write, error)
+  }
+
+  /** Concludes the write now, or withholds its result until `flush` can. */
+  #finish(write: Write, error: TuttiError | undefined): void {
+    if (this.#closed !== undefined) return write.settle(error ?? this.#closed)
+    if (this.#copy.isCurrent && (error !== undefined || this.#states.hasEnoughVoters)) {
+      if (!this.#conclude(write, error)) this.flush()
+      return
+    }
+    this.#withheld.set(write, error)
+    this.#states.context.waits.begin()
+  }
+
+  /** Settles an interrupted write now that the copy is current. Returns false if it will be repeated instead. */
+  #conclude(write: Write, cause: TuttiError | undefined): boolean {
+    const { request, result, conditional, withdrawal } = write
+    const error = cause ?? (result === undefined && mayReply(this.#copy.machine) ? missedResult() : undefined)
+    const isUnknown = error?.code === 'ERR_TUTTI_FATE_UNKNOWN'
+    const isRepeatable = request !== undefined && !conditional && !withdrawal?.signal.aborted
+    if (!isRepeatable || !(isUnknown || error?.code === 'ERR_TUTTI_EXCLUDED')) {
+      write.settle(error)
+      return true
+    }
+    write.isInDoubt ||= isUnknown
+    this.#repeats.add(write)
+    this.#states.context.waits.begin()
+    return false
+  }
+
+  #fail(write: Write, error: unknown): void {
+    for (const writes of [this.#repeats, this.#unsent, this.#withheld]) writes.delete(write)
+    write.settle(error)
+  }
+}
+
+const outdated = (): TuttiError =>
+  new TuttiError('ERR_TUTTI_EXCLUDED', 'this member was separated from the group, and no member has applied the change')
+
+const missedResult = (): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    'the change was applied while this member was catching up, so its result is unknown. ' +
+      'To get the result in such a case, give the change an id',
+  )
+
+const unknownFate = (cause?: unknown): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    'this member was separated from the group before the change was committed. ' +
+      'The change may or may not have been applied. Check the state before you repeat it',
+    cause === undefined ? undefined : { cause },
+  )
