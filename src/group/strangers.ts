@@ -1,6 +1,6 @@
 import type { Ports } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
-import { byzantineTagOf } from '../protocol/byzantine/group-tag.js'
+import { byzantineTagOf } from '../protocol/byzantine/transport/group-tag.js'
 import type { Mismatches } from '../protocol/seal/mismatches.js'
 import { Notices } from '../protocol/seal/notices.js'
 import type { CheckedOptions } from '../runtime/options.js'

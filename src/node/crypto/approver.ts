@@ -1,5 +1,5 @@
+import { approvalText, checkSize, listDigest } from '../../protocol/byzantine/epochs/succession.js'
 import { coordinatesOf, type Key, parseKey } from '../../protocol/byzantine/keys.js'
-import { approvalText, checkSize, listDigest } from '../../protocol/byzantine/succession.js'
 import type { ApprovalRequest } from '../../wire/approval.js'
 import { signWith } from './signatures.js'
 

@@ -30,26 +30,18 @@ import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
 import { type Lane, PROTOCOL } from '../multicast/lane.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
-import { VotingAdmission } from './admission.js'
-import { Agreement, type ByzantineSetup } from './agreement.js'
 import { BLOCK_BYTES } from './block.js'
-import { BLOCK_BYTES_MIN } from './block-sizer.js'
 import { blockerOf } from './blockers.js'
-import { type ChangeCall, ChangeCalls } from './change-calls.js'
-import { ProofCollector } from './checkpoint-proof.js'
-import { BlockSender } from './claimant.js'
-import { ContentStore } from './content-store.js'
-import { byzantineTagOf } from './group-tag.js'
-import { type Absence, Handover, removal } from './handover.js'
+import { VotingAdmission } from './consensus/admission.js'
+import { Agreement, type ByzantineSetup } from './consensus/agreement.js'
+import { BlockSender } from './consensus/block-sender.js'
+import { BLOCK_BYTES_MIN } from './consensus/block-sizer.js'
+import { skippedPrimaries } from './consensus/pacemaker.js'
+import type { Surroundings } from './consensus/pauses.js'
+import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
+import { type Absence, Handover, removal } from './epochs/handover.js'
+import { LEVEL, OPENING_LEVEL } from './epochs/upgrade.js'
 import { HealthMonitor, type OwnState } from './health-monitor.js'
-import {
-  checkpointHead,
-  checkpointOf,
-  isJustRestored,
-  Ledger,
-  type LedgerCheckpoint,
-  type ParsedEntry,
-} from './ledger.js'
 import {
   type Accusation,
   type ByzantineFrame,
@@ -61,17 +53,25 @@ import {
   STATUS,
   type Succession,
 } from './messages.js'
-import { skippedPrimaries } from './pacemaker.js'
-import { FrameReader, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './packets.js'
-import type { Surroundings } from './pauses.js'
 import { type ByzantinePeer, nextAfter, Peers, SILENCE_MS, signStatus } from './peers.js'
 import { BatchPublisher } from './publisher.js'
 import { epochOf, isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
-import { ContentProvider } from './supplier.js'
+import { ProofCollector } from './storage/checkpoint-proof.js'
+import {
+  checkpointHead,
+  checkpointOf,
+  isJustRestored,
+  Ledger,
+  type LedgerCheckpoint,
+  type ParsedEntry,
+} from './storage/ledger.js'
 import { ByzantineSurveys } from './surveys.js'
-import { Transmitter } from './transmitter.js'
-import { LEVEL, OPENING_LEVEL } from './upgrade.js'
+import { ContentProvider } from './transport/content-provider.js'
+import { ContentStore } from './transport/content-store.js'
+import { byzantineTagOf } from './transport/group-tag.js'
+import { FrameReader, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './transport/packets.js'
+import { Transmitter } from './transport/transmitter.js'
 
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */

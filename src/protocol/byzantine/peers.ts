@@ -1,7 +1,6 @@
 import type { SignaturePort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
-import { StreamArrivals } from './arrivals.js'
 import { PURPOSE } from './equivocation.js'
 import {
   type ByzantineFrame,
@@ -10,8 +9,9 @@ import {
   type SignedStatus,
   STATUS,
 } from './messages.js'
-import { FrameReader } from './packets.js'
 import { digestOf, type Roster } from './roster.js'
+import { StreamArrivals } from './transport/arrivals.js'
+import { FrameReader } from './transport/packets.js'
 
 export const SILENCE_MS = 1_500
 /** A process that has sent no status for this long gives way to a new one with its key. */

@@ -7,10 +7,10 @@ import type { EngineConfig } from '../contract/config.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
 import { viewEvent } from '../view/published.js'
-import type { Ledger, LedgerCheckpoint, ParsedEntry } from './ledger.js'
+import { certifiesLevel } from './epochs/upgrade.js'
 import type { CheckpointPosition } from './messages.js'
 import { epochOf } from './roster.js'
-import { certifiesLevel } from './upgrade.js'
+import type { Ledger, LedgerCheckpoint, ParsedEntry } from './storage/ledger.js'
 
 const NO_ENDPOINT: Endpoint = Object.freeze({ address: '', port: 0 })
 /** No member opens this channel. */

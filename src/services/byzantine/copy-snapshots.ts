@@ -1,5 +1,5 @@
 import { attempt, stateError } from '../../base/errors.js'
-import type { StoredSnapshot } from '../../protocol/byzantine/snapshot-store.js'
+import type { StoredSnapshot } from '../../protocol/byzantine/storage/snapshot-store.js'
 import type { Reporter } from '../../runtime/context.js'
 import { atOnce } from '../msgpack/slices.js'
 import { CustomMachine } from '../replica/custom-machine.js'

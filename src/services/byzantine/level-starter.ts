@@ -1,5 +1,5 @@
 import type { EpochMembers } from '../../base/delivery.js'
-import { FETCHING_LEVEL, GRAPH_LEVEL, type Upgrade } from '../../protocol/byzantine/upgrade.js'
+import { FETCHING_LEVEL, GRAPH_LEVEL, type Upgrade } from '../../protocol/byzantine/epochs/upgrade.js'
 import type { StateMessage } from './state-table.js'
 
 export type LevelMessage = Extract<StateMessage, readonly [string, Uint8Array]>

@@ -1,6 +1,6 @@
 import { type Deferred, deferred } from '../../base/async.js'
 import { messageOf, stateError, TuttiError } from '../../base/errors.js'
-import type { StoredSnapshot } from '../../protocol/byzantine/snapshot-store.js'
+import type { StoredSnapshot } from '../../protocol/byzantine/storage/snapshot-store.js'
 import type { StateSize } from '../machines/state-size.js'
 import { CustomMachine, mayReply } from '../replica/custom-machine.js'
 import { type ResultSlot, sharingDecoder } from '../replica/machine.js'

@@ -1,14 +1,14 @@
 // Rules such as B32 are defined in docs/internals/byzantine.md.
 
 import type { Member } from '../../base/types.js'
-import type { Offered } from '../../protocol/byzantine/catch-up.js'
-import type { SnapshotLog } from '../../protocol/byzantine/snapshot-log.js'
+import type { Offered } from '../../protocol/byzantine/consensus/catch-up.js'
+import type { SnapshotLog } from '../../protocol/byzantine/storage/snapshot-log.js'
 import {
   isSameSnapshot,
   type SnapshotId,
   type SnapshotStore,
   type StoredSnapshot,
-} from '../../protocol/byzantine/snapshot-store.js'
+} from '../../protocol/byzantine/storage/snapshot-store.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { baseIdOf, type ChangeHistory, type StateTable, type StoredChange, type TableState } from './state-table.js'
 

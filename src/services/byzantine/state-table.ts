@@ -16,10 +16,10 @@
 // Rules such as B30 are defined in docs/internals/byzantine.md.
 
 import type { Member } from '../../base/types.js'
-import type { ContentId } from '../../protocol/byzantine/download.js'
+import { FETCHING_LEVEL, GRAPH_LEVEL } from '../../protocol/byzantine/epochs/upgrade.js'
 import { digestOf, type Roster } from '../../protocol/byzantine/roster.js'
-import type { SnapshotId } from '../../protocol/byzantine/snapshot-store.js'
-import { FETCHING_LEVEL, GRAPH_LEVEL } from '../../protocol/byzantine/upgrade.js'
+import type { SnapshotId } from '../../protocol/byzantine/storage/snapshot-store.js'
+import type { ContentId } from '../../protocol/byzantine/transport/download.js'
 import { NAME_BYTES_MAX } from '../../wire/limits.js'
 import { bytes, MessageFormat, number } from '../formats.js'
 

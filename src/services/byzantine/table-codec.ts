@@ -4,7 +4,7 @@
 //   LAYOUT · the table with a count in place of each list of changes · each change · the bytes of each base
 //
 // All but the bases are packed values.
-import type { SnapshotId, StoredSnapshot } from '../../protocol/byzantine/snapshot-store.js'
+import type { SnapshotId, StoredSnapshot } from '../../protocol/byzantine/storage/snapshot-store.js'
 import { packState, STATE, unpackState } from '../msgpack/index.js'
 import { ValueReader } from '../msgpack/reader.js'
 import { SLICE_BYTES } from '../msgpack/slices.js'

@@ -1,6 +1,6 @@
 import type { ByzantineFrame, ClaimBatch, SignedVote } from '../../protocol/byzantine/messages.js'
-import { FrameReader, tagOf } from '../../protocol/byzantine/packets.js'
 import { batchDigest } from '../../protocol/byzantine/statements.js'
+import { FrameReader, tagOf } from '../../protocol/byzantine/transport/packets.js'
 import { CONTROL, HEADER_BYTES, kindOf, readU32, signedViewTagOf } from '../../wire/header.js'
 import type { Dissected, Dissector } from './dissector.js'
 

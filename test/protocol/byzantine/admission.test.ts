@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { skippedPrimaries } from '../../../src/protocol/byzantine/consensus/pacemaker.js'
 import { STATUS } from '../../../src/protocol/byzantine/messages.js'
-import { skippedPrimaries } from '../../../src/protocol/byzantine/pacemaker.js'
 import { Liar } from '../../../src/sim/workloads/byzantine/liar.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'

@@ -1,5 +1,5 @@
 // One height of consensus without a network. The test holds every key, and decides who receives what.
-import { Consensus } from '../../../src/protocol/byzantine/consensus.js'
+import { Consensus } from '../../../src/protocol/byzantine/consensus/consensus.js'
 import type {
   Accusation,
   ByzantineFrame,

@@ -1,7 +1,7 @@
 // Changes of members after which the quorum needs a newcomer, or a restart needs the messages from before.
 
 import { describe, expect, test } from 'vitest'
-import { certifiedOpenings } from '../../../src/protocol/byzantine/catch-up.js'
+import { certifiedOpenings } from '../../../src/protocol/byzantine/consensus/catch-up.js'
 import type { ByzantineStatus } from '../../../src/protocol/byzantine/messages.js'
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'

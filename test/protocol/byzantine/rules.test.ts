@@ -1,12 +1,12 @@
 // The rules of docs/internals/byzantine.md, each with the schedule that needs it. Rank 3 is the member under test.
 import { expect, test, vi } from 'vitest'
-import { CatchUp, certifiedCheckpoints } from '../../../src/protocol/byzantine/catch-up.js'
-import { ClaimPool } from '../../../src/protocol/byzantine/claim-pool.js'
-import { ByzantineJournal } from '../../../src/protocol/byzantine/journal.js'
-import { Ledger } from '../../../src/protocol/byzantine/ledger.js'
+import { CatchUp, certifiedCheckpoints } from '../../../src/protocol/byzantine/consensus/catch-up.js'
+import { ClaimPool } from '../../../src/protocol/byzantine/consensus/claim-pool.js'
+import { blankRecord } from '../../../src/protocol/byzantine/consensus/voter.js'
 import type { Accusation, ByzantineStatus, Claim, Proposal } from '../../../src/protocol/byzantine/messages.js'
 import { digestOf } from '../../../src/protocol/byzantine/roster.js'
-import { blankRecord } from '../../../src/protocol/byzantine/voter.js'
+import { ByzantineJournal } from '../../../src/protocol/byzantine/storage/journal.js'
+import { Ledger } from '../../../src/protocol/byzantine/storage/ledger.js'
 import { batchOf, Council, HEIGHT, Seat } from './council.js'
 
 const council = new Council()

@@ -1,7 +1,7 @@
 import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { STATUS } from '../../../src/protocol/byzantine/messages.js'
-import { MinimumRate } from '../../../src/protocol/byzantine/minimum-rate.js'
+import { MinimumRate } from '../../../src/protocol/byzantine/transport/minimum-rate.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
 import { EVERY_CASE } from '../../tier.js'

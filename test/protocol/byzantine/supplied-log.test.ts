@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
-import { ByzantineJournal } from '../../../src/protocol/byzantine/journal.js'
-import { openingAt } from '../../../src/protocol/byzantine/ledger.js'
-import { blankRecord } from '../../../src/protocol/byzantine/voter.js'
+import { blankRecord } from '../../../src/protocol/byzantine/consensus/voter.js'
+import { ByzantineJournal } from '../../../src/protocol/byzantine/storage/journal.js'
+import { openingAt } from '../../../src/protocol/byzantine/storage/ledger.js'
 import { simHost } from '../../log/hosts.js'
 import { Council } from './council.js'
 

@@ -2,21 +2,21 @@
 export const restoreMutants = [
   {
     name: 'byzantine restore: B40 a primary can add a restoration',
-    file: 'src/protocol/byzantine/succession.ts',
+    file: 'src/protocol/byzantine/epochs/succession.ts',
     find: 'if (succession.restoration !== undefined) return undefined',
     replace: '',
     tests: ['test/protocol/byzantine/restore.test.ts'],
   },
   {
     name: 'byzantine restore: B41 supplies decisions of the old group',
-    file: 'src/protocol/byzantine/ledger.ts',
+    file: 'src/protocol/byzantine/storage/ledger.ts',
     find: 'ending > successions.findLastIndex(({ restoration }) => restoration)',
     replace: 'ending >= 0',
     tests: ['test/protocol/byzantine/restore.test.ts'],
   },
   {
     name: 'byzantine restore: B42 keeps the old lineage',
-    file: 'src/protocol/byzantine/ledger.ts',
+    file: 'src/protocol/byzantine/storage/ledger.ts',
     find: ', lineage: epoch.id.slice(0, 16)',
     replace: '',
     tests: ['test/protocol/byzantine/restore.test.ts'],
@@ -30,7 +30,7 @@ export const restoreMutants = [
   },
   {
     name: 'byzantine restore: B43 one status proves a checkpoint',
-    file: 'src/protocol/byzantine/checkpoint-proof.ts',
+    file: 'src/protocol/byzantine/storage/checkpoint-proof.ts',
     find: 'name)).size > roster.faultsMax',
     replace: 'name)).size > 0',
     tests: ['test/protocol/byzantine/restore.test.ts'],
@@ -79,7 +79,7 @@ export const restoreMutants = [
   },
   {
     name: 'byzantine restore: B47 continues the history of another restore',
-    file: 'src/protocol/byzantine/agreement.ts',
+    file: 'src/protocol/byzantine/consensus/agreement.ts',
     find: 'decision.batch.previous !== position.digest &&',
     replace: 'false &&',
     tests: ['test/protocol/byzantine/restore.test.ts'],

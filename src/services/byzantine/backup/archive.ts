@@ -4,7 +4,6 @@
 import type { LogEntry } from '../../../base/ports.js'
 import { BYZANTINE_HEADER, CHECKPOINT_PART, damaged, decodeBackup, encodeBackup } from '../../../log/backup/format.js'
 import { RECORD_TYPES } from '../../../log/record.js'
-import { type LedgerCheckpoint, readCheckpoint } from '../../../protocol/byzantine/ledger.js'
 import {
   BACKUP_HEADER,
   type BackupHeader,
@@ -15,7 +14,8 @@ import {
   type SnapshotPart,
 } from '../../../protocol/byzantine/messages.js'
 import { digestOf } from '../../../protocol/byzantine/roster.js'
-import type { StoredSnapshot } from '../../../protocol/byzantine/snapshot-store.js'
+import { type LedgerCheckpoint, readCheckpoint } from '../../../protocol/byzantine/storage/ledger.js'
+import type { StoredSnapshot } from '../../../protocol/byzantine/storage/snapshot-store.js'
 
 const DECISION = 131
 const SNAPSHOT = 132

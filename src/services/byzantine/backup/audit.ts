@@ -5,12 +5,12 @@
 
 import { TuttiError } from '../../../base/errors.js'
 import type { SignaturePort } from '../../../base/ports.js'
-import { proves } from '../../../protocol/byzantine/checkpoint-proof.js'
-import { Ledger } from '../../../protocol/byzantine/ledger.js'
+import { concerns } from '../../../protocol/byzantine/epochs/succession.js'
 import type { BackupHeader, Certified } from '../../../protocol/byzantine/messages.js'
 import { type AgreedSettings, FIRST_EPOCH, isSameList, Roster } from '../../../protocol/byzantine/roster.js'
 import { StatementSigner } from '../../../protocol/byzantine/statements.js'
-import { concerns } from '../../../protocol/byzantine/succession.js'
+import { proves } from '../../../protocol/byzantine/storage/checkpoint-proof.js'
+import { Ledger } from '../../../protocol/byzantine/storage/ledger.js'
 import type { Archive } from './archive.js'
 import { SnapshotHolders } from './snapshot-holders.js'
 

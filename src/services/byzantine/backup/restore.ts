@@ -8,8 +8,6 @@ import type { LogEntry, LogPort } from '../../../base/ports.js'
 import { RECORD_TYPES } from '../../../log/record.js'
 import { EPOCHS_LOG_VERSION } from '../../../log/segment.js'
 import { toolWriter } from '../../../log/tool-writer.js'
-import { chunksOf } from '../../../protocol/byzantine/journal.js'
-import { settingsDigest } from '../../../protocol/byzantine/log-owner.js'
 import {
   type Certified,
   JOURNAL_RECORD,
@@ -18,6 +16,8 @@ import {
 } from '../../../protocol/byzantine/messages.js'
 import { digestOf } from '../../../protocol/byzantine/roster.js'
 import { batchDigest } from '../../../protocol/byzantine/statements.js'
+import { chunksOf } from '../../../protocol/byzantine/storage/journal.js'
+import { settingsDigest } from '../../../protocol/byzantine/storage/log-owner.js'
 import { blockEntries, partsOf } from './archive.js'
 import { type Audited, settingsOf } from './audit.js'
 

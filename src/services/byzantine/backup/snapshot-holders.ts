@@ -1,9 +1,9 @@
 // Rule B45 is defined in docs/internals/byzantine.md.
 
 import { attempt } from '../../../base/errors.js'
-import type { LedgerCheckpoint, ParsedEntry } from '../../../protocol/byzantine/ledger.js'
 import { digestOf, type Roster } from '../../../protocol/byzantine/roster.js'
-import type { SnapshotId, StoredSnapshot } from '../../../protocol/byzantine/snapshot-store.js'
+import type { LedgerCheckpoint, ParsedEntry } from '../../../protocol/byzantine/storage/ledger.js'
+import type { SnapshotId, StoredSnapshot } from '../../../protocol/byzantine/storage/snapshot-store.js'
 import { channelTag } from '../../../wire/channel-tags.js'
 import { readU32 } from '../../../wire/header.js'
 import { BYZANTINE_STATES_CHANNEL } from '../replicas.js'

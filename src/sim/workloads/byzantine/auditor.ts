@@ -1,6 +1,6 @@
 import type { Group } from '../../../group/group.js'
 import { type ByzantineFrame, STATUS } from '../../../protocol/byzantine/messages.js'
-import { FrameReader } from '../../../protocol/byzantine/packets.js'
+import { FrameReader } from '../../../protocol/byzantine/transport/packets.js'
 import { CONTROL, kindOf } from '../../../wire/header.js'
 import type { Violation } from '../../checkers/index.js'
 import type { TraceLine } from '../../trace.js'

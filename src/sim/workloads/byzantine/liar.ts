@@ -1,6 +1,6 @@
 import type { NetworkHandler, NetworkPort, Ports } from '../../../base/ports.js'
 import type { Endpoint } from '../../../base/types.js'
-import { byzantineTagOf } from '../../../protocol/byzantine/group-tag.js'
+import { approvalText, listDigest } from '../../../protocol/byzantine/epochs/succession.js'
 import {
   type ByzantineFrame,
   type ByzantineStatus,
@@ -9,11 +9,11 @@ import {
   STATUS,
   type Succession,
 } from '../../../protocol/byzantine/messages.js'
-import { FrameReader, PacketWriter, UNIT_BYTES } from '../../../protocol/byzantine/packets.js'
 import { signStatus } from '../../../protocol/byzantine/peers.js'
 import { digestOf, epochOf, FIRST_EPOCH, publicKeysOf, type Roster } from '../../../protocol/byzantine/roster.js'
 import { batchDigest, StatementSigner } from '../../../protocol/byzantine/statements.js'
-import { approvalText, listDigest } from '../../../protocol/byzantine/succession.js'
+import { byzantineTagOf } from '../../../protocol/byzantine/transport/group-tag.js'
+import { FrameReader, PacketWriter, UNIT_BYTES } from '../../../protocol/byzantine/transport/packets.js'
 import { Outbox } from '../../../protocol/contract/outbox.js'
 import { CONTROL, HEADER_BYTES, kindOf, OK, validateHeader } from '../../../wire/header.js'
 import type { SeededRandom } from '../../random.js'

@@ -1,0 +1,67 @@
+import { optionError, type TuttiError } from '../../../base/errors.js'
+import type { LogPort } from '../../../base/ports.js'
+import { RECORD_TYPES } from '../../../log/record.js'
+import { JOURNAL_RECORD, type JournalRecord } from '../messages.js'
+import { type AgreedSettings, digestOf, FIRST_EPOCH, isSameMember, type Roster } from '../roster.js'
+
+type Mark = Pick<JournalRecord, 'roster' | 'owner' | 'author'>
+
+export const settingsDigest = ({ group, messageBytesMax, checkpointBytes, hasState, hasLog }: AgreedSettings): string =>
+  digestOf(JSON.stringify([group, messageBytesMax, checkpointBytes, hasState, hasLog]))
+
+/**
+ * Marks the records of a log with its member and its group, and recognizes them. The members may have changed since.
+ */
+export class LogOwner {
+  /** The roster of the log's records of the first epoch; without any, the one in the options. */
+  readonly founders: Roster
+  readonly #listed: Roster
+  readonly #name: string
+  readonly #settings: string
+
+  /** @param listed  the roster in the options  @param first  the first record that is read */
+  static async of(port: LogPort, first: number, listed: Roster, name: string): Promise<LogOwner> {
+    let digest: string | undefined
+    for await (const records of port.read(first)) {
+      for (const { type, body } of records) {
+        const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
+        if (record === null) continue
+        if (record.foundersGroup)
+          return new LogOwner(listed.with(record.founders, FIRST_EPOCH, record.foundersGroup), listed, name)
+        digest ??= record.author === undefined ? record.roster : listed.digest
+        if (digest === listed.digest) return new LogOwner(listed, listed, name)
+        const founders = record.founders.length > 0 ? listed.with(record.founders, FIRST_EPOCH) : undefined
+        if (founders?.digest === digest) return new LogOwner(founders, listed, name)
+      }
+    }
+    return new LogOwner(listed, listed, name)
+  }
+
+  constructor(founders: Roster, listed: Roster, name: string) {
+    this.founders = founders
+    this.#listed = listed
+    this.#name = name
+    this.#settings = settingsDigest(listed.settings)
+  }
+
+  markIn({ epoch }: Roster): Mark {
+    if (epoch.number === 0) return { roster: this.founders.digest, owner: this.founders.names.indexOf(this.#name) }
+    return { roster: this.#settings, owner: 0, author: this.#listed.members.find(({ name }) => name === this.#name) }
+  }
+
+  /**
+   * Returns whether the record was written with this process's key, and not with an earlier one of its member.
+   * @throws TuttiError if it belongs to another member or group
+   */
+  recognize({ roster, owner, author }: Mark): boolean {
+    if (roster !== (author === undefined ? this.founders.digest : this.#settings))
+      throw foreign('a Byzantine group with other members, keys or settings')
+    const name = author?.name ?? this.founders.names[owner]
+    if (name !== this.#name) throw foreign(`the member ${name}`)
+    if (author === undefined) return this.founders.keeps(this.#listed, name)
+    return this.#listed.members.some(member => isSameMember(member, author))
+  }
+}
+
+export const foreign = (owner: string): TuttiError =>
+  optionError(`the log belongs to ${owner}: restore those options, or use another log.dir`)
