@@ -37,7 +37,7 @@ export const PARKING = 1 << 6
 export const SEATS = 1 << 7
 
 /**
- * Views carry their lineage's weight, which counts in merges (membership/discovery/precedence.ts). Survivors enter a
+ * Views carry their lineage's weight, which counts in merges (membership/quorum/precedence.ts). Survivors enter a
  * new lineage together.
  */
 export const WEIGHT = 1 << 8
@@ -95,7 +95,7 @@ export const PLEDGES = 1 << 24
 
 /**
  * A member keeps its place in the view when its address changes (membership/move-announcer.ts). Members with the same
- * address may send each other their data by unicast (node/data-route.ts).
+ * address may send each other their data by unicast (node/network/data-route.ts).
  */
 export const MOVES = 1 << 25
 

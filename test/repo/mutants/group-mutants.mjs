@@ -87,7 +87,7 @@ export const groupMutants = [
   {
     name: 'delivers total order at once after a pause',
     file: 'src/protocol/engine/engine.ts',
-    find: 'this.#membership.installed?.isWaking ?? false',
+    find: 'this.#membership.installed?.updateWaking() ?? false',
     replace: 'false',
     tests: ['test/protocol/membership/leader.test.ts'],
   },

@@ -62,14 +62,14 @@ export const logMutants = [
     'services/checkpoint/provider.ts',
     ' || lastIndexIn(state.states) > upTo',
     '',
-    'services/checkpoint-supplier',
+    'services/checkpoint-provider',
   ),
   mutant(
     'gives a witness a checkpoint that lacks a state',
     'services/checkpoint/provider.ts',
     ' || state.states.lag > 0',
     '',
-    'services/checkpoint-supplier',
+    'services/checkpoint-provider',
   ),
   mutant(
     'lets a witness store a part of a checkpoint',

@@ -19,7 +19,7 @@ export const rateLimitMutants = [
   {
     name: 'rate limit: drops the hits that follow a window from the future',
     file,
-    find: ' && !this.#isCutShort(window, startMs)',
+    find: ' && !this.#checkCutShort(window, startMs)',
     replace: '',
     tests,
   },
