@@ -1,4 +1,5 @@
 // The import rules of the architecture. `npm run lint` checks them. Imports of types count like all others.
+import { basename } from 'node:path'
 import { commands, entryPoints, manifest } from './scripts/entry-points.mjs'
 
 const BASICS = ['recent', 'types', 'health', 'errors', 'prose', 'inspect', 'slab', 'delivery', 'wire']
@@ -90,7 +91,7 @@ const LAYERS = {
     layers: [...BELOW_RUNTIME, 'copies', 'seal', 'multicast', 'membership/leases/pledges', 'engine', 'byzantine'],
     node: true,
   },
-  compat: { layers: [...BASICS, 'runtime', 'services/msgpack', 'services/replica'] },
+  compat: { layers: [...BASICS, 'runtime', 'services/msgpack'] },
   services: {
     layers: [
       ...BELOW_RUNTIME,
@@ -208,7 +209,6 @@ const LAYERS = {
       'services/formats',
       'pattern-tree',
       'services/machines',
-      'services/replica/options',
       'services/memory/value-cache',
       'services/msgpack',
     ],
@@ -283,18 +283,35 @@ const layerRules = Object.entries(LAYERS).map(([name, { layers = [], api, node =
 /** Each folder of src/protocol/membership imports only those before it. */
 const MEMBERSHIP = ['failure', 'leases', 'quorum', 'agreement', 'restart', 'discovery']
 
-const membershipRules = MEMBERSHIP.map((name, i) => ({
-  name: `membership-${name}`,
-  from: { path: `^src/protocol/membership/${name}/` },
-  to: {
-    path: '^src/protocol/membership/[^/]+/',
-    pathNot: `^src/protocol/membership/(${MEMBERSHIP.slice(0, i + 1).join('|')})/`,
-  },
-}))
+/** So does each folder of src/services. */
+const SERVICES = [
+  'msgpack',
+  'machines',
+  'memory',
+  'compat',
+  'checkpoint',
+  'transfer',
+  'backup',
+  'replica',
+  'requests',
+  'responders',
+  'calls',
+  'streams',
+  'transactions',
+  'byzantine',
+]
+
+const orderRules = (parent, folders) =>
+  folders.map((name, i) => ({
+    name: `${basename(parent)}-${name}`,
+    from: { path: `^${parent}/${name}/` },
+    to: { path: `^${parent}/[^/]+/`, pathNot: `^${parent}/(${folders.slice(0, i + 1).join('|')})/` },
+  }))
 
 const rules = [
   ...layerRules,
-  ...membershipRules,
+  ...orderRules('src/protocol/membership', MEMBERSHIP),
+  ...orderRules('src/services', SERVICES),
   {
     name: 'unknown-layer',
     from: { path: '^src/', pathNot: inLayers(Object.keys(LAYERS)) },

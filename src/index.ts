@@ -210,16 +210,16 @@ export {
   type CallRequest,
   type Tally,
 } from './services/calls/types.js'
-export { pack, unpack } from './services/msgpack/index.js'
-export type { StateCallOptions, StateInfo } from './services/replica/directory/administration.js'
 export type {
   ChangeContext,
-  ChangeOptions,
   ChangeOrigin,
   ReplicaOptions,
   SnapshotDecoder,
   StateMachine,
-} from './services/replica/options.js'
+} from './services/machines/contract.js'
+export { pack, unpack } from './services/msgpack/index.js'
+export type { ChangeOptions } from './services/replica/change-options.js'
+export type { StateCallOptions, StateInfo } from './services/replica/directory/administration.js'
 export { Replica } from './services/replica/replica.js'
 export type { Reply, Request } from './services/requests/request.js'
 export type { StreamMeta } from './services/streams/meta.js'

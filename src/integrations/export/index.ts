@@ -4,7 +4,7 @@ import { type Channel, type Group, type Message, type Replica, TuttiError } from
 import { onAbort } from '../../base/async.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
-import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/replica/options.js'
+import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/machines/contract.js'
 import { channelTag } from '../../wire/channel-tags.js'
 import { ExportBacklog, type Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'

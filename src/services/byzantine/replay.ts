@@ -4,9 +4,9 @@
 
 import { attempt } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
+import type { ChangeOrigin, Machine } from '../machines/contract.js'
 import { isKey, MAP_MACHINE } from '../machines/map.js'
 import { packChange, unpackState } from '../msgpack/index.js'
-import type { ChangeOrigin, Machine } from '../replica/options.js'
 import type { Steps } from './scheduler.js'
 import {
   decodeSnapshot,

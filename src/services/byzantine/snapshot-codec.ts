@@ -2,12 +2,12 @@
 
 import { createHash } from 'node:crypto'
 import { allocate } from '../../protocol/byzantine/block.js'
+import type { Machine } from '../machines/contract.js'
 import { packState, STATE } from '../msgpack/index.js'
 import { ValueReader } from '../msgpack/reader.js'
 import { SLICE_BYTES } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
 import { CustomMachine } from '../replica/custom-machine.js'
-import type { Machine } from '../replica/options.js'
 import { ContentDecoder, snapshotOf, type TreeEncoding } from '../replica/snapshots/snapshot.js'
 import type { Steps } from './scheduler.js'
 

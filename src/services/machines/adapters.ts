@@ -1,5 +1,5 @@
 import type { ClockPort } from '../../base/ports.js'
-import type { Machine } from '../replica/options.js'
+import type { Machine } from './contract.js'
 import { BROKER_MACHINE } from './mqtt/machine.js'
 import { servedWindowsMachine } from './rate-limit.js'
 import { historyMachine } from './socket.io/machine.js'

@@ -1,4 +1,4 @@
-import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
+import type { ChangeOrigin, ReplicaOptions } from './contract.js'
 
 export const LOCK_STATE = 'tutti/lock'
 

@@ -1,5 +1,5 @@
 import type { ClockPort } from '../../base/ports.js'
-import { APPROXIMATE, type ReplicaOptions } from '../replica/options.js'
+import { APPROXIMATE, type ReplicaOptions } from './contract.js'
 
 /** A new window drops at most this many expired ones, so that the first request after a flood stays short. */
 const EVICTIONS_MAX = 64

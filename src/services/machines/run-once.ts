@@ -1,5 +1,5 @@
 import { evictOldest } from '../../base/recent.js'
-import type { ReplicaOptions } from '../replica/options.js'
+import type { ReplicaOptions } from './contract.js'
 
 export const RUN_ONCE_STATE = 'tutti/run-once'
 

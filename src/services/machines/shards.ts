@@ -1,5 +1,5 @@
 import { MACHINES } from '../../wire/features.js'
-import type { ChangeOrigin, ReplicaOptions } from '../replica/options.js'
+import type { ChangeOrigin, ReplicaOptions } from './contract.js'
 
 export const SHARDS_STATE = 'tutti/shards'
 

@@ -1,7 +1,7 @@
 import type { Member } from '../../base/types.js'
 import { bytes, listOf, MessageFormat, objectOf, text, tupleOf } from '../formats.js'
 import { pack, unpackState } from '../msgpack/index.js'
-import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from '../replica/options.js'
+import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './contract.js'
 import { SLOT_BYTES, StateSize } from './state-size.js'
 import { isSameStored, loadBytes, type StoredBytes, storeBytes } from './stored-bytes.js'
 

@@ -2,7 +2,7 @@ import { ABORT_REASONS, PROTOCOLS } from '../../protocol/commit/decision.js'
 import { type TableOperation, TransactionTable } from '../../protocol/commit/table.js'
 import { bytes, flag, listOf, orNull, text, tupleOf } from '../formats.js'
 import { packState, unpackState } from '../msgpack/index.js'
-import type { ReplicaOptions } from '../replica/options.js'
+import type { ReplicaOptions } from './contract.js'
 
 export const TRANSACTIONS_PREFIX = 'tutti/tx '
 

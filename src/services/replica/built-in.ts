@@ -1,4 +1,6 @@
 import { hasFeature, OUTCOMES, PRESENCE, TOPICS } from '../../wire/features.js'
+import type { Machine } from '../machines/contract.js'
+import { EXPORT_PREFIX } from '../machines/contract.js'
 import { growsMap, growsTopics } from '../machines/growth.js'
 import { LOCK_MACHINE, LOCK_STATE } from '../machines/lock.js'
 import { MAP_MACHINE, MAP_PREFIX, mapMachine } from '../machines/map.js'
@@ -7,8 +9,6 @@ import { missingClaims, RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../machines/run
 import { SHARDS_MACHINE, SHARDS_STATE } from '../machines/shards.js'
 import { TOPICS_MACHINE, TOPICS_PREFIX } from '../machines/topics.js'
 import { TRANSACTIONS_MACHINE, TRANSACTIONS_PREFIX } from '../machines/transactions.js'
-import type { Machine } from './options.js'
-import { EXPORT_PREFIX } from './options.js'
 
 /** How the group treats a state that needs no code of the application. A custom state has none of these. */
 export interface StateTraits {

@@ -30,6 +30,8 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { follows, keeps } from '../../wire/ancestry.js'
 import { COMPACT_QUEUES, hasFeature, LARGE_STATES, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
+import type { ChangeOrigin, Machine, SnapshotDecoder } from '../machines/contract.js'
+import { FOLLOWS, NeedsHolder } from '../machines/contract.js'
 import { StateSize } from '../machines/state-size.js'
 import type { MemoryBudget } from '../memory/budget.js'
 import { pack, packState } from '../msgpack/index.js'
@@ -49,8 +51,6 @@ import {
   sharingDecoder,
   stepsOf,
 } from './machine.js'
-import type { ChangeOrigin, Machine, SnapshotDecoder } from './options.js'
-import { FOLLOWS, NeedsHolder } from './options.js'
 import type { Pace } from './snapshots/pause-announcer.js'
 import { restore, type StateSnapshot, snapshotOf } from './snapshots/snapshot.js'
 import { IncomingSnapshot, wholeBytesMax } from './snapshots/snapshot-exchange.js'

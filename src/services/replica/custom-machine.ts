@@ -2,11 +2,17 @@ import { types } from 'node:util'
 import { AsyncScope } from '../../base/async-scope.js'
 import { TuttiError } from '../../base/errors.js'
 import type { Reporter } from '../../runtime/context.js'
+import {
+  APPROXIMATE,
+  type ChangeContext,
+  type ChangeOrigin,
+  type Machine,
+  type StateMachine,
+} from '../machines/contract.js'
 import { type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
 import type { Slices } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
 import { builtInMachine } from './built-in.js'
-import { APPROXIMATE, type ChangeContext, type ChangeOrigin, type Machine, type StateMachine } from './options.js'
 import { encodeResult, NO_RESULT } from './writes/results.js'
 
 const RESULTS_MAX = 100_000

@@ -1,8 +1,8 @@
 import type { Member } from '../../base/types.js'
 import { hasFeature, LARGE_STATES } from '../../wire/features.js'
+import type { ChangeOrigin, Machine, SnapshotDecoder } from '../machines/contract.js'
 import { unpackState } from '../msgpack/index.js'
 import { CustomMachine } from './custom-machine.js'
-import type { ChangeOrigin, Machine, SnapshotDecoder } from './options.js'
 import { type ChangeRequest, isRequest, unpackRequest } from './writes/request.js'
 import { ResultTable } from './writes/result-table.js'
 import {

@@ -3,7 +3,7 @@ import type { MemberContext } from '../../runtime/context.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import type { MapChange } from '../machines/map.js'
 import type { Timers } from '../machines/map-timers.js'
-import type { ChangeOptions } from './options.js'
+import type { ChangeOptions } from './change-options.js'
 
 /** Entries in one change. Applying it must not stall the event loop. */
 const BATCH_MAX = 4_096

@@ -4,8 +4,8 @@ import { optionError, type TuttiError } from '../../base/errors.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { checkName } from '../../runtime/options.js'
 import { adapterFactoryOf } from '../machines/adapters.js'
+import { APPROXIMATE, type StateMachine } from '../machines/contract.js'
 import { builtInMachine } from './built-in.js'
-import { APPROXIMATE, type StateMachine } from './options.js'
 
 const REPLICA_OPTIONS = new Set([
   'initial',

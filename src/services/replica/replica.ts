@@ -1,8 +1,9 @@
 import { EventEmitter } from 'node:events'
 import type { TuttiError } from '../../base/errors.js'
 import { notConstructible } from '../../base/errors.js'
+import type { AnyResult, ChangeOrigin, Machine } from '../machines/contract.js'
+import type { ChangeOptions } from './change-options.js'
 import { warnOfUnknownChangeOptions } from './option-checks.js'
-import type { AnyResult, ChangeOptions, ChangeOrigin, Machine } from './options.js'
 import type { SnapshotDialect } from './snapshots/snapshot.js'
 
 interface ReplicaEvents<State, Change> {

@@ -4,7 +4,7 @@ import { abortable, aborted, deferred, onAbort } from '../../base/async.js'
 import { TuttiError } from '../../base/errors.js'
 import type { Abort, Decision } from '../../protocol/commit/decision.js'
 import type { OperationOf } from '../../protocol/commit/table.js'
-import type { ChangeOrigin } from '../replica/options.js'
+import type { ChangeOrigin } from '../machines/contract.js'
 import type { CommitHost } from './host.js'
 import { type Committed, TransactionError } from './types.js'
 

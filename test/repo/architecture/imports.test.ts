@@ -14,7 +14,10 @@ const TREE = {
   'group/group': ['./channel.js', '../services/a.js', '../runtime/a.js'],
   'group/channel': ['./group.js'],
   'group/leaf': [],
-  'services/a': ['../group/leaf.js'],
+  'services/a': ['../group/leaf.js', './machines/a.js'],
+  'services/machines/a': ['../msgpack/a.js', '../replica/a.js'],
+  'services/msgpack/a': [],
+  'services/replica/a': [],
   'runtime/a': ['../services/a.js', '../protocol/multicast/a.js', '../protocol/membership/leases/pledges.js'],
   'protocol/membership/leases/pledges': ['../failure/a.js', '../quorum/a.js'],
   'protocol/membership/failure/a': [],
@@ -49,6 +52,7 @@ test('the import rules find each kind of violation', () => {
     'membership-leases src/protocol/membership/leases/pledges.ts',
     'multicast-sibling src/protocol/multicast/a.ts',
     'orphan src/unknown/a.ts',
+    'services-machines src/services/machines/a.ts',
     'unknown-layer src/unknown/a.ts',
   ])
 })

@@ -1,4 +1,4 @@
-import { APPROXIMATE, type ReplicaOptions } from '../../replica/options.js'
+import { APPROXIMATE, type ReplicaOptions } from '../contract.js'
 import { BrokerDecoder, compactSnapshot, snapshotBroker } from './broker-snapshot.js'
 import { type BrokerChange, BrokerState } from './broker-state.js'
 

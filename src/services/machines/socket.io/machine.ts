@@ -1,5 +1,5 @@
 import type { ClockPort } from '../../../base/ports.js'
-import { APPROXIMATE, type ReplicaOptions } from '../../replica/options.js'
+import { APPROXIMATE, type ReplicaOptions } from '../contract.js'
 import { decodeCommand } from './command.js'
 import { HistoryEntry } from './entry.js'
 import { CommandHistory } from './history.js'

@@ -6,8 +6,8 @@ import { isServed } from '../../../wire/served.js'
 import type { AgreedView } from '../../../wire/view-codec.js'
 import { releaseOf } from '../../compat/releases.js'
 import { adapterFactoryOf } from '../../machines/adapters.js'
+import { APPROXIMATE, type Machine } from '../../machines/contract.js'
 import { builtInMachine } from '../built-in.js'
-import { APPROXIMATE, type Machine } from '../options.js'
 import type { Directory } from './directory.js'
 
 /** The error for a state that needs the application's code, if all servers are dedicated ones. */

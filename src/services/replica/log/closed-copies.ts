@@ -1,5 +1,5 @@
+import type { Machine } from '../../machines/contract.js'
 import type { IndexedState } from '../machine.js'
-import type { Machine } from '../options.js'
 
 /** For all copies together, because they do not count against the quota. */
 const BYTES_MAX = 2 << 20

@@ -1,7 +1,7 @@
 import type { ReplicaSnapshot } from '../../../log/checkpoint-state.js'
+import type { Machine } from '../../machines/contract.js'
 import type { LoggedEvent } from '../machine.js'
 import { applyChange, type ChangeFaults, type EncodedChange, type IndexedState, stepsOf } from '../machine.js'
-import type { Machine } from '../options.js'
 import type { Pace } from '../snapshots/pause-announcer.js'
 import { restore } from '../snapshots/snapshot.js'
 import { readSaved } from './carried-state.js'

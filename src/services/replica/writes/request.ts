@@ -5,8 +5,8 @@ import { optionError } from '../../../base/errors.js'
 import { CHANGE, pack, unpackInPlace, withWriter } from '../../msgpack/index.js'
 import { malformed, ValueReader } from '../../msgpack/reader.js'
 import { RESERVED } from '../../msgpack/types.js'
+import type { ChangeOptions } from '../change-options.js'
 import type { ToAll } from '../messages.js'
-import type { ChangeOptions } from '../options.js'
 
 const ID_LENGTH_MAX = 256
 const ID_BYTES_MAX = 3 + 3 * ID_LENGTH_MAX

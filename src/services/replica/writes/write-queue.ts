@@ -28,11 +28,11 @@ import { TuttiError } from '../../../base/errors.js'
 import type { MulticastOptions } from '../../../runtime/service-channel.js'
 import { type Traffic, WRITE } from '../../../runtime/traffic.js'
 import { needsUpgrade } from '../../compat/releases.js'
+import type { ChangeOptions, Need } from '../change-options.js'
 import type { Copy } from '../copy.js'
 import { mayReply } from '../custom-machine.js'
 import type { LocalStates } from '../locator.js'
 import type { ResultSlot } from '../machine.js'
-import type { ChangeOptions, Need } from '../options.js'
 import { repetitionOf } from './request.js'
 
 interface Write extends ResultSlot {

@@ -1,10 +1,10 @@
 import { TuttiError } from '../../../base/errors.js'
 import { pack } from '../../msgpack/index.js'
 import { TRAILING_STATES } from '../built-in.js'
+import type { ChangeOptions } from '../change-options.js'
 import type { Copy } from '../copy.js'
 import type { LocalWrites } from '../locator.js'
 import type { ToAll } from '../messages.js'
-import type { ChangeOptions } from '../options.js'
 import type { WriteQueue } from './write-queue.js'
 
 type OpenStates = ReadonlyMap<string, { readonly copy: Copy; readonly writes: WriteQueue }>

@@ -1,5 +1,5 @@
 import { digestOf } from '../../../protocol/byzantine/roster.js'
-import type { ReplicaOptions } from '../../../services/replica/options.js'
+import type { ReplicaOptions } from '../../../services/machines/contract.js'
 
 /** The state of a liar. */
 export const PLANTED = 'planted'

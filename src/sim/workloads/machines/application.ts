@@ -1,6 +1,6 @@
 import type { TuttiError } from '../../../base/errors.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
-import type { StateMachine } from '../../../services/replica/options.js'
+import type { StateMachine } from '../../../services/machines/contract.js'
 import type { Replica } from '../../../services/replica/replica.js'
 import { isRefusalOfLeaver } from '../../cluster/faults.js'
 import type { HostProcess } from '../../cluster/process.js'

@@ -1,4 +1,4 @@
-import type { StateMachine } from '../../../services/replica/options.js'
+import type { StateMachine } from '../../../services/machines/contract.js'
 
 interface Posting {
   readonly id: string

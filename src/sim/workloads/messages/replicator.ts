@@ -1,5 +1,5 @@
 import type { Group } from '../../../group/group.js'
-import type { ChangeOrigin } from '../../../services/replica/options.js'
+import type { ChangeOrigin } from '../../../services/machines/contract.js'
 import type { Replica } from '../../../services/replica/replica.js'
 import type { Simulation } from '../../simulation.js'
 import type { ScheduledReplica } from './state-plan.js'
