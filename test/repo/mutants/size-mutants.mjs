@@ -30,7 +30,13 @@ export const sizeMutants = [
     'false',
     'held-changes',
   ),
-  mutant('ignores an announced pause', 'replica/loads', 'Math.min(patienceMs, PATIENCE_MS_MAX)', '0', 'held-changes'),
+  mutant(
+    'ignores an announced pause',
+    'replica/directory/loads',
+    'Math.min(patienceMs, PATIENCE_MS_MAX)',
+    '0',
+    'held-changes',
+  ),
   mutant(
     'takes timers from the log beside a holder',
     'machines/map',
@@ -40,7 +46,7 @@ export const sizeMutants = [
   ),
   mutant(
     'carries the snapshot of a dropped state',
-    'replica/carried-state',
+    'replica/log/carried-state',
     'this.#base = this.#view =',
     'this.#view =',
     'saved-states',
