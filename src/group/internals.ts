@@ -2,10 +2,12 @@ import type { AsyncScope } from '../base/async-scope.js'
 import type { ClockPort } from '../base/ports.js'
 import type { MemberReport } from '../base/types.js'
 import type { MemberContext, Reporter } from '../runtime/context.js'
+import type { Lifecycle } from '../runtime/lifecycle.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import type { TurnBudget } from '../runtime/turn-budget.js'
 import type { AwaitedCall } from '../runtime/unread/loop-calls.js'
 import type { ReadAhead } from '../runtime/unread/read-ahead.js'
+import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Durability } from '../services/durability.js'
 import type { MemoryBudget } from '../services/memory/budget.js'
 import type { StateCallOptions, Verification } from '../services/replica/directory/administration.js'
@@ -58,6 +60,25 @@ export class GroupInternals {
     this.#context.driver.after(ms, fire)
   }
 
+  /** See `Driver.cancel`. */
+  cancel(fire: () => void): void {
+    this.#context.driver.cancel(fire)
+  }
+
+  /** See `Driver.schedule`. */
+  schedule(ms: number, fire: () => void): void {
+    this.#context.driver.schedule(ms, fire)
+  }
+
+  /** See `MemberContext.nextTurn`. */
+  get nextTurn(): () => Promise<void> {
+    return this.#context.nextTurn
+  }
+
+  get lifecycle(): Pick<Lifecycle, 'isLeaving' | 'isClosed' | 'error' | 'check'> {
+    return this.#context.lifecycle
+  }
+
   /** The context of all listeners. */
   get scope(): AsyncScope {
     return this.#context.driver.scope
@@ -71,6 +92,15 @@ export class GroupInternals {
     return this.#context.engine.messageBytesMax
   }
 
+  get waitingSendsMax(): number {
+    return this.#context.options.waitingSendsMax
+  }
+
+  /** See `MemberContext.hasParking`. */
+  get hasParking(): boolean {
+    return this.#context.hasParking
+  }
+
   get memory(): MemoryBudget {
     return this.#services.replicas.memory
   }
@@ -78,6 +108,11 @@ export class GroupInternals {
   /** See `ReadAhead.during`. */
   readAheadDuring(call: AwaitedCall): () => void {
     return this.#readAhead.during(call)
+  }
+
+  /** See `ReadAhead.bytesMax`. */
+  get readAheadBytesMax(): number {
+    return this.#readAhead.bytesMax
   }
 
   /** `stop` is called when this member leaves or closes. See `WindDown`. */
@@ -94,8 +129,8 @@ export class GroupInternals {
     this.#context.reporter.warn(code, text)
   }
 
-  /** Reports `remedy` if the result of the application's callback takes long. */
-  watchTask<T>(result: Promise<T>, remedy: string, reason: 'callback' | 'conflict' = 'callback'): Promise<T> {
+  /** Reports `remedy` if `result` takes long, such as the result of the application's callback. */
+  watchTask<T>(result: Promise<T>, remedy: string, reason: Waiting['reason'] = 'callback'): Promise<T> {
     return this.#context.tasks.watch(result, remedy, reason)
   }
 

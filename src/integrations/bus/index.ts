@@ -98,7 +98,7 @@ export class TopicBus<
     review: () => this.#publisher.flush(),
   }
   readonly #feed: Feed = {
-    context: () => this.#receiver!.channel.messaging.context,
+    internals: () => this.#receiver!.channel.group.internals,
     onProgress: (subscription, hasRoom) => this.#receiver!.onProgress(subscription, hasRoom),
     onClosed: subscription => {
       this.#subscriptions.delete(subscription)

@@ -46,7 +46,7 @@ export class LoopRequests {
 
   /** A subscription has become full. */
   watch(): void {
-    this.#channel.messaging.context.driver.schedule(POLL_MS, this.#poll)
+    this.#channel.group.internals.schedule(POLL_MS, this.#poll)
   }
 
   readonly #poll = (): void => {
@@ -65,7 +65,7 @@ export class LoopRequests {
   }
 
   #onStall(loop: TopicSubscription, stall: Stall): void {
-    const { events, messaging, group } = this.#channel
+    const { events, group } = this.#channel
     stall.ms += POLL_MS
     if (!events.hasUnread) return
     const hasPublished = this.#publishedAt > loop.tookAt
@@ -75,7 +75,7 @@ export class LoopRequests {
     // A callback or another loop may pass the reply on, and the request may have taken another way.
     const isPossible = hasPublished ? waiting.length > 0 || this.#readers.hasCallbacks() : replies.length > 0
     if (!isLikely && !(isPossible && stall.ms >= STUCK_MS)) return
-    if (loop.readAhead(messaging.readAhead.bytesMax)) return
+    if (loop.readAhead(group.internals.readAheadBytesMax)) return
     stall.boundMs += POLL_MS
     const problem =
       `the subscription to ${loop.pattern} is full, and blocks all messages of its bus, including the reply. ` +

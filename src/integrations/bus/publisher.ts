@@ -118,12 +118,12 @@ export class TopicPublisher {
         const channel = this.#receiver?.channel
         if (channel === undefined || channel.group.internals.reachesQuorum) return void this.#waiting.add(end)
         // The room is free only because the member has closed, and is about to reject this message too.
-        if (hasWaited && channel.messaging.context.lifecycle.isClosed) return
+        if (hasWaited && channel.group.internals.lifecycle.isClosed) return
         // Resolve in the next turn. Otherwise a loop of calls would starve the event loop, and the quorum would never
         // return.
         isOver = true
         detach()
-        void channel.messaging.context.nextTurn().then(resolve)
+        void channel.group.internals.nextTurn().then(resolve)
       }
       const claim = outgoing.delivery.safe && outgoing.queue ? { bytes: sizeOf(outgoing), onGranted } : undefined
       const settle = (error?: unknown): void => {
@@ -191,7 +191,7 @@ export class TopicPublisher {
       const remedy =
         `this member has no quorum, and the queue of the bus ${channel.name} is full ` +
         `(${QUEUE_BYTES_MAX / 1_048_576} MiB), so \`publish\` waits. Start or reconnect the other members`
-      void channel.messaging.context.tasks.watch(this.#fullReport.promise, remedy, 'no-quorum')
+      void channel.group.internals.watchTask(this.#fullReport.promise, remedy, 'no-quorum')
     }
   }
 
@@ -233,7 +233,7 @@ export class TopicPublisher {
 
   #enqueue(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
     if (this.#queue.size === 0 && this.#prepareTransmit(outgoing)) return this.#transmit(outgoing, signal)
-    const queuedMax = this.#receiver?.channel.messaging.context.options.waitingSendsMax
+    const queuedMax = this.#receiver?.channel.group.internals.waitingSendsMax
     if (queuedMax !== undefined && this.#queue.size >= queuedMax) throw tooMany(queuedMax)
     const sent = deferred<unknown>()
     this.#queue.push({ outgoing, signal, sent })
@@ -246,7 +246,7 @@ export class TopicPublisher {
     const { channel, retention } = this.#receiver!
     // The channel would confirm a message even if too few servers are left to keep it.
     if (!awaitsQuorum(outgoing) || retention === undefined || retention.hasEnoughVoters) return true
-    channel.messaging.context.lifecycle.check(undefined)
+    channel.group.internals.lifecycle.check(undefined)
     return false
   }
 

@@ -80,7 +80,7 @@ export class Receiver {
   private constructor(channel: Channel) {
     this.channel = channel
     this.#view = channel.view
-    this.#hasLeft = channel.messaging.context.lifecycle.isClosed
+    this.#hasLeft = channel.group.internals.lifecycle.isClosed
     this.retention = StateRelay.of(channel, TOPICS_PREFIX + channel.name, TOPICS_MACHINE, this.#relayListener())
     this.conflicts = new RetainedConflicts(channel.group, () => this.retention?.lastState)
     this.requests = new LoopRequests(channel, {
@@ -202,7 +202,7 @@ export class Receiver {
 
   /** Leaves the channel unread while a subscription is full, which closes the publishers' windows. */
   #regulate(): void {
-    const { hasParking } = this.channel.messaging.context
+    const { hasParking } = this.channel.group.internals
     // Before 0.3: a subscription's retained values wait behind the messages, so pausing for it would deadlock.
     const isFull = hasParking ? this.#full.size > 0 : [...this.#full].some(each => !this.#starting.has(each))
     const isPaused = isFull || this.#isMissedDue || (this.#pauses > 0 && !this.#hasLeft)
@@ -234,7 +234,7 @@ export class Receiver {
     if (this.#starting.size > 0) {
       this.#isMissedDue = true
       this.#regulate()
-      await this.channel.messaging.context.nextTurn()
+      await this.channel.group.internals.nextTurn()
       this.#isMissedDue = false
       queueMicrotask(() => this.#review())
     }
@@ -260,7 +260,7 @@ export class Receiver {
   }
 
   #startAll(): void {
-    const { lifecycle, budget } = this.channel.messaging.context
+    const { lifecycle, budget } = this.channel.group.internals
     let values: RetainedValues | undefined
     try {
       values = this.retention?.state()

@@ -25,7 +25,7 @@ export const NOTHING_RETAINED: RetainedStart = { found: [], has: () => true }
 
 /** The bus, as a subscription sees it. */
 export interface Feed {
-  context(): Pick<Channel['messaging']['context'], 'budget' | 'clock' | 'nextTurn'>
+  internals(): Pick<Channel['group']['internals'], 'budget' | 'clock' | 'nextTurn'>
   /**
    * Called when a full subscription has been read from.
    * @param hasRoom  whether it is no longer full
@@ -116,7 +116,7 @@ export class TopicSubscription implements Subscription {
 
   next(): Promise<Result> {
     // A loop that always finds a message would never let the event loop run.
-    if (!this.#isResting && !this.#isEnded && this.#hasUnread() && this.#feed.context().budget.spend())
+    if (!this.#isResting && !this.#isEnded && this.#hasUnread() && this.#feed.internals().budget.spend())
       void this.#rest()
     const result = this.#readers.size === 0 && !this.#isResting ? this.#take() : undefined
     if (result === undefined) {
@@ -175,7 +175,7 @@ export class TopicSubscription implements Subscription {
   async watchLag(): Promise<void> {
     const catchUps = this.#catchUps
     do {
-      await this.#feed.context().nextTurn()
+      await this.#feed.internals().nextTurn()
       if (!this.#isFull || catchUps !== this.#catchUps) return
     } while (this.#restsSinceMs !== undefined && !this.#isOverloaded)
     this.#onLag()
@@ -241,11 +241,11 @@ export class TopicSubscription implements Subscription {
   }
 
   get #isOverloaded(): boolean {
-    return this.#feed.context().clock.now() - this.#restsSinceMs! >= LAG_MS
+    return this.#feed.internals().clock.now() - this.#restsSinceMs! >= LAG_MS
   }
 
   async #rest(): Promise<void> {
-    const { budget, clock, nextTurn } = this.#feed.context()
+    const { budget, clock, nextTurn } = this.#feed.internals()
     this.#isResting = true
     this.#restsSinceMs ??= clock.now()
     await budget.renewed()

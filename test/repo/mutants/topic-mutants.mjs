@@ -131,7 +131,7 @@ export const topicMutants = [
   {
     name: 'bus: a loop reads beyond the budget',
     file: 'src/integrations/bus/subscription.ts',
-    find: 'this.#feed.context().budget.spend()',
+    find: 'this.#feed.internals().budget.spend()',
     replace: 'false',
     tests: ['test/integrations/topic-loops.test.ts'],
   },

@@ -43,7 +43,7 @@ export class Requester {
    * @throws TuttiError if the request cannot be made
    */
   request(call: RequestCall, elapsedMs = 0): Promise<unknown> {
-    const { lifecycle, clock } = this.channel.messaging.context
+    const { lifecycle, clock } = this.channel.group.internals
     lifecycle.check(call.signal)
     this.directory.use()
     const request = new PendingRequest(this, call, clock.now() + call.timeoutMs - elapsedMs)
@@ -66,14 +66,14 @@ export class Requester {
   }
 
   #setAlarm(): void {
-    const { driver, clock } = this.channel.messaging.context
-    driver.cancel(this.#expire)
+    const { internals } = this.channel.group
+    internals.cancel(this.#expire)
     this.#alarmAtMs = this.#deadlines.firstDueMs
-    if (Number.isFinite(this.#alarmAtMs)) driver.after(this.#alarmAtMs - clock.now(), this.#expire)
+    if (Number.isFinite(this.#alarmAtMs)) internals.after(this.#alarmAtMs - internals.clock.now(), this.#expire)
   }
 
   readonly #expire = (): void => {
-    const due = this.#deadlines.expired(this.channel.messaging.context.clock.now())
+    const due = this.#deadlines.expired(this.channel.group.internals.clock.now())
     // The latest first, or the place of each would go to a request that has expired too.
     for (const request of due.sort((a, b) => b.position - a.position)) request.expire()
     this.#setAlarm()

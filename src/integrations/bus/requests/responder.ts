@@ -41,7 +41,7 @@ export class TopicResponder implements Responder {
   #open(channel: Channel): void {
     const { internals } = channel.group
     const { responders } = internals.requestServices
-    const { lifecycle } = channel.messaging.context
+    const { lifecycle } = channel.group.internals
     if (lifecycle.isLeaving) throw lifecycle.error
     const withdraw = responders.open(channel.name, this.#pattern, (request, message) => {
       this.#run(request, message, channel)
