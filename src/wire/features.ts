@@ -144,7 +144,7 @@ export const COMPACT_QUEUES = 2 ** 33
 /** A joiner understands that it waits for a large message (view/restarted-messages.ts). */
 export const MESSAGE_WAITS = 2 ** 34
 
-/** Survivors give the changes of their unstable tail an epoch of their own (services/replica/directory/unstable-tails.ts). */
+/** Survivors give the changes of their unstable tail an epoch of their own (unstable-tails.ts). */
 export const TAIL_EPOCHS = 2 ** 35
 
 /** The fields in which profiles and views carry a set of features. */

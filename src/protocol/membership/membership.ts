@@ -298,7 +298,7 @@ export class Membership {
     if (at !== undefined) this.#effects.warn({ type: 'overlooked', at, outcome })
   }
 
-  /** Runs only the failure detector. Returns false if the caller must also call `tick`, for example to send a beacon. */
+  /** Runs only the failure detector. Returns false if the caller must also call `tick`, as for a beacon. */
   endShortTurn(nowMs: number): boolean {
     if (nowMs >= this.#beacons.earliestMs) return false
     this.#notePause(nowMs)

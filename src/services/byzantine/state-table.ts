@@ -5,7 +5,7 @@
 // When the changes outweigh the base, the table asks for a snapshot at that version. Members that have the state open
 // attest its digest, and one of them publishes the bytes. With k + 1 equal attestations they become the new base.
 //
-// From level 1 on (byzantine/upgrade.ts), a sender whose quota fills causes snapshots of small states too, and a target
+// From level 1 on (epochs/upgrade.ts), a sender whose quota fills causes snapshots of small states too, and a target
 // for which no snapshot comes moves on to a later version. Of a large snapshot, the table then has only the digest. Its
 // attestation says that the member holds the bytes. With k + 1 of them the other members fetch the bytes and attest
 // too, and with 2k + 1 the snapshot becomes the base (snapshot-keeper.ts).

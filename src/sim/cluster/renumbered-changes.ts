@@ -8,7 +8,7 @@ export const changeIdOf = (state: string, { count }: Version, { from, data }: Me
   `${state} ${count} ${from.incarnation} ${hash32(data)}`
 
 /**
- * Survivors give the last changes of their lineage other versions (services/replica/directory/unstable-tails.ts). A dead sender
+ * Survivors give the last changes of their lineage other versions (unstable-tails.ts). A dead sender
  * may have confirmed such a change under its former version, so a checker has to know both.
  */
 export class RenumberedChanges {

@@ -64,3 +64,13 @@ test('no comment in the source exceeds 120 columns', () => {
   const lines = ['// ', '  /** ', '   * ', 'run() // ', "const text = '"].map(start => start.padEnd(121, 'x'))
   expect([...lines, lines[0].slice(0, 120)].map(hasLongComment)).toEqual([true, true, true, true, false, false])
 })
+
+const FILE_NAME = /(?<![\w./-])[\w/-]+\.ts\b/g
+
+test('each file that the source names exists', () => {
+  const files = ['src', 'test', 'bench'].flatMap(filesUnder)
+  const missingIn = (text: string) =>
+    (text.match(FILE_NAME) ?? []).filter(name => !files.some(path => `/${path}`.endsWith(`/${name}`)))
+  expect(filesUnder('src').flatMap(path => missingIn(textOf(path)).map(name => `${path}: ${name}`))).toEqual([])
+  expect(missingIn('// See engine/engine.ts and view/engine.ts.')).toEqual(['view/engine.ts'])
+})

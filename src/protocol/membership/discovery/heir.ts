@@ -23,8 +23,8 @@ import { isYounger, type LineageClaim, PROVISIONAL_FORKS, precedes } from '../qu
  * - Their group would lose a merge against the heir alone, and is a 'yielding group'. The heir ignores its invitations,
  *   and founds a lineage beside it. The newcomers end their lineage, join the heir, and receive its state.
  * - Their group would win, and is a 'prevailing group'. The heir joins it. Their snapshot replaces the heir's `state`.
- *   The heir offers its replicated states (services/replica/directory/elected-directory.ts). Each of them survives unless the
- *   newcomers have changed that state too.
+ *   The heir offers its replicated states (services/replica/directory/elected-directory.ts). Each of them survives
+ *   unless the newcomers have changed that state too.
  *
  * The heir is older, so it wins a tie against one newcomer. But it counts as one member, so *two* newcomers win once
  * they have as much history as the heir. If the heir has changed a replicated state, they need such a change too.
