@@ -38,10 +38,10 @@ const CROWD = 32
 const LINEAGE_BYTES = 8
 /** What an endpoint adds to a frame besides the text of its address: two tags, a length and the port. */
 const ENDPOINT_FIELDS_BYTES = 6
-const UNDER_WAY =
+const RESTART_UNDER_WAY =
   'enough logs are there, and the group is restarting from them. ' +
   'If this lasts, check whether the disks are slow, and whether each member receives the packets of the others'
-const PLEDGED =
+const RESTART_AWAITS_LOCKS =
   'the group restarts once any locks of its absent servers have expired, which takes at most `failureTimeoutMs`. ' +
   'Wait, or start those servers'
 
@@ -64,21 +64,21 @@ export class Discovery {
   readonly #effects: MembershipEffects
   readonly #groupRestart: GroupRestart | undefined
   /** Only a witness with a log and `servers` has one. */
-  readonly #witnesses: WitnessFounding | undefined
+  readonly #witnessFounding: WitnessFounding | undefined
   /** Others that try to restart the group, if this member has no log that could help them. */
-  readonly #returned = new AnnouncedLogs()
-  #deadlineMs: number
+  readonly #restartingLogs = new AnnouncedLogs()
+  #requestAtMs: number
   readonly #searcher: Searcher
   readonly #seen: Sightings
   #intervalMs = JOIN_MS_MIN
   /** When this member last sent a request in response to a member's status. */
-  #answeredAtMs = Number.NEGATIVE_INFINITY
+  #statusAnsweredAtMs = Number.NEGATIVE_INFINITY
   /** Incarnations of the joiners with precedence that this member has heard since its last request. */
   readonly #crowd = new Set<string>()
   /** By incarnation: when a joiner without a log that has been in a group was last heard. */
-  readonly #formerAtMs = new LRUCache<string, number>({ max: CROWD })
+  readonly #formerMemberAtMs = new LRUCache<string, number>({ max: CROWD })
   /** By incarnation: when any other joiner was last heard. */
-  readonly #heardAtMs = new LRUCache<string, number>({ max: CROWD })
+  readonly #joinerAtMs = new LRUCache<string, number>({ max: CROWD })
   /** Before this time the member accepts an invitation only if it has received multicast of a group. */
   readonly #deafUntilMs: number
   /** `Exclusions.unreached`, without the members that have answered since. */
@@ -101,13 +101,13 @@ export class Discovery {
     this.#deafUntilMs = wasExcluded && isDeaf ? fromMs + DEAF_MS_MAX : 0
     this.#unreached = wasExcluded ? unreached : []
     this.#seen = options.sightings
-    this.#deadlineMs = fromMs
+    this.#requestAtMs = fromMs
     const { self, persisted, decisions, profile } = options
     const mayStartOver = !decisions.wasFullMember && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
     const log = (persisted?.index ?? 0) > 0 ? 'messages' : this.#hasEstablishedLog ? 'views' : 'nothing'
     if (profile.role === 'witness' && self.hasLog && profile.servers !== undefined)
-      this.#witnesses = new WitnessFounding(self.incarnation, profile.servers)
-    const mayFound = profile.role === undefined || this.#witnesses !== undefined
+      this.#witnessFounding = new WitnessFounding(self.incarnation, profile.servers)
+    const mayFound = profile.role === undefined || this.#witnessFounding !== undefined
     this.#searcher = { past, fromMs, mayFound, log, mayStartOver }
     this.heirOf =
       wasExcluded && profile.role === undefined && options.exclusions.holdsState ? decisions.lastView : undefined
@@ -144,7 +144,7 @@ export class Discovery {
   }
 
   get deadlineMs(): number {
-    return Math.min(this.#deadlineMs, this.#groupRestart?.deadlineMs ?? Number.POSITIVE_INFINITY)
+    return Math.min(this.#requestAtMs, this.#groupRestart?.deadlineMs ?? Number.POSITIVE_INFINITY)
   }
 
   /** Handles a frame from a server that is trying to restart the group from its log. */
@@ -152,7 +152,7 @@ export class Discovery {
     const returned = announcedLogOf(revive, from)
     if (returned === undefined || !isBlank(returned)) {
       this.#seen.note('better founder', nowMs)
-      if (returned !== undefined && this.#groupRestart === undefined) this.#returned.add(returned, nowMs)
+      if (returned !== undefined && this.#groupRestart === undefined) this.#restartingLogs.add(returned, nowMs)
     }
     if (!this.#options.disk.isHung) this.#groupRestart?.onRevive(revive, from, nowMs)
   }
@@ -179,7 +179,7 @@ export class Discovery {
 
   /** Handles the answer that the group cannot admit this member yet. */
   onWait(wait: tutti.Wait.$Properties, from: Endpoint, nowMs: number): void {
-    if (!this.#isFor(wait)) return
+    if (!this.#isForThisIncarnation(wait)) return
     if (wait.reason === REACHED) return this.#onReached(from, wait.members?.[0])
     this.#seen.note('wait', nowMs, { wait })
     this.#seen.note('better founder', nowMs)
@@ -189,7 +189,7 @@ export class Discovery {
   #onReached(from: Endpoint, sender: string | undefined): void {
     const before = this.#unreached
     this.#unreached = before.filter(({ endpoint, name }) => !isSame(endpoint, from) && name !== sender)
-    if (this.#unreached.length < before.length) this.#request(null)
+    if (this.#unreached.length < before.length) this.#requestToJoin(null)
   }
 
   /**
@@ -197,7 +197,7 @@ export class Discovery {
    * from a member of its last view.
    */
   onRefuse(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
-    if (!this.#isFor(refuse)) return false
+    if (!this.#isForThisIncarnation(refuse)) return false
     // Members without logs may have started first. Only a beacon shows whether this member has to fit their group.
     const coordinator = this.#seen.last('coordinator')?.from
     const isHeeded = coordinator !== undefined && isSame(coordinator, from)
@@ -208,7 +208,7 @@ export class Discovery {
   }
 
   /** Whether an answer to a request to join is for this incarnation. */
-  #isFor({ incarnation }: { readonly incarnation?: Uint8Array | null }): boolean {
+  #isForThisIncarnation({ incarnation }: { readonly incarnation?: Uint8Array | null }): boolean {
     return toHex(incarnation ?? new Uint8Array()) === this.#options.self.incarnation
   }
 
@@ -227,7 +227,7 @@ export class Discovery {
     this.#seen.note('group', nowMs)
     if (!isNews) return
     this.#intervalMs = JOIN_MS_MIN
-    this.#deadlineMs = Math.max(nowMs, this.#searcher.fromMs)
+    this.#requestAtMs = Math.max(nowMs, this.#searcher.fromMs)
   }
 
   /**
@@ -248,14 +248,15 @@ export class Discovery {
     }
     this.#onGroupFound(canDecide === true, nowMs)
     this.#seen.note('coordinator', nowMs, { from })
-    if (nowMs >= this.#searcher.fromMs) this.#request(from)
+    if (nowMs >= this.#searcher.fromMs) this.#requestToJoin(from)
   }
 
   /** A member of a group has sent its status. It may be the only one that has this process among its peers. */
   onStatus(from: Endpoint, nowMs: number): void {
-    if (!this.#options.hasPeers || nowMs < Math.max(this.#searcher.fromMs, this.#answeredAtMs + JOIN_MS_MAX)) return
-    this.#answeredAtMs = nowMs
-    this.#request(from)
+    if (!this.#options.hasPeers || nowMs < Math.max(this.#searcher.fromMs, this.#statusAnsweredAtMs + JOIN_MS_MAX))
+      return
+    this.#statusAnsweredAtMs = nowMs
+    this.#requestToJoin(from)
   }
 
   /** A process of this group's name uses another version of the protocol: this member would found a second group. */
@@ -270,13 +271,13 @@ export class Discovery {
   /** Another process requests to join. */
   onJoin(incarnation: string, join: tutti.Join.$Properties, nowMs: number): void {
     const { lineage, origin } = join
-    this.#witnesses?.onJoin(incarnation, join, nowMs)
-    if (incarnation !== this.#options.self.incarnation) this.#heardAtMs.set(incarnation, nowMs)
+    this.#witnessFounding?.onJoin(incarnation, join, nowMs)
+    if (incarnation !== this.#options.self.incarnation) this.#joinerAtMs.set(incarnation, nowMs)
     if (this.heirOf !== undefined && isBetterHeir(incarnation, join, this.#options.self.incarnation, this.heirOf))
       this.#seen.note('better heir', nowMs)
     // A joiner that knows a lineage founds a group late or never, so this member must not wait for it.
     if (lineage?.length) {
-      if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerAtMs.set(incarnation, nowMs)
+      if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerMemberAtMs.set(incarnation, nowMs)
       return
     }
     // Replicated states need no founding yet, because the newcomer waits for its `formerMembers`.
@@ -284,7 +285,7 @@ export class Discovery {
     if (isThreat) this.#seen.note('newcomer', nowMs)
     // A group that was heard a moment ago may have stopped since, and left this member with the last copy of its state.
     if (this.#options.exclusions.holdsState || (this.#lineage !== null && !this.#seen.has('group', nowMs)))
-      this.#deadlineMs = Math.min(this.#deadlineMs, Math.max(this.#searcher.fromMs, nowMs + REMINDER_MS))
+      this.#requestAtMs = Math.min(this.#requestAtMs, Math.max(this.#searcher.fromMs, nowMs + REMINDER_MS))
     if (incarnation >= this.#options.self.incarnation) return
     this.#seen.note('better founder', nowMs)
     if (this.#crowd.size < CROWD) this.#crowd.add(incarnation)
@@ -292,12 +293,14 @@ export class Discovery {
 
   /** The number of other joiners that receive the same beacons. With `peers`, each one gets a datagram of its own. */
   otherJoiners(nowMs: number): number {
-    return this.#options.hasPeers ? 0 : [...this.#heardAtMs.values()].filter(atMs => nowMs - atMs < JOINER_MS).length
+    return this.#options.hasPeers ? 0 : [...this.#joinerAtMs.values()].filter(atMs => nowMs - atMs < JOINER_MS).length
   }
 
   /** Incarnations of the joiners that have been in a group, and so may hold replicated states that a founder lacks. */
   formerMembers(nowMs: number): string[] {
-    return [...this.#formerAtMs].filter(([, atMs]) => nowMs - atMs < JOINER_MS).map(([incarnation]) => incarnation)
+    return [...this.#formerMemberAtMs]
+      .filter(([, atMs]) => nowMs - atMs < JOINER_MS)
+      .map(([incarnation]) => incarnation)
   }
 
   /** Whether this member may install a decided view. A lineage that has not invited it may be one that it has left. */
@@ -311,19 +314,19 @@ export class Discovery {
   pollFounding(nowMs: number): boolean {
     this.revived = this.#groupRestart?.pollRestart(nowMs) ?? null
     if (this.revived !== null) return true
-    if (nowMs < this.#deadlineMs) return false
-    if (nowMs >= this.#deadlineMs + LISTEN_PAUSE_MS) this.#seen.note('own pause', nowMs)
+    if (nowMs < this.#requestAtMs) return false
+    if (nowMs >= this.#requestAtMs + LISTEN_PAUSE_MS) this.#seen.note('own pause', nowMs)
     if (this.#options.disk.isDamaged) this.#seen.note('better founder', nowMs)
     const { act, untilMs } = choose(FOUNDING, this.#searcher, this.#seen, nowMs)
     if (act === 'found') this.#checkFounding()
-    if (act === 'found' && (this.#witnesses?.pollFounding(nowMs) ?? true)) return true
-    this.#deadlineMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
+    if (act === 'found' && (this.#witnessFounding?.pollFounding(nowMs) ?? true)) return true
+    this.#requestAtMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
     this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)
-    if (untilMs !== undefined) this.#deadlineMs = Math.min(this.#deadlineMs, untilMs)
+    if (untilMs !== undefined) this.#requestAtMs = Math.min(this.#requestAtMs, untilMs)
     const coordinator = this.#seen.last('coordinator')?.from
-    if (this.#crowd.size < CROWD) this.#request(null)
-    else if (coordinator !== undefined) this.#request(coordinator)
-    for (const { endpoint } of this.#unreached) this.#request(endpoint)
+    if (this.#crowd.size < CROWD) this.#requestToJoin(null)
+    else if (coordinator !== undefined) this.#requestToJoin(coordinator)
+    for (const { endpoint } of this.#unreached) this.#requestToJoin(endpoint)
     this.#crowd.clear()
     return false
   }
@@ -339,13 +342,17 @@ export class Discovery {
   joinBlocker(nowMs: number): JoinBlocker {
     const { disk, self } = this.#options
     if (disk.hasFailed) return { reason: 'log', members: [self.name] }
-    const returned = this.#returned.present(nowMs)
+    const returned = this.#restartingLogs.present(nowMs)
     const members = this.#groupRestart?.missing(nowMs) ?? (returned.length > 0 ? missing(returned) : [])
     // A group that has answered earlier may have stopped since.
     const isAlone = !this.#seen.has('group', nowMs)
     if (isAlone && this.#groupRestart?.hasQuorum(nowMs)) {
       const awaited = this.#groupRestart.awaited(nowMs)
-      return { reason: 'view-change', members: awaited, remedy: awaited.length > 0 ? PLEDGED : UNDER_WAY }
+      return {
+        reason: 'view-change',
+        members: awaited,
+        remedy: awaited.length > 0 ? RESTART_AWAITS_LOCKS : RESTART_UNDER_WAY,
+      }
     }
     if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
     return joinBlockerOf(this.#seen, this.#searcher.fromMs, this.#deafUntilMs, nowMs)
@@ -361,7 +368,7 @@ export class Discovery {
     if (!this.#options.disk.isHung) this.#effects.send(to, 0, 0, body)
   }
 
-  #request(to: Endpoint | null): void {
+  #requestToJoin(to: Endpoint | null): void {
     if (this.#options.disk.hasFailed) return
     this.#send(to, joinRequest(this.#options, this.#lineage, this.#unreached, this.heirOf?.id))
   }
