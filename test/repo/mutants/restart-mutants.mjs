@@ -67,7 +67,7 @@ export const restartMutants = [
   mutant(
     'a log ignores the refusals of its own group',
     'protocol/membership/discovery/discovery.ts',
-    ' && !isHeeded',
+    ' && !isCoordinator',
     '',
     'protocol/recovery/removed-messages',
   ),

@@ -22,18 +22,24 @@ import { isBetterHeir, yieldsToHeir } from './heir.js'
 import { type JoinBlocker, joinBlockerOf, REACHED } from './join-blockers.js'
 import { WitnessFounding } from './witness-founding.js'
 
-/** How long the request of another joiner counts. */
+/** How long another joiner counts as present after its last request. */
 const JOINER_MS = 1_000
 /** A timer that is this late shows that the process has paused. */
 const LISTEN_PAUSE_MS = 100
 /**
- * How long a member that was excluded for receiving no multicast waits for some before it rejoins anyway. With `peers`,
- * multicasts may go to members only.
+ * A member that was excluded while it received no multicast waits for a multicast before it rejoins, but at most this
+ * long. With `peers`, none may ever arrive, because the group may send its multicasts only to its members.
  */
 const DEAF_MS_MAX = 60_000
-/** A former member answers a new process within this time, so that the latter knows of it when it founds a group. */
+/**
+ * A former member that hears a newcomer repeats its own request within this time. The newcomer then knows of the former
+ * member before it founds a group.
+ */
 const REMINDER_MS = SEARCH_MS / 3
-/** A joiner skips its next multicast request after hearing this many joiners with precedence. */
+/**
+ * A joiner skips its next multicast request if it has heard this many newcomers with lower incarnations. The number
+ * also limits how many joiners it remembers.
+ */
 const CROWD = 32
 const LINEAGE_BYTES = 8
 /** What an endpoint adds to a frame besides the text of its address: two tags, a length and the port. */
@@ -53,38 +59,44 @@ const RESTART_AWAITS_LOCKS =
  * heir may found one before it or beside it (heir.ts).
  */
 export class Discovery {
-  /** The view that continues the group of this member's log, once it is chosen. */
+  /** The view with which this member restarts the group from its log. Null until a restart has chosen that view. */
   revived: AgreedView | null = null
-  /** The last view of the group whose state this member holds, if it is an heir. */
+  /** If this member is an heir: the last view of the group whose state it holds. */
   readonly heirOf: AgreedView | undefined
-  /** Why this member must not found a group, or null. */
+  /** The reason why this member must close instead of founding or restarting a group, or null. */
   conflict: string | null = null
+
   readonly #options: MembershipOptions
-  readonly #lineage: string | null
   readonly #effects: MembershipEffects
-  readonly #groupRestart: GroupRestart | undefined
-  /** Only a witness with a log and `servers` has one. */
-  readonly #witnessFounding: WitnessFounding | undefined
-  /** Others that try to restart the group, if this member has no log that could help them. */
-  readonly #restartingLogs = new AnnouncedLogs()
-  #requestAtMs: number
+  /** The last lineage that this member was in, or null. */
+  readonly #lineage: string | null
   readonly #searcher: Searcher
   readonly #seen: Sightings
+  /** Exists if this member's log has a view. */
+  readonly #groupRestart: GroupRestart | undefined
+  /** Exists if this member is a witness that has a log and the option `servers`. */
+  readonly #witnessFounding: WitnessFounding | undefined
+  /** Until this time, the member accepts an invitation only if it has received a multicast of a group. */
+  readonly #deafUntilMs: number
+
+  /** When this member next decides whether to found a group. If it founds none, it repeats its request then. */
+  #requestAtMs: number
   #intervalMs = JOIN_MS_MIN
   /** When this member last sent a request in response to a member's status. */
   #statusAnsweredAtMs = Number.NEGATIVE_INFINITY
-  /** Incarnations of the joiners with precedence that this member has heard since its last request. */
-  readonly #crowd = new Set<string>()
-  /** By incarnation: when a joiner without a log that has been in a group was last heard. */
-  readonly #formerMemberAtMs = new LRUCache<string, number>({ max: CROWD })
-  /** By incarnation: when any other joiner was last heard. */
-  readonly #joinerAtMs = new LRUCache<string, number>({ max: CROWD })
-  /** Before this time the member accepts an invitation only if it has received multicast of a group. */
-  readonly #deafUntilMs: number
-  /** `Exclusions.unreached`, without the members that have answered since. */
+  /** The members to which this member's link was broken when it was excluded, and which have not answered since. */
   #unreached: readonly Peer[]
 
-  /** @param lineage  the one that this member knows, or null */
+  /** By incarnation: when each other joiner was last heard. */
+  readonly #joinerAtMs = new LRUCache<string, number>({ max: CROWD })
+  /** By incarnation: when each former member was last heard. It omits members whose logs are bound to an origin. */
+  readonly #formerMemberAtMs = new LRUCache<string, number>({ max: CROWD })
+  /** The newcomers with lower incarnations that this member has heard since it last repeated its request. */
+  readonly #crowd = new Set<string>()
+  /** The logs of the servers that try to restart the group. Used only if this member has no `#groupRestart`. */
+  readonly #restartingLogs = new AnnouncedLogs()
+
+  /** @param lineage  The last lineage that this member was in, or null. */
   constructor(
     options: MembershipOptions,
     past: Searcher['past'],
@@ -92,39 +104,57 @@ export class Discovery {
     effects: MembershipEffects,
     nowMs: number,
   ) {
-    const { rejoinAtMs, isDeaf, unreached } = options.exclusions
+    const { self, profile, decisions, exclusions } = options
     const wasExcluded = past === 'excluded'
-    const fromMs = wasExcluded ? Math.max(nowMs, rejoinAtMs) : nowMs
+    const fromMs = wasExcluded ? Math.max(nowMs, exclusions.rejoinAtMs) : nowMs
     this.#options = options
-    this.#lineage = lineage
     this.#effects = effects
-    this.#deafUntilMs = wasExcluded && isDeaf ? fromMs + DEAF_MS_MAX : 0
-    this.#unreached = wasExcluded ? unreached : []
+    this.#lineage = lineage
     this.#seen = options.sightings
     this.#requestAtMs = fromMs
-    const { self, persisted, decisions, profile } = options
-    const mayStartOver = !decisions.wasFullMember && !decisions.lastMembers.some(({ hasLog }) => hasLog) && !isDeaf
-    const log = (persisted?.index ?? 0) > 0 ? 'messages' : this.#hasEstablishedLog ? 'views' : 'nothing'
+    this.#deafUntilMs = wasExcluded && exclusions.isDeaf ? fromMs + DEAF_MS_MAX : 0
+    this.#unreached = wasExcluded ? exclusions.unreached : []
+    this.heirOf = wasExcluded && profile.role === undefined && exclusions.holdsState ? decisions.lastView : undefined
     if (profile.role === 'witness' && self.hasLog && profile.servers !== undefined)
       this.#witnessFounding = new WitnessFounding(self.incarnation, profile.servers)
-    const mayFound = profile.role === undefined || this.#witnessFounding !== undefined
-    this.#searcher = { past, fromMs, mayFound, log, mayStartOver }
-    this.heirOf =
-      wasExcluded && profile.role === undefined && options.exclusions.holdsState ? decisions.lastView : undefined
-    // A blank log takes part in restarts too: it keeps its promises, and a later view may need it for a quorum.
-    if (persisted?.last === undefined) return
-    const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
-    const persistVote: MembershipEffects['persistVote'] = (...args) => effects.persistVote(...args)
-    this.#groupRestart = new GroupRestart({ ...options, persisted, send, persistVote }, nowMs)
-    // Otherwise this member could restart the lineage that it has just ended, before the other one admits it.
-    if (past === 'given up' || (wasExcluded && this.hasBlankLog)) this.#seen.note('quorum', nowMs)
+    this.#searcher = this.#describeSearcher(past, fromMs)
+    this.#groupRestart = this.#prepareRestart(past, nowMs)
   }
 
-  /** When the search began. */
+  #describeSearcher(past: Searcher['past'], fromMs: number): Searcher {
+    const { persisted, decisions, profile, exclusions } = this.#options
+    const mayFound = profile.role === undefined || this.#witnessFounding !== undefined
+    const log = (persisted?.index ?? 0) > 0 ? 'messages' : this.#hasEstablishedLog ? 'views' : 'nothing'
+    // Silence does not show that the group has ended if the group can restart from logs, or if this member was deaf.
+    const hadLogs = decisions.lastMembers.some(({ hasLog }) => hasLog)
+    const mayStartOver = !decisions.wasFullMember && !hadLogs && !exclusions.isDeaf
+    return { past, fromMs, mayFound, log, mayStartOver }
+  }
+
+  /** Even a blank log takes part in restarts. It must keep its promises, and a later view may need it for a quorum. */
+  #prepareRestart(past: Searcher['past'], nowMs: number): GroupRestart | undefined {
+    const { persisted } = this.#options
+    if (persisted?.last === undefined) return undefined
+    const send = (to: Endpoint | null, body: ControlBody) => this.#send(to, body)
+    const persistVote: MembershipEffects['persistVote'] = (...args) => this.#effects.persistVote(...args)
+    const restart = new GroupRestart({ ...this.#options, persisted, send, persistVote }, nowMs)
+    // The sighting of a quorum delays the restart. Without it, this member could restart the lineage that it has just
+    // left, before the running group has had the time to admit it.
+    if (past === 'given up' || (past === 'excluded' && this.hasBlankLog)) this.#seen.note('quorum', nowMs)
+    return restart
+  }
+
+  /** When the search begins. After repeated exclusions, that is the end of a back-off, and may be in the future. */
   get fromMs(): number {
     return this.#searcher.fromMs
   }
 
+  /** When `pollFounding` has to run next. */
+  get deadlineMs(): number {
+    return Math.min(this.#requestAtMs, this.#groupRestart?.deadlineMs ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** The last invitation that this member has accepted. */
   get invitation(): Sighting | undefined {
     return this.#seen.last('accepted invitation')
   }
@@ -138,46 +168,110 @@ export class Discovery {
     )
   }
 
-  /** Whether this member's log is that of an established group, even one without messages. */
+  /** Whether this member's log belongs to an established group. The log need not have any messages. */
   get #hasEstablishedLog(): boolean {
     return this.#options.persisted?.last !== undefined && !this.hasBlankLog
   }
 
-  get deadlineMs(): number {
-    return Math.min(this.#requestAtMs, this.#groupRestart?.deadlineMs ?? Number.POSITIVE_INFINITY)
+  /** The origin to which this member's log is bound. Undefined if the member may join a group of any origin. */
+  get #origin(): string | undefined {
+    return originIn(this.#options.persisted)
   }
 
-  /** Handles a frame from a server that is trying to restart the group from its log. */
-  onRevive(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
-    const returned = announcedLogOf(revive, from)
-    if (returned === undefined || !isBlank(returned)) {
-      this.#seen.note('better founder', nowMs)
-      if (returned !== undefined && this.#groupRestart === undefined) this.#restartingLogs.add(returned, nowMs)
+  // Requesting to join, and founding
+
+  /**
+   * Returns whether to found a group now, or to restart it with the view `revived`. Otherwise it repeats the request to
+   * join, if that is due.
+   */
+  pollFounding(nowMs: number): boolean {
+    this.revived = this.#groupRestart?.pollRestart(nowMs) ?? null
+    if (this.revived !== null) return true
+    if (nowMs < this.#requestAtMs) return false
+    if (nowMs >= this.#requestAtMs + LISTEN_PAUSE_MS) this.#seen.note('own pause', nowMs)
+    // A damaged log may belong to a group that still exists, so this member must not found another group.
+    if (this.#options.disk.isDamaged) this.#seen.note('better founder', nowMs)
+    const { act, untilMs } = choose(FOUNDING, this.#searcher, this.#seen, nowMs)
+    if (act === 'found') {
+      this.#checkFounding()
+      if (this.#witnessFounding?.pollFounding(nowMs) ?? true) return true
     }
-    if (!this.#options.disk.isHung) this.#groupRestart?.onRevive(revive, from, nowMs)
+    this.#backOff(untilMs, nowMs)
+    this.#repeatRequest()
+    return false
   }
 
-  /** A lineage invites this member, which accepts unless it expects a view of another one. */
-  onInvite({ nonce, lineage, padding }: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
-    const { disk, exclusions } = this.#options
-    const into = toHex(lineage ?? new Uint8Array())
-    const rejoinAtMs = this.#searcher.past === 'excluded' && into !== this.#lineage ? exclusions.rejoinAtMs : undefined
-    const isHeir = this.heirOf !== undefined && into !== this.#lineage
-    const invited = { into, rejoinAtMs, isHeir, hasDiskFailed: disk.hasFailed, deafUntilMs: this.#deafUntilMs }
+  #checkFounding(): void {
+    const { past, log, mayStartOver } = this.#searcher
+    invariant(log !== 'messages', 'a log with messages never founds a new group')
+    const mustBeHeir = past === 'excluded' && !mayStartOver
+    invariant(!mustBeHeir || this.heirOf !== undefined, 'an excluded member founds a group only as an heir')
+  }
+
+  /** @param waitUntilMs  When the wait that FOUNDING has chosen ends. Undefined if that wait has no known end. */
+  #backOff(waitUntilMs: number | undefined, nowMs: number): void {
+    this.#requestAtMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
+    this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)
+    if (waitUntilMs !== undefined) this.#requestAtMs = Math.min(this.#requestAtMs, waitUntilMs)
+  }
+
+  /** In a crowd of newcomers, the request is not multicast, so that the newcomers do not flood each other. */
+  #repeatRequest(): void {
+    const coordinator = this.#seen.last('coordinator')?.from
+    if (this.#crowd.size < CROWD) this.#requestToJoin(null)
+    else if (coordinator !== undefined) this.#requestToJoin(coordinator)
+    // The answer of each of these members will show that its link works again.
+    for (const { endpoint } of this.#unreached) this.#requestToJoin(endpoint)
+    this.#crowd.clear()
+  }
+
+  /** @param to  Null multicasts the request. */
+  #requestToJoin(to: Endpoint | null): void {
+    if (this.#options.disk.hasFailed) return
+    this.#send(to, joinRequest(this.#options, this.#lineage, this.#unreached, this.heirOf?.id))
+  }
+
+  /** Sends nothing while the disk hangs. Otherwise a restart would wait for this log, which cannot store a vote. */
+  #send(to: Endpoint | null, body: ControlBody): void {
+    if (!this.#options.disk.isHung) this.#effects.send(to, 0, 0, body)
+  }
+
+  // Answers to the request
+
+  /** A lineage invites this member. JOINING decides whether the member accepts. */
+  onInvite(invite: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {
+    const into = toHex(invite.lineage ?? new Uint8Array())
     this.#seen.note('invitation', nowMs)
-    if (choose(JOINING, invited, this.#seen, nowMs).act === 'wait') return
+    if (!this.#mayAccept(into, nowMs)) return
     this.#seen.note('accepted invitation', nowMs, { lineage: into })
     this.#seen.note('better founder', nowMs)
     if (this.#origin !== undefined) this.#groupRestart?.onInvite(into, nowMs)
     this.#seen.note('coordinator', nowMs, { from })
-    const { address, port } = from
+    this.#sendWilling(invite, from)
+  }
+
+  #mayAccept(into: string, nowMs: number): boolean {
+    const { disk, exclusions } = this.#options
+    const isOtherLineage = into !== this.#lineage
+    const rejoinAtMs = this.#searcher.past === 'excluded' && isOtherLineage ? exclusions.rejoinAtMs : undefined
+    const isHeir = this.heirOf !== undefined && isOtherLineage
+    const invited = { into, rejoinAtMs, isHeir, hasDiskFailed: disk.hasFailed, deafUntilMs: this.#deafUntilMs }
+    return choose(JOINING, invited, this.#seen, nowMs).act !== 'wait'
+  }
+
+  /**
+   * Returns the invitation's nonce in a full-size packet. With `peers`, the coordinator may be behind NAT, so the
+   * answer also tells the coordinator its own endpoint. The padding shrinks to make room for that endpoint.
+   */
+  #sendWilling({ nonce, padding }: tutti.Invite.$Properties, coordinator: Endpoint): void {
+    const { address, port } = coordinator
     const willing = this.#options.hasPeers
       ? { nonce, padding: padding?.subarray(address.length + ENDPOINT_FIELDS_BYTES), address, port }
       : { nonce, padding }
-    this.#send(from, { willing })
+    this.#send(coordinator, { willing })
   }
 
-  /** Handles the answer that the group cannot admit this member yet. */
+  /** The group cannot admit this member yet. With the reason REACHED, the frame only confirms that a link works. */
   onWait(wait: tutti.Wait.$Properties, from: Endpoint, nowMs: number): void {
     if (!this.#isForThisIncarnation(wait)) return
     if (wait.reason === REACHED) return this.#onReached(from, wait.members?.[0])
@@ -185,7 +279,11 @@ export class Discovery {
     this.#seen.note('better founder', nowMs)
   }
 
-  /** @param sender  its name, which finds it if it has moved; 0.4 sends none */
+  /**
+   * A member has answered over a link that was broken. The coordinator normally admits this member only once its
+   * request lists no broken link, so the shorter list is sent at once.
+   * @param sender  The sender's name. It identifies a member whose address has changed. Release 0.4 does not send it.
+   */
   #onReached(from: Endpoint, sender: string | undefined): void {
     const before = this.#unreached
     this.#unreached = before.filter(({ endpoint, name }) => !isSame(endpoint, from) && name !== sender)
@@ -193,54 +291,55 @@ export class Discovery {
   }
 
   /**
-   * Handles a refusal, and returns whether it is final. Any process can send one, so a former member accepts it only
-   * from a member of its last view.
+   * Returns whether the refusal is final, so that this member must close. Any process can send a refusal. So for a
+   * former member, a refusal is final only if it comes from a member of its last view.
    */
   onRefuse(refuse: tutti.Refuse.$Properties, from: Endpoint, nowMs: number): boolean {
     if (!this.#isForThisIncarnation(refuse)) return false
-    // Members without logs may have started first. Only a beacon shows whether this member has to fit their group.
-    const coordinator = this.#seen.last('coordinator')?.from
-    const isHeeded = coordinator !== undefined && isSame(coordinator, from)
-    if (refuse.code === 'ERR_TUTTI_OPTION' && !isHeeded && (this.#hasEstablishedLog || this.#origin !== undefined))
-      return false
+    if (refuse.code === 'ERR_TUTTI_OPTION' && this.#mayIgnoreOptionsOf(from)) return false
     this.#seen.note('refusal', nowMs)
     return this.#lineage === null || this.#options.decisions.lastMembers.some(({ endpoint }) => isSame(endpoint, from))
   }
 
-  /** Whether an answer to a request to join is for this incarnation. */
+  /**
+   * Members without logs may have started first, and founded a group with other options. A member whose log belongs to
+   * a group need not match those options. It must match only a coordinator whose beacon or invitation it has accepted.
+   */
+  #mayIgnoreOptionsOf(sender: Endpoint): boolean {
+    const coordinator = this.#seen.last('coordinator')?.from
+    const isCoordinator = coordinator !== undefined && isSame(coordinator, sender)
+    return (this.#hasEstablishedLog || this.#origin !== undefined) && !isCoordinator
+  }
+
   #isForThisIncarnation({ incarnation }: { readonly incarnation?: Uint8Array | null }): boolean {
     return toHex(incarnation ?? new Uint8Array()) === this.#options.self.incarnation
   }
 
   /**
-   * A frame of an established group arrived. Only a beacon shows whether the group continues the messages in this
-   * member's log.
+   * Whether this member may install a decided view. It is not enough that the view includes this member, because the
+   * view may belong to a lineage that the member has left. The member must also have accepted that lineage's
+   * invitation, or have given its promise to the restart that chose the view.
    */
-  onGroupFrame(nowMs: number): void {
-    if (this.#origin === undefined && !this.#seen.has('group without logs', nowMs)) this.#onGroupFound(true, nowMs)
+  isAdmittedTo(next: AgreedView | null): next is AgreedView {
+    if (next === null || this.#groupRestart?.forbids(next)) return false
+    if (next.lineage !== this.invitation?.lineage && !this.#groupRestart?.hasPromised(next)) return false
+    return next.members.some(({ incarnation }) => incarnation === this.#options.self.incarnation)
   }
 
-  #onGroupFound(canDecide: boolean, nowMs: number): void {
-    this.#seen.note('better founder', nowMs)
-    if (canDecide) this.#seen.note('quorum', nowMs)
-    const isNews = !this.#seen.has('group', nowMs)
-    this.#seen.note('group', nowMs)
-    if (!isNews) return
-    this.#intervalMs = JOIN_MS_MIN
-    this.#requestAtMs = Math.max(nowMs, this.#searcher.fromMs)
-  }
+  // Signs of a group
 
   /**
-   * The coordinator of a group has sent a beacon. Its members may be missing from this member's peers, so the request
-   * goes to its endpoint.
+   * The coordinator of a group has sent a beacon. The request to join also goes directly to that coordinator, because
+   * the group's members may be missing from this member's `peers`.
    */
   onBeacon(beacon: tutti.Hail.$Properties, from: Endpoint, nowMs: number): void {
     const { lineage, origin, canDecide, forks, substance } = beacon
-    // Members without logs that still wait for their group join this one's as soon as it has restarted.
+    // A provisional group without logs must not delay the restart from this member's log. Its members are still waiting
+    // for the real group, and will join that group as soon as it has restarted.
     if (this.#hasEstablishedLog && forks === PROVISIONAL_FORKS && !substance?.logged)
       return this.#seen.note('group without logs', nowMs)
-    const theirs = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
-    if (this.#origin !== undefined && this.#origin !== theirs) return
+    const theirOrigin = toHex((origin?.length ? origin : lineage) ?? new Uint8Array())
+    if (this.#origin !== undefined && this.#origin !== theirOrigin) return
     if (canDecide && lineage && toHex(lineage) === this.#lineage) this.#seen.note('own quorum', nowMs)
     if (this.heirOf !== undefined && lineage?.length === LINEAGE_BYTES) {
       const isYielding = yieldsToHeir(claimIn(beacon), this.heirOf, this.#options)
@@ -251,125 +350,132 @@ export class Discovery {
     if (nowMs >= this.#searcher.fromMs) this.#requestToJoin(from)
   }
 
-  /** A member of a group has sent its status. It may be the only one that has this process among its peers. */
+  /**
+   * A frame of an unknown view has arrived. It counts as a sign of a group with a quorum. But unlike a beacon, it does
+   * not show which group has sent it. So it does not count if this member's log is bound to an origin, or if the member
+   * has already ignored a group without logs.
+   */
+  onGroupFrame(nowMs: number): void {
+    if (this.#origin === undefined && !this.#seen.has('group without logs', nowMs)) this.#onGroupFound(true, nowMs)
+  }
+
+  /** If no group has been heard recently, the back-off starts over, so that the group gets a request without delay. */
+  #onGroupFound(hasQuorum: boolean, nowMs: number): void {
+    this.#seen.note('better founder', nowMs)
+    if (hasQuorum) this.#seen.note('quorum', nowMs)
+    const wasKnown = this.#seen.has('group', nowMs)
+    this.#seen.note('group', nowMs)
+    if (wasKnown) return
+    this.#intervalMs = JOIN_MS_MIN
+    this.#requestAtMs = Math.max(nowMs, this.#searcher.fromMs)
+  }
+
+  /**
+   * A member of a group has sent its status. With `peers`, the request to join also goes to that member, because it may
+   * be the only one that has this process among its peers.
+   */
   onStatus(from: Endpoint, nowMs: number): void {
-    if (!this.#options.hasPeers || nowMs < Math.max(this.#searcher.fromMs, this.#statusAnsweredAtMs + JOIN_MS_MAX))
-      return
+    const earliestMs = Math.max(this.#searcher.fromMs, this.#statusAnsweredAtMs + JOIN_MS_MAX)
+    if (!this.#options.hasPeers || nowMs < earliestMs) return
     this.#statusAnsweredAtMs = nowMs
     this.#requestToJoin(from)
   }
 
-  /** A process of this group's name uses another version of the protocol: this member would found a second group. */
+  /**
+   * A process with this group's name uses another version of the protocol. This member cannot join that process, and
+   * must not found a second group beside it.
+   */
   onOtherVersion(version: number, from: Endpoint): void {
-    // Any process can send such a packet, so it ends only a `join`.
+    // Any process can send such a packet. So it may fail a `join`, but must not close a former member.
     if (this.#lineage !== null) return
     const advice = 'Run the same release of tutti at all members, or join a group with another name'
     const problem = `${textOf(from)} uses version ${version} of the protocol, but this release uses version ${VERSION}`
     this.conflict = `${problem}. ${advice}`
   }
 
-  /** Another process requests to join. */
+  // Other processes without a view
+
+  /** A server is trying to restart the group from its log. That delays founding, unless the log is blank. */
+  onRevive(revive: tutti.Revive.$Properties, from: Endpoint, nowMs: number): void {
+    const log = announcedLogOf(revive, from)
+    if (log === undefined || !isBlank(log)) {
+      this.#seen.note('better founder', nowMs)
+      if (log !== undefined && this.#groupRestart === undefined) this.#restartingLogs.add(log, nowMs)
+    }
+    if (!this.#options.disk.isHung) this.#groupRestart?.onRevive(revive, from, nowMs)
+  }
+
+  /** A process requests to join. The request may be this member's own. */
   onJoin(incarnation: string, join: tutti.Join.$Properties, nowMs: number): void {
     const { lineage, origin } = join
+    const self = this.#options.self.incarnation
     this.#witnessFounding?.onJoin(incarnation, join, nowMs)
-    if (incarnation !== this.#options.self.incarnation) this.#joinerAtMs.set(incarnation, nowMs)
-    if (this.heirOf !== undefined && isBetterHeir(incarnation, join, this.#options.self.incarnation, this.heirOf))
+    if (incarnation !== self) this.#joinerAtMs.set(incarnation, nowMs)
+    if (this.heirOf !== undefined && isBetterHeir(incarnation, join, self, this.heirOf))
       this.#seen.note('better heir', nowMs)
-    // A joiner that knows a lineage founds a group late or never, so this member must not wait for it.
+    // A joiner that names a lineage founds a group late or never, so this member must not wait for it. A joiner whose
+    // role keeps it from founding alone sends a shorter placeholder (NEVER_FOUNDS in admission.ts).
     if (lineage?.length) {
       if (lineage.length === LINEAGE_BYTES && !origin?.length) this.#formerMemberAtMs.set(incarnation, nowMs)
-      return
-    }
-    // Replicated states need no founding yet, because the newcomer waits for its `formerMembers`.
+    } else this.#onNewcomer(incarnation, nowMs)
+  }
+
+  #onNewcomer(incarnation: string, nowMs: number): void {
+    // The newcomer's snapshot would replace an heir's `state`. Replicated states are not at risk yet, because a founder
+    // waits for its `formerMembers` to offer their copies.
     const isThreat = this.heirOf !== undefined && this.#options.self.state !== 'none'
     if (isThreat) this.#seen.note('newcomer', nowMs)
-    // A group that was heard a moment ago may have stopped since, and left this member with the last copy of its state.
-    if (this.#options.exclusions.holdsState || (this.#lineage !== null && !this.#seen.has('group', nowMs)))
+    if (this.#mustRemindNewcomers(nowMs))
       this.#requestAtMs = Math.min(this.#requestAtMs, Math.max(this.#searcher.fromMs, nowMs + REMINDER_MS))
     if (incarnation >= this.#options.self.incarnation) return
     this.#seen.note('better founder', nowMs)
     if (this.#crowd.size < CROWD) this.#crowd.add(incarnation)
   }
 
-  /** The number of other joiners that receive the same beacons. With `peers`, each one gets a datagram of its own. */
+  /**
+   * A former member makes itself known to newcomers while it hears no group. If it holds state, it does so even while
+   * it hears a group. That group may have stopped a moment ago, and left this member with the last copy.
+   */
+  #mustRemindNewcomers(nowMs: number): boolean {
+    return this.#options.exclusions.holdsState || (this.#lineage !== null && !this.#seen.has('group', nowMs))
+  }
+
+  // What the search has found out
+
+  /**
+   * The number of other joiners that answer the same beacons, and so share the limit on the size of the answers. With
+   * `peers` there are none, because each joiner gets a datagram of its own.
+   */
   otherJoiners(nowMs: number): number {
     return this.#options.hasPeers ? 0 : [...this.#joinerAtMs.values()].filter(atMs => nowMs - atMs < JOINER_MS).length
   }
 
-  /** Incarnations of the joiners that have been in a group, and so may hold replicated states that a founder lacks. */
+  /** The incarnations of the former members that are searching. They may hold states that a founder lacks. */
   formerMembers(nowMs: number): string[] {
     return [...this.#formerMemberAtMs]
       .filter(([, atMs]) => nowMs - atMs < JOINER_MS)
       .map(([incarnation]) => incarnation)
   }
 
-  /** Whether this member may install a decided view. A lineage that has not invited it may be one that it has left. */
-  isAdmittedTo(next: AgreedView | null): next is AgreedView {
-    if (next === null || this.#groupRestart?.forbids(next)) return false
-    if (next.lineage !== this.invitation?.lineage && !this.#groupRestart?.hasPromised(next)) return false
-    return next.members.some(({ incarnation }) => incarnation === this.#options.self.incarnation)
-  }
-
-  /** Requests to join again if that is due. Returns whether to found a group now. */
-  pollFounding(nowMs: number): boolean {
-    this.revived = this.#groupRestart?.pollRestart(nowMs) ?? null
-    if (this.revived !== null) return true
-    if (nowMs < this.#requestAtMs) return false
-    if (nowMs >= this.#requestAtMs + LISTEN_PAUSE_MS) this.#seen.note('own pause', nowMs)
-    if (this.#options.disk.isDamaged) this.#seen.note('better founder', nowMs)
-    const { act, untilMs } = choose(FOUNDING, this.#searcher, this.#seen, nowMs)
-    if (act === 'found') this.#checkFounding()
-    if (act === 'found' && (this.#witnessFounding?.pollFounding(nowMs) ?? true)) return true
-    this.#requestAtMs = nowMs + this.#intervalMs * (0.5 + this.#options.random() / 2 ** 32)
-    this.#intervalMs = Math.min(this.#intervalMs * 1.5, JOIN_MS_MAX)
-    if (untilMs !== undefined) this.#requestAtMs = Math.min(this.#requestAtMs, untilMs)
-    const coordinator = this.#seen.last('coordinator')?.from
-    if (this.#crowd.size < CROWD) this.#requestToJoin(null)
-    else if (coordinator !== undefined) this.#requestToJoin(coordinator)
-    for (const { endpoint } of this.#unreached) this.#requestToJoin(endpoint)
-    this.#crowd.clear()
-    return false
-  }
-
-  #checkFounding(): void {
-    const { past, log, mayStartOver } = this.#searcher
-    invariant(log !== 'messages', 'a log with messages never founds a new group')
-    const wasExcluded = past === 'excluded' && !mayStartOver
-    invariant(!wasExcluded || this.heirOf !== undefined, 'an excluded member founds a group only as an heir')
-  }
-
   /** Why this member's join has not completed. */
   joinBlocker(nowMs: number): JoinBlocker {
     const { disk, self } = this.#options
     if (disk.hasFailed) return { reason: 'log', members: [self.name] }
-    const returned = this.#restartingLogs.present(nowMs)
-    const members = this.#groupRestart?.missing(nowMs) ?? (returned.length > 0 ? missing(returned) : [])
-    // A group that has answered earlier may have stopped since.
-    const isAlone = !this.#seen.has('group', nowMs)
-    if (isAlone && this.#groupRestart?.hasQuorum(nowMs)) {
+    const absent = this.#absentFromRestart(nowMs)
+    // Only a recent sighting counts, because a group that has answered earlier may have stopped since.
+    const hearsGroup = this.#seen.has('group', nowMs)
+    if (!hearsGroup && this.#groupRestart?.hasQuorum(nowMs)) {
       const awaited = this.#groupRestart.awaited(nowMs)
-      return {
-        reason: 'view-change',
-        members: awaited,
-        remedy: awaited.length > 0 ? RESTART_AWAITS_LOCKS : RESTART_UNDER_WAY,
-      }
+      const remedy = awaited.length > 0 ? RESTART_AWAITS_LOCKS : RESTART_UNDER_WAY
+      return { reason: 'view-change', members: awaited, remedy }
     }
-    if (members.length > 0 && isAlone) return { reason: 'no-quorum', members }
+    if (!hearsGroup && absent.length > 0) return { reason: 'no-quorum', members: absent }
     return joinBlockerOf(this.#seen, this.#searcher.fromMs, this.#deafUntilMs, nowMs)
   }
 
-  /** The origin of the lineage to which this member's log belongs, or undefined. */
-  get #origin(): string | undefined {
-    return originIn(this.#options.persisted)
-  }
-
-  /** Sends nothing while the disk hangs: a restart would wait for this log, which cannot store a vote. */
-  #send(to: Endpoint | null, body: ControlBody): void {
-    if (!this.#options.disk.isHung) this.#effects.send(to, 0, 0, body)
-  }
-
-  #requestToJoin(to: Endpoint | null): void {
-    if (this.#options.disk.hasFailed) return
-    this.#send(to, joinRequest(this.#options, this.#lineage, this.#unreached, this.heirOf?.id))
+  /** The names of the servers whose logs a restart is missing. Empty if this member knows of no restart. */
+  #absentFromRestart(nowMs: number): string[] {
+    const logs = this.#restartingLogs.present(nowMs)
+    return this.#groupRestart?.missing(nowMs) ?? (logs.length > 0 ? missing(logs) : [])
   }
 }
