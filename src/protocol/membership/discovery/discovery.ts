@@ -22,6 +22,43 @@ import { isBetterHeir, yieldsToHeir } from './heir.js'
 import { type JoinBlocker, joinBlockerOf, REACHED } from './join-blockers.js'
 import { WitnessFounding } from './witness-founding.js'
 
+/**
+ * A member without a view has to find its group, or found one if there is none. It cannot tell a group that does not
+ * exist from one that has not answered yet. If it founds too early, two groups run, and one of them may lose its state
+ * when they merge. If it never founds, a group that has died never returns.
+ *
+ * A `Discovery` is one *search*: the time from a member's start, or from the loss of its view, until its next view. It
+ * sends the requests to join, and notes what it hears as *sightings* (sightings.ts). The rules in choice.ts then decide
+ * from the sightings whether to found a group or to accept an invitation. A search can lead to a view in three ways:
+ *
+ * 1. A group admits the member (docs/internals/membership.md#joining):
+ *
+ *        this member                 coordinator
+ *            | ------- join -----------> |    repeated, with randomized exponential back-off
+ *            | <------ invite ---------- |    or `wait`, or `refuse`
+ *            | ------- willing --------> |    if JOINING accepts the invitation
+ *            | <------ decide ---------- |    `isAdmittedTo` checks the decided view
+ *
+ * 2. The member founds a group. Before each repetition of the request, `pollFounding` asks FOUNDING whether it may.
+ * 3. The member has a log, and restarts the group with the other logs. `GroupRestart` does that beside the search.
+ *
+ * This file uses these terms:
+ * - A *joiner* is any process that requests to join. A *former member* is a joiner whose request names the lineage in
+ *   which it was last. A *newcomer* is a joiner that names none, and so may soon found a group.
+ * - An *heir* is an excluded member that may hold the last copy of a state (heir.ts).
+ * - A log is *blank* if it is left over from a first start that never had its members. Any other log with a view is
+ *   *established*. A log with messages or a seat is bound to the *origin* of its group, which names the group's history
+ *   across lineages (restart/restart-rules.ts).
+ *
+ * Invariants:
+ * - Of newcomers that hear each other, only the one with the lowest incarnation founds a group. An heir may found a
+ *   group before that newcomer does, or beside it.
+ * - A member whose log has messages never founds a new group.
+ * - An excluded member founds a group only as an heir, or if its `join` has not resolved (`Searcher.mayStartOver`).
+ * - A member is admitted only by the lineage whose invitation it has accepted last, or by a restart that has its
+ *   promise.
+ */
+
 /** How long another joiner counts as present after its last request. */
 const JOINER_MS = 1_000
 /** A timer that is this late shows that the process has paused. */
@@ -51,13 +88,7 @@ const RESTART_AWAITS_LOCKS =
   'the group restarts once any locks of its absent servers have expired, which takes at most `failureTimeoutMs`. ' +
   'Wait, or start those servers'
 
-/**
- * Looks for a group, or founds one. It repeats its request to join, with randomized exponential back-off, until a view
- * includes this member. A sign of an established group or of other joiners delays founding.
- *
- * Invariant: of new processes that can reach each other, only the one with the lowest incarnation founds a group. An
- * heir may found one before it or beside it (heir.ts).
- */
+/** One search for a group. `Membership` passes it the frames that arrive, and installs the view in which it ends. */
 export class Discovery {
   /** The view with which this member restarts the group from its log. Null until a restart has chosen that view. */
   revived: AgreedView | null = null
