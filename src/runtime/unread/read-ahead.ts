@@ -44,18 +44,18 @@ export class ReadAhead {
   readonly #hasDrainListener: () => boolean
   readonly #calls: LoopCalls
   /** By stalled call: for how long the bound has kept it waiting. */
-  #fullMs = new Map<AwaitedCall, number>()
+  #callsStuckMs = new Map<AwaitedCall, number>()
   /** The windows of the last view, and the least that a joiner keeps there. */
   #windows = { windowBytes: 0, totalBytes: 0, keptBytesMin: 0 }
   /** The current size of each allowance. */
-  #allowedBytes = 0
+  #allowanceBytes = 0
   /** Something is unread that would count if more bytes were allowed. */
-  #isFull = false
-  #isWatching = false
-  #progress = 0
-  #stalledMs = 0
+  #lacksAllowance = false
+  #isReadingAhead = false
+  #lastProgress = 0
+  #sendsStuckMs = 0
   /** The bytes that counted as read at the last poll of the calls. */
-  #polledBytes = 0
+  #lastCountedBytes = 0
 
   /** @param queues  of the group and its open channels */
   constructor(
@@ -69,7 +69,7 @@ export class ReadAhead {
     this.#queues = queues
     this.#ledger = context.unread
     this.#ledger.onRefund = () => {
-      if (this.#isFull && this.#ledger.countedBytes < this.#allowedBytes / 2) this.#countAll()
+      if (this.#lacksAllowance && this.#ledger.countedBytes < this.#allowanceBytes / 2) this.#countAll()
     }
     this.#hasDrainListener = hasDrainListener
     this.#calls = new LoopCalls(queues)
@@ -78,77 +78,77 @@ export class ReadAhead {
   onView(view: AgreedView): void {
     const keptBytesMin = hasFeature(view, MACHINES) ? ALLOWANCES * 2 * windowOf(view, 0).totalBytes : 0
     this.#windows = { keptBytesMin, ...windowOf(view, this.#context.options.windowBytesMax) }
-    this.#allowedBytes ||= this.#windows.totalBytes
+    this.#allowanceBytes ||= this.#windows.totalBytes
   }
 
   /** A send or a call has to wait, perhaps for this member's reader. */
   begin(): void {
     // Without a quorum nothing is sent, however much counts as read.
-    if (this.#isWatching || this.#context.engine.isStranded) return
-    this.#stalledMs = 0
-    this.#progress = this.#progressNow
-    if (this.#ledger.countedBytes === 0) this.#allowedBytes = this.#windows.totalBytes
+    if (this.#isReadingAhead || this.#context.engine.isStranded) return
+    this.#sendsStuckMs = 0
+    this.#lastProgress = this.#progress
+    if (this.#ledger.countedBytes === 0) this.#allowanceBytes = this.#windows.totalBytes
     this.#ledger.sharedBytesMax = SHARED_PACKETS_WINDOWS * this.#windows.totalBytes
-    this.#watch()
+    this.#readAheadUntilTick()
   }
 
   /** Reads ahead if a loop waits for that call. Returns a function for its end. */
   during(call: AwaitedCall): () => void {
     if (!this.#calls.add(call)) return NOTHING
-    this.#context.driver.schedule(STALL_MS, this.#pollCalls)
+    this.#context.driver.schedule(STALL_MS, this.#tickCalls)
     return () => this.#calls.delete(call)
   }
 
   /** These events are about to enter `queue`. */
   onQueued(batch: readonly DeliveredEvent[], queue: EventQueue): void {
-    if (!this.#isWatching || !queue.isHolding) return
+    if (!this.#isReadingAhead || !queue.isHolding) return
     for (const event of batch) if (event instanceof Delivery) this.#count(event)
   }
 
-  #watch(): void {
-    this.#isWatching = true
+  #readAheadUntilTick(): void {
+    this.#isReadingAhead = true
     this.#countAll()
-    this.#context.driver.after(STALL_MS, () => this.#poll())
+    this.#context.driver.after(STALL_MS, () => this.#tick())
   }
 
-  #poll(): void {
-    this.#isWatching = false
+  #tick(): void {
+    this.#isReadingAhead = false
     const sends = this.#sends
     const isDrainAwaited = sends.isOfferRefused && this.#hasDrainListener()
     const doSendsWait = sends.isWaiting || isDrainAwaited
     if (this.#context.engine.isStranded || !(doSendsWait || this.#calls.stalled.length > 0)) return
-    const progress = this.#progressNow
-    const isStuck = this.#isFull || this.#stoppedByJoiner.includes(this.#context.engine.self.incarnation)
-    if (progress !== this.#progress || !isStuck || !doSendsWait) this.#stalledMs = 0
+    const progress = this.#progress
+    const isStuck = this.#lacksAllowance || this.#sendersHeldByJoiner.includes(this.#context.engine.self.incarnation)
+    if (progress !== this.#lastProgress || !isStuck || !doSendsWait) this.#sendsStuckMs = 0
     else {
-      this.#stalledMs += STALL_MS
-      if (this.#stalledMs >= READER_STUCK_MS) return sends.reject(stuck(this.#ledger.countedBytes))
-      this.#allowMore()
+      this.#sendsStuckMs += STALL_MS
+      if (this.#sendsStuckMs >= READER_STUCK_MS) return sends.reject(stuckSend(this.#ledger.countedBytes))
+      this.#doubleAllowances()
     }
-    this.#progress = progress
-    this.#watch()
+    this.#lastProgress = progress
+    this.#readAheadUntilTick()
   }
 
-  #allowMore(): void {
-    this.#allowedBytes = Math.min(2 * this.#allowedBytes, this.#allowedBytesMax)
+  #doubleAllowances(): void {
+    this.#allowanceBytes = Math.min(2 * this.#allowanceBytes, this.#allowanceBytesMax)
   }
 
-  get #allowedBytesMax(): number {
+  get #allowanceBytesMax(): number {
     return Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windows.totalBytes)
   }
 
   /** The most that this member reads ahead, in all allowances together. */
   get bytesMax(): number {
-    return ALLOWANCES * this.#allowedBytesMax
+    return ALLOWANCES * this.#allowanceBytesMax
   }
 
-  readonly #pollCalls = (): void => {
+  readonly #tickCalls = (): void => {
     this.#calls.poll()
     const blocked = this.#context.engine.isStranded ? [] : this.#blockedCalls()
-    this.#fullMs = new Map(blocked.map(call => [call, (this.#fullMs.get(call) ?? 0) + STALL_MS]))
-    for (const [call, fullMs] of this.#fullMs)
-      if (fullMs >= READER_STUCK_MS && this.#calls.isAwaited(call)) call.reject(stuckCall(this.#ledger.countedBytes))
-    if (!this.#calls.isEmpty) this.#context.driver.schedule(STALL_MS, this.#pollCalls)
+    this.#callsStuckMs = new Map(blocked.map(call => [call, (this.#callsStuckMs.get(call) ?? 0) + STALL_MS]))
+    for (const [call, stuckMs] of this.#callsStuckMs)
+      if (stuckMs >= READER_STUCK_MS && this.#calls.isAwaited(call)) call.reject(stuckCall(this.#ledger.countedBytes))
+    if (!this.#calls.isEmpty) this.#context.driver.schedule(STALL_MS, this.#tickCalls)
   }
 
   /**
@@ -158,15 +158,16 @@ export class ReadAhead {
   #blockedCalls(): AwaitedCall[] {
     const { stalled } = this.#calls
     if (stalled.length === 0) return []
-    if (this.#isFull && this.#isWatching) this.#allowMore()
+    if (this.#lacksAllowance && this.#isReadingAhead) this.#doubleAllowances()
     this.begin()
-    const hasNews = this.#polledBytes !== this.#ledger.countedBytes
-    this.#polledBytes = this.#ledger.countedBytes
-    const stopped = hasNews ? [] : this.#stoppedByJoiner
+    const hasNews = this.#lastCountedBytes !== this.#ledger.countedBytes
+    this.#lastCountedBytes = this.#ledger.countedBytes
+    const stopped = hasNews ? [] : this.#sendersHeldByJoiner
     const { windowBytes } = this.#windows
     const isHeld = (type: Delivery['type'], sender: string): boolean =>
       (type === 'messages' && stopped.includes(sender)) ||
-      (this.#isFull && this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2)
+      (this.#lacksAllowance &&
+        this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2)
     return stalled.filter(call =>
       this.#senders.some(sender => isHeld(call.behind, sender) && this.#awaits(call, sender)),
     )
@@ -176,7 +177,7 @@ export class ReadAhead {
    * The senders whose windows a joiner may keep closed while its snapshot waits for a loop of this member. Reading
    * ahead here opens none of them. Its limits are unknown, but since 0.4 it keeps the `bytesMax` of some window.
    */
-  get #stoppedByJoiner(): string[] {
+  get #sendersHeldByJoiner(): string[] {
     const kept = [...this.#queues.values()].flatMap(queue => queue.keptByJoiner)
     const { windowBytes, keptBytesMin } = this.#windows
     if (kept.length === 0 || bytesOf(kept) < keptBytesMin) return []
@@ -203,14 +204,14 @@ export class ReadAhead {
   }
 
   /** Changes whenever the application reads an event, or a waiting message makes progress. */
-  get #progressNow(): number {
+  get #progress(): number {
     let taken = 0
     for (const queue of this.#queues.values()) taken += queue.taken
     return taken + this.#sends.progress
   }
 
   #countAll(): void {
-    this.#isFull = false
+    this.#lacksAllowance = false
     for (const queue of this.#queues.values()) {
       if (queue.isHolding) for (const delivery of queue.unread(this.#ledger.countsAsRead)) this.#count(delivery)
     }
@@ -224,12 +225,12 @@ export class ReadAhead {
     const isOver = delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view
     if (isOver && !this.#ledger.isParked(delivery)) return
     const allowance = this.#allowanceFor(delivery)
-    if (allowance === undefined) this.#isFull = true
+    if (allowance === undefined) this.#lacksAllowance = true
     else this.#ledger.countAsRead(delivery, allowance)
   }
 
   #allowanceFor(delivery: Delivery): ReadAllowance | undefined {
-    const allowed = this.#allowedBytes
+    const allowed = this.#allowanceBytes
     if (this.#ledger.countedBytes < allowed) return 'general'
     const isOwn = delivery.from.incarnation === this.#context.engine.self.incarnation
     const allowance = isOwn ? 'own' : 'awaited'
@@ -261,7 +262,7 @@ export class ReadAhead {
 const bytesOf = (deliveries: readonly Delivery[]): number =>
   deliveries.reduce((sum, { bytes }) => sum + bytes + DELIVERY_BYTES, 0)
 
-const stuck = (bytes: number) =>
+const stuckSend = (bytes: number) =>
   new TuttiError(
     'ERR_TUTTI_UNREAD',
     `this send cannot continue until this member reads its own incoming messages (${bytes} bytes are unread). ` +
