@@ -11,18 +11,21 @@ import type { SendManager } from '../send-manager.js'
 import { DELIVERY_BYTES, type ReadAllowance, type UnreadLedger } from './ledger.js'
 import { type AwaitedCall, LoopCalls } from './loop-calls.js'
 
-/** The size of an allowance at most, in multiples of this member's largest window. */
+/** An allowance can grow to this many times `limits.windowBytesMax`. */
 const WINDOWS_MAX = 4
+/** It can also grow to this many times the size of all senders' windows together, if that is more. */
+const TOTAL_WINDOWS_MAX = 2
 const ALLOWANCES = 3
-/** The allowances double after this time in which no event was read and no message was accepted. */
+/** The interval of both timers. The allowances double after this time without progress. */
 const STALL_MS = 100
-/** Waiting calls are rejected after this time without progress, if the allowances are used up. */
+/** A send or a call is rejected after unread messages have held it up for this time. */
 const READER_STUCK_MS = 5_000
 
 /**
- * Small messages on alternating channels can be one delivery each. With `DELIVERY_BYTES` counted, the bound would end
- * before one window of them does, and the window would never open. So that overhead counts for them only once this many
- * times the size of all windows counts as read.
+ * Each delivery is normally charged DELIVERY_BYTES besides its messages. But small messages on alternating channels can
+ * be one delivery each. Their overhead would use up the allowance before one window of them counts as read, and the
+ * window would never open. So a delivery that shares its packet is charged no overhead at first. That ends once the
+ * bytes that count as read reach this many times the size of all windows.
  */
 const SHARED_PACKETS_WINDOWS = 2
 
@@ -43,21 +46,27 @@ export class ReadAhead {
   readonly #ledger: UnreadLedger
   readonly #hasDrainListener: () => boolean
   readonly #calls: LoopCalls
-  /** By stalled call: for how long the bound has kept it waiting. */
-  #callsStuckMs = new Map<AwaitedCall, number>()
-  /** The windows of the last view, and the least that a joiner keeps there. */
-  #windows = { windowBytes: 0, totalBytes: 0, keptBytesMin: 0 }
+
+  /** In the last view: the size of one sender's window, and of all senders' windows together. */
+  #windows = { windowBytes: 0, totalBytes: 0 }
+  /** In the last view: how many bytes any joiner keeps before it closes a window. See `joinerBytesMinIn`. */
+  #joinerBytesMin = 0
   /** The current size of each allowance. */
   #allowanceBytes = 0
-  /** Something is unread that would count if more bytes were allowed. */
+  /** Whether an unread delivery could not be counted as read, because no allowance had room for it. */
   #lacksAllowance = false
   #isReadingAhead = false
+
+  /** The value of `#progress` at the last tick, or when reading ahead began. */
   #lastProgress = 0
+  /** For how long unread messages have held up the sends without any progress. */
   #sendsStuckMs = 0
-  /** The bytes that counted as read at the last poll of the calls. */
+  /** By stalled call: for how long unread messages have held it up without a break. */
+  #callsStuckMs = new Map<AwaitedCall, number>()
+  /** The bytes that counted as read when the stalled calls were last examined. */
   #lastCountedBytes = 0
 
-  /** @param queues  of the group and its open channels */
+  /** @param queues  The event queues of the group and of its open channels. */
   constructor(
     context: MemberContext,
     sends: SendManager,
@@ -69,19 +78,30 @@ export class ReadAhead {
     this.#queues = queues
     this.#ledger = context.unread
     this.#ledger.onRefund = () => {
+      // Deliveries that found no room are counted once there is some, even if reading ahead has ended since. Counting
+      // walks through all queues, so it waits until the copies take less than half of one allowance.
       if (this.#lacksAllowance && this.#ledger.countedBytes < this.#allowanceBytes / 2) this.#countAll()
     }
     this.#hasDrainListener = hasDrainListener
     this.#calls = new LoopCalls(queues)
   }
 
+  /** The most that this member reads ahead, in all allowances together. */
+  get bytesMax(): number {
+    return ALLOWANCES * this.#allowanceBytesMax
+  }
+
+  get #allowanceBytesMax(): number {
+    return Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, TOTAL_WINDOWS_MAX * this.#windows.totalBytes)
+  }
+
   onView(view: AgreedView): void {
-    const keptBytesMin = hasFeature(view, MACHINES) ? ALLOWANCES * 2 * windowOf(view, 0).totalBytes : 0
-    this.#windows = { keptBytesMin, ...windowOf(view, this.#context.options.windowBytesMax) }
+    this.#joinerBytesMin = joinerBytesMinIn(view)
+    this.#windows = windowOf(view, this.#context.options.windowBytesMax)
     this.#allowanceBytes ||= this.#windows.totalBytes
   }
 
-  /** A send or a call has to wait, perhaps for this member's reader. */
+  /** Begins to read ahead, because a send or a call has to wait, perhaps for this member's own reader. */
   begin(): void {
     // Without a quorum nothing is sent, however much counts as read.
     if (this.#isReadingAhead || this.#context.engine.isStranded) return
@@ -92,7 +112,7 @@ export class ReadAhead {
     this.#readAheadUntilTick()
   }
 
-  /** Reads ahead if a loop waits for that call. Returns a function for its end. */
+  /** Reads ahead whenever `call` is stalled. The caller must run the returned function when the call has ended. */
   during(call: AwaitedCall): () => void {
     if (!this.#calls.add(call)) return NOTHING
     this.#context.driver.schedule(STALL_MS, this.#tickCalls)
@@ -105,96 +125,111 @@ export class ReadAhead {
     for (const event of batch) if (event instanceof Delivery) this.#count(event)
   }
 
+  /** Counts the messages that have entered `queue` since the last call as read, even beyond the allowances. */
+  countUnbounded(queue: EventQueue): void {
+    const { countsAsRead } = this.#ledger
+    for (const delivery of queue.unread(countsAsRead, countsAsRead)) this.#ledger.countAsRead(delivery)
+  }
+
+  // Waiting sends
+
   #readAheadUntilTick(): void {
     this.#isReadingAhead = true
     this.#countAll()
     this.#context.driver.after(STALL_MS, () => this.#tick())
   }
 
+  /** Ends reading ahead, or continues it for another STALL_MS. */
   #tick(): void {
     this.#isReadingAhead = false
-    const sends = this.#sends
-    const isDrainAwaited = sends.isOfferRefused && this.#hasDrainListener()
-    const doSendsWait = sends.isWaiting || isDrainAwaited
+    const doSendsWait = this.#doSendsWait
     if (this.#context.engine.isStranded || !(doSendsWait || this.#calls.stalled.length > 0)) return
     const progress = this.#progress
-    const isStuck = this.#lacksAllowance || this.#sendersHeldByJoiner.includes(this.#context.engine.self.incarnation)
-    if (progress !== this.#lastProgress || !isStuck || !doSendsWait) this.#sendsStuckMs = 0
-    else {
+    if (this.#mayHoldUpSends && doSendsWait && progress === this.#lastProgress) {
       this.#sendsStuckMs += STALL_MS
-      if (this.#sendsStuckMs >= READER_STUCK_MS) return sends.reject(stuckSend(this.#ledger.countedBytes))
+      if (this.#sendsStuckMs >= READER_STUCK_MS) return this.#sends.reject(stuckSend(this.#ledger.countedBytes))
       this.#doubleAllowances()
-    }
+    } else this.#sendsStuckMs = 0
     this.#lastProgress = progress
     this.#readAheadUntilTick()
+  }
+
+  /** A refused `offer` counts as a waiting send if the application listens for 'drain'. */
+  get #doSendsWait(): boolean {
+    const isDrainAwaited = this.#sends.isOfferRefused && this.#hasDrainListener()
+    return this.#sends.isWaiting || isDrainAwaited
+  }
+
+  /** Whether this member's reader may be what its sends wait for, although the member reads ahead. */
+  get #mayHoldUpSends(): boolean {
+    return this.#lacksAllowance || this.#sendersHeldByJoiner.includes(this.#context.engine.self.incarnation)
+  }
+
+  /** A number that changes whenever a loop takes an event, or a waiting message makes progress. */
+  get #progress(): number {
+    let taken = 0
+    for (const queue of this.#queues.values()) taken += queue.taken
+    return taken + this.#sends.progress
   }
 
   #doubleAllowances(): void {
     this.#allowanceBytes = Math.min(2 * this.#allowanceBytes, this.#allowanceBytesMax)
   }
 
-  get #allowanceBytesMax(): number {
-    return Math.max(WINDOWS_MAX * this.#context.options.windowBytesMax, 2 * this.#windows.totalBytes)
-  }
-
-  /** The most that this member reads ahead, in all allowances together. */
-  get bytesMax(): number {
-    return ALLOWANCES * this.#allowanceBytesMax
-  }
+  // Stalled calls
 
   readonly #tickCalls = (): void => {
     this.#calls.poll()
-    const blocked = this.#context.engine.isStranded ? [] : this.#blockedCalls()
-    this.#callsStuckMs = new Map(blocked.map(call => [call, (this.#callsStuckMs.get(call) ?? 0) + STALL_MS]))
-    for (const [call, stuckMs] of this.#callsStuckMs)
-      if (stuckMs >= READER_STUCK_MS && this.#calls.isAwaited(call)) call.reject(stuckCall(this.#ledger.countedBytes))
+    const hasStalled = !this.#context.engine.isStranded && this.#calls.stalled.length > 0
+    if (hasStalled) {
+      if (this.#lacksAllowance && this.#isReadingAhead) this.#doubleAllowances()
+      this.begin()
+    }
+    this.#rejectIfOverdue(hasStalled ? this.#pollStuckCalls() : [])
     if (!this.#calls.isEmpty) this.#context.driver.schedule(STALL_MS, this.#tickCalls)
   }
 
   /**
-   * Reads further ahead for the stalled calls. Returns those that still wait for a member whose window this one keeps
-   * closed, itself or through a joiner.
+   * Returns the stalled calls that wait for a member whose window this member keeps closed, either itself or through a
+   * joiner. Any other call may just be waiting for a slow handler or a long lease, and must not be rejected.
    */
-  #blockedCalls(): AwaitedCall[] {
-    const { stalled } = this.#calls
-    if (stalled.length === 0) return []
-    if (this.#lacksAllowance && this.#isReadingAhead) this.#doubleAllowances()
-    this.begin()
-    const hasNews = this.#lastCountedBytes !== this.#ledger.countedBytes
+  #pollStuckCalls(): AwaitedCall[] {
+    // A joiner is suspected of closing the windows only if the bytes that count as read here have stopped changing.
+    const isQuiet = this.#lastCountedBytes === this.#ledger.countedBytes
     this.#lastCountedBytes = this.#ledger.countedBytes
-    const stopped = hasNews ? [] : this.#sendersHeldByJoiner
-    const { windowBytes } = this.#windows
-    const isHeld = (type: Delivery['type'], sender: string): boolean =>
-      (type === 'messages' && stopped.includes(sender)) ||
-      (this.#lacksAllowance &&
-        this.#heldBytes(type, sender) >= (type === 'told' ? DIRECT_WINDOW_BYTES : windowBytes) / 2)
-    return stalled.filter(call =>
-      this.#senders.some(sender => isHeld(call.behind, sender) && this.#awaits(call, sender)),
+    const heldByJoiner = isQuiet ? this.#sendersHeldByJoiner : []
+    const isClosed = (type: Delivery['type'], sender: string): boolean =>
+      (type === 'messages' && heldByJoiner.includes(sender)) || this.#keepsWindowClosed(type, sender)
+    return this.#calls.stalled.filter(call =>
+      this.#senders.some(sender => isClosed(call.behind, sender) && this.#awaits(call, sender)),
     )
   }
 
-  /**
-   * The senders whose windows a joiner may keep closed while its snapshot waits for a loop of this member. Reading
-   * ahead here opens none of them. Its limits are unknown, but since 0.4 it keeps the `bytesMax` of some window.
-   */
-  get #sendersHeldByJoiner(): string[] {
-    const kept = [...this.#queues.values()].flatMap(queue => queue.keptByJoiner)
-    const { windowBytes, keptBytesMin } = this.#windows
-    if (kept.length === 0 || bytesOf(kept) < keptBytesMin) return []
-    return this.#senders.filter(
-      sender => bytesOf(kept.filter(({ from }) => from.incarnation === sender)) >= windowBytes / 2,
-    )
+  /** @param stuck  The calls that are stuck in this tick. The time of every other call starts over. */
+  #rejectIfOverdue(stuck: readonly AwaitedCall[]): void {
+    this.#callsStuckMs = new Map(stuck.map(call => [call, (this.#callsStuckMs.get(call) ?? 0) + STALL_MS]))
+    for (const [call, stuckMs] of this.#callsStuckMs)
+      if (stuckMs >= READER_STUCK_MS && this.#calls.isAwaited(call)) call.reject(stuckCall(this.#ledger.countedBytes))
   }
+
+  /** Whether the call waits for that member. Without parking, a call that needs a vote or a report waits for anyone. */
+  #awaits(call: AwaitedCall, sender: string): boolean {
+    return call.awaits?.(sender) === true || (!this.#context.hasParking && call.awaitsProtocol?.() === true)
+  }
+
+  // Whose windows are closed
 
   get #senders(): string[] {
     return this.#context.engine.view?.members.map(({ incarnation }) => incarnation) ?? []
   }
 
-  #awaits(call: AwaitedCall, sender: string): boolean {
-    return call.awaits?.(sender) === true || (!this.#context.hasParking && call.awaitsProtocol?.() === true)
+  /** Whether the allowances are used up, and the messages that are unread here take half of that sender's window. */
+  #keepsWindowClosed(type: Delivery['type'], sender: string): boolean {
+    const windowBytes = type === 'told' ? DIRECT_WINDOW_BYTES : this.#windows.windowBytes
+    return this.#lacksAllowance && this.#heldBytes(type, sender) >= windowBytes / 2
   }
 
-  /** How much of a sender's window this member's unread messages take. */
+  /** How much of a sender's window the messages take that are unread here. It is 0 in a Byzantine group. */
   #heldBytes(type: Delivery['type'], sender: string): number {
     const { engine, hasParking } = this.#context
     if (engine.crashTolerant === undefined) return 0
@@ -203,12 +238,25 @@ export class ReadAhead {
     return bytesOf(unread.filter(delivery => delivery.type === type && delivery.from.incarnation === sender))
   }
 
-  /** Changes whenever the application reads an event, or a waiting message makes progress. */
-  get #progress(): number {
-    let taken = 0
-    for (const queue of this.#queues.values()) taken += queue.taken
-    return taken + this.#sends.progress
+  /**
+   * The senders whose windows a joiner may be keeping closed. Reading ahead here cannot break this deadlock:
+   *
+   * 1. A joiner waits for this member's snapshot, which is taken when the loop reaches a mark in its queue.
+   * 2. Before it gets there, the loop awaits a send or a call.
+   * 3. The joiner has to keep every message after the mark. Beyond its limit, it keeps the senders' windows closed.
+   *
+   * This member cannot see that happen, but its own queue has the same messages. So it suspects the joiner once those
+   * messages reach the lowest limit that a joiner can have. It then names each sender that has half a window of them.
+   */
+  get #sendersHeldByJoiner(): string[] {
+    const kept = [...this.#queues.values()].flatMap(queue => queue.keptByJoiner)
+    if (kept.length === 0 || bytesOf(kept) < this.#joinerBytesMin) return []
+    return this.#senders.filter(
+      sender => bytesOf(kept.filter(({ from }) => from.incarnation === sender)) >= this.#windows.windowBytes / 2,
+    )
   }
+
+  // Counting messages as read
 
   #countAll(): void {
     this.#lacksAllowance = false
@@ -217,28 +265,30 @@ export class ReadAhead {
     }
   }
 
-  /** Counts an unread delivery as read, if that is allowed. */
+  /** Counts an unread delivery as read, if it holds up a window and an allowance has room for it. */
   #count(delivery: Delivery): void {
     const engine = this.#context.engine
     if (engine.view === null) return
-    // No window waits for messages of a view that has ended, unless they are parked.
-    const isOver = delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view
-    if (isOver && !this.#ledger.isParked(delivery)) return
+    // The multicasts of an earlier view count against the current windows only if they are parked.
+    const isOfEarlierView = delivery.type === 'messages' && delivery.view !== engine.progress(null)?.view
+    if (isOfEarlierView && !this.#ledger.isParked(delivery)) return
     const allowance = this.#allowanceFor(delivery)
     if (allowance === undefined) this.#lacksAllowance = true
     else this.#ledger.countAsRead(delivery, allowance)
   }
 
+  /** The allowance to which the delivery can be charged, or undefined if there is none. */
   #allowanceFor(delivery: Delivery): ReadAllowance | undefined {
-    const allowed = this.#allowanceBytes
-    if (this.#ledger.countedBytes < allowed) return 'general'
+    const size = this.#allowanceBytes
+    if (this.#ledger.countedBytes < size) return 'general'
     const isOwn = delivery.from.incarnation === this.#context.engine.self.incarnation
     const allowance = isOwn ? 'own' : 'awaited'
-    const hasRoom = this.#ledger.chargedTo(allowance) < allowed || this.#ledger.countedBytes < 2 * allowed
+    // These two allowances may also use the room that is free in 'general'.
+    const hasRoom = this.#ledger.chargedTo(allowance) < size || this.#ledger.countedBytes < 2 * size
     return hasRoom && (isOwn || this.#isInTheWay(delivery)) ? allowance : undefined
   }
 
-  /** Whether these messages of another member hold up a send or a call of this one. */
+  /** Whether these messages of another member hold up a send or a call of this member. */
   #isInTheWay(delivery: Delivery): boolean {
     if (this.#holdsAllWindows(delivery)) return true
     return this.#calls.stalled.some(
@@ -246,18 +296,23 @@ export class ReadAhead {
     )
   }
 
-  /** Whether these messages count against the windows of all members, because their sender has gone. */
+  /** The parked messages of former members count against all windows, as far as they exceed `limits.heldBytesMax`. */
   #holdsAllWindows(delivery: Delivery): boolean {
     if (!this.#ledger.isParked(delivery) || this.#context.engine.crashTolerant!.parked.excess === 0) return false
     return !this.#senders.includes(delivery.from.incarnation)
   }
-
-  /** Counts the messages that have entered `queue` since the last call as read, whatever their size. */
-  countUnbounded(queue: EventQueue): void {
-    const { countsAsRead } = this.#ledger
-    for (const delivery of queue.unread(countsAsRead, countsAsRead)) this.#ledger.countAsRead(delivery)
-  }
 }
+
+/**
+ * How many bytes of messages any joiner of this view keeps for its snapshot before it closes a window.
+ *
+ * A joiner keeps at least its own `ReadAhead.bytesMax` (services/transfer/snapshot-transfer.ts). That number depends on
+ * the joiner's `limits.windowBytesMax`, which this member does not know. So this function assumes the smallest windows
+ * that the view allows. A release before 0.4 makes no such promise. The feature MACHINES shows that the view has no
+ * member that old.
+ */
+const joinerBytesMinIn = (view: AgreedView): number =>
+  hasFeature(view, MACHINES) ? ALLOWANCES * TOTAL_WINDOWS_MAX * windowOf(view, 0).totalBytes : 0
 
 const bytesOf = (deliveries: readonly Delivery[]): number =>
   deliveries.reduce((sum, { bytes }) => sum + bytes + DELIVERY_BYTES, 0)
