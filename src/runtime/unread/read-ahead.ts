@@ -1,6 +1,6 @@
 import { NOTHING } from '../../base/async.js'
 import { type DeliveredEvent, Delivery } from '../../base/delivery.js'
-import { TuttiError } from '../../base/errors.js'
+import { invariant, TuttiError } from '../../base/errors.js'
 import { windowOf } from '../../protocol/multicast/flow-control.js'
 import { DIRECT_WINDOW_BYTES } from '../../protocol/view/direct-stream.js'
 import { hasFeature, MACHINES } from '../../wire/features.js'
@@ -10,6 +10,47 @@ import type { EventQueue } from '../event-queue.js'
 import type { SendManager } from '../send-manager.js'
 import { DELIVERY_BYTES, type ReadAllowance, type UnreadLedger } from './ledger.js'
 import { type AwaitedCall, LoopCalls } from './loop-calls.js'
+
+/**
+ * A sender's window opens only when every member has read its messages, and the sender is one of those members. So a
+ * `for await` loop that awaits its own `send` can deadlock:
+ *
+ * 1. The loop takes a message, and awaits `send`.
+ * 2. The window is full of this member's earlier messages, which are still in its own event queue. So the send waits.
+ * 3. The loop takes no further message until the send has resolved.
+ *
+ * The loops of two members can block each other in the same way. A loop can also block itself with a *call*, such as a
+ * request or a lock, if the other member has queued the result behind messages that this member has not read.
+ *
+ * *Reading ahead* breaks these deadlocks. It copies unread messages out of their packets, and *counts them as read*
+ * (ledger.ts), which opens their senders' windows. The application still gets them, in the same order. The copies cost
+ * memory, so each is charged to one of three *allowances*, which have the same size:
+ *
+ * - 'general' is for the messages of any sender.
+ * - 'own' is for this member's own messages, once 'general' is used up. So other senders cannot crowd them out.
+ * - 'awaited' does the same for the messages of other members that hold up a send or a call of this member.
+ *
+ * The steps are (see also docs/internals/flow-control.md#read-ahead):
+ *
+ * 1. Reading ahead begins when a send has to wait, or when a call is *stalled*. A call is stalled if it was made in the
+ *    body of a loop, and that loop has taken no event for STALL_MS (loop-calls.ts).
+ * 2. Each allowance starts with the size of all senders' windows together.
+ * 3. If that is not enough, the allowances double after each STALL_MS without progress, up to a limit. A reader that is
+ *    merely slow makes progress, so it still holds the senders back.
+ * 4. If even that does not help for READER_STUCK_MS, the waiting sends and calls reject with ERR_TUTTI_UNREAD.
+ * 5. Reading ahead ends when no send waits and no call is stalled, or when the quorum is lost. The copies stay charged
+ *    until the application has read them.
+ *
+ * Two timers drive these steps. `#tick` runs while this member reads ahead, and rejects sends. `#tickCalls` runs while
+ * a loop has a pending call, and rejects calls.
+ *
+ * Invariants:
+ * - A delivery is charged to an allowance only while that allowance has room. So the copies exceed `bytesMax` by at
+ *   most one delivery for each allowance, unless a new view lowers the limit. `countUnbounded` is the exception.
+ * - A send or a call is rejected only if unread messages may be what holds it up: either the allowances are used up, or
+ *   a joiner has to keep the messages because its snapshot waits for a loop of this member.
+ * - Exactly one `#tick` is scheduled while this member reads ahead, and none otherwise.
+ */
 
 /** An allowance can grow to this many times `limits.windowBytesMax`. */
 const WINDOWS_MAX = 4
@@ -29,16 +70,7 @@ const READER_STUCK_MS = 5_000
  */
 const SHARED_PACKETS_WINDOWS = 2
 
-/**
- * Lets a loop that reads the group await its own `send`. The window opens when every member has read what this one
- * sent, and this one reads nothing while its loop waits. So its unread messages count as read, up to an allowance,
- * which also frees other members whose loops wait for this one. The same lets a loop await a reply or a lock that
- * another member has queued behind its messages to this one.
- *
- * The allowance begins with the size of all senders' windows and doubles while nothing makes progress, so that a reader
- * that is merely slow still holds the senders back. This member's own messages, and those that hold up a call, each
- * have a further allowance of that size, which other senders cannot use up.
- */
+/** Counts this member's unread messages as read, so that a loop that reads the group can await a send or a call. */
 export class ReadAhead {
   readonly #context: MemberContext
   readonly #sends: SendManager
@@ -134,6 +166,7 @@ export class ReadAhead {
   // Waiting sends
 
   #readAheadUntilTick(): void {
+    invariant(!this.#isReadingAhead, 'reading ahead has one tick scheduled at a time')
     this.#isReadingAhead = true
     this.#countAll()
     this.#context.driver.after(STALL_MS, () => this.#tick())
