@@ -60,21 +60,21 @@ export interface ViewOutcome {
 export class InFlight {
   /** No delivery settles a plain send, so these are examined only when a view ends or their number has doubled. */
   #plain: PlainEntry[] = []
-  #pruneAt = PRUNE_MIN
+  #pruneAtLength = PRUNE_MIN
   /** Packet numbers rise within an order, so the sends that a delivery settles stand at the front. */
   readonly #safe = new Map<Order, Fifo<SafeEntry>>()
   /** The last view that was given to the application, unless this member has lost it. */
   #view: View | null = null
   /** The lineages of the views that this member has closed on its way there. Survivors continue in a new one. */
-  readonly #closed = new Set<string>()
+  readonly #closedLineages = new Set<string>()
   /** By order: the packet of that view up to which this member has delivered its own safe messages. */
-  readonly #delivered = new Map<Order, number>()
+  readonly #deliveredUpTo = new Map<Order, number>()
 
   /** The engine has accepted a message. That settles a plain send; a safe one is settled by its delivery. */
   add(waiting: PendingSend, { lineage, view, takenUpTo: seq, stable, spansViews }: SendProgress): Sent {
     const sent = { lineage, view }
     const order = orderNameOf(waiting.class)
-    this.#forget(seq)
+    this.#forgetFarBehind(seq)
     if (isSafeClass(waiting.class)) {
       this.#addSafe({ sent, seq, order, spansViews, waiting })
       return sent
@@ -86,7 +86,7 @@ export class InFlight {
       return sent
     }
     this.#plain.push({ sent, seq, order, more: [] })
-    if (this.#plain.length >= this.#pruneAt) this.#keepPlainAfter(stable)
+    if (this.#plain.length >= this.#pruneAtLength) this.#keepPlainAfter(stable)
     return sent
   }
 
@@ -99,17 +99,17 @@ export class InFlight {
     for (let i = 0; i < batch.length; i++) {
       const event = batch[i]
       if (event.type === 'view') {
-        this.#settleAll()
-        if (this.#view !== null) this.#closed.add(this.#view.lineage)
+        this.#settleDelivered()
+        if (this.#view !== null) this.#closedLineages.add(this.#view.lineage)
         this.#view = event.view
-        this.#delivered.clear()
-        this.#settleAll()
+        this.#deliveredUpTo.clear()
+        this.#settleDelivered()
       } else if (
         event.type === 'messages' &&
-        (event.safe !== false || this.#remembers) &&
+        (event.safe !== false || this.#hasPacketNumbers) &&
         event.from.incarnation === incarnation
       ) {
-        this.#forget(event.last)
+        this.#forgetFarBehind(event.last)
         const isPartial = held?.from === event.from && held.first === event.last
         if (event.safe !== false) this.#settleUpTo(event.order, isPartial ? plus(event.last, -1) : event.last)
       }
@@ -131,7 +131,7 @@ export class InFlight {
       if (!isBeyond && !isDoubtful && (!isSafe || isKnown)) return null
       return isBeyond && isKnown ? notDelivered() : unknown()
     }
-    this.#settleAll()
+    this.#settleDelivered()
     this.#keepPlain(entry => {
       if (!isOver(entry)) return true
       const error = errorOf(entry, false)
@@ -146,7 +146,7 @@ export class InFlight {
       return false
     })
     this.#view = null
-    this.#closed.clear()
+    this.#closedLineages.clear()
     return lost
   }
 
@@ -182,14 +182,15 @@ export class InFlight {
     return queue?.first?.sent
   }
 
-  get #remembers(): boolean {
-    return this.#plain.length > 0 || this.#safe.size > 0 || this.#delivered.size > 0
+  get #hasPacketNumbers(): boolean {
+    return this.#plain.length > 0 || this.#safe.size > 0 || this.#deliveredUpTo.size > 0
   }
 
   /** Drops the entries so far behind packet `seq` that their numbers could soon wrap around. */
-  #forget(seq: number): void {
-    if (this.#delivered.size > 0)
-      for (const [order, last] of this.#delivered) if (distance(seq, last) >= PACKETS_MAX) this.#delivered.delete(order)
+  #forgetFarBehind(seq: number): void {
+    if (this.#deliveredUpTo.size > 0)
+      for (const [order, last] of this.#deliveredUpTo)
+        if (distance(seq, last) >= PACKETS_MAX) this.#deliveredUpTo.delete(order)
     if (this.#plain.length > 0 && distance(seq, this.#plain[0].seq) >= PACKETS_MAX)
       this.#keepPlainAfter(plus(seq, -PACKETS_MAX))
   }
@@ -205,7 +206,7 @@ export class InFlight {
   /** This member has delivered its own safe messages of that order up to packet `last` of the view. */
   #settleUpTo(order: Order, last: number): void {
     // Of the deliveries of several channels from one train, a later one may end in an earlier packet.
-    this.#delivered.set(order, later(last, this.#delivered.get(order) ?? last))
+    this.#deliveredUpTo.set(order, later(last, this.#deliveredUpTo.get(order) ?? last))
     const queue = this.#safe.get(order)
     if (queue === undefined) return
     while (queue.size > 0 && this.#isDelivered(queue.first!)) {
@@ -215,7 +216,7 @@ export class InFlight {
     if (queue.size === 0) this.#safe.delete(order)
   }
 
-  #settleAll(): void {
+  #settleDelivered(): void {
     this.#keepPlain(entry => !this.#isDelivered(entry))
     this.#keepSafe(entry => {
       if (!this.#isDelivered(entry)) return true
@@ -228,9 +229,9 @@ export class InFlight {
   #isDelivered({ sent, order, seq, spansViews }: SendEntry): boolean {
     const view = this.#view
     if (view === null) return false
-    if (sent.view !== view.id && !spansViews) return this.#closed.has(sent.lineage) && sent.view < view.id
+    if (sent.view !== view.id && !spansViews) return this.#closedLineages.has(sent.lineage) && sent.view < view.id
     if (sent.lineage !== view.lineage) return false
-    const last = this.#delivered.get(order)
+    const last = this.#deliveredUpTo.get(order)
     return last !== undefined && distance(seq, last) <= 0
   }
 
@@ -240,7 +241,7 @@ export class InFlight {
 
   #keepPlain(isKept: (entry: PlainEntry) => boolean): void {
     this.#plain = this.#plain.filter(isKept)
-    this.#pruneAt = Math.max(PRUNE_MIN, 2 * this.#plain.length)
+    this.#pruneAtLength = Math.max(PRUNE_MIN, 2 * this.#plain.length)
   }
 
   #keepSafe(isKept: (entry: SafeEntry) => boolean): void {

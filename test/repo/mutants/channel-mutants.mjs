@@ -38,7 +38,7 @@ export const channelMutants = [
   {
     name: 'channels: forgets a safe delivery when one of another channel ends earlier',
     file: 'src/runtime/in-flight.ts',
-    find: 'later(last, this.#delivered.get(order) ?? last)',
+    find: 'later(last, this.#deliveredUpTo.get(order) ?? last)',
     replace: 'last',
     tests: ['test/runtime/in-flight.test.ts'],
   },

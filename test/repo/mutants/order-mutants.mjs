@@ -181,14 +181,14 @@ export const orderMutants = [
   {
     name: 'orders: resolves a safe send with a delivery of another view',
     file: 'src/runtime/in-flight.ts',
-    find: 'if (sent.view !== view.id && !spansViews) return this.#closed.has(sent.lineage) && sent.view < view.id',
-    replace: 'if (sent.view < view.id) return this.#closed.has(sent.lineage)',
+    find: 'if (sent.view !== view.id && !spansViews) return this.#closedLineages.has(sent.lineage) && sent.view < view.id',
+    replace: 'if (sent.view < view.id) return this.#closedLineages.has(sent.lineage)',
     tests: ['test/runtime/in-flight.test.ts'],
   },
   {
     name: 'orders: keeps the sends of a view that survivors have closed',
     file: 'src/runtime/in-flight.ts',
-    find: 'this.#closed.has(sent.lineage)',
+    find: 'this.#closedLineages.has(sent.lineage)',
     replace: 'sent.lineage === view.lineage',
     tests: ['test/runtime/in-flight.test.ts'],
   },
