@@ -9,28 +9,29 @@ import { orderNameOf } from './send-options.js'
 import type { PendingSend, Sent } from './send-queue.js'
 import { MESSAGE, REQUEST } from './traffic.js'
 
+/** The plain sends are not pruned while there are fewer entries than this. */
 const PRUNE_MIN = 1_024
 /**
- * No window holds this many packets, so sends that lie further behind have been delivered. Packet numbers wrap around,
- * and could not be compared over a much greater distance.
+ * A packet this far behind the latest one has reached every receiver, because no window holds so many packets. Its
+ * number must then be forgotten. Packet numbers wrap around, so they cannot be compared over a much greater distance.
  */
 const PACKETS_MAX = 2 ** 24
 
 interface SendEntry {
   readonly sent: Sent
-  /** Number of the packet in which the message ends. */
+  /** The number of the packet in which the message ends. */
   readonly seq: number
   readonly order: Order
+  /** The sender's stream continues in later views, as in a Byzantine group. See `SendProgress`. */
   readonly spansViews?: boolean | undefined
 }
 
 interface PlainEntry extends SendEntry {
-  /** Further messages that end in the same packet. */
+  /** Further sends in the same order whose messages end in the same packet. They share this entry's fate. */
   readonly more: Sent[]
 }
 
 interface SafeEntry extends SendEntry {
-  /** The send, which is settled once the message is delivered as safe. */
   readonly waiting: PendingSend
 }
 
@@ -40,15 +41,15 @@ export interface Lost {
   readonly error: TuttiError
 }
 
-/** The end of this member's part in a view. */
+/** What is known about this member's packets after it has lost its view, or after their receiver has left. */
 export interface ViewOutcome {
-  /** Null if the outcome applies to every lineage. */
+  /** The lineage whose sends are affected. Null affects the sends of every lineage. */
   readonly lineage: string | null
   /** The last packet that the receivers are known to have. */
   readonly upTo: number
-  /** Later packets have certainly not been delivered. */
+  /** Whether `upTo` is the decided cut. The receivers then deliver the packets up to it, and no later ones. */
   readonly isKnown: boolean
-  /** Causal messages up to `upTo` depend on nothing that the other members lack. */
+  /** Whether the causal messages up to `upTo` depend on nothing that the other members lack. */
   readonly isCausalKnown: boolean
 }
 
@@ -58,154 +59,107 @@ export interface ViewOutcome {
  * stays pending here until its message is safe.
  */
 export class InFlight {
-  /** No delivery settles a plain send, so these are examined only when a view ends or their number has doubled. */
+  /** Oldest first. A delivery does not search this list. It is pruned when a view ends, or its length has doubled. */
   #plain: PlainEntry[] = []
   #pruneAtLength = PRUNE_MIN
-  /** Packet numbers rise within an order, so the sends that a delivery settles stand at the front. */
+  /**
+   * By order, and oldest first. Messages of one order are delivered as they were sent, so the sends that a delivery
+   * settles are at the front. An order without sends has no queue.
+   */
   readonly #safe = new Map<Order, Fifo<SafeEntry>>()
-  /** The last view that was given to the application, unless this member has lost it. */
+  /** The last view that `settle` has seen. Null before the first view, and after this member has lost its view. */
   #view: View | null = null
-  /** The lineages of the views that this member has closed on its way there. Survivors continue in a new one. */
+  /**
+   * The lineages of the views that have led to `#view`, since this member last lost a view. There can be several,
+   * because survivors close a view and continue in a new lineage.
+   */
   readonly #closedLineages = new Set<string>()
-  /** By order: the packet of that view up to which this member has delivered its own safe messages. */
+  /** By order: the packet of `#view` up to which this member has delivered its own safe messages. */
   readonly #deliveredUpTo = new Map<Order, number>()
 
-  /** The engine has accepted a message. That settles a plain send; a safe one is settled by its delivery. */
-  add(waiting: PendingSend, { lineage, view, takenUpTo: seq, stable, spansViews }: SendProgress): Sent {
-    const sent = { lineage, view }
-    const order = orderNameOf(waiting.class)
-    this.#forgetFarBehind(seq)
-    if (isSafeClass(waiting.class)) {
-      this.#addSafe({ sent, seq, order, spansViews, waiting })
-      return sent
-    }
-    waiting.resolve(sent)
-    const last = this.#plain.at(-1)
-    if (last?.seq === seq && last.order === order && last.sent.view === view && last.sent.lineage === lineage) {
-      last.more.push(sent)
-      return sent
-    }
-    this.#plain.push({ sent, seq, order, more: [] })
-    if (this.#plain.length >= this.#pruneAtLength) this.#keepPlainAfter(stable)
-    return sent
-  }
-
-  /**
-   * Resolves the safe sends that `batch` delivers.
-   * @param incarnation  this member's
-   * @param held  the next delivery, if it is held back. The sends in its first packet wait for it
-   */
-  settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string, held?: Delivery): void {
-    for (let i = 0; i < batch.length; i++) {
-      const event = batch[i]
-      if (event.type === 'view') {
-        this.#settleDelivered()
-        if (this.#view !== null) this.#closedLineages.add(this.#view.lineage)
-        this.#view = event.view
-        this.#deliveredUpTo.clear()
-        this.#settleDelivered()
-      } else if (
-        event.type === 'messages' &&
-        (event.safe !== false || this.#hasPacketNumbers) &&
-        event.from.incarnation === incarnation
-      ) {
-        this.#forgetFarBehind(event.last)
-        const isPartial = held?.from === event.from && held.first === event.last
-        if (event.safe !== false) this.#settleUpTo(event.order, isPartial ? plus(event.last, -1) : event.last)
-      }
-    }
-  }
-
-  /**
-   * This member has lost its view. Settles the safe sends, and returns the plain ones that are or may be lost. Sends in
-   * a later lineage are unaffected.
-   */
-  onViewLost({ lineage, upTo, isKnown, isCausalKnown }: ViewOutcome): Lost[] {
-    const lost: Lost[] = []
-    const isOver = ({ sent }: SendEntry) => lineage === null || sent.lineage === lineage
-    const errorOf = ({ seq, order }: SendEntry, isSafe: boolean) => {
-      const isBeyond = distance(seq, upTo) > 0
-      const isDoubtful = order === 'causal' && !isCausalKnown
-      // A safe message that was not delivered here must lie within the decided cut: that every member holds it is not
-      // enough.
-      if (!isBeyond && !isDoubtful && (!isSafe || isKnown)) return null
-      return isBeyond && isKnown ? notDelivered() : unknown()
-    }
-    this.#settleDelivered()
-    this.#keepPlain(entry => {
-      if (!isOver(entry)) return true
-      const error = errorOf(entry, false)
-      if (error !== null) for (const sent of [entry.sent, ...entry.more]) lost.push({ sent, error })
-      return false
-    })
-    this.#keepSafe(entry => {
-      if (!isOver(entry)) return true
-      const error = errorOf(entry, true)
-      if (error === null) entry.waiting.resolve(entry.sent)
-      else entry.waiting.reject(error)
-      return false
-    })
-    this.#view = null
-    this.#closedLineages.clear()
-    return lost
-  }
-
-  /**
-   * Rejects the safe sends that wait, because nobody can tell in time whether their messages are delivered.
-   * @param cause  why they are given up while this member stays in the group; then only those that may fail are
-   */
-  abandon(cause?: TuttiError): void {
-    this.#keepSafe(({ waiting }) => {
-      if (cause !== undefined && !waiting.traffic.mayFail) return true
-      waiting.reject(unknown(cause))
-      return false
-    })
-  }
-
-  /** A minority has closed the view. Changes of a state are not rejected, because they wait for a quorum themselves. */
-  onUnconfirmed(): void {
-    this.#keepSafe(({ waiting }) => {
-      if (waiting.traffic !== MESSAGE && waiting.traffic !== REQUEST) return true
-      waiting.reject(unconfirmed())
-      return false
-    })
-  }
-
-  /** A safe send waits for its delivery. */
+  /** Whether a safe send is waiting for its delivery. */
   get isWaiting(): boolean {
     return this.#safe.size > 0
   }
 
-  /** The first safe send of the order in which sends have waited for the longest time. */
+  /** The oldest safe send of one order. That order is the one which has had waiting sends for the longest time. */
   get firstWaiting(): Sent | undefined {
     const [queue] = this.#safe.values()
     return queue?.first?.sent
   }
 
-  get #hasPacketNumbers(): boolean {
-    return this.#plain.length > 0 || this.#safe.size > 0 || this.#deliveredUpTo.size > 0
+  // Accepted messages
+
+  /** The engine has accepted a whole message. A plain send resolves now, and a safe send when it is delivered. */
+  add(waiting: PendingSend, { lineage, view, takenUpTo: seq, stable, spansViews }: SendProgress): Sent {
+    const sent = { lineage, view }
+    const order = orderNameOf(waiting.class)
+    this.#forgetFarBehind(seq)
+    if (isSafeClass(waiting.class)) this.#addSafe({ sent, seq, order, spansViews, waiting })
+    else {
+      waiting.resolve(sent)
+      this.#addPlain(sent, seq, order, stable)
+    }
+    return sent
   }
 
-  /** Drops the entries so far behind packet `seq` that their numbers could soon wrap around. */
-  #forgetFarBehind(seq: number): void {
-    if (this.#deliveredUpTo.size > 0)
-      for (const [order, last] of this.#deliveredUpTo)
-        if (distance(seq, last) >= PACKETS_MAX) this.#deliveredUpTo.delete(order)
-    if (this.#plain.length > 0 && distance(seq, this.#plain[0].seq) >= PACKETS_MAX)
-      this.#keepPlainAfter(plus(seq, -PACKETS_MAX))
+  /** @param stable  The last packet that all receivers have. No send up to it can be lost. */
+  #addPlain(sent: Sent, seq: number, order: Order, stable: number): void {
+    const last = this.#plain.at(-1)
+    const isSamePacket = last?.seq === seq && last.sent.view === sent.view && last.sent.lineage === sent.lineage
+    if (isSamePacket && last.order === order) {
+      last.more.push(sent)
+      return
+    }
+    this.#plain.push({ sent, seq, order, more: [] })
+    if (this.#plain.length >= this.#pruneAtLength) this.#keepPlainAfter(stable)
   }
 
   #addSafe(entry: SafeEntry): void {
-    // The end of a message of several packets may be reported after its delivery.
+    // The acceptance of a message of several packets may be reported after its delivery.
     if (this.#isDelivered(entry)) return entry.waiting.resolve(entry.sent)
     const queue = this.#safe.get(entry.order)
     if (queue === undefined) this.#safe.set(entry.order, new Fifo([entry]))
     else queue.push(entry)
   }
 
-  /** This member has delivered its own safe messages of that order up to packet `last` of the view. */
+  // Deliveries and views
+
+  /**
+   * Resolves the safe sends that the messages and views in `batch` show to be delivered.
+   * @param incarnation  This member's incarnation.
+   * @param held  The delivery that follows `batch`, if that delivery is held back.
+   */
+  settle(batch: readonly (DeliveredEvent | StateEvent)[], incarnation: string, held?: Delivery): void {
+    for (let i = 0; i < batch.length; i++) {
+      const event = batch[i]
+      if (event.type === 'view') this.#onView(event.view)
+      else if (event.type === 'messages' && this.#isRelevant(event) && event.from.incarnation === incarnation)
+        this.#onOwnDelivery(event, held)
+    }
+  }
+
+  /** A plain delivery settles nothing. It matters only because it shows which packet numbers must be forgotten. */
+  #isRelevant({ safe }: Delivery): boolean {
+    return safe !== false || this.#hasPacketNumbers
+  }
+
+  get #hasPacketNumbers(): boolean {
+    return this.#plain.length > 0 || this.#safe.size > 0 || this.#deliveredUpTo.size > 0
+  }
+
+  #onOwnDelivery(delivery: Delivery, held: Delivery | undefined): void {
+    const { last } = delivery
+    this.#forgetFarBehind(last)
+    if (delivery.safe === false) return
+    // A send is known only by its packet. If some messages of the last packet are held back, all its sends must wait.
+    const isPartial = held?.from === delivery.from && held.first === last
+    this.#settleUpTo(delivery.order, isPartial ? plus(last, -1) : last)
+  }
+
+  /** This member has delivered its own safe messages of that order, up to packet `last` of the current view. */
   #settleUpTo(order: Order, last: number): void {
-    // Of the deliveries of several channels from one train, a later one may end in an earlier packet.
+    // The messages of one train are grouped by channel, so a later delivery may end in an earlier packet.
     this.#deliveredUpTo.set(order, later(last, this.#deliveredUpTo.get(order) ?? last))
     const queue = this.#safe.get(order)
     if (queue === undefined) return
@@ -214,6 +168,16 @@ export class InFlight {
       waiting.resolve(sent)
     }
     if (queue.size === 0) this.#safe.delete(order)
+  }
+
+  #onView(view: View): void {
+    // The first pass uses the deliveries of the old view before they are cleared. The second settles the sends that are
+    // delivered because their view has closed.
+    this.#settleDelivered()
+    if (this.#view !== null) this.#closedLineages.add(this.#view.lineage)
+    this.#view = view
+    this.#deliveredUpTo.clear()
+    this.#settleDelivered()
   }
 
   #settleDelivered(): void {
@@ -225,7 +189,11 @@ export class InFlight {
     })
   }
 
-  /** Every member has a message that was delivered as safe, and all that its sender sent before it in that order. */
+  /**
+   * Whether every member is known to have the message. That holds in two cases:
+   * - This member has closed the message's view, and entered a later one.
+   * - This member has delivered the message as safe, or a later one of its own messages in the same order.
+   */
   #isDelivered({ sent, order, seq, spansViews }: SendEntry): boolean {
     const view = this.#view
     if (view === null) return false
@@ -233,6 +201,70 @@ export class InFlight {
     if (sent.lineage !== view.lineage) return false
     const last = this.#deliveredUpTo.get(order)
     return last !== undefined && distance(seq, last) <= 0
+  }
+
+  // Failures
+
+  /**
+   * This member has lost its view, or the receiver has left. Resolves or rejects the safe sends, and returns the plain
+   * sends that are lost or may be lost. The sends of another lineage stay in flight.
+   */
+  onViewLost(outcome: ViewOutcome): Lost[] {
+    const lost: Lost[] = []
+    const isAffected = ({ sent }: SendEntry) => outcome.lineage === null || sent.lineage === outcome.lineage
+    this.#settleDelivered()
+    this.#keepPlain(entry => {
+      if (!isAffected(entry)) return true
+      const error = failureOf(entry, false, outcome)
+      if (error !== null) for (const sent of [entry.sent, ...entry.more]) lost.push({ sent, error })
+      return false
+    })
+    this.#keepSafe(entry => {
+      if (!isAffected(entry)) return true
+      const error = failureOf(entry, true, outcome)
+      if (error === null) entry.waiting.resolve(entry.sent)
+      else entry.waiting.reject(error)
+      return false
+    })
+    this.#view = null
+    this.#closedLineages.clear()
+    return lost
+  }
+
+  /**
+   * Rejects the waiting safe sends, because this member will not learn in time whether their messages are delivered.
+   * @param cause  Given if this member stays in the group. Only the sends with `Traffic.mayFail` are rejected then.
+   */
+  abandon(cause?: TuttiError): void {
+    this.#keepSafe(({ waiting }) => {
+      if (cause !== undefined && !waiting.traffic.mayFail) return true
+      waiting.reject(unknown(cause))
+      return false
+    })
+  }
+
+  /**
+   * A minority of `servers` has closed the view, so the view change does not confirm the safe sends. Rejects the
+   * messages and the requests among them. Changes of a state are not rejected, because they wait for a quorum anyway.
+   */
+  onUnconfirmed(): void {
+    this.#keepSafe(({ waiting }) => {
+      if (waiting.traffic !== MESSAGE && waiting.traffic !== REQUEST) return true
+      waiting.reject(unconfirmed())
+      return false
+    })
+  }
+
+  // Removing entries
+
+  /** Forgets the plain sends and the deliveries that lie PACKETS_MAX or more behind packet `seq`. */
+  #forgetFarBehind(seq: number): void {
+    if (this.#deliveredUpTo.size > 0) {
+      for (const [order, last] of this.#deliveredUpTo)
+        if (distance(seq, last) >= PACKETS_MAX) this.#deliveredUpTo.delete(order)
+    }
+    if (this.#plain.length > 0 && distance(seq, this.#plain[0].seq) >= PACKETS_MAX)
+      this.#keepPlainAfter(plus(seq, -PACKETS_MAX))
   }
 
   #keepPlainAfter(last: number): void {
@@ -244,6 +276,7 @@ export class InFlight {
     this.#pruneAtLength = Math.max(PRUNE_MIN, 2 * this.#plain.length)
   }
 
+  /** @param isKept  It must resolve or reject each send for which it returns false. */
   #keepSafe(isKept: (entry: SafeEntry) => boolean): void {
     for (const [order, queue] of this.#safe) {
       const entries = queue.peek().filter(isKept)
@@ -251,6 +284,16 @@ export class InFlight {
       else this.#safe.delete(order)
     }
   }
+}
+
+/** The error for a send that was still in flight at the outcome, or null if its message counts as delivered. */
+function failureOf({ seq, order }: SendEntry, isSafe: boolean, outcome: ViewOutcome): TuttiError | null {
+  const { upTo, isKnown, isCausalKnown } = outcome
+  if (distance(seq, upTo) > 0) return isKnown ? notDelivered() : unknown()
+  if (order === 'causal' && !isCausalKnown) return unknown()
+  // Every member holds this message. But a safe send also promises its delivery, which only a decided cut can show.
+  if (isSafe && !isKnown) return unknown()
+  return null
 }
 
 const notDelivered = () =>

@@ -195,8 +195,8 @@ export const orderMutants = [
   {
     name: 'orders: resolves a safe send without a decision or a delivery',
     file: 'src/runtime/in-flight.ts',
-    find: 'if (!isBeyond && !isDoubtful && (!isSafe || isKnown)) return null',
-    replace: 'if (!isBeyond && !isDoubtful) return null',
+    find: 'if (isSafe && !isKnown) return unknown()',
+    replace: '',
     tests: ['test/runtime/in-flight.test.ts'],
   },
   {
