@@ -9,6 +9,42 @@ import { orderNameOf } from './send-options.js'
 import type { PendingSend, Sent } from './send-queue.js'
 import { MESSAGE, REQUEST } from './traffic.js'
 
+/**
+ * When the engine accepts a message, the message has not reached anybody yet. If the sender is then excluded, or the
+ * receiver leaves, the application must learn what has become of it. So each send is remembered while it is *in
+ * flight*: from its acceptance until its message is known to have reached every receiver.
+ *
+ * A send is identified by its lineage, its view, its order, and the number of the packet in which its message ends. To
+ * *settle* a send is to stop remembering it, and to resolve or reject its promise if that is still pending. There are
+ * two kinds of sends:
+ *
+ * - A *plain* send resolves as soon as its message is accepted. It is remembered only so that a loss can be reported.
+ * - A *safe* send stays pending until this member delivers its message as safe, which shows that every member has it.
+ *
+ * The sends of a view are also settled when this member enters the next view, because a view change delivers all
+ * messages of the members that stay. If this member *loses* its view instead, or the receiver leaves, a `ViewOutcome`
+ * decides about the remaining sends:
+ *
+ *     the message ends    the cut is known      the cut is unknown
+ *     up to `upTo`        delivered (*)         plain: not reported, safe: ERR_TUTTI_FATE_UNKNOWN
+ *     after `upTo`        ERR_TUTTI_EXCLUDED    ERR_TUTTI_FATE_UNKNOWN
+ *
+ *     (*) The fate of a causal message is unknown if it may depend on a message beyond the cut.
+ *
+ * A safe send rejects with that error. A plain send has already resolved, so it is returned as `Lost`.
+ *
+ * Two things complicate the comparison of a send with a delivery:
+ * - They can be reported in either order. The engine may accept a message in a view that the application has not seen
+ *   yet. And the acceptance of a message of several packets may be reported after its delivery, or after its view.
+ * - Packet numbers start over in each view, and wrap around within a view (wire/seqno.ts).
+ *
+ * Invariants:
+ * - A safe send is settled at most once, and is then no longer in `#safe`.
+ * - A send's packet number is compared with a delivery's only if both have the same lineage and the same view. If the
+ *   stream `spansViews`, the same lineage is enough.
+ * - To settle sends, a delivery examines only the front of one queue, however many sends are in flight.
+ */
+
 /** The plain sends are not pruned while there are fewer entries than this. */
 const PRUNE_MIN = 1_024
 /**
@@ -53,11 +89,7 @@ export interface ViewOutcome {
   readonly isCausalKnown: boolean
 }
 
-/**
- * Sends to one destination (the group in its current view, or one member) that are not known to have reached every
- * receiver. If this member or the receiver is excluded, the application learns what became of each of them. A safe send
- * stays pending here until its message is safe.
- */
+/** The sends in flight to one destination: the whole group, or one member. */
 export class InFlight {
   /** Oldest first. A delivery does not search this list. It is pruned when a view ends, or its length has doubled. */
   #plain: PlainEntry[] = []
