@@ -40,8 +40,8 @@ import { MESSAGE, REQUEST } from './traffic.js'
  *
  * Invariants:
  * - A safe send is settled at most once, and is then no longer in `#safe`.
- * - A send's packet number is compared with a delivery's only if both have the same lineage and the same view. If the
- *   stream `spansViews`, the same lineage is enough.
+ * - A delivery settles a send only if both have the same lineage and the same view. If the stream `spansViews`, the
+ *   same lineage is enough.
  * - To settle sends, a delivery examines only the front of one queue, however many sends are in flight.
  */
 
@@ -182,7 +182,8 @@ export class InFlight {
 
   #onOwnDelivery(delivery: Delivery, held: Delivery | undefined): void {
     const { last } = delivery
-    this.#forgetFarBehind(last)
+    // The packet numbers of a later view are not comparable with this one.
+    if (this.#plain.length === 0 || this.#plain[0].sent.view <= delivery.view) this.#forgetFarBehind(last)
     if (delivery.safe === false) return
     // A send is known only by its packet. If some messages of the last packet are held back, all its sends must wait.
     const isPartial = held?.from === delivery.from && held.first === last

@@ -148,7 +148,7 @@ describe('after 2^31 packets more', () => {
   }
   const progress = (seq: number) => ({ lineage: 'x', view: 1, takenUpTo: seq, stable: plus(seq, -CAPACITY) })
   const own = (seq: number, safe: boolean) =>
-    ({ type: 'messages', order: 'fifo', safe, last: seq, from: view.members[0] }) as never
+    ({ type: 'messages', order: 'fifo', safe, view: 1, last: seq, from: view.members[0] }) as never
   const change = { joined: [], left: [], departures: [], stayed: [], promoted: [], isFounder: false }
 
   test('a safe send waits until it is safe, and earlier messages are not reported lost', () => {
@@ -167,5 +167,14 @@ describe('after 2^31 packets more', () => {
     expect(unconfirmed.onViewLost({ lineage: 'x', upTo: plus(last, 1), isKnown: true, isCausalKnown: true })).toEqual(
       [],
     )
+  })
+
+  test('a late delivery of that view does not hide the loss of a message of the next view', () => {
+    const inFlight = new InFlight()
+    inFlight.settle([{ type: 'view', view, change, agreed: viewOf(1), gone: [] }], 'a')
+    const sent = inFlight.add(waiting(0).entry, { ...progress(1), view: 2 })
+    inFlight.settle([own(2 ** 25, true)], 'a')
+    const lost = inFlight.onViewLost({ lineage: 'x', upTo: 0, isKnown: true, isCausalKnown: true })
+    expect(lost).toMatchObject([{ sent, error: { code: 'ERR_TUTTI_EXCLUDED' } }])
   })
 })
