@@ -24,7 +24,6 @@ import { countDrop, newCounters, noteSource } from '../contract/counters.js'
 import type { SendBlockReason, SendProgress } from '../contract/events.js'
 import { Outbox } from '../contract/outbox.js'
 import { BlockageReporter } from '../engine/blockage-reporter.js'
-import { LEAVE_MS_MAX } from '../engine/leave-procedure.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
@@ -38,6 +37,7 @@ import { BlockSender } from './consensus/block-sender.js'
 import { BLOCK_BYTES_MIN } from './consensus/block-sizer.js'
 import { skippedPrimaries } from './consensus/pacemaker.js'
 import type { Surroundings } from './consensus/pauses.js'
+import { ByzantineDeparture } from './departure.js'
 import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
 import { type Absence, Handover, removal } from './epochs/handover.js'
 import { LEVEL, OPENING_LEVEL } from './epochs/upgrade.js'
@@ -76,8 +76,6 @@ import { Transmitter } from './transport/transmitter.js'
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */
 const STATUS_MS_MIN = 10
-/** How long a leaving member stays to serve others that lack its last decisions. */
-const LINGER_MS = 500
 /** A block that waits longer for its decision is reported. */
 const OVERDUE_MS = 500
 /** The missing bytes of a member are not counted if it is more heights behind than this. */
@@ -154,7 +152,7 @@ export class ByzantineEngine implements MemberEngine {
   /** Until when the next block waits for other members. Infinite if it does not wait. */
   #pauseEndMs = Number.POSITIVE_INFINITY
   #hasDiverged = false
-  #departure: { readonly sinceMs: number; readonly doSendsWait: () => boolean; height?: number } | undefined
+  #departure: ByzantineDeparture | undefined
   #isClosed = false
 
   constructor(config: EngineConfig, setup: ByzantineSetup, nowMs: number) {
@@ -260,7 +258,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   leave(nowMs: number, doSendsWait = () => false): void {
-    this.#departure ??= { sinceMs: nowMs, doSendsWait }
+    this.#departure ??= new ByzantineDeparture(doSendsWait, nowMs)
     this.#announce()
   }
 
@@ -962,23 +960,15 @@ export class ByzantineEngine implements MemberEngine {
     })
   }
 
+  /** Closes a member that has been removed or is leaving, once the others no longer need it. */
   #depart(reachable: readonly ByzantinePeer[]): void {
-    const departure = this.#departure
-    const waitedMs = this.#nowMs - (departure?.sinceMs ?? this.#nowMs)
-    if (this.#epoch.handover.isRetired) {
-      if (this.#epoch.handover.isRelieved || waitedMs >= LEAVE_MS_MAX) this.#closeRemoved()
+    const { handover } = this.#epoch
+    if (handover.isRetired) {
+      if (handover.isRelieved || this.#departure?.isOverdue(this.#nowMs)) this.#closeRemoved()
       return
     }
-    if (departure === undefined) return
-    if (this.#blockSender.hasMessages || departure.doSendsWait()) {
-      const reason =
-        `this member has left, but the group did not commit its last messages within ${LEAVE_MS_MAX} ms. ` +
-        'They may be lost'
-      if (waitedMs >= LEAVE_MS_MAX) this.#close(new TuttiError('ERR_TUTTI_LEAVE_TIMEOUT', reason))
-      return
-    }
-    departure.height ??= this.#ledger.height
-    if (waitedMs >= LINGER_MS || reachable.every(({ height }) => height >= departure.height!)) this.#close()
+    const end = this.#departure?.pollEnd(this.#blockSender.hasMessages, this.#ledger.height, reachable, this.#nowMs)
+    if (end) this.#close(end.error)
   }
 
   #close(error?: TuttiError): void {
