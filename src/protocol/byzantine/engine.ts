@@ -35,7 +35,7 @@ import { VotingAdmission } from './consensus/admission.js'
 import { Agreement, type ByzantineSetup } from './consensus/agreement.js'
 import { BlockSender } from './consensus/block-sender.js'
 import { BLOCK_BYTES_MIN } from './consensus/block-sizer.js'
-import { skippedPrimaries } from './consensus/pacemaker.js'
+import { FaultDetector } from './consensus/fault-detector.js'
 import type { Surroundings } from './consensus/pauses.js'
 import { ByzantineDeparture } from './departure.js'
 import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
@@ -53,7 +53,7 @@ import {
   STATUS,
   type Succession,
 } from './messages.js'
-import { type ByzantinePeer, nextAfter, Peers, SILENCE_MS, signStatus } from './peers.js'
+import { type ByzantinePeer, nextAfter, Peers, signStatus } from './peers.js'
 import { BatchPublisher } from './publisher.js'
 import { epochOf, isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
@@ -98,8 +98,7 @@ interface EpochState {
   readonly admission: VotingAdmission
   readonly transmitter: Transmitter
   readonly provider: ContentProvider
-  /** By rank. */
-  readonly convictions: Map<number, Accusation>
+  readonly faults: FaultDetector
   windowBytes: number
   blockBytes: number
 }
@@ -335,6 +334,7 @@ export class ByzantineEngine implements MemberEngine {
     const transmitter = new Transmitter(config, roster, peers, this.#writer, peer => this.#isFarBehind(peer))
     const provider = new ContentProvider(this.#ledger, this.#content, setup.snapshots, transmitter, this.counters)
     const blockBytes = this.#blockSize([], { transmitter, windowBytes })
+    const faults = new FaultDetector(roster, peers, this.#startedMs)
     const agreement = new Agreement(
       setup,
       {
@@ -348,7 +348,7 @@ export class ByzantineEngine implements MemberEngine {
         reject: signer => this.#reject(signer),
         accuse: accusation => this.#convict(accusation, accusation.member),
         isCaughtUp: () => this.#epoch.admission.isCaughtUp,
-        skips: primary => this.#skips(primary),
+        skips: (primary, nowMs) => faults.skips(primary, nowMs),
         onFork: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
         windowBytes: () => this.#epoch.windowBytes,
         pushedBytes: claim => this.#pushedBytes(claim),
@@ -362,7 +362,7 @@ export class ByzantineEngine implements MemberEngine {
     const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expectedIn(roster) }
     const admission = new VotingAdmission(setup, candidate, this.#nowMs)
     const parts = { peers, handover, agreement, admission, transmitter, provider }
-    return { setup, rank, convictions: new Map(), windowBytes, blockBytes, ...parts }
+    return { setup, rank, faults, windowBytes, blockBytes, ...parts }
   }
 
   /** Moves on to a later epoch, which has this member. */
@@ -452,7 +452,7 @@ export class ByzantineEngine implements MemberEngine {
   get #ownState(): OwnState {
     const { primary } = this.#epoch.agreement
     const isVoter = this.#isVoting
-    const convicted = [...this.#epoch.convictions.keys()]
+    const convicted = this.#epoch.faults.convicted
     return { height: this.#ledger.height, isVoter, isStalled: this.#isBusy, primary, convicted }
   }
 
@@ -631,24 +631,13 @@ export class ByzantineEngine implements MemberEngine {
 
   /** @param source  the member that is at fault if the accusation proves nothing */
   #convict(accusation: Accusation, source: number): void {
-    if (this.#epoch.convictions.has(accusation.member) || this.#ledger.height === 1 || !this.#epoch.agreement.isOpen)
-      return
-    if (!this.#epoch.agreement.signing.proves(accusation)) return this.#reject(source)
-    this.#epoch.convictions.set(accusation.member, accusation)
+    const { agreement, faults } = this.#epoch
+    if (faults.isConvicted(accusation.member) || this.#ledger.height === 1 || !agreement.isOpen) return
+    if (!agreement.signing.proves(accusation)) return this.#reject(source)
+    faults.convict(accusation)
     const member = this.#publisher.membersAfter(this.#ledger.position)[accusation.member]
     this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
     this.#send(null, { accusation })
-  }
-
-  #skips(primary: number): boolean {
-    const nowMs = this.#nowMs
-    const isSilent = (peer: ByzantinePeer | undefined): boolean =>
-      peer?.isSilent(nowMs) === true && (peer.status !== undefined || nowMs - this.#startedMs >= SILENCE_MS)
-    if (!this.#epoch.convictions.has(primary) && !isSilent(this.#epoch.peers.ofRank(primary))) return false
-    const silent = this.#epoch.peers.all.filter(isSilent).map(({ rank }) => rank)
-    return skippedPrimaries(silent, [...this.#epoch.convictions.keys()], this.#epoch.setup.roster.faultsMax).includes(
-      primary,
-    )
   }
 
   /** The application or the disk is behind, so this member takes no further batch. */
@@ -867,7 +856,7 @@ export class ByzantineEngine implements MemberEngine {
       founders: this.#epoch.peers.all.flatMap(({ founder }) => founder ?? []),
       checkpoints: journal?.isEndingEpoch ? [] : checkpoints,
       opening: journal?.isEndingEpoch || !this.#epoch.agreement.isOpen ? undefined : opening,
-      convicted: [...this.#epoch.convictions.keys()],
+      convicted: this.#epoch.faults.convicted,
       isVoter: this.#isVoting,
       isStalled: this.#isBusy,
       packetBytes: this.#config.packetBytes,
@@ -889,8 +878,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#send(null, this.#statusFrame())
     this.#statusSentMs = this.#nowMs
     this.#statusDueMs = this.#nowMs + (this.#epoch.setup.journal?.isEndingEpoch ? STATUS_MS_MIN : STATUS_MS)
-    for (const [member, accusation] of this.#epoch.convictions)
-      if (reachable.some(peer => !peer.status!.convicted.includes(member))) this.#send(null, { accusation })
+    for (const accusation of this.#epoch.faults.newsFor(reachable)) this.#send(null, { accusation })
     this.#compareCheckpoints(reachable)
     this.#sendApprovals(reachable)
   }

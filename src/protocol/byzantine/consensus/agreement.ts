@@ -55,7 +55,7 @@ export interface AgreementHost extends FaultSink {
   /** Whether a voter may vote at all yet. See `VotingAdmission.isCaughtUp`. */
   isCaughtUp(): boolean
   /** Whether this member skips the rounds of that primary instead of waiting for them. */
-  skips(rank: number): boolean
+  skips(rank: number, nowMs: number): boolean
   /** How much data a member requests at once. */
   windowBytes(): number
   /** How much of its block a sender multicasts. */
@@ -305,7 +305,7 @@ export class Agreement {
     // The timeout comes first, or a primary that censors would get this member's vote at every new height.
     for (let round = -1; round !== consensus.round; ) {
       round = consensus.round
-      if (this.#pacemaker.pollTimeout(consensus, sinceMs, this.#host.skips(consensus.primary), nowMs))
+      if (this.#pacemaker.pollTimeout(consensus, sinceMs, this.#host.skips(consensus.primary, nowMs), nowMs))
         consensus.timeOut()
       else consensus.vote()
     }
