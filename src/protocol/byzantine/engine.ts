@@ -47,7 +47,6 @@ import {
   type ByzantineFrame,
   type ByzantineStatus,
   type CheckpointPosition,
-  type Claim,
   type ListedMember,
   type SignedStatus,
   STATUS,
@@ -67,10 +66,11 @@ import {
   type ParsedEntry,
 } from './storage/ledger.js'
 import { ByzantineSurveys } from './surveys.js'
+import { BlockLimits } from './transport/block-limits.js'
 import { ContentProvider } from './transport/content-provider.js'
 import { ContentStore } from './transport/content-store.js'
 import { byzantineTagOf } from './transport/group-tag.js'
-import { FrameReader, numberOf, PacketWriter, streamOf, UNIT_BYTES } from './transport/packets.js'
+import { FrameReader, numberOf, PacketWriter, streamOf } from './transport/packets.js'
 import { Transmitter } from './transport/transmitter.js'
 
 const STATUS_MS = 250
@@ -99,8 +99,7 @@ interface EpochState {
   readonly transmitter: Transmitter
   readonly provider: ContentProvider
   readonly faults: FaultDetector
-  windowBytes: number
-  blockBytes: number
+  readonly limits: BlockLimits
 }
 
 /**
@@ -215,7 +214,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane): number {
-    if (this.#blockSender.writer.add(data, tagOfClass(messageClass), this.#epoch.blockBytes)) {
+    if (this.#blockSender.writer.add(data, tagOfClass(messageClass), this.#epoch.limits.blockBytes)) {
       if (lane !== PROTOCOL) this.#blockSender.noteMessage()
       this.counters.messagesOut++
       return TAKEN
@@ -330,10 +329,9 @@ export class ByzantineEngine implements MemberEngine {
     const peers = new Peers(roster, rank, signatures)
     if (before) peers.succeed(before.peers)
     const handover = new Handover(roster, rank, this.#ledger, peers, listed)
-    const windowBytes = this.#window({ peers, setup })
     const transmitter = new Transmitter(config, roster, peers, this.#writer, peer => this.#isFarBehind(peer))
     const provider = new ContentProvider(this.#ledger, this.#content, setup.snapshots, transmitter, this.counters)
-    const blockBytes = this.#blockSize([], { transmitter, windowBytes })
+    const limits = new BlockLimits(config, roster, peers, transmitter, this.#blockSender.sizer)
     const faults = new FaultDetector(roster, peers, this.#startedMs)
     const agreement = new Agreement(
       setup,
@@ -350,8 +348,8 @@ export class ByzantineEngine implements MemberEngine {
         isCaughtUp: () => this.#epoch.admission.isCaughtUp,
         skips: (primary, nowMs) => faults.skips(primary, nowMs),
         onFork: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
-        windowBytes: () => this.#epoch.windowBytes,
-        pushedBytes: claim => this.#pushedBytes(claim),
+        windowBytes: () => limits.windowBytes,
+        pushedBytes: claim => limits.pushedBytes(claim),
         traffic: () => ({ carriedBytes: this.#epoch.transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
       },
       this.#nowMs,
@@ -362,7 +360,7 @@ export class ByzantineEngine implements MemberEngine {
     const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expectedIn(roster) }
     const admission = new VotingAdmission(setup, candidate, this.#nowMs)
     const parts = { peers, handover, agreement, admission, transmitter, provider }
-    return { setup, rank, faults, windowBytes, blockBytes, ...parts }
+    return { setup, rank, faults, limits, ...parts }
   }
 
   /** Moves on to a later epoch, which has this member. */
@@ -552,7 +550,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#send(peer, { sync: { height: peer.status!.height - 1 } })
     this.#writer.fit(this.#epoch.peers.packetBytes)
     if (!heard.isNew) return
-    this.#epoch.windowBytes = this.#window()
+    this.#epoch.limits.fitWindow()
     this.#epoch.transmitter.refit()
     const endpoints = this.#epoch.peers.all.flatMap(peer => peer.endpoints)
     this.outbox.events.push({ type: 'reach', endpoints, packetBytes: this.#writer.fullBytes })
@@ -711,7 +709,7 @@ export class ByzantineEngine implements MemberEngine {
     if (this.#epoch.admission.isStandingBy) return
     const { height, position } = this.#ledger
     const blockSender = this.#blockSender
-    const isLarge = blockSender.open === null && blockSender.writer.length > this.#epoch.blockBytes / 8
+    const isLarge = blockSender.open === null && blockSender.writer.length > this.#epoch.limits.blockBytes / 8
     const pauseEndMs = isLarge ? blockSender.pauses.endMs(this.#surroundings(reachable), this.#nowMs) : 0
     const isPausing = isLarge && this.#nowMs < pauseEndMs
     this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
@@ -722,11 +720,11 @@ export class ByzantineEngine implements MemberEngine {
     this.#send(null, { claim })
     // A member that misses the claim drops the whole block.
     if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
-    this.#epoch.transmitter.push(claim.digest, bytes, this.#pushedBytes(claim), this.#nowMs)
+    this.#epoch.transmitter.push(claim.digest, bytes, this.#epoch.limits.pushedBytes(claim), this.#nowMs)
     // A block that leaves at once can be part of the next proposal.
     this.#epoch.transmitter.transmit(this.#nowMs)
     this.#submitPushed()
-    this.#epoch.blockBytes = this.#blockSize(reachable)
+    this.#epoch.limits.fitBlock(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
   }
@@ -736,7 +734,9 @@ export class ByzantineEngine implements MemberEngine {
     const lowestHeight = Math.min(height, ...reachable.map(peer => peer.height))
     const { isLinkLimited } = this.#epoch.transmitter
     const isCrowded = isLinkLimited && this.#content.pushers.size >= 2 * this.#epoch.setup.roster.faultsMax
-    const lagBlocks = isLinkLimited ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#epoch.blockBytes : 0
+    const lagBlocks = isLinkLimited
+      ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#epoch.limits.blockBytes
+      : 0
     return { height, lowestHeight, lagBlocks, isLinkLimited, isCrowded }
   }
 
@@ -832,7 +832,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#send(null, { claim: open!.claim })
     this.#epoch.provider.expire(this.#nowMs)
     this.#epoch.agreement.repair(reachable, this.#nowMs)
-    this.#content.poll(this.#nowMs, this.#epoch.windowBytes, {
+    this.#content.poll(this.#nowMs, this.#epoch.limits.windowBytes, {
       after: rank => nextAfter(reachable, rank)?.rank ?? rank,
       request: (rank, fetch) => this.#send(this.#epoch.peers.ofRank(rank), { fetch }),
     })
@@ -964,36 +964,6 @@ export class ByzantineEngine implements MemberEngine {
     this.#isClosed = true
     this.#sendStatus([])
     this.outbox.events.push({ type: 'closed', error })
-  }
-
-  /** All members can send a block at once without overflowing the receive buffers. */
-  #window({ peers, setup }: Pick<EpochState, 'peers' | 'setup'> = this.#epoch): number {
-    const { receiveBufferBytes, windowBytesMax } = this.#config
-    const share = peers.bufferBytes(receiveBufferBytes) / setup.roster.size
-    const bytes = Math.max(BLOCK_BYTES_MIN, Math.min(share, windowBytesMax / 2, BLOCK_BYTES))
-    return Math.floor(bytes / UNIT_BYTES) * UNIT_BYTES
-  }
-
-  #blockSize(
-    reachable: readonly ByzantinePeer[],
-    { transmitter, windowBytes }: Pick<EpochState, 'transmitter' | 'windowBytes'> = this.#epoch,
-  ): number {
-    const { windowBytesMax, bytesPerSecondMax } = this.#config
-    const { isControlled } = transmitter
-    if (!isControlled && bytesPerSecondMax === undefined) return windowBytes
-    // An older member requests the rest of a block that arrives slowly, so it gets small ones from senders that
-    // compete.
-    const isSmall = !isControlled || (transmitter.hasRivals && reachable.some(peer => peer.isExempt))
-    const bytesMax = isSmall ? windowBytes : windowBytesMax / 2
-    return Math.max(BLOCK_BYTES_MIN, Math.min(this.#blockSender.sizer.bytes, bytesMax))
-  }
-
-  /**
-   * How much of a block its sender multicasts. Without congestion control, the others must fetch what exceeds a window.
-   */
-  #pushedBytes({ sender, length }: Claim): number {
-    const isPaced = this.#epoch.transmitter.isControlled && this.#epoch.peers.ofRank(sender)?.isExempt !== true
-    return isPaced ? length : Math.min(length, this.#epoch.windowBytes)
   }
 
   /** @param to  null for all members */
