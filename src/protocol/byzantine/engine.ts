@@ -29,14 +29,12 @@ import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
 import { type Lane, PROTOCOL } from '../multicast/lane.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
-import { BLOCK_BYTES } from './block.js'
 import { blockerOf } from './blockers.js'
 import { VotingAdmission } from './consensus/admission.js'
 import { Agreement, type ByzantineSetup } from './consensus/agreement.js'
 import { BlockSender } from './consensus/block-sender.js'
 import { BLOCK_BYTES_MIN } from './consensus/block-sizer.js'
 import { FaultDetector } from './consensus/fault-detector.js'
-import type { Surroundings } from './consensus/pauses.js'
 import { ByzantineDeparture } from './departure.js'
 import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
 import { type Absence, Handover, removal } from './epochs/handover.js'
@@ -70,6 +68,7 @@ import { BlockLimits } from './transport/block-limits.js'
 import { ContentProvider } from './transport/content-provider.js'
 import { ContentStore } from './transport/content-store.js'
 import { byzantineTagOf } from './transport/group-tag.js'
+import { isFarBehind, LinkLoad } from './transport/link-load.js'
 import { FrameReader, numberOf, PacketWriter, streamOf } from './transport/packets.js'
 import { Transmitter } from './transport/transmitter.js'
 
@@ -78,8 +77,6 @@ const STATUS_MS = 250
 const STATUS_MS_MIN = 10
 /** A block that waits longer for its decision is reported. */
 const OVERDUE_MS = 500
-/** The missing bytes of a member are not counted if it is more heights behind than this. */
-const LAG_HEIGHTS_MAX = 64
 /** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
 const BACKLOG_BYTES_MAX = 67_108_864
 /** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
@@ -100,6 +97,7 @@ interface EpochState {
   readonly provider: ContentProvider
   readonly faults: FaultDetector
   readonly limits: BlockLimits
+  readonly load: LinkLoad
 }
 
 /**
@@ -329,9 +327,10 @@ export class ByzantineEngine implements MemberEngine {
     const peers = new Peers(roster, rank, signatures)
     if (before) peers.succeed(before.peers)
     const handover = new Handover(roster, rank, this.#ledger, peers, listed)
-    const transmitter = new Transmitter(config, roster, peers, this.#writer, peer => this.#isFarBehind(peer))
+    const transmitter = new Transmitter(config, roster, peers, this.#writer, peer => isFarBehind(peer, this.#ledger))
     const provider = new ContentProvider(this.#ledger, this.#content, setup.snapshots, transmitter, this.counters)
     const limits = new BlockLimits(config, roster, peers, transmitter, this.#blockSender.sizer)
+    const load = new LinkLoad(roster, peers, transmitter, this.#content, this.#ledger)
     const faults = new FaultDetector(roster, peers, this.#startedMs)
     const agreement = new Agreement(
       setup,
@@ -350,7 +349,7 @@ export class ByzantineEngine implements MemberEngine {
         onFork: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
         windowBytes: () => limits.windowBytes,
         pushedBytes: claim => limits.pushedBytes(claim),
-        traffic: () => ({ carriedBytes: this.#epoch.transmitter.carriedBytes, isLinkFull: this.#isLinkFull }),
+        traffic: nowMs => load.traffic(nowMs),
       },
       this.#nowMs,
     )
@@ -360,7 +359,7 @@ export class ByzantineEngine implements MemberEngine {
     const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expectedIn(roster) }
     const admission = new VotingAdmission(setup, candidate, this.#nowMs)
     const parts = { peers, handover, agreement, admission, transmitter, provider }
-    return { setup, rank, faults, limits, ...parts }
+    return { setup, rank, faults, limits, load, ...parts }
   }
 
   /** Moves on to a later epoch, which has this member. */
@@ -648,21 +647,6 @@ export class ByzantineEngine implements MemberEngine {
     return this.view === null && this.#ledger.weight > bytesMax
   }
 
-  /** Whether the sender of a block that is under way fills a link. */
-  get #isLinkFull(): boolean {
-    if (this.#epoch.transmitter.limit !== null) return this.#epoch.transmitter.fillsLink
-    const { pushers } = this.#content
-    return (
-      pushers.size > 0 &&
-      this.#epoch.peers.inReach(this.#nowMs).some(({ rank, status }) => status!.fillsLink && pushers.has(rank))
-    )
-  }
-
-  /** A member whose reader is behind gains nothing from room on its link. */
-  #isFarBehind({ height, status }: ByzantinePeer): boolean {
-    return !status!.isStalled && this.#ledger.bytesFrom(height, LAG_HEIGHTS_MAX) > 2 * BLOCK_BYTES
-  }
-
   #skip(reachable: readonly ByzantinePeer[]): void {
     if (this.#isBusy || this.#epoch.handover.isRetired) return
     const checkpoint = this.#epoch.agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
@@ -689,7 +673,10 @@ export class ByzantineEngine implements MemberEngine {
       if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
       this.#blockSender.settle(entry.position, this.#nowMs)
       this.#epoch.transmitter.rests.onDecided(entry.position.height, this.#nowMs)
-      this.#blockSender.pauses.onBatchDecided(this.#surroundings(reachable), this.#nowMs)
+      this.#blockSender.pauses.onBatchDecided(
+        this.#epoch.load.surroundings(reachable, this.#epoch.limits.blockBytes),
+        this.#nowMs,
+      )
       if (this.view !== null) this.#deliver(entry, 'live')
     }
   }
@@ -710,7 +697,9 @@ export class ByzantineEngine implements MemberEngine {
     const { height, position } = this.#ledger
     const blockSender = this.#blockSender
     const isLarge = blockSender.open === null && blockSender.writer.length > this.#epoch.limits.blockBytes / 8
-    const pauseEndMs = isLarge ? blockSender.pauses.endMs(this.#surroundings(reachable), this.#nowMs) : 0
+    const pauseEndMs = isLarge
+      ? blockSender.pauses.endMs(this.#epoch.load.surroundings(reachable, this.#epoch.limits.blockBytes), this.#nowMs)
+      : 0
     const isPausing = isLarge && this.#nowMs < pauseEndMs
     this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
     const open =
@@ -727,17 +716,6 @@ export class ByzantineEngine implements MemberEngine {
     this.#epoch.limits.fitBlock(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
-  }
-
-  #surroundings(reachable: readonly ByzantinePeer[]): Surroundings {
-    const { height } = this.#ledger
-    const lowestHeight = Math.min(height, ...reachable.map(peer => peer.height))
-    const { isLinkLimited } = this.#epoch.transmitter
-    const isCrowded = isLinkLimited && this.#content.pushers.size >= 2 * this.#epoch.setup.roster.faultsMax
-    const lagBlocks = isLinkLimited
-      ? this.#ledger.bytesFrom(lowestHeight, LAG_HEIGHTS_MAX) / this.#epoch.limits.blockBytes
-      : 0
-    return { height, lowestHeight, lagBlocks, isLinkLimited, isCrowded }
   }
 
   /**

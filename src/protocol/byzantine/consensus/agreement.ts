@@ -60,7 +60,7 @@ export interface AgreementHost extends FaultSink {
   windowBytes(): number
   /** How much of its block a sender multicasts. */
   pushedBytes(claim: Claim): number
-  traffic(): BulkTraffic
+  traffic(nowMs: number): BulkTraffic
   /** A quorum has decided a batch that does not follow this member's last one. */
   onFork(): void
 }
@@ -333,7 +333,7 @@ export class Agreement {
     const isDue =
       height === 1 ||
       isRequired ||
-      (claims.length > 0 && this.#spacing.admit(claims, this.#host.traffic(), this.#nowMs))
+      (claims.length > 0 && this.#spacing.admit(claims, this.#host.traffic(this.#nowMs), this.#nowMs))
     if (!isDue) return null
     return { height, previous: position.digest || digestOf(session), author: rank, claims }
   }
