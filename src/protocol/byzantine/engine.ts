@@ -1,6 +1,5 @@
 import type { Delivery } from '../../base/delivery.js'
 import { TuttiError } from '../../base/errors.js'
-import { clause } from '../../base/prose.js'
 import type { Endpoint, Health, Member, Sending, SendLimit } from '../../base/types.js'
 import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
 import { randomId } from '../../wire/bytes.js'
@@ -37,7 +36,8 @@ import { BLOCK_BYTES_MIN } from './consensus/block-sizer.js'
 import { FaultDetector } from './consensus/fault-detector.js'
 import { ByzantineDeparture } from './departure.js'
 import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
-import { type Absence, Handover, removal } from './epochs/handover.js'
+import { RosterDissent } from './epochs/dissent.js'
+import { type Absence, Handover, removal, SUCCESSION_MS } from './epochs/handover.js'
 import { LEVEL, OPENING_LEVEL } from './epochs/upgrade.js'
 import { HealthMonitor, type OwnState } from './health-monitor.js'
 import {
@@ -79,8 +79,6 @@ const STATUS_MS_MIN = 10
 const OVERDUE_MS = 500
 /** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
 const BACKLOG_BYTES_MAX = 67_108_864
-/** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
-const SUCCESSION_MS = 1_500
 const FORKED =
   'this member and others were restored separately from one backup, so their histories differ. ' +
   'Choose one history, back it up, and restore that backup at all members'
@@ -91,6 +89,7 @@ interface EpochState {
   readonly rank: number
   readonly peers: Peers
   readonly handover: Handover
+  readonly dissent: RosterDissent
   readonly agreement: Agreement
   readonly admission: VotingAdmission
   readonly transmitter: Transmitter
@@ -358,7 +357,8 @@ export class ByzantineEngine implements MemberEngine {
     const hasRestarted = before ? !before.admission.isCaughtUp : hasRecord
     const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expectedIn(roster) }
     const admission = new VotingAdmission(setup, candidate, this.#nowMs)
-    const parts = { peers, handover, agreement, admission, transmitter, provider }
+    const dissent = new RosterDissent(setup, peers, config.hasLog, this.#startedMs)
+    const parts = { peers, handover, dissent, agreement, admission, transmitter, provider }
     return { setup, rank, faults, limits, load, ...parts }
   }
 
@@ -580,45 +580,9 @@ export class ByzantineEngine implements MemberEngine {
     else if (status.isStandingBy && !this.#epoch.admission.isStandingBy) this.#writer.frame(from, this.#statusFrame())
   }
 
-  /** The members that keep this one from joining, because they have another roster. */
-  get #strangers(): string[] | undefined {
-    const nowMs = this.#nowMs
-    if (this.view !== null || this.#epoch.setup.roster.epoch.number > 0) return undefined
-    // Some members may have begun this member's epoch while the others have not yet.
-    if (this.#epoch.peers.inReach(nowMs).some(({ status }) => status!.epoch)) return undefined
-    const isOverdue = nowMs - this.#startedMs >= 2 * SUCCESSION_MS
-    return (
-      this.#epoch.peers.dissenters('roster', nowMs) ??
-      (isOverdue ? this.#epoch.peers.dissenters('epoch', nowMs) : undefined)
-    )
-  }
-
   #checkDissent(): void {
-    const strangers = this.#epoch.setup.isFirstStart ? undefined : this.#strangers
-    const refounders = this.#epoch.peers.dissenters('lineage', this.#nowMs)
-    if (strangers !== undefined) {
-      const shared =
-        'byzantine.members, byzantine.checkpointBytes, limits.messageBytesMax, and the use of `state` and `log`'
-      this.#close(
-        new TuttiError(
-          'ERR_TUTTI_MEMBERS',
-          `${clause(strangers, 'has', 'have')} different options. These must be equal at all members: ${shared}. ` +
-            'A new member that starts before reconfigure is called needs byzantine.firstStart',
-        ),
-      )
-    } else if (refounders !== undefined) {
-      const remedy = this.isLogged
-        ? "Keep this member's log, which may be the last copy of the old history. " +
-          'If those members were started with the wrong directories, restart them with the right ones. ' +
-          "To follow their history instead, move this member's log aside"
-        : 'To follow their history, join again'
-      this.#close(
-        new TuttiError(
-          'ERR_TUTTI_LINEAGE',
-          `${clause(refounders, 'has', 'have')} begun another history of the group. ${remedy}`,
-        ),
-      )
-    }
+    const error = this.#epoch.dissent.error(this.view !== null, this.#nowMs)
+    if (error !== undefined) this.#close(error)
   }
 
   #reject(rank: number): void {
@@ -902,15 +866,8 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #blocker(nowMs: number): Blocker | null {
-    const between = this.#epoch.handover.blocker
-    if (between !== null) return between
-    const strangers = this.#strangers
-    if (strangers !== undefined) {
-      const remedy =
-        `${clause(strangers, 'has', 'have')} another list of members, or other options. ` +
-        'To add this member, call reconfigure there. Otherwise, compare byzantine.members'
-      return { reason: 'refused', members: strangers, remedy }
-    }
+    const outside = this.#epoch.handover.blocker ?? this.#epoch.dissent.blocker(this.view !== null, this.#nowMs)
+    if (outside !== null) return outside
     const sinceMs = Math.max(this.#blockSender.open?.sinceMs ?? nowMs, this.#epoch.transmitter.pushedAtMs)
     if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
     const { isVoter, primary } = this.#epoch.agreement

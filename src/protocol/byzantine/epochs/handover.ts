@@ -21,6 +21,8 @@ import { Approvals } from './approvals.js'
 import { EpochDiscovery } from './epoch-discovery.js'
 import { approvalText, concerns, listDigest, successorOf } from './succession.js'
 
+/** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
+export const SUCCESSION_MS = 1_500
 /** How long a member tries to get the last batches of its epoch. Skipping them costs the application messages. */
 const PATIENCE_MS = 1_000
 /** How often a process of an earlier epoch is sent the successions that it has missed. */
