@@ -29,15 +29,13 @@ import { SendMeter } from '../engine/send-meter.js'
 import { type Lane, PROTOCOL } from '../multicast/lane.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
 import { blockerOf } from './blockers.js'
-import { VotingAdmission } from './consensus/admission.js'
-import { Agreement, type ByzantineSetup } from './consensus/agreement.js'
+import type { ByzantineSetup } from './consensus/agreement.js'
 import { BlockSender } from './consensus/block-sender.js'
 import { BLOCK_BYTES_MIN } from './consensus/block-sizer.js'
-import { FaultDetector } from './consensus/fault-detector.js'
 import { ByzantineDeparture } from './departure.js'
 import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
-import { RosterDissent } from './epochs/dissent.js'
-import { type Absence, Handover, removal, SUCCESSION_MS } from './epochs/handover.js'
+import { ByzantineEpoch, type EpochHost } from './epochs/epoch.js'
+import { type Absence, removal, SUCCESSION_MS } from './epochs/handover.js'
 import { LEVEL, OPENING_LEVEL } from './epochs/upgrade.js'
 import { HealthMonitor, type OwnState } from './health-monitor.js'
 import {
@@ -50,7 +48,7 @@ import {
   STATUS,
   type Succession,
 } from './messages.js'
-import { type ByzantinePeer, nextAfter, Peers, signStatus } from './peers.js'
+import { type ByzantinePeer, nextAfter, signStatus } from './peers.js'
 import { BatchPublisher } from './publisher.js'
 import { epochOf, isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
@@ -64,13 +62,9 @@ import {
   type ParsedEntry,
 } from './storage/ledger.js'
 import { ByzantineSurveys } from './surveys.js'
-import { BlockLimits } from './transport/block-limits.js'
-import { ContentProvider } from './transport/content-provider.js'
 import { ContentStore } from './transport/content-store.js'
 import { byzantineTagOf } from './transport/group-tag.js'
-import { isFarBehind, LinkLoad } from './transport/link-load.js'
 import { FrameReader, numberOf, PacketWriter, streamOf } from './transport/packets.js'
-import { Transmitter } from './transport/transmitter.js'
 
 const STATUS_MS = 250
 /** News is announced sooner, but at most this often. */
@@ -82,22 +76,6 @@ const BACKLOG_BYTES_MAX = 67_108_864
 const FORKED =
   'this member and others were restored separately from one backup, so their histories differ. ' +
   'Choose one history, back it up, and restore that backup at all members'
-
-/** What depends on the list of members. Each epoch replaces it as a whole. */
-interface EpochState {
-  readonly setup: ByzantineSetup
-  readonly rank: number
-  readonly peers: Peers
-  readonly handover: Handover
-  readonly dissent: RosterDissent
-  readonly agreement: Agreement
-  readonly admission: VotingAdmission
-  readonly transmitter: Transmitter
-  readonly provider: ContentProvider
-  readonly faults: FaultDetector
-  readonly limits: BlockLimits
-  readonly load: LinkLoad
-}
 
 /**
  * A member of a Byzantine group, as a function of its inputs, like the crash-tolerant `Engine`. This file has the
@@ -138,7 +116,7 @@ export class ByzantineEngine implements MemberEngine {
   /** The position that this member has read from its log. */
   readonly #recovered: CheckpointPosition
   readonly #startedMs: number
-  #epoch: EpochState
+  #epoch: ByzantineEpoch
   #nowMs: number
   #statusSentMs = Number.NEGATIVE_INFINITY
   #statusDueMs: number
@@ -152,7 +130,7 @@ export class ByzantineEngine implements MemberEngine {
 
   constructor(config: EngineConfig, setup: ByzantineSetup, nowMs: number) {
     const { group, name, endpoint } = config
-    const { roster, listed, journal } = setup
+    const { roster, journal } = setup
     this.messageBytesMax = config.messageBytesMax
     this.isLogged = config.hasLog
     this.#config = config
@@ -168,9 +146,19 @@ export class ByzantineEngine implements MemberEngine {
     this.#publisher = new BatchPublisher(this.#ledger, config, this.outbox, this.counters, member =>
       this.#endpointOf(member),
     )
-    // B27: once the group has left the list in the options, its keys may leak.
-    const isPast = this.#recovered.successions.some(({ roster }) => roster === listed.digest)
-    this.#epoch = this.#assemble(setup, isPast ? undefined : listed)
+    const host: EpochHost = {
+      session: this.#session,
+      startedMs: nowMs,
+      ledger: this.#ledger,
+      content: this.#content,
+      writer: this.#writer,
+      sizer: this.#blockSender.sizer,
+      counters: this.counters,
+      reject: rank => this.#reject(rank),
+      accuse: accusation => this.#convict(accusation, accusation.member),
+      onFork: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
+    }
+    this.#epoch = new ByzantineEpoch(setup, config, host, nowMs)
     this.#identify()
     this.#health = new HealthMonitor(roster, this.#epoch.peers, nowMs)
     this.surveys = new ByzantineSurveys(this, config)
@@ -291,13 +279,13 @@ export class ByzantineEngine implements MemberEngine {
     if (this.#isClosed) return
     this.#nowMs = nowMs
     let reachable: readonly ByzantinePeer[]
-    let setup: ByzantineSetup
+    let epoch: ByzantineEpoch
     do {
-      setup = this.#epoch.setup
-      reachable = this.#epoch.peers.inReach(nowMs)
+      epoch = this.#epoch
+      reachable = epoch.peers.inReach(nowMs)
       this.#order(reachable)
       if (this.#isClosed) return
-    } while (this.#epoch.setup !== setup)
+    } while (this.#epoch !== epoch)
     this.#join(reachable)
     this.#repair(reachable)
     if (nowMs >= this.#statusDueMs) {
@@ -306,7 +294,7 @@ export class ByzantineEngine implements MemberEngine {
     }
     if (this.view !== null) this.#report(reachable)
     this.#depart(reachable)
-    this.#meter.endTurn(this.#sendLimit(reachable), this.#epoch.setup.roster.size, nowMs)
+    this.#meter.endTurn(this.#sendLimit(reachable), this.#epoch.roster.size, nowMs)
   }
 
   sending(nowMs: number): Sending {
@@ -317,56 +305,10 @@ export class ByzantineEngine implements MemberEngine {
     return this.#health.read(this.#ownState, nowMs)
   }
 
-  /** Builds the parts that depend on the members. @param listed  see `EpochDiscovery` */
-  #assemble(setup: ByzantineSetup, listed?: Roster, before?: EpochState): EpochState {
-    const { roster, signatures } = setup
-    const config = this.#config
-    const rank = roster.names.indexOf(config.name)
-    setup.upgrade.enter(roster, rank)
-    const peers = new Peers(roster, rank, signatures)
-    if (before) peers.succeed(before.peers)
-    const handover = new Handover(roster, rank, this.#ledger, peers, listed)
-    const transmitter = new Transmitter(config, roster, peers, this.#writer, peer => isFarBehind(peer, this.#ledger))
-    const provider = new ContentProvider(this.#ledger, this.#content, setup.snapshots, transmitter, this.counters)
-    const limits = new BlockLimits(config, roster, peers, transmitter, this.#blockSender.sizer)
-    const load = new LinkLoad(roster, peers, transmitter, this.#content, this.#ledger)
-    const faults = new FaultDetector(roster, peers, this.#startedMs)
-    const agreement = new Agreement(
-      setup,
-      {
-        rank,
-        session: this.#session,
-        peers,
-        content: this.#content,
-        ledger: this.#ledger,
-        approvals: handover.approvals,
-        send: (to, frame) => this.#send(to, frame, roster),
-        reject: signer => this.#reject(signer),
-        accuse: accusation => this.#convict(accusation, accusation.member),
-        isCaughtUp: () => this.#epoch.admission.isCaughtUp,
-        skips: (primary, nowMs) => faults.skips(primary, nowMs),
-        onFork: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
-        windowBytes: () => limits.windowBytes,
-        pushedBytes: claim => limits.pushedBytes(claim),
-        traffic: nowMs => load.traffic(nowMs),
-      },
-      this.#nowMs,
-    )
-    if (before?.agreement.isVoter) agreement.keepVote()
-    const hasRecord = before ? !before.admission.isStandingBy : agreement.isVoter
-    const hasRestarted = before ? !before.admission.isCaughtUp : hasRecord
-    const candidate = { rank, session: this.#session, hasRecord, hasRestarted, expect: this.#expectedIn(roster) }
-    const admission = new VotingAdmission(setup, candidate, this.#nowMs)
-    const dissent = new RosterDissent(setup, peers, config.hasLog, this.#startedMs)
-    const parts = { peers, handover, dissent, agreement, admission, transmitter, provider }
-    return { setup, rank, faults, limits, load, ...parts }
-  }
-
   /** Moves on to a later epoch, which has this member. */
   #enter(roster: Roster): void {
-    const { signatures } = roster
     this.#content.retain([])
-    this.#epoch = this.#assemble({ ...this.#epoch.setup, roster, signatures }, undefined, this.#epoch)
+    this.#epoch = this.#epoch.next(roster, this.#config, this.#nowMs)
     this.#epoch.transmitter.refit()
     this.#blockSender.reopen(this.#epoch.rank)
     this.#pauseEndMs = Number.POSITIVE_INFINITY
@@ -375,7 +317,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #isIn(roster: Roster): boolean {
-    return roster.keeps(this.#epoch.setup.roster, this.self.name)
+    return roster.keeps(this.#epoch.roster, this.self.name)
   }
 
   /**
@@ -393,23 +335,21 @@ export class ByzantineEngine implements MemberEngine {
     return this.#epoch.peers.all.find(peer => peer.name === name)?.endpoints[0]
   }
 
-  #expectedIn({ size }: Roster): number {
-    return Math.min(this.#config.expect ?? 1, size)
-  }
-
   /** Extends the ledger as far as it can within one epoch. */
   #order(reachable: readonly ByzantinePeer[]): void {
-    const setup = this.#epoch.setup
+    const epoch = this.#epoch
+    const { journal } = epoch.setup
     this.#reportArrivals(reachable)
-    if (setup.journal?.damage !== undefined) {
-      if (!this.#follow() && this.#epoch.admission.isDispensable(reachable)) setup.journal.replace()
+    if (journal?.damage !== undefined) {
+      if (!this.#follow() && epoch.admission.isDispensable(reachable)) journal.replace()
       return
     }
-    if (this.#epoch.admission.takeOver(reachable, this.#nowMs)) this.#announce()
+    if (epoch.admission.takeOver(reachable, this.#nowMs)) this.#announce()
     if (!this.#follow()) this.#skip(reachable)
     do {
-      if (this.#epoch.setup !== setup || this.#isClosed) return
+      if (this.#epoch !== epoch || this.#isClosed) return
       this.#advance(reachable)
+      // `#advance` may have entered the next epoch.
       this.#epoch.transmitter.transmit(this.#nowMs)
     } while (this.#submitPushed())
   }
@@ -434,7 +374,7 @@ export class ByzantineEngine implements MemberEngine {
       const lists = position.successions.slice(wanted.epoch).map(({ members }) => members)
       this.changes.onEpoch(roster.epoch.number, [...lists, roster.members])
     }
-    if (roster.epoch.number === this.#epoch.setup.roster.epoch.number) return
+    if (roster.epoch.number === this.#epoch.roster.epoch.number) return
     if (this.#isIn(roster)) return this.#enter(roster)
     this.#epoch.handover.retire()
     this.#announce()
@@ -448,13 +388,9 @@ export class ByzantineEngine implements MemberEngine {
 
   get #ownState(): OwnState {
     const { primary } = this.#epoch.agreement
-    const isVoter = this.#isVoting
+    const isVoter = this.#epoch.isVoting
     const convicted = this.#epoch.faults.convicted
     return { height: this.#ledger.height, isVoter, isStalled: this.#isBusy, primary, convicted }
-  }
-
-  get #isVoting(): boolean {
-    return this.#epoch.agreement.isVoter && this.#epoch.agreement.isOpen
   }
 
   #read(bytes: Uint8Array, from: Endpoint): void {
@@ -488,7 +424,7 @@ export class ByzantineEngine implements MemberEngine {
     for (const peer of reachable) {
       for (const arrivals of peer.arrivals) {
         const report = arrivals.takeReport()
-        if (report !== null) this.#send(peer, { report })
+        if (report !== null) this.#epoch.send(peer, { report })
       }
     }
   }
@@ -503,7 +439,7 @@ export class ByzantineEngine implements MemberEngine {
     else if (frame.fetch) this.#epoch.provider.onFetch(frame.fetch, peer, from, this.#nowMs)
     else if (frame.sync) this.#epoch.provider.onSync(frame.sync.height, peer, from, this.#nowMs)
     // Ranks differ between epochs. A decision is sent only to a member of its epoch.
-    else if (!frame.decision && frame.epoch !== this.#epoch.setup.roster.epoch.number) this.counters.duplicates++
+    else if (!frame.decision && frame.epoch !== this.#epoch.roster.epoch.number) this.counters.duplicates++
     else if (frame.claim) this.#epoch.agreement.claim(frame.claim, peer.rank)
     else if (frame.accusation) this.#convict(frame.accusation, peer.rank)
     else if (frame.decision && this.#ledger.height === 1 && frame.decision.batch.height > 1) {
@@ -546,7 +482,7 @@ export class ByzantineEngine implements MemberEngine {
     if (peer.mismatch !== undefined) this.#checkDissent()
     else if (!isOtherEpoch) upgrade.hear(peer.rank, status)
     if (this.#ledger.height === 1 && this.#epoch.admission.wantsHistory(peer))
-      this.#send(peer, { sync: { height: peer.status!.height - 1 } })
+      this.#epoch.send(peer, { sync: { height: peer.status!.height - 1 } })
     this.#writer.fit(this.#epoch.peers.packetBytes)
     if (!heard.isNew) return
     this.#epoch.limits.fitWindow()
@@ -573,7 +509,7 @@ export class ByzantineEngine implements MemberEngine {
 
   #hearOwnKey(status: ByzantineStatus, from: Endpoint): void {
     const isRival = status.session !== this.#session && !isSame(from, this.self.endpoint)
-    if (!isRival || status.roster !== this.#epoch.setup.roster.digest) return
+    if (!isRival || status.roster !== this.#epoch.roster.digest) return
     const error = this.#epoch.admission.hearRival(status, { address: from.address, port: from.port }, this.#nowMs)
     if (error !== undefined) this.#close(error)
     // With `peers`, this member's multicasts may not reach the new process.
@@ -598,7 +534,7 @@ export class ByzantineEngine implements MemberEngine {
     faults.convict(accusation)
     const member = this.#publisher.membersAfter(this.#ledger.position)[accusation.member]
     this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
-    this.#send(null, { accusation })
+    this.#epoch.send(null, { accusation })
   }
 
   /** The application or the disk is behind, so this member takes no further batch. */
@@ -607,7 +543,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   get #isBacklogFull(): boolean {
-    const bytesMax = 2 * this.#epoch.setup.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
+    const bytesMax = 2 * this.#epoch.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
     return this.view === null && this.#ledger.weight > bytesMax
   }
 
@@ -670,9 +606,9 @@ export class ByzantineEngine implements MemberEngine {
       height === 1 || isPausing ? null : blockSender.claim(position, this.#epoch.agreement.signing, this.#nowMs)
     if (open === null) return
     const { claim, bytes } = open
-    this.#send(null, { claim })
+    this.#epoch.send(null, { claim })
     // A member that misses the claim drops the whole block.
-    if (bytes.length > BLOCK_BYTES_MIN) this.#send(null, { claim })
+    if (bytes.length > BLOCK_BYTES_MIN) this.#epoch.send(null, { claim })
     this.#epoch.transmitter.push(claim.digest, bytes, this.#epoch.limits.pushedBytes(claim), this.#nowMs)
     // A block that leaves at once can be part of the next proposal.
     this.#epoch.transmitter.transmit(this.#nowMs)
@@ -704,8 +640,7 @@ export class ByzantineEngine implements MemberEngine {
   /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
   #join(reachable: readonly ByzantinePeer[]): void {
     if (this.view !== null || !this.#epoch.agreement.isOpen || this.#ledger.lacksState) return
-    const hasCaughtUp =
-      this.#blockSender.decided > 0 && 1 + reachable.length >= this.#expectedIn(this.#epoch.setup.roster)
+    const hasCaughtUp = this.#blockSender.decided > 0 && 1 + reachable.length >= this.#epoch.expect
     if (!hasCaughtUp && !this.#owesCheckpoint(reachable)) return
     const { journal, roster, listed } = this.#epoch.setup
     const ledger = this.#ledger
@@ -734,7 +669,7 @@ export class ByzantineEngine implements MemberEngine {
    * newcomer vote without it, and a quorum may need the newcomers, so beside them this member joins without a quorum.
    */
   #owesCheckpoint(reachable: readonly ByzantinePeer[]): boolean {
-    const { epoch, faultsMax } = this.#epoch.setup.roster
+    const { epoch, faultsMax } = this.#epoch.roster
     const { checkpoints, height } = this.#ledger
     if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || this.#epoch.admission.isStandingBy) return false
     if (reachable.every(({ status }) => status!.level >= OPENING_LEVEL)) return false
@@ -750,7 +685,7 @@ export class ByzantineEngine implements MemberEngine {
     if (opensEpoch) this.#publisher.succeed(position)
     if (position.weight > 0) return
     // B37: without `state`, only the messages can rebuild the application, and a change of members must keep them.
-    const trimsLog = !opensEpoch || this.#epoch.setup.roster.settings.hasState || isJustRestored(position)
+    const trimsLog = !opensEpoch || this.#epoch.roster.settings.hasState || isJustRestored(position)
     this.#publisher.checkpoint(
       {
         head: checkpointHead(position),
@@ -771,12 +706,12 @@ export class ByzantineEngine implements MemberEngine {
   #repair(reachable: readonly ByzantinePeer[]): void {
     const { open, timer } = this.#blockSender
     if (timer.pollResend(open !== null && !open.isVoid && this.#epoch.agreement.isOpen, this.#nowMs))
-      this.#send(null, { claim: open!.claim })
+      this.#epoch.send(null, { claim: open!.claim })
     this.#epoch.provider.expire(this.#nowMs)
     this.#epoch.agreement.repair(reachable, this.#nowMs)
     this.#content.poll(this.#nowMs, this.#epoch.limits.windowBytes, {
       after: rank => nextAfter(reachable, rank)?.rank ?? rank,
-      request: (rank, fetch) => this.#send(this.#epoch.peers.ofRank(rank), { fetch }),
+      request: (rank, fetch) => this.#epoch.send(this.#epoch.peers.ofRank(rank), { fetch }),
     })
   }
 
@@ -799,7 +734,7 @@ export class ByzantineEngine implements MemberEngine {
       checkpoints: journal?.isEndingEpoch ? [] : checkpoints,
       opening: journal?.isEndingEpoch || !this.#epoch.agreement.isOpen ? undefined : opening,
       convicted: this.#epoch.faults.convicted,
-      isVoter: this.#isVoting,
+      isVoter: this.#epoch.isVoting,
       isStalled: this.#isBusy,
       packetBytes: this.#config.packetBytes,
       reportsArrivals: true,
@@ -817,10 +752,10 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #sendStatus(reachable: readonly ByzantinePeer[]): void {
-    this.#send(null, this.#statusFrame())
+    this.#epoch.send(null, this.#statusFrame())
     this.#statusSentMs = this.#nowMs
     this.#statusDueMs = this.#nowMs + (this.#epoch.setup.journal?.isEndingEpoch ? STATUS_MS_MIN : STATUS_MS)
-    for (const accusation of this.#epoch.faults.newsFor(reachable)) this.#send(null, { accusation })
+    for (const accusation of this.#epoch.faults.newsFor(reachable)) this.#epoch.send(null, { accusation })
     this.#compareCheckpoints(reachable)
     this.#sendApprovals(reachable)
   }
@@ -833,7 +768,7 @@ export class ByzantineEngine implements MemberEngine {
       this.changes.fail(error)
     }
     for (const succession of this.#epoch.handover.news(this.#nowMs))
-      for (const peer of reachable) if (peer.status!.level > 0) this.#send(peer, { succession })
+      for (const peer of reachable) if (peer.status!.level > 0) this.#epoch.send(peer, { succession })
   }
 
   #compareCheckpoints(reachable: readonly ByzantinePeer[]): void {
@@ -841,7 +776,7 @@ export class ByzantineEngine implements MemberEngine {
       const others = reachable.filter(({ status }) =>
         status!.checkpoints.some(each => each.height === height && each.digest !== digest),
       )
-      if (this.#hasDiverged || others.length <= this.#epoch.setup.roster.faultsMax) continue
+      if (this.#hasDiverged || others.length <= this.#epoch.roster.faultsMax) continue
       this.#hasDiverged = true
       this.outbox.events.push({ type: 'diverged', index: position.index, members: others.map(({ name }) => name) })
     }
@@ -849,7 +784,7 @@ export class ByzantineEngine implements MemberEngine {
 
   #report(reachable: readonly ByzantinePeer[]): void {
     const { events } = this.outbox
-    const hasQuorum = 1 + reachable.length >= this.#epoch.setup.roster.quorum
+    const hasQuorum = 1 + reachable.length >= this.#epoch.roster.quorum
     if (hasQuorum !== this.#hasQuorum) events.push({ type: 'quorum', hasQuorum })
     this.#hasQuorum = hasQuorum
     const blocker = this.#blocker(this.#nowMs)
@@ -862,7 +797,7 @@ export class ByzantineEngine implements MemberEngine {
   #sendLimit(reachable: readonly ByzantinePeer[]): SendLimit | null {
     if (this.#epoch.transmitter.limit !== null || !this.#isRefusing) return this.#epoch.transmitter.limit
     const stalled = reachable.filter(({ status }) => status!.isStalled).length
-    return this.#isBusy || stalled > this.#epoch.setup.roster.faultsMax ? 'reader' : 'network'
+    return this.#isBusy || stalled > this.#epoch.roster.faultsMax ? 'reader' : 'network'
   }
 
   #blocker(nowMs: number): Blocker | null {
@@ -875,10 +810,10 @@ export class ByzantineEngine implements MemberEngine {
     const unadmitted = isVoter ? null : this.#epoch.admission.blocker(this.#ledger.position, reachable, nowMs)
     if (unadmitted !== null) return unadmitted
     return blockerOf({
-      roster: this.#epoch.setup.roster,
+      roster: this.#epoch.roster,
       reachable,
       self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
-      expect: this.view !== null ? 0 : this.#expectedIn(this.#epoch.setup.roster),
+      expect: this.view !== null ? 0 : this.#epoch.expect,
       primary,
     })
   }
@@ -899,12 +834,5 @@ export class ByzantineEngine implements MemberEngine {
     this.#isClosed = true
     this.#sendStatus([])
     this.outbox.events.push({ type: 'closed', error })
-  }
-
-  /** @param to  null for all members */
-  #send(to: ByzantinePeer | null | undefined, frame: ByzantineFrame, roster = this.#epoch.setup.roster): void {
-    const endpoint = to === null ? null : to?.endpoints[0]
-    const epoch = roster.epoch.number
-    if (endpoint !== undefined) this.#writer.frame(endpoint, epoch === 0 ? frame : { ...frame, epoch })
   }
 }

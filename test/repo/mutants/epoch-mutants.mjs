@@ -111,7 +111,7 @@ export const epochMutants = [
   },
   {
     name: 'epochs: B27 a member trusts an outdated list in its options',
-    file: 'src/protocol/byzantine/engine.ts',
+    file: 'src/protocol/byzantine/epochs/epoch.ts',
     find: 'isPast ? undefined : listed',
     replace: 'listed',
     tests: SCENARIOS,
