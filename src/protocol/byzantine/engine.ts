@@ -52,15 +52,8 @@ import { type ByzantinePeer, nextAfter, signStatus } from './peers.js'
 import { BatchPublisher } from './publisher.js'
 import { epochOf, isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
-import { ProofCollector } from './storage/checkpoint-proof.js'
-import {
-  checkpointHead,
-  checkpointOf,
-  isJustRestored,
-  Ledger,
-  type LedgerCheckpoint,
-  type ParsedEntry,
-} from './storage/ledger.js'
+import { CheckpointKeeper } from './storage/checkpoint-keeper.js'
+import { Ledger, type ParsedEntry } from './storage/ledger.js'
 import { ByzantineSurveys } from './surveys.js'
 import { ContentStore } from './transport/content-store.js'
 import { byzantineTagOf } from './transport/group-tag.js'
@@ -108,11 +101,11 @@ export class ByzantineEngine implements MemberEngine {
   readonly #content = new ContentStore(this.counters)
   readonly #ledger: Ledger
   readonly #blockSender: BlockSender
+  readonly #checkpoints: CheckpointKeeper
   readonly #publisher: BatchPublisher
   readonly #meter: SendMeter
   readonly #health: HealthMonitor
   readonly #blocks = new BlockageReporter()
-  readonly #proofs = new ProofCollector()
   /** The position that this member has read from its log. */
   readonly #recovered: CheckpointPosition
   readonly #startedMs: number
@@ -124,7 +117,6 @@ export class ByzantineEngine implements MemberEngine {
   #isRefusing = false
   /** Until when the next block waits for other members. Infinite if it does not wait. */
   #pauseEndMs = Number.POSITIVE_INFINITY
-  #hasDiverged = false
   #departure: ByzantineDeparture | undefined
   #isClosed = false
 
@@ -143,7 +135,8 @@ export class ByzantineEngine implements MemberEngine {
     this.#ledger = journal?.ledger ?? new Ledger(roster)
     this.#recovered = this.#ledger.position
     this.self = { name, endpoint, incarnation: '' }
-    this.#publisher = new BatchPublisher(this.#ledger, config, this.outbox, this.counters, member =>
+    this.#checkpoints = new CheckpointKeeper(setup, this.#ledger, this.outbox, () => this.#announce())
+    this.#publisher = new BatchPublisher(this.#ledger, this.#checkpoints, config, this.outbox, this.counters, member =>
       this.#endpointOf(member),
     )
     const host: EpochHost = {
@@ -478,7 +471,7 @@ export class ByzantineEngine implements MemberEngine {
     }
     if (heard === 'key') return countDrop(this.counters, 'signature')
     if (peer === undefined) return this.#hearOwnKey(status, from)
-    this.#collectProofs(signed, status)
+    this.#checkpoints.collectProofs(signed, status, roster)
     if (peer.mismatch !== undefined) this.#checkDissent()
     else if (!isOtherEpoch) upgrade.hear(peer.rank, status)
     if (this.#ledger.height === 1 && this.#epoch.admission.wantsHistory(peer))
@@ -490,13 +483,6 @@ export class ByzantineEngine implements MemberEngine {
     const endpoints = this.#epoch.peers.all.flatMap(peer => peer.endpoints)
     this.outbox.events.push({ type: 'reach', endpoints, packetBytes: this.#writer.fullBytes })
     this.#announce()
-  }
-
-  /** @param signed  a status with a valid signature */
-  #collectProofs(signed: SignedStatus, status: ByzantineStatus): void {
-    const { journal, roster } = this.#epoch.setup
-    if (journal === undefined) return
-    for (const proof of this.#proofs.hear(signed, status, roster, this.#ledger.checkpoints)) journal.prove(proof)
   }
 
   /** Sends a process of an earlier epoch the successions that lead to this one. */
@@ -577,7 +563,7 @@ export class ByzantineEngine implements MemberEngine {
         this.#epoch.load.surroundings(reachable, this.#epoch.limits.blockBytes),
         this.#nowMs,
       )
-      if (this.view !== null) this.#deliver(entry, 'live')
+      if (this.view !== null) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
     }
   }
 
@@ -585,7 +571,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#noteEpoch()
     if (this.#epoch.handover.isRetired) return
     this.#identify()
-    if (this.view !== null) this.#deliver(entry, 'live')
+    if (this.view !== null) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
   }
 
   #pollVote(reachable: readonly ByzantinePeer[]): boolean {
@@ -654,8 +640,9 @@ export class ByzantineEngine implements MemberEngine {
     this.#publisher.begin(lineage, checkpoint?.position ?? ledger.origin, checkpoint?.state)
     for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
       const entry = ledger.at(height)!
-      this.#deliver(
+      this.#publisher.publish(
         { ...entry, runs: ledger.runsOf(entry.blocks) },
+        this.#blockSender.decided | 0,
         height > this.#recovered.height ? 'backlog' : 'log',
       )
     }
@@ -676,31 +663,6 @@ export class ByzantineEngine implements MemberEngine {
     const passed = reachable.filter(peer => peer.height > epoch.base)
     const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
     return this.#nowMs - this.#startedMs >= SUCCESSION_MS && passed.length >= faultsMax && !isBehind
-  }
-
-  #deliver(entry: ParsedEntry, source: 'live' | 'backlog' | 'log'): void {
-    const { position } = entry
-    this.#publisher.deliver(entry, this.#blockSender.decided | 0, source)
-    const opensEpoch = entry.decision.batch.succession !== undefined
-    if (opensEpoch) this.#publisher.succeed(position)
-    if (position.weight > 0) return
-    // B37: without `state`, only the messages can rebuild the application, and a change of members must keep them.
-    const trimsLog = !opensEpoch || this.#epoch.roster.settings.hasState || isJustRestored(position)
-    this.#publisher.checkpoint(
-      {
-        head: checkpointHead(position),
-        opensEpoch,
-        trimsLog,
-        save: made => this.#save(position, made && checkpointOf(made.chunks, made.digest), trimsLog),
-      },
-      position.index,
-    )
-  }
-
-  #save(position: CheckpointPosition, checkpoint: LedgerCheckpoint | null, trimsLog: boolean): void {
-    if (!this.#ledger.addCheckpoint(position.height, checkpoint)) return
-    if (checkpoint !== null && trimsLog) this.#epoch.setup.journal?.save(checkpoint)
-    this.#announce()
   }
 
   #repair(reachable: readonly ByzantinePeer[]): void {
@@ -747,7 +709,7 @@ export class ByzantineEngine implements MemberEngine {
       epoch: roster.epoch.number > 0 ? roster.epoch : undefined,
     }
     const signed = signStatus(this.self.name, status, signatures)
-    this.#collectProofs(signed, status)
+    this.#checkpoints.collectProofs(signed, status, roster)
     return { status: signed }
   }
 
@@ -756,7 +718,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#statusSentMs = this.#nowMs
     this.#statusDueMs = this.#nowMs + (this.#epoch.setup.journal?.isEndingEpoch ? STATUS_MS_MIN : STATUS_MS)
     for (const accusation of this.#epoch.faults.newsFor(reachable)) this.#epoch.send(null, { accusation })
-    this.#compareCheckpoints(reachable)
+    this.#checkpoints.compare(reachable, this.#epoch.roster)
     this.#sendApprovals(reachable)
   }
 
@@ -769,17 +731,6 @@ export class ByzantineEngine implements MemberEngine {
     }
     for (const succession of this.#epoch.handover.news(this.#nowMs))
       for (const peer of reachable) if (peer.status!.level > 0) this.#epoch.send(peer, { succession })
-  }
-
-  #compareCheckpoints(reachable: readonly ByzantinePeer[]): void {
-    for (const { height, digest, position } of this.#ledger.checkpoints) {
-      const others = reachable.filter(({ status }) =>
-        status!.checkpoints.some(each => each.height === height && each.digest !== digest),
-      )
-      if (this.#hasDiverged || others.length <= this.#epoch.roster.faultsMax) continue
-      this.#hasDiverged = true
-      this.outbox.events.push({ type: 'diverged', index: position.index, members: others.map(({ name }) => name) })
-    }
   }
 
   #report(reachable: readonly ByzantinePeer[]): void {

@@ -10,6 +10,7 @@ import { viewEvent } from '../view/published.js'
 import { certifiesLevel } from './epochs/upgrade.js'
 import type { CheckpointPosition } from './messages.js'
 import { epochOf } from './roster.js'
+import type { CheckpointKeeper } from './storage/checkpoint-keeper.js'
 import type { Ledger, LedgerCheckpoint, ParsedEntry } from './storage/ledger.js'
 
 const NO_ENDPOINT: Endpoint = Object.freeze({ address: '', port: 0 })
@@ -17,6 +18,9 @@ const NO_ENDPOINT: Endpoint = Object.freeze({ address: '', port: 0 })
 const SETTLED = channelTag('tutti:settled' satisfies ReservedChannel)
 /** Memory that a delivery needs besides its messages. */
 const DELIVERY_BYTES = 512
+
+/** Only live messages count as unread: the application cannot read the others before `join` resolves. */
+type BatchSource = 'live' | 'backlog' | 'log'
 
 /** A block stays in memory as long as any of its deliveries is unread. */
 interface HeldBlock {
@@ -30,6 +34,7 @@ export class BatchPublisher {
   view: AgreedView | null = null
   unreadBytes = 0
   readonly #ledger: Ledger
+  readonly #checkpoints: CheckpointKeeper
   readonly #config: EngineConfig
   readonly #outbox: Outbox
   readonly #counters: Counters
@@ -41,12 +46,14 @@ export class BatchPublisher {
 
   constructor(
     ledger: Ledger,
+    checkpoints: CheckpointKeeper,
     config: EngineConfig,
     outbox: Outbox,
     counters: Counters,
     endpointOf: (member: Pick<Member, 'name' | 'incarnation'>) => Endpoint | undefined,
   ) {
     this.#ledger = ledger
+    this.#checkpoints = checkpoints
     this.#config = config
     this.#outbox = outbox
     this.#counters = counters
@@ -73,15 +80,8 @@ export class BatchPublisher {
   /** Emits the view at a position. @param restore  the checkpoint from which the application continues */
   begin(lineage: string, position: CheckpointPosition, restore: Uint8Array | undefined): void {
     const event = this.#enter(lineage, position, false)
-    this.checkpoint({ restore, epoch: this.#epochAfter(position) }, position.index)
+    this.#pushTask({ restore, epoch: this.#epochAfter(position) }, position.index)
     this.#outbox.deliveries.push(event)
-  }
-
-  /** Emits the view of the epoch that begins at that position. */
-  succeed(position: CheckpointPosition): void {
-    const before = this.#members
-    this.#outbox.deliveries.push(this.#enter(position.lineage, position, true))
-    this.checkpoint({ before, after: this.#epochAfter(position) }, position.index)
   }
 
   /** The member skips to a checkpoint. Its blocks up to the ordinal `decided` are part of it. */
@@ -98,28 +98,27 @@ export class BatchPublisher {
     this.begin(position.lineage, position, state)
   }
 
-  checkpoint(checkpoint: CheckpointTask, index: number): void {
-    const view = this.view!
-    this.#outbox.deliveries.push({
-      type: 'state',
-      view,
-      provider: null,
-      receivers: [],
-      index,
-      isFirst: false,
-      checkpoint,
-    })
+  /**
+   * Emits the messages of a batch. The view of the next epoch and a checkpoint follow them, where those are due.
+   * @param decided  the ordinal of this member's last decided block
+   */
+  publish(entry: ParsedEntry, decided: number, source: BatchSource): void {
+    const { decision, position } = entry
+    const opensEpoch = decision.batch.succession !== undefined
+    this.#deliver(entry, decided, source)
+    if (opensEpoch) this.#succeed(position)
+    if (position.weight > 0) return
+    this.#pushTask(this.#checkpoints.taskAt(position, opensEpoch), position.index)
   }
 
-  /**
-   * @param decided  the ordinal of this member's last decided block
-   * @param source  only live messages count as unread: the application cannot read the others before `join` resolves
-   */
-  deliver(
-    { decision, blocks, runs, position }: ParsedEntry,
-    decided: number,
-    source: 'live' | 'backlog' | 'log',
-  ): void {
+  consume(delivery: Delivery): void {
+    const block = this.#unread.get(delivery)
+    if (block === undefined) return
+    this.unreadBytes -= DELIVERY_BYTES + (--block.unread === 0 ? block.bytes : 0)
+    this.#unread.delete(delivery)
+  }
+
+  #deliver({ decision, blocks, runs, position }: ParsedEntry, decided: number, source: BatchSource): void {
     const total = runs.flat().reduce((sum, run) => sum + (run?.count ?? 0), 0)
     let index = position.index - total + 1
     this.#counters.messagesIn += total
@@ -150,11 +149,24 @@ export class BatchPublisher {
     }
   }
 
-  consume(delivery: Delivery): void {
-    const block = this.#unread.get(delivery)
-    if (block === undefined) return
-    this.unreadBytes -= DELIVERY_BYTES + (--block.unread === 0 ? block.bytes : 0)
-    this.#unread.delete(delivery)
+  /** Emits the view of the epoch that begins at that position. */
+  #succeed(position: CheckpointPosition): void {
+    const before = this.#members
+    this.#outbox.deliveries.push(this.#enter(position.lineage, position, true))
+    this.#pushTask({ before, after: this.#epochAfter(position) }, position.index)
+  }
+
+  #pushTask(checkpoint: CheckpointTask, index: number): void {
+    const view = this.view!
+    this.#outbox.deliveries.push({
+      type: 'state',
+      view,
+      provider: null,
+      receivers: [],
+      index,
+      isFirst: false,
+      checkpoint,
+    })
   }
 
   /** @param isSeamless  this member has delivered all of the last view */

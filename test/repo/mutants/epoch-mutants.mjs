@@ -181,7 +181,7 @@ export const epochMutants = [
   },
   {
     name: 'epochs: B37 a change of members drops the replay',
-    file: 'src/protocol/byzantine/engine.ts',
+    file: 'src/protocol/byzantine/storage/checkpoint-keeper.ts',
     find: 'checkpoint !== null && trimsLog',
     replace: 'checkpoint !== null',
     tests: NEWCOMERS,
