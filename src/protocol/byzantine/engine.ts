@@ -35,9 +35,10 @@ import { BLOCK_BYTES_MIN } from './consensus/block-sizer.js'
 import { ByzantineDeparture } from './departure.js'
 import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
 import { ByzantineEpoch, type EpochHost } from './epochs/epoch.js'
-import { type Absence, removal, SUCCESSION_MS } from './epochs/handover.js'
-import { LEVEL, OPENING_LEVEL } from './epochs/upgrade.js'
+import { type Absence, removal } from './epochs/handover.js'
+import { LEVEL } from './epochs/upgrade.js'
 import { HealthMonitor, type OwnState } from './health-monitor.js'
+import { ByzantineJoiner } from './joiner.js'
 import {
   type Accusation,
   type ByzantineFrame,
@@ -64,8 +65,6 @@ const STATUS_MS = 250
 const STATUS_MS_MIN = 10
 /** A block that waits longer for its decision is reported. */
 const OVERDUE_MS = 500
-/** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
-const BACKLOG_BYTES_MAX = 67_108_864
 const FORKED =
   'this member and others were restored separately from one backup, so their histories differ. ' +
   'Choose one history, back it up, and restore that backup at all members'
@@ -103,12 +102,10 @@ export class ByzantineEngine implements MemberEngine {
   readonly #blockSender: BlockSender
   readonly #checkpoints: CheckpointKeeper
   readonly #publisher: BatchPublisher
+  readonly #joiner: ByzantineJoiner
   readonly #meter: SendMeter
   readonly #health: HealthMonitor
   readonly #blocks = new BlockageReporter()
-  /** The position that this member has read from its log. */
-  readonly #recovered: CheckpointPosition
-  readonly #startedMs: number
   #epoch: ByzantineEpoch
   #nowMs: number
   #statusSentMs = Number.NEGATIVE_INFINITY
@@ -127,18 +124,18 @@ export class ByzantineEngine implements MemberEngine {
     this.isLogged = config.hasLog
     this.#config = config
     this.#session = randomId(config.random)
-    this.#nowMs = this.#startedMs = this.#statusDueMs = nowMs
+    this.#nowMs = this.#statusDueMs = nowMs
     this.#groupTag = byzantineTagOf(group)
     this.#writer = new PacketWriter(this.outbox, config)
     this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
     this.#blockSender = new BlockSender(this.#session, roster.size)
     this.#ledger = journal?.ledger ?? new Ledger(roster)
-    this.#recovered = this.#ledger.position
     this.self = { name, endpoint, incarnation: '' }
     this.#checkpoints = new CheckpointKeeper(setup, this.#ledger, this.outbox, () => this.#announce())
     this.#publisher = new BatchPublisher(this.#ledger, this.#checkpoints, config, this.outbox, this.counters, member =>
       this.#endpointOf(member),
     )
+    this.#joiner = new ByzantineJoiner(this.#ledger, this.#publisher, this.outbox, nowMs)
     const host: EpochHost = {
       session: this.#session,
       startedMs: nowMs,
@@ -279,13 +276,13 @@ export class ByzantineEngine implements MemberEngine {
       this.#order(reachable)
       if (this.#isClosed) return
     } while (this.#epoch !== epoch)
-    this.#join(reachable)
+    this.#joiner.tick(epoch, this.#blockSender.decided, reachable, nowMs)
     this.#repair(reachable)
     if (nowMs >= this.#statusDueMs) {
       this.#sendStatus(reachable)
-      this.outbox.events.push(...this.#health.look(this.#ownState, this.view !== null, nowMs))
+      this.outbox.events.push(...this.#health.look(this.#ownState, this.#joiner.hasJoined, nowMs))
     }
-    if (this.view !== null) this.#report(reachable)
+    if (this.#joiner.hasJoined) this.#report(reachable)
     this.#depart(reachable)
     this.#meter.endTurn(this.#sendLimit(reachable), this.#epoch.roster.size, nowMs)
   }
@@ -318,7 +315,7 @@ export class ByzantineEngine implements MemberEngine {
    */
   #identify(): boolean {
     const own = this.#ledger.membersAfter(this.#ledger.position).find(({ name }) => name === this.self.name)
-    if (this.view !== null) return own?.incarnation === this.self.incarnation
+    if (this.#joiner.hasJoined) return own?.incarnation === this.self.incarnation
     this.self.incarnation = own?.incarnation ?? this.#session
     return true
   }
@@ -349,7 +346,7 @@ export class ByzantineEngine implements MemberEngine {
 
   /** Goes to the later epoch that the others report, if batches do not lead there. Returns whether it did. */
   #follow(): boolean {
-    const roster = this.#epoch.handover.destination(this.#isBusy, this.view !== null, this.#nowMs)
+    const roster = this.#epoch.handover.destination(this.#isBusy, this.#joiner.hasJoined, this.#nowMs)
     if (roster === undefined) return false
     if (this.#isIn(roster)) this.#enter(roster)
     else {
@@ -374,7 +371,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #closeRemoved(): void {
-    if (this.view === null) return this.#close(removal(this.#config.group))
+    if (!this.#joiner.hasJoined) return this.#close(removal(this.#config.group))
     this.outbox.events.push({ type: 'removed' })
     this.#close()
   }
@@ -503,7 +500,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #checkDissent(): void {
-    const error = this.#epoch.dissent.error(this.view !== null, this.#nowMs)
+    const error = this.#epoch.dissent.error(this.#joiner.hasJoined, this.#nowMs)
     if (error !== undefined) this.#close(error)
   }
 
@@ -528,20 +525,15 @@ export class ByzantineEngine implements MemberEngine {
     return this.#publisher.unreadBytes > 4 * this.#config.windowBytesMax || this.#epoch.setup.journal?.isBehind === true
   }
 
-  get #isBacklogFull(): boolean {
-    const bytesMax = 2 * this.#epoch.roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
-    return this.view === null && this.#ledger.weight > bytesMax
-  }
-
   #skip(reachable: readonly ByzantinePeer[]): void {
     if (this.#isBusy || this.#epoch.handover.isRetired) return
-    const checkpoint = this.#epoch.agreement.skip(reachable, this.#isBacklogFull, this.#nowMs)
+    const checkpoint = this.#epoch.agreement.skip(reachable, this.#joiner.isBacklogFull, this.#nowMs)
     // A member that has joined must be able to deliver what it decides.
-    if (checkpoint === null && (this.view !== null || !this.#epoch.agreement.open(reachable, this.#nowMs))) return
+    if (checkpoint === null && (this.#joiner.hasJoined || !this.#epoch.agreement.open(reachable, this.#nowMs))) return
     this.#noteEpoch()
     if (this.#epoch.handover.isRetired || !this.#identify()) return this.#closeRemoved()
     this.#blockSender.settle(this.#ledger.position, this.#nowMs)
-    if (this.view !== null) this.#publisher.skip(this.self.incarnation, this.#blockSender.decided | 0, checkpoint!)
+    if (this.#joiner.hasJoined) this.#publisher.skip(this.self.incarnation, this.#blockSender.decided | 0, checkpoint!)
   }
 
   #advance(reachable: readonly ByzantinePeer[]): void {
@@ -552,7 +544,7 @@ export class ByzantineEngine implements MemberEngine {
       }
       this.#epoch.admission.compareHeights(this.#ledger.height, reachable)
       this.#claim(reachable)
-      const isStalled = this.#isBusy || (this.#isBacklogFull && this.#epoch.agreement.isSkipping)
+      const isStalled = this.#isBusy || (this.#joiner.isBacklogFull && this.#epoch.agreement.isSkipping)
       const entry = isStalled ? null : this.#epoch.agreement.step(this.#nowMs)
       if (isStalled) this.#epoch.agreement.pause()
       if (entry === null) return
@@ -563,7 +555,7 @@ export class ByzantineEngine implements MemberEngine {
         this.#epoch.load.surroundings(reachable, this.#epoch.limits.blockBytes),
         this.#nowMs,
       )
-      if (this.view !== null) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
+      if (this.#joiner.hasJoined) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
     }
   }
 
@@ -571,7 +563,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#noteEpoch()
     if (this.#epoch.handover.isRetired) return
     this.#identify()
-    if (this.view !== null) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
+    if (this.#joiner.hasJoined) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
   }
 
   #pollVote(reachable: readonly ByzantinePeer[]): boolean {
@@ -621,48 +613,6 @@ export class ByzantineEngine implements MemberEngine {
     this.#content.put(open.claim.digest, open.bytes)
     this.#epoch.agreement.claim(open.claim, this.#epoch.rank)
     return true
-  }
-
-  /** Once this member has caught up, gives the application the last checkpoint and all messages since. */
-  #join(reachable: readonly ByzantinePeer[]): void {
-    if (this.view !== null || !this.#epoch.agreement.isOpen || this.#ledger.lacksState) return
-    const hasCaughtUp = this.#blockSender.decided > 0 && 1 + reachable.length >= this.#epoch.expect
-    if (!hasCaughtUp && !this.#owesCheckpoint(reachable)) return
-    const { journal, roster, listed } = this.#epoch.setup
-    const ledger = this.#ledger
-    const checkpoint = ledger.checkpoints.at(-1)
-    const index = checkpoint?.position.index ?? 0
-    if (this.#epoch.setup.isFirstStart && ledger.position.numbers[this.#epoch.rank] > this.#blockSender.decided)
-      this.outbox.events.push({ type: 'started-before' })
-    if (roster.digest !== listed.digest) this.outbox.events.push({ type: 'relisted', names: roster.names })
-    // A restored log begins in the old group's lineage.
-    const { lineage } = (checkpoint ?? ledger.at(1)!).position
-    this.#publisher.begin(lineage, checkpoint?.position ?? ledger.origin, checkpoint?.state)
-    for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
-      const entry = ledger.at(height)!
-      this.#publisher.publish(
-        { ...entry, runs: ledger.runsOf(entry.blocks) },
-        this.#blockSender.decided | 0,
-        height > this.#recovered.height ? 'backlog' : 'log',
-      )
-    }
-    if (journal === undefined) return
-    const replayed = Math.max(0, this.#recovered.index - index)
-    this.outbox.deliveries.push({ type: 'recovered', replayed, orphans: 0, cutBytes: journal.cutBytes })
-  }
-
-  /**
-   * The epoch lacks its first checkpoint, which only an application that has joined can fill. Members of 0.3 let no
-   * newcomer vote without it, and a quorum may need the newcomers, so beside them this member joins without a quorum.
-   */
-  #owesCheckpoint(reachable: readonly ByzantinePeer[]): boolean {
-    const { epoch, faultsMax } = this.#epoch.roster
-    const { checkpoints, height } = this.#ledger
-    if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || this.#epoch.admission.isStandingBy) return false
-    if (reachable.every(({ status }) => status!.level >= OPENING_LEVEL)) return false
-    const passed = reachable.filter(peer => peer.height > epoch.base)
-    const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
-    return this.#nowMs - this.#startedMs >= SUCCESSION_MS && passed.length >= faultsMax && !isBehind
   }
 
   #repair(reachable: readonly ByzantinePeer[]): void {
@@ -752,7 +702,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #blocker(nowMs: number): Blocker | null {
-    const outside = this.#epoch.handover.blocker ?? this.#epoch.dissent.blocker(this.view !== null, this.#nowMs)
+    const outside = this.#epoch.handover.blocker ?? this.#epoch.dissent.blocker(this.#joiner.hasJoined, this.#nowMs)
     if (outside !== null) return outside
     const sinceMs = Math.max(this.#blockSender.open?.sinceMs ?? nowMs, this.#epoch.transmitter.pushedAtMs)
     if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
@@ -764,7 +714,7 @@ export class ByzantineEngine implements MemberEngine {
       roster: this.#epoch.roster,
       reachable,
       self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
-      expect: this.view !== null ? 0 : this.#epoch.expect,
+      expect: this.#joiner.hasJoined ? 0 : this.#epoch.expect,
       primary,
     })
   }

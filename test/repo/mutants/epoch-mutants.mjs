@@ -167,7 +167,7 @@ export const epochMutants = [
   },
   {
     name: 'epochs: B35 a newcomer joins without the state',
-    file: 'src/protocol/byzantine/engine.ts',
+    file: 'src/protocol/byzantine/joiner.ts',
     find: ' || this.#ledger.lacksState) return',
     replace: ') return',
     tests: NEWCOMERS,

@@ -1,0 +1,87 @@
+// Rules such as B35 are defined in docs/internals/byzantine.md.
+
+import type { Outbox } from '../contract/outbox.js'
+import type { ByzantineEpoch } from './epochs/epoch.js'
+import { SUCCESSION_MS } from './epochs/handover.js'
+import { OPENING_LEVEL } from './epochs/upgrade.js'
+import type { CheckpointPosition } from './messages.js'
+import type { ByzantinePeer } from './peers.js'
+import type { BatchPublisher } from './publisher.js'
+import type { Ledger } from './storage/ledger.js'
+
+/** A joiner makes no checkpoints. With this much more history than the others keep, it takes one of theirs. */
+const BACKLOG_BYTES_MAX = 67_108_864
+
+/**
+ * Starts the application. Until a member has *joined*, it only extends its ledger, and delivers nothing. Once it has
+ * caught up, the application gets the last checkpoint and the *backlog*: all batches since that checkpoint.
+ */
+export class ByzantineJoiner {
+  readonly #ledger: Ledger
+  readonly #publisher: BatchPublisher
+  readonly #outbox: Outbox
+  /** The position that this member has read from its log. */
+  readonly #recovered: CheckpointPosition
+  readonly #startedMs: number
+
+  constructor(ledger: Ledger, publisher: BatchPublisher, outbox: Outbox, nowMs: number) {
+    this.#ledger = ledger
+    this.#publisher = publisher
+    this.#outbox = outbox
+    this.#recovered = ledger.position
+    this.#startedMs = nowMs
+  }
+
+  get hasJoined(): boolean {
+    return this.#publisher.view !== null
+  }
+
+  get isBacklogFull(): boolean {
+    const { roster, weight } = this.#ledger
+    return !this.hasJoined && weight > 2 * roster.settings.checkpointBytes + BACKLOG_BYTES_MAX
+  }
+
+  /**
+   * Joins if that is due. A member may vote without the state, but must not join without it (B35).
+   * @param decided  the number of this session's blocks that are decided
+   */
+  tick(epoch: ByzantineEpoch, decided: number, reachable: readonly ByzantinePeer[], nowMs: number): void {
+    if (this.hasJoined || !epoch.agreement.isOpen || this.#ledger.lacksState) return
+    const hasCaughtUp = decided > 0 && 1 + reachable.length >= epoch.expect
+    if (hasCaughtUp || this.#owesCheckpoint(epoch, reachable, nowMs)) this.#join(epoch, decided)
+  }
+
+  /**
+   * The epoch lacks its first checkpoint, which only an application that has joined can fill. Members of 0.3 let no
+   * newcomer vote without it, and a quorum may need the newcomers, so beside them this member joins without a quorum.
+   */
+  #owesCheckpoint({ roster, admission }: ByzantineEpoch, reachable: readonly ByzantinePeer[], nowMs: number): boolean {
+    const { epoch, faultsMax } = roster
+    const { checkpoints, height } = this.#ledger
+    if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || admission.isStandingBy) return false
+    if (reachable.every(({ status }) => status!.level >= OPENING_LEVEL)) return false
+    const passed = reachable.filter(peer => peer.height > epoch.base)
+    const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
+    return nowMs - this.#startedMs >= SUCCESSION_MS && passed.length >= faultsMax && !isBehind
+  }
+
+  #join({ setup, rank }: ByzantineEpoch, decided: number): void {
+    const { journal, roster, listed, isFirstStart } = setup
+    const { events } = this.#outbox
+    const ledger = this.#ledger
+    const checkpoint = ledger.checkpoints.at(-1)
+    if (isFirstStart && ledger.position.numbers[rank] > decided) events.push({ type: 'started-before' })
+    if (roster.digest !== listed.digest) events.push({ type: 'relisted', names: roster.names })
+    // A restored log begins in the old group's lineage.
+    const { lineage } = (checkpoint ?? ledger.at(1)!).position
+    this.#publisher.begin(lineage, checkpoint?.position ?? ledger.origin, checkpoint?.state)
+    for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
+      const entry = ledger.at(height)!
+      const source = height > this.#recovered.height ? 'backlog' : 'log'
+      this.#publisher.publish({ ...entry, runs: ledger.runsOf(entry.blocks) }, decided | 0, source)
+    }
+    if (journal === undefined) return
+    const replayed = Math.max(0, this.#recovered.index - (checkpoint?.position.index ?? 0))
+    this.#outbox.deliveries.push({ type: 'recovered', replayed, orphans: 0, cutBytes: journal.cutBytes })
+  }
+}
