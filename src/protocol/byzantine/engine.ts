@@ -36,7 +36,6 @@ import { ByzantineDeparture } from './departure.js'
 import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
 import { ByzantineEpoch, type EpochHost } from './epochs/epoch.js'
 import { type Absence, removal } from './epochs/handover.js'
-import { LEVEL } from './epochs/upgrade.js'
 import { HealthMonitor, type OwnState } from './health-monitor.js'
 import { ByzantineJoiner } from './joiner.js'
 import {
@@ -49,10 +48,11 @@ import {
   STATUS,
   type Succession,
 } from './messages.js'
-import { type ByzantinePeer, nextAfter, signStatus } from './peers.js'
+import { type ByzantinePeer, nextAfter } from './peers.js'
 import { BatchPublisher } from './publisher.js'
 import { epochOf, isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
+import { type AnnouncedProcess, StatusAnnouncer } from './status-announcer.js'
 import { CheckpointKeeper } from './storage/checkpoint-keeper.js'
 import { Ledger, type ParsedEntry } from './storage/ledger.js'
 import { ByzantineSurveys } from './surveys.js'
@@ -60,9 +60,6 @@ import { ContentStore } from './transport/content-store.js'
 import { byzantineTagOf } from './transport/group-tag.js'
 import { FrameReader, numberOf, PacketWriter, streamOf } from './transport/packets.js'
 
-const STATUS_MS = 250
-/** News is announced sooner, but at most this often. */
-const STATUS_MS_MIN = 10
 /** A block that waits longer for its decision is reported. */
 const OVERDUE_MS = 500
 const FORKED =
@@ -103,13 +100,12 @@ export class ByzantineEngine implements MemberEngine {
   readonly #checkpoints: CheckpointKeeper
   readonly #publisher: BatchPublisher
   readonly #joiner: ByzantineJoiner
+  readonly #announcer: StatusAnnouncer
   readonly #meter: SendMeter
   readonly #health: HealthMonitor
   readonly #blocks = new BlockageReporter()
   #epoch: ByzantineEpoch
   #nowMs: number
-  #statusSentMs = Number.NEGATIVE_INFINITY
-  #statusDueMs: number
   #hasQuorum = false
   #isRefusing = false
   /** Until when the next block waits for other members. Infinite if it does not wait. */
@@ -124,7 +120,7 @@ export class ByzantineEngine implements MemberEngine {
     this.isLogged = config.hasLog
     this.#config = config
     this.#session = randomId(config.random)
-    this.#nowMs = this.#statusDueMs = nowMs
+    this.#nowMs = nowMs
     this.#groupTag = byzantineTagOf(group)
     this.#writer = new PacketWriter(this.outbox, config)
     this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
@@ -136,6 +132,14 @@ export class ByzantineEngine implements MemberEngine {
       this.#endpointOf(member),
     )
     this.#joiner = new ByzantineJoiner(this.#ledger, this.#publisher, this.outbox, nowMs)
+    const own: AnnouncedProcess = {
+      self: this.self,
+      session: this.#session,
+      receiveBufferBytes: config.receiveBufferBytes,
+      isStalled: () => this.#isBusy,
+      isClosed: () => this.#isClosed,
+    }
+    this.#announcer = new StatusAnnouncer(own, this.#ledger, this.#checkpoints, this.#writer, nowMs)
     const host: EpochHost = {
       session: this.#session,
       startedMs: nowMs,
@@ -169,7 +173,7 @@ export class ByzantineEngine implements MemberEngine {
   get deadlineMs(): number {
     if (this.#isClosed) return Number.POSITIVE_INFINITY
     return Math.min(
-      this.#statusDueMs,
+      this.#announcer.deadlineMs,
       this.#epoch.agreement.deadlineMs,
       this.#content.deadlineMs,
       this.#pauseEndMs,
@@ -278,7 +282,7 @@ export class ByzantineEngine implements MemberEngine {
     } while (this.#epoch !== epoch)
     this.#joiner.tick(epoch, this.#blockSender.decided, reachable, nowMs)
     this.#repair(reachable)
-    if (nowMs >= this.#statusDueMs) {
+    if (nowMs >= this.#announcer.deadlineMs) {
       this.#sendStatus(reachable)
       this.outbox.events.push(...this.#health.look(this.#ownState, this.#joiner.hasJoined, nowMs))
     }
@@ -486,17 +490,16 @@ export class ByzantineEngine implements MemberEngine {
   #sendMissed(status: ByzantineStatus, peer: ByzantinePeer | undefined, from: Endpoint): void {
     const successions = this.#epoch.handover.missedBy(status, peer, from, this.#nowMs)
     for (const succession of successions) this.#writer.frame(from, { succession })
-    // With `peers`, this member's multicasts may not reach it.
-    if (successions.length > 0) this.#writer.frame(from, this.#statusFrame())
+    if (successions.length > 0) this.#announcer.answer(from, this.#epoch, this.#nowMs)
   }
 
   #hearOwnKey(status: ByzantineStatus, from: Endpoint): void {
-    const isRival = status.session !== this.#session && !isSame(from, this.self.endpoint)
+    const isRival = this.#announcer.isRival(status, from)
     if (!isRival || status.roster !== this.#epoch.roster.digest) return
     const error = this.#epoch.admission.hearRival(status, { address: from.address, port: from.port }, this.#nowMs)
     if (error !== undefined) this.#close(error)
-    // With `peers`, this member's multicasts may not reach the new process.
-    else if (status.isStandingBy && !this.#epoch.admission.isStandingBy) this.#writer.frame(from, this.#statusFrame())
+    else if (status.isStandingBy && !this.#epoch.admission.isStandingBy)
+      this.#announcer.answer(from, this.#epoch, this.#nowMs)
   }
 
   #checkDissent(): void {
@@ -628,47 +631,15 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #announce(): void {
-    this.#statusDueMs = Math.max(this.#nowMs, this.#statusSentMs + STATUS_MS_MIN)
+    this.#announcer.onNews(this.#nowMs)
   }
 
-  #statusFrame(): ByzantineFrame {
-    const { roster, signatures, upgrade, journal } = this.#epoch.setup
-    const { position, height, oldest, checkpoints, opening } = this.#ledger
-    const status = {
-      ...this.self.endpoint,
-      roster: roster.digest,
-      session: this.#session,
-      receiveBufferBytes: this.#config.receiveBufferBytes,
-      lineage: position.lineage,
-      height,
-      oldest,
-      founders: this.#epoch.peers.all.flatMap(({ founder }) => founder ?? []),
-      checkpoints: journal?.isEndingEpoch ? [] : checkpoints,
-      opening: journal?.isEndingEpoch || !this.#epoch.agreement.isOpen ? undefined : opening,
-      convicted: this.#epoch.faults.convicted,
-      isVoter: this.#epoch.isVoting,
-      isStalled: this.#isBusy,
-      packetBytes: this.#config.packetBytes,
-      reportsArrivals: true,
-      fillsLink: this.#epoch.transmitter.fillsLink,
-      level: LEVEL,
-      ...upgrade.announce(this.#epoch.admission.isStandingBy, this.#nowMs),
-      isStandingBy: this.#epoch.admission.isStandingBy,
-      incumbents: this.#epoch.peers.incumbents,
-      hasLeft: this.#isClosed || this.#epoch.handover.isRetired,
-      epoch: roster.epoch.number > 0 ? roster.epoch : undefined,
-    }
-    const signed = signStatus(this.self.name, status, signatures)
-    this.#checkpoints.collectProofs(signed, status, roster)
-    return { status: signed }
-  }
-
+  /** Sends the status, and does the work that has the same period. */
   #sendStatus(reachable: readonly ByzantinePeer[]): void {
-    this.#epoch.send(null, this.#statusFrame())
-    this.#statusSentMs = this.#nowMs
-    this.#statusDueMs = this.#nowMs + (this.#epoch.setup.journal?.isEndingEpoch ? STATUS_MS_MIN : STATUS_MS)
-    for (const accusation of this.#epoch.faults.newsFor(reachable)) this.#epoch.send(null, { accusation })
-    this.#checkpoints.compare(reachable, this.#epoch.roster)
+    const epoch = this.#epoch
+    this.#announcer.multicast(epoch, this.#nowMs)
+    for (const accusation of epoch.faults.newsFor(reachable)) epoch.send(null, { accusation })
+    this.#checkpoints.compare(reachable, epoch.roster)
     this.#sendApprovals(reachable)
   }
 

@@ -96,6 +96,11 @@ export class PacketWriter {
     this.#dataFlags = checkBodies ? BODY_CHECKED : 0
   }
 
+  /** This member's own packet size. */
+  get packetBytes(): number {
+    return this.#packetBytes
+  }
+
   /** Sets this member's own packet size. Data packets take it at the next `fit`. */
   resize(packetBytes: number): void {
     this.#packetBytes = packetBytes
