@@ -4,7 +4,6 @@ import type { Endpoint, Health, Member, Sending, SendLimit } from '../../base/ty
 import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
 import { randomId } from '../../wire/bytes.js'
 import { tagOfClass } from '../../wire/channel-tags.js'
-import { isSame } from '../../wire/endpoints.js'
 import {
   ARRIVAL_REQUEST,
   CONTROL,
@@ -38,21 +37,13 @@ import { ByzantineEpoch, type EpochHost } from './epochs/epoch.js'
 import { type Absence, removal } from './epochs/handover.js'
 import { HealthMonitor, type OwnState } from './health-monitor.js'
 import { ByzantineJoiner } from './joiner.js'
-import {
-  type Accusation,
-  type ByzantineFrame,
-  type ByzantineStatus,
-  type CheckpointPosition,
-  type ListedMember,
-  type SignedStatus,
-  STATUS,
-  type Succession,
-} from './messages.js'
+import type { Accusation, ByzantineFrame, CheckpointPosition, ListedMember, Succession } from './messages.js'
 import { type ByzantinePeer, nextAfter } from './peers.js'
 import { BatchPublisher } from './publisher.js'
-import { epochOf, isSameList, type Roster } from './roster.js'
+import { isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
 import { type AnnouncedProcess, StatusAnnouncer } from './status-announcer.js'
+import { StatusListener, type StatusListenerHost } from './status-listener.js'
 import { CheckpointKeeper } from './storage/checkpoint-keeper.js'
 import { Ledger, type ParsedEntry } from './storage/ledger.js'
 import { ByzantineSurveys } from './surveys.js'
@@ -101,6 +92,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly #publisher: BatchPublisher
   readonly #joiner: ByzantineJoiner
   readonly #announcer: StatusAnnouncer
+  readonly #listener: StatusListener
   readonly #meter: SendMeter
   readonly #health: HealthMonitor
   readonly #blocks = new BlockageReporter()
@@ -140,6 +132,13 @@ export class ByzantineEngine implements MemberEngine {
       isClosed: () => this.#isClosed,
     }
     this.#announcer = new StatusAnnouncer(own, this.#ledger, this.#checkpoints, this.#writer, nowMs)
+    const listening: StatusListenerHost = {
+      outbox: this.outbox,
+      counters: this.counters,
+      hasJoined: () => this.#joiner.hasJoined,
+      close: error => this.#close(error),
+    }
+    this.#listener = new StatusListener(listening, this.#announcer, this.#ledger, this.#checkpoints, this.#writer)
     const host: EpochHost = {
       session: this.#session,
       startedMs: nowMs,
@@ -426,7 +425,7 @@ export class ByzantineEngine implements MemberEngine {
   #route(frame: ByzantineFrame | null | undefined, peer: ByzantinePeer | undefined, from: Endpoint): void {
     if (frame === undefined) return
     if (frame === null) countDrop(this.counters, 'control')
-    else if (frame.status) this.#hear(frame.status, from)
+    else if (frame.status) this.#listener.onStatus(frame.status, from, this.#epoch, this.#nowMs)
     else if (frame.succession) this.#hearSuccession(frame.succession, peer)
     else if (peer === undefined) countDrop(this.counters, 'source')
     else if (frame.report) this.#epoch.transmitter.onReport(peer, frame.report, this.#nowMs)
@@ -449,62 +448,6 @@ export class ByzantineEngine implements MemberEngine {
       else if (!wasCertified && handover.approvals.certified !== undefined) this.#announce()
     } else if (handover.discovery.learn(succession, this.#ledger.position.lineage))
       this.#epoch.admission.noteSuccession()
-  }
-
-  #hear(signed: SignedStatus, from: Endpoint): void {
-    const status = STATUS.decode(signed.status)
-    if (status === null || !isSame(status, from)) return countDrop(this.counters, 'signature')
-    const { position } = this.#ledger
-    const { roster, upgrade } = this.#epoch.setup
-    const mismatch = this.#epoch.handover.judge(status)
-    const heard = this.#epoch.peers.hear(signed, status, mismatch, position, this.#nowMs)
-    const peer = heard === 'key' ? undefined : heard.peer
-    const isOtherEpoch = epochOf(status).number !== roster.epoch.number
-    this.#epoch.handover.discovery.hear(signed, status, position.lineage)
-    if (mismatch === 'roster') this.#epoch.handover.applicants.hear(signed, status, this.#nowMs)
-    this.#sendMissed(status, peer, from)
-    const cause = heard === 'key' ? heard : peer?.mismatch
-    // Another epoch has other keys.
-    const isExplained = status.hasLeft || (isOtherEpoch && mismatch !== 'roster')
-    if ((cause === 'key' || cause === 'roster') && !isExplained) {
-      const name = roster.names.find(each => each === signed.name)
-      this.outbox.events.push({ type: 'mismatch', cause, at: from, name })
-    }
-    if (heard === 'key') return countDrop(this.counters, 'signature')
-    if (peer === undefined) return this.#hearOwnKey(status, from)
-    this.#checkpoints.collectProofs(signed, status, roster)
-    if (peer.mismatch !== undefined) this.#checkDissent()
-    else if (!isOtherEpoch) upgrade.hear(peer.rank, status)
-    if (this.#ledger.height === 1 && this.#epoch.admission.wantsHistory(peer))
-      this.#epoch.send(peer, { sync: { height: peer.status!.height - 1 } })
-    this.#writer.fit(this.#epoch.peers.packetBytes)
-    if (!heard.isNew) return
-    this.#epoch.limits.fitWindow()
-    this.#epoch.transmitter.refit()
-    const endpoints = this.#epoch.peers.all.flatMap(peer => peer.endpoints)
-    this.outbox.events.push({ type: 'reach', endpoints, packetBytes: this.#writer.fullBytes })
-    this.#announce()
-  }
-
-  /** Sends a process of an earlier epoch the successions that lead to this one. */
-  #sendMissed(status: ByzantineStatus, peer: ByzantinePeer | undefined, from: Endpoint): void {
-    const successions = this.#epoch.handover.missedBy(status, peer, from, this.#nowMs)
-    for (const succession of successions) this.#writer.frame(from, { succession })
-    if (successions.length > 0) this.#announcer.answer(from, this.#epoch, this.#nowMs)
-  }
-
-  #hearOwnKey(status: ByzantineStatus, from: Endpoint): void {
-    const isRival = this.#announcer.isRival(status, from)
-    if (!isRival || status.roster !== this.#epoch.roster.digest) return
-    const error = this.#epoch.admission.hearRival(status, { address: from.address, port: from.port }, this.#nowMs)
-    if (error !== undefined) this.#close(error)
-    else if (status.isStandingBy && !this.#epoch.admission.isStandingBy)
-      this.#announcer.answer(from, this.#epoch, this.#nowMs)
-  }
-
-  #checkDissent(): void {
-    const error = this.#epoch.dissent.error(this.#joiner.hasJoined, this.#nowMs)
-    if (error !== undefined) this.#close(error)
   }
 
   #reject(rank: number): void {
