@@ -4,21 +4,9 @@ import type { Endpoint, Health, Member, Sending, SendLimit } from '../../base/ty
 import type { ApprovalAnswer, ApprovalRequest } from '../../wire/approval.js'
 import { randomId } from '../../wire/bytes.js'
 import { tagOfClass } from '../../wire/channel-tags.js'
-import {
-  ARRIVAL_REQUEST,
-  CONTROL,
-  DATA,
-  DROP_CAUSES,
-  flagsOf,
-  HEADER_BYTES,
-  kindOf,
-  lengthOf,
-  OK,
-  validateHeader,
-} from '../../wire/header.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { EngineConfig } from '../contract/config.js'
-import { countDrop, newCounters, noteSource } from '../contract/counters.js'
+import { countDrop, newCounters } from '../contract/counters.js'
 import type { SendBlockReason, SendProgress } from '../contract/events.js'
 import { Outbox } from '../contract/outbox.js'
 import { BlockageReporter } from '../engine/blockage-reporter.js'
@@ -40,6 +28,7 @@ import { ByzantineJoiner } from './joiner.js'
 import type { Accusation, ByzantineFrame, CheckpointPosition, ListedMember, Succession } from './messages.js'
 import { type ByzantinePeer, nextAfter } from './peers.js'
 import { BatchPublisher } from './publisher.js'
+import { ByzantineReceiver } from './receiver.js'
 import { isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
 import { type AnnouncedProcess, StatusAnnouncer } from './status-announcer.js'
@@ -48,8 +37,7 @@ import { CheckpointKeeper } from './storage/checkpoint-keeper.js'
 import { Ledger, type ParsedEntry } from './storage/ledger.js'
 import { ByzantineSurveys } from './surveys.js'
 import { ContentStore } from './transport/content-store.js'
-import { byzantineTagOf } from './transport/group-tag.js'
-import { FrameReader, numberOf, PacketWriter, streamOf } from './transport/packets.js'
+import { PacketWriter } from './transport/packets.js'
 
 /** A block that waits longer for its decision is reported. */
 const OVERDUE_MS = 500
@@ -81,10 +69,8 @@ export class ByzantineEngine implements MemberEngine {
   isTurnDue = false
   #config: EngineConfig
   readonly #session: string
-  readonly #groupTag: number
   readonly #writer: PacketWriter
-  /** Reads the frames from endpoints that no status has bound to a member yet. */
-  readonly #reader = new FrameReader()
+  readonly #receiver: ByzantineReceiver
   readonly #content = new ContentStore(this.counters)
   readonly #ledger: Ledger
   readonly #blockSender: BlockSender
@@ -113,8 +99,12 @@ export class ByzantineEngine implements MemberEngine {
     this.#config = config
     this.#session = randomId(config.random)
     this.#nowMs = nowMs
-    this.#groupTag = byzantineTagOf(group)
     this.#writer = new PacketWriter(this.outbox, config)
+    this.#receiver = new ByzantineReceiver(group, this.#content, this.counters, {
+      onFrame: (frame, peer, from) => this.#route(frame, peer, from),
+      onContent: () => (this.isTurnDue = true),
+      takeForeign: (datagram, from) => this.surveys.take(datagram, from, this.#nowMs),
+    })
     this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
     this.#blockSender = new BlockSender(this.#session, roster.size)
     this.#ledger = journal?.ledger ?? new Ledger(roster)
@@ -183,12 +173,9 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   receive(datagram: Uint8Array, from: Endpoint, nowMs: number): void {
-    const { counters } = this
-    const { droppedPackets } = counters
     this.#nowMs = nowMs
-    counters.datagramsIn++
-    if (!this.#isClosed) this.#read(datagram, from)
-    if (counters.droppedPackets > droppedPackets) noteSource(counters, from, counters.droppedPackets - droppedPackets)
+    this.counters.datagramsIn++
+    if (!this.#isClosed) this.#receiver.receive(datagram, from, this.#epoch, nowMs)
   }
 
   submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane): number {
@@ -332,7 +319,7 @@ export class ByzantineEngine implements MemberEngine {
   #order(reachable: readonly ByzantinePeer[]): void {
     const epoch = this.#epoch
     const { journal } = epoch.setup
-    this.#reportArrivals(reachable)
+    this.#receiver.reportArrivals(epoch, reachable)
     if (journal?.damage !== undefined) {
       if (!this.#follow() && epoch.admission.isDispensable(reachable)) journal.replace()
       return
@@ -386,46 +373,8 @@ export class ByzantineEngine implements MemberEngine {
     return { height: this.#ledger.height, isVoter, isStalled: this.#isBusy, primary, convicted }
   }
 
-  #read(bytes: Uint8Array, from: Endpoint): void {
-    const { counters } = this
-    const peer = this.#epoch.peers.at(from)
-    const member = peer?.mismatch === undefined ? peer : undefined
-    if (member !== undefined) member.heardAtMs = this.#nowMs
-    for (let at = 0; at < bytes.length; at += lengthOf(bytes, at)) {
-      if (peer !== undefined && this.#nowMs < peer.ignoredUntilMs) return countDrop(counters, 'source')
-      const verdict = validateHeader(bytes, at, bytes.length, this.#groupTag)
-      if (verdict !== OK && at === 0 && this.surveys.take(bytes, from, this.#nowMs)) return
-      if (verdict !== OK) return countDrop(counters, DROP_CAUSES[verdict])
-      counters.packetsIn++
-      const kind = kindOf(bytes, at)
-      if (kind === CONTROL) this.#route((peer?.reader ?? this.#reader).read(bytes, at), member, from)
-      else if (kind !== DATA || member === undefined) countDrop(counters, 'source')
-      else this.#take(member, bytes, at)
-    }
-  }
-
-  #take({ rank, arrivals }: ByzantinePeer, bytes: Uint8Array, at: number): void {
-    const stream = streamOf(bytes, at)
-    const isRequest = (flagsOf(bytes, at) & ARRIVAL_REQUEST) !== 0
-    if (stream !== 0) arrivals[stream - 1]?.add(numberOf(bytes, at), isRequest)
-    if (lengthOf(bytes, at) === HEADER_BYTES) return
-    this.#epoch.transmitter.noteArrival(rank, lengthOf(bytes, at), isRequest, this.#nowMs)
-    if (this.#content.receive(rank, bytes, at)) this.isTurnDue = true
-  }
-
-  #reportArrivals(reachable: readonly ByzantinePeer[]): void {
-    for (const peer of reachable) {
-      for (const arrivals of peer.arrivals) {
-        const report = arrivals.takeReport()
-        if (report !== null) this.#epoch.send(peer, { report })
-      }
-    }
-  }
-
-  #route(frame: ByzantineFrame | null | undefined, peer: ByzantinePeer | undefined, from: Endpoint): void {
-    if (frame === undefined) return
-    if (frame === null) countDrop(this.counters, 'control')
-    else if (frame.status) this.#listener.onStatus(frame.status, from, this.#epoch, this.#nowMs)
+  #route(frame: ByzantineFrame, peer: ByzantinePeer | undefined, from: Endpoint): void {
+    if (frame.status) this.#listener.onStatus(frame.status, from, this.#epoch, this.#nowMs)
     else if (frame.succession) this.#hearSuccession(frame.succession, peer)
     else if (peer === undefined) countDrop(this.counters, 'source')
     else if (frame.report) this.#epoch.transmitter.onReport(peer, frame.report, this.#nowMs)
