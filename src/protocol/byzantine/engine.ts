@@ -7,15 +7,13 @@ import { tagOfClass } from '../../wire/channel-tags.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { EngineConfig } from '../contract/config.js'
 import { countDrop, newCounters } from '../contract/counters.js'
-import type { SendBlockReason, SendProgress } from '../contract/events.js'
+import type { SendProgress } from '../contract/events.js'
 import { Outbox } from '../contract/outbox.js'
-import { BlockageReporter } from '../engine/blockage-reporter.js'
 import type { MemberEngine } from '../engine/member-engine.js'
 import type { Blocker } from '../engine/member-status.js'
 import { SendMeter } from '../engine/send-meter.js'
 import { type Lane, PROTOCOL } from '../multicast/lane.js'
 import { REFUSED, TAKEN } from '../view/send-stream.js'
-import { blockerOf } from './blockers.js'
 import type { ByzantineSetup } from './consensus/agreement.js'
 import { BlockSender } from './consensus/block-sender.js'
 import { BLOCK_BYTES_MIN } from './consensus/block-sizer.js'
@@ -38,9 +36,8 @@ import { Ledger, type ParsedEntry } from './storage/ledger.js'
 import { ByzantineSurveys } from './surveys.js'
 import { ContentStore } from './transport/content-store.js'
 import { PacketWriter } from './transport/packets.js'
+import { WaitReporter } from './wait-reporter.js'
 
-/** A block that waits longer for its decision is reported. */
-const OVERDUE_MS = 500
 const FORKED =
   'this member and others were restored separately from one backup, so their histories differ. ' +
   'Choose one history, back it up, and restore that backup at all members'
@@ -55,7 +52,7 @@ export class ByzantineEngine implements MemberEngine {
   readonly self: { readonly name: string; incarnation: string; endpoint: Endpoint }
   readonly status = {
     formerLeasesEndMs: Number.POSITIVE_INFINITY,
-    hasQuorum: () => this.#hasQuorum,
+    hasQuorum: () => this.#waits.hasQuorum,
     leader: () => undefined,
     unanswered: () => [],
     awaitedDisks: () => [],
@@ -81,10 +78,9 @@ export class ByzantineEngine implements MemberEngine {
   readonly #listener: StatusListener
   readonly #meter: SendMeter
   readonly #health: HealthMonitor
-  readonly #blocks = new BlockageReporter()
+  readonly #waits: WaitReporter
   #epoch: ByzantineEpoch
   #nowMs: number
-  #hasQuorum = false
   #isRefusing = false
   /** Until when the next block waits for other members. Infinite if it does not wait. */
   #pauseEndMs = Number.POSITIVE_INFINITY
@@ -129,6 +125,13 @@ export class ByzantineEngine implements MemberEngine {
       close: error => this.#close(error),
     }
     this.#listener = new StatusListener(listening, this.#announcer, this.#ledger, this.#checkpoints, this.#writer)
+    this.#waits = new WaitReporter(
+      { name, isStalled: () => this.#isBusy },
+      this.#blockSender,
+      this.#ledger,
+      this.outbox,
+      this.counters,
+    )
     const host: EpochHost = {
       session: this.#session,
       startedMs: nowMs,
@@ -156,7 +159,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   get isStranded(): boolean {
-    return !this.#hasQuorum
+    return !this.#waits.hasQuorum
   }
 
   get deadlineMs(): number {
@@ -168,7 +171,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#pauseEndMs,
       this.#blockSender.timer.atMs,
       this.#epoch.transmitter.deadlineMs,
-      this.#blocks.deadlineMs,
+      this.#waits.deadlineMs,
     )
   }
 
@@ -190,7 +193,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   get slowReaders(): readonly string[] {
-    const blocker = this.#blocks.reported === 'window' ? this.#blocker(this.#nowMs) : null
+    const blocker = this.#waits.reported === 'window' ? this.#blocker(this.#nowMs) : null
     return blocker?.reason === 'window' ? blocker.members : []
   }
 
@@ -272,7 +275,10 @@ export class ByzantineEngine implements MemberEngine {
       this.#sendStatus(reachable)
       this.outbox.events.push(...this.#health.look(this.#ownState, this.#joiner.hasJoined, nowMs))
     }
-    if (this.#joiner.hasJoined) this.#report(reachable)
+    if (this.#joiner.hasJoined) {
+      this.#waits.reportQuorum(epoch, reachable)
+      this.#waits.reportBlocker(this.#blocker(nowMs), nowMs)
+    }
     this.#depart(reachable)
     this.#meter.endTurn(this.#sendLimit(reachable), this.#epoch.roster.size, nowMs)
   }
@@ -546,40 +552,21 @@ export class ByzantineEngine implements MemberEngine {
       for (const peer of reachable) if (peer.status!.level > 0) this.#epoch.send(peer, { succession })
   }
 
-  #report(reachable: readonly ByzantinePeer[]): void {
-    const { events } = this.outbox
-    const hasQuorum = 1 + reachable.length >= this.#epoch.roster.quorum
-    if (hasQuorum !== this.#hasQuorum) events.push({ type: 'quorum', hasQuorum })
-    this.#hasQuorum = hasQuorum
-    const blocker = this.#blocker(this.#nowMs)
-    const reason = (blocker?.reason as SendBlockReason | undefined) ?? null
-    const event = this.#blocks.look(reason, 0, this.#nowMs, () => blocker!.members)
-    if (event?.type === 'blocked') this.counters.blocks++
-    if (event !== null) events.push(event)
-  }
-
   #sendLimit(reachable: readonly ByzantinePeer[]): SendLimit | null {
     if (this.#epoch.transmitter.limit !== null || !this.#isRefusing) return this.#epoch.transmitter.limit
     const stalled = reachable.filter(({ status }) => status!.isStalled).length
     return this.#isBusy || stalled > this.#epoch.roster.faultsMax ? 'reader' : 'network'
   }
 
+  /** Why this member's calls wait, or null. */
   #blocker(nowMs: number): Blocker | null {
-    const outside = this.#epoch.handover.blocker ?? this.#epoch.dissent.blocker(this.#joiner.hasJoined, this.#nowMs)
-    if (outside !== null) return outside
-    const sinceMs = Math.max(this.#blockSender.open?.sinceMs ?? nowMs, this.#epoch.transmitter.pushedAtMs)
-    if (this.#hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
-    const { isVoter, primary } = this.#epoch.agreement
-    const reachable = this.#epoch.peers.inReach(nowMs)
-    const unadmitted = isVoter ? null : this.#epoch.admission.blocker(this.#ledger.position, reachable, nowMs)
-    if (unadmitted !== null) return unadmitted
-    return blockerOf({
-      roster: this.#epoch.roster,
-      reachable,
-      self: { name: this.self.name, isVoter, isStalled: this.#isBusy },
-      expect: this.#joiner.hasJoined ? 0 : this.#epoch.expect,
-      primary,
-    })
+    const epoch = this.#epoch
+    const { hasJoined } = this.#joiner
+    return (
+      epoch.handover.blocker ??
+      epoch.dissent.blocker(hasJoined, this.#nowMs) ??
+      this.#waits.decisionBlocker(epoch, hasJoined, nowMs)
+    )
   }
 
   /** Closes a member that has been removed or is leaving, once the others no longer need it. */
