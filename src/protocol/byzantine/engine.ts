@@ -82,8 +82,6 @@ export class ByzantineEngine implements MemberEngine {
   #epoch: ByzantineEpoch
   #nowMs: number
   #isRefusing = false
-  /** Until when the next block waits for other members. Infinite if it does not wait. */
-  #pauseEndMs = Number.POSITIVE_INFINITY
   #departure: ByzantineDeparture | undefined
   #isClosed = false
 
@@ -168,8 +166,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#announcer.deadlineMs,
       this.#epoch.agreement.deadlineMs,
       this.#content.deadlineMs,
-      this.#pauseEndMs,
-      this.#blockSender.timer.atMs,
+      this.#blockSender.deadlineMs,
       this.#epoch.transmitter.deadlineMs,
       this.#waits.deadlineMs,
     )
@@ -182,8 +179,7 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane): number {
-    if (this.#blockSender.writer.add(data, tagOfClass(messageClass), this.#epoch.limits.blockBytes)) {
-      if (lane !== PROTOCOL) this.#blockSender.noteMessage()
+    if (this.#blockSender.add(data, tagOfClass(messageClass), this.#epoch.limits.blockBytes, lane !== PROTOCOL)) {
       this.counters.messagesOut++
       return TAKEN
     }
@@ -297,7 +293,6 @@ export class ByzantineEngine implements MemberEngine {
     this.#epoch = this.#epoch.next(roster, this.#config, this.#nowMs)
     this.#epoch.transmitter.refit()
     this.#blockSender.reopen(this.#epoch.rank)
-    this.#pauseEndMs = Number.POSITIVE_INFINITY
     this.#health.enter(roster, this.#epoch.peers)
     this.#announce()
   }
@@ -452,7 +447,7 @@ export class ByzantineEngine implements MemberEngine {
       if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
       this.#blockSender.settle(entry.position, this.#nowMs)
       this.#epoch.transmitter.rests.onDecided(entry.position.height, this.#nowMs)
-      this.#blockSender.pauses.onBatchDecided(
+      this.#blockSender.onBatchDecided(
         this.#epoch.load.surroundings(reachable, this.#epoch.limits.blockBytes),
         this.#nowMs,
       )
@@ -471,28 +466,26 @@ export class ByzantineEngine implements MemberEngine {
     return this.#epoch.admission.pollVote(this.#blockSender.decided > 0, this.#ledger.position, reachable, this.#nowMs)
   }
 
+  /** Claims this member's next block, if one is due, and begins to multicast it. */
   #claim(reachable: readonly ByzantinePeer[]): void {
-    if (this.#epoch.admission.isStandingBy) return
-    const { height, position } = this.#ledger
-    const blockSender = this.#blockSender
-    const isLarge = blockSender.open === null && blockSender.writer.length > this.#epoch.limits.blockBytes / 8
-    const pauseEndMs = isLarge
-      ? blockSender.pauses.endMs(this.#epoch.load.surroundings(reachable, this.#epoch.limits.blockBytes), this.#nowMs)
-      : 0
-    const isPausing = isLarge && this.#nowMs < pauseEndMs
-    this.#pauseEndMs = isPausing ? pauseEndMs : Number.POSITIVE_INFINITY
-    const open =
-      height === 1 || isPausing ? null : blockSender.claim(position, this.#epoch.agreement.signing, this.#nowMs)
-    if (open === null) return
-    const { claim, bytes } = open
-    this.#epoch.send(null, { claim })
+    const epoch = this.#epoch
+    const { admission, agreement, transmitter, limits, load } = epoch
+    const sender = this.#blockSender
+    if (admission.isStandingBy) return
+    const { blockBytes } = limits
+    const surroundings = sender.isLargeBlockDue(blockBytes) ? load.surroundings(reachable, blockBytes) : null
+    if (sender.pollPause(surroundings, this.#nowMs) || this.#ledger.height === 1) return
+    const block = sender.claim(this.#ledger.position, agreement.signing, this.#nowMs)
+    if (block === null) return
+    const { claim, bytes } = block
+    epoch.send(null, { claim })
     // A member that misses the claim drops the whole block.
-    if (bytes.length > BLOCK_BYTES_MIN) this.#epoch.send(null, { claim })
-    this.#epoch.transmitter.push(claim.digest, bytes, this.#epoch.limits.pushedBytes(claim), this.#nowMs)
+    if (bytes.length > BLOCK_BYTES_MIN) epoch.send(null, { claim })
+    transmitter.push(claim.digest, bytes, limits.pushedBytes(claim), this.#nowMs)
     // A block that leaves at once can be part of the next proposal.
-    this.#epoch.transmitter.transmit(this.#nowMs)
+    transmitter.transmit(this.#nowMs)
     this.#submitPushed()
-    this.#epoch.limits.fitBlock(reachable)
+    limits.fitBlock(reachable)
     if (this.#isRefusing) this.outbox.events.push({ type: 'drain' })
     this.#isRefusing = false
   }
@@ -502,29 +495,25 @@ export class ByzantineEngine implements MemberEngine {
    * the round timer would measure the link, and a primary would hold up the height with a block that nobody has.
    */
   #submitPushed(): boolean {
-    const { open } = this.#blockSender
-    if (
-      open === null ||
-      open.isVoid ||
-      open.sentAtMs !== undefined ||
-      this.#epoch.transmitter.isPushing(open.claim.digest)
-    )
-      return false
-    open.sentAtMs = this.#nowMs
-    this.#content.put(open.claim.digest, open.bytes)
-    this.#epoch.agreement.claim(open.claim, this.#epoch.rank)
+    const { transmitter, agreement, rank } = this.#epoch
+    const block = this.#blockSender.pushing
+    if (block === null || transmitter.isPushing(block.claim.digest)) return false
+    this.#blockSender.onPushed(this.#nowMs)
+    this.#content.put(block.claim.digest, block.bytes)
+    agreement.claim(block.claim, rank)
     return true
   }
 
+  /** Repeats what may have been lost, and requests what is missing. */
   #repair(reachable: readonly ByzantinePeer[]): void {
-    const { open, timer } = this.#blockSender
-    if (timer.pollResend(open !== null && !open.isVoid && this.#epoch.agreement.isOpen, this.#nowMs))
-      this.#epoch.send(null, { claim: open!.claim })
-    this.#epoch.provider.expire(this.#nowMs)
-    this.#epoch.agreement.repair(reachable, this.#nowMs)
-    this.#content.poll(this.#nowMs, this.#epoch.limits.windowBytes, {
+    const epoch = this.#epoch
+    const claim = this.#blockSender.pollResend(epoch.agreement.isOpen, this.#nowMs)
+    if (claim !== null) epoch.send(null, { claim })
+    epoch.provider.expire(this.#nowMs)
+    epoch.agreement.repair(reachable, this.#nowMs)
+    this.#content.poll(this.#nowMs, epoch.limits.windowBytes, {
       after: rank => nextAfter(reachable, rank)?.rank ?? rank,
-      request: (rank, fetch) => this.#epoch.send(this.#epoch.peers.ofRank(rank), { fetch }),
+      request: (rank, fetch) => epoch.send(epoch.peers.ofRank(rank), { fetch }),
     })
   }
 
