@@ -29,7 +29,7 @@ import { BatchPublisher } from './publisher.js'
 import { ByzantineReceiver } from './receiver.js'
 import { isSameList, type Roster } from './roster.js'
 import { proofOf } from './statements.js'
-import { type AnnouncedProcess, StatusAnnouncer } from './status-announcer.js'
+import { StatusAnnouncer } from './status-announcer.js'
 import { StatusListener, type StatusListenerHost } from './status-listener.js'
 import { CheckpointKeeper } from './storage/checkpoint-keeper.js'
 import { Ledger, type ParsedEntry } from './storage/ledger.js'
@@ -43,8 +43,17 @@ const FORKED =
   'Choose one history, back it up, and restore that backup at all members'
 
 /**
- * A member of a Byzantine group, as a function of its inputs, like the crash-tolerant `Engine`. This file has the
- * control flow; docs/internals/byzantine.md describes the protocol.
+ * A member of a Byzantine group, as a function of its inputs, like the crash-tolerant `Engine`. This file has only the
+ * control flow. It wires the parts, passes each input to its part, and orders the work of a turn:
+ *
+ *     submit ──▶ BlockSender ──┐
+ *                              ├─▶ Agreement ─▶ Ledger ─▶ BatchPublisher ─▶ outbox
+ *     receive ─▶ #route ───────┘
+ *
+ * Most inputs are only recorded. `endTurn` then claims, votes, decides and delivers. The parts that depend on the
+ * roster are in `#epoch`, which can be replaced only while `#order` runs.
+ *
+ * docs/internals/byzantine.md describes the protocol.
  */
 export class ByzantineEngine implements MemberEngine {
   readonly outbox = new Outbox()
@@ -67,7 +76,6 @@ export class ByzantineEngine implements MemberEngine {
   #config: EngineConfig
   readonly #session: string
   readonly #writer: PacketWriter
-  readonly #receiver: ByzantineReceiver
   readonly #content = new ContentStore(this.counters)
   readonly #ledger: Ledger
   readonly #blockSender: BlockSender
@@ -76,73 +84,72 @@ export class ByzantineEngine implements MemberEngine {
   readonly #joiner: ByzantineJoiner
   readonly #announcer: StatusAnnouncer
   readonly #listener: StatusListener
+  readonly #receiver: ByzantineReceiver
   readonly #meter: SendMeter
   readonly #health: HealthMonitor
   readonly #waits: WaitReporter
   #epoch: ByzantineEpoch
   #nowMs: number
+  /** `submit` has refused a message, so the application waits for 'drain'. */
   #isRefusing = false
   #departure: ByzantineDeparture | undefined
   #isClosed = false
 
   constructor(config: EngineConfig, setup: ByzantineSetup, nowMs: number) {
-    const { group, name, endpoint } = config
+    const { group, name, endpoint, receiveBufferBytes } = config
     const { roster, journal } = setup
+    const { outbox, counters } = this
+    const session = randomId(config.random)
+    const ledger = journal?.ledger ?? new Ledger(roster)
+    const writer = new PacketWriter(outbox, config)
+    const checkpoints = new CheckpointKeeper(setup, ledger, outbox, () => this.#announce())
+    const isStalled = (): boolean => this.#isStalled
+    this.self = { name, endpoint, incarnation: '' }
     this.messageBytesMax = config.messageBytesMax
     this.isLogged = config.hasLog
     this.#config = config
-    this.#session = randomId(config.random)
     this.#nowMs = nowMs
-    this.#writer = new PacketWriter(this.outbox, config)
-    this.#receiver = new ByzantineReceiver(group, this.#content, this.counters, {
+    this.#session = session
+    this.#ledger = ledger
+    this.#writer = writer
+    this.#checkpoints = checkpoints
+
+    // Towards the application.
+    this.#blockSender = new BlockSender(session, roster.size)
+    this.#publisher = new BatchPublisher(ledger, checkpoints, config, outbox, counters, each => this.#endpointOf(each))
+    this.#joiner = new ByzantineJoiner(ledger, this.#publisher, outbox, nowMs)
+    this.#waits = new WaitReporter({ name, isStalled }, this.#blockSender, ledger, outbox, counters)
+    this.#meter = new SendMeter(config, counters, outbox.tally, nowMs)
+
+    // Towards the other members.
+    const own = { self: this.self, session, receiveBufferBytes, isStalled, isClosed: () => this.#isClosed }
+    this.#announcer = new StatusAnnouncer(own, ledger, checkpoints, writer, nowMs)
+    const listenerHost: StatusListenerHost = {
+      outbox,
+      counters,
+      hasJoined: () => this.#joiner.hasJoined,
+      close: error => this.#close(error),
+    }
+    this.#listener = new StatusListener(listenerHost, this.#announcer, ledger, checkpoints, writer)
+    this.#receiver = new ByzantineReceiver(group, this.#content, counters, {
       onFrame: (frame, peer, from) => this.#route(frame, peer, from),
       onContent: () => (this.isTurnDue = true),
       takeForeign: (datagram, from) => this.surveys.take(datagram, from, this.#nowMs),
     })
-    this.#meter = new SendMeter(config, this.counters, this.outbox.tally, nowMs)
-    this.#blockSender = new BlockSender(this.#session, roster.size)
-    this.#ledger = journal?.ledger ?? new Ledger(roster)
-    this.self = { name, endpoint, incarnation: '' }
-    this.#checkpoints = new CheckpointKeeper(setup, this.#ledger, this.outbox, () => this.#announce())
-    this.#publisher = new BatchPublisher(this.#ledger, this.#checkpoints, config, this.outbox, this.counters, member =>
-      this.#endpointOf(member),
-    )
-    this.#joiner = new ByzantineJoiner(this.#ledger, this.#publisher, this.outbox, nowMs)
-    const own: AnnouncedProcess = {
-      self: this.self,
-      session: this.#session,
-      receiveBufferBytes: config.receiveBufferBytes,
-      isStalled: () => this.#isBusy,
-      isClosed: () => this.#isClosed,
-    }
-    this.#announcer = new StatusAnnouncer(own, this.#ledger, this.#checkpoints, this.#writer, nowMs)
-    const listening: StatusListenerHost = {
-      outbox: this.outbox,
-      counters: this.counters,
-      hasJoined: () => this.#joiner.hasJoined,
-      close: error => this.#close(error),
-    }
-    this.#listener = new StatusListener(listening, this.#announcer, this.#ledger, this.#checkpoints, this.#writer)
-    this.#waits = new WaitReporter(
-      { name, isStalled: () => this.#isBusy },
-      this.#blockSender,
-      this.#ledger,
-      this.outbox,
-      this.counters,
-    )
-    const host: EpochHost = {
-      session: this.#session,
+
+    const epochHost: EpochHost = {
+      session,
       startedMs: nowMs,
-      ledger: this.#ledger,
+      ledger,
       content: this.#content,
-      writer: this.#writer,
+      writer,
       sizer: this.#blockSender.sizer,
-      counters: this.counters,
+      counters,
       reject: rank => this.#reject(rank),
       accuse: accusation => this.#convict(accusation, accusation.member),
       onFork: () => this.#close(new TuttiError('ERR_TUTTI_LINEAGE', FORKED)),
     }
-    this.#epoch = new ByzantineEpoch(setup, config, host, nowMs)
+    this.#epoch = new ByzantineEpoch(setup, config, epochHost, nowMs)
     this.#identify()
     this.#health = new HealthMonitor(roster, this.#epoch.peers, nowMs)
     this.surveys = new ByzantineSurveys(this, config)
@@ -229,10 +236,10 @@ export class ByzantineEngine implements MemberEngine {
    * @throws TuttiError if they cannot succeed the current members
    */
   reconfigure(members: readonly ListedMember[], call: ChangeCall): void {
-    const { roster } = this.#epoch.setup
-    if (isSameList(members, this.#ledger.roster.members) && !this.#epoch.handover.isBetween) return call.resolve()
-    if (this.#epoch.handover.isRetired) throw removal(this.#config.group)
-    if (!isSameList(members, roster.members)) this.#epoch.handover.check(members)
+    const { roster, handover } = this.#epoch
+    if (isSameList(members, this.#ledger.roster.members) && !handover.isBetween) return call.resolve()
+    if (handover.isRetired) throw removal(this.#config.group)
+    if (!isSameList(members, roster.members)) handover.check(members)
     this.changes.add(members, roster.epoch.number, call)
     this.#announce()
   }
@@ -276,7 +283,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#waits.reportBlocker(this.#blocker(nowMs), nowMs)
     }
     this.#depart(reachable)
-    this.#meter.endTurn(this.#sendLimit(reachable), this.#epoch.roster.size, nowMs)
+    this.#meter.endTurn(this.#sendLimit(reachable), epoch.roster.size, nowMs)
   }
 
   sending(nowMs: number): Sending {
@@ -287,34 +294,53 @@ export class ByzantineEngine implements MemberEngine {
     return this.#health.read(this.#ownState, nowMs)
   }
 
-  /** Moves on to a later epoch, which has this member. */
-  #enter(roster: Roster): void {
-    this.#content.retain([])
-    this.#epoch = this.#epoch.next(roster, this.#config, this.#nowMs)
-    this.#epoch.transmitter.refit()
-    this.#blockSender.reopen(this.#epoch.rank)
-    this.#health.enter(roster, this.#epoch.peers)
-    this.#announce()
+  // Incoming frames
+
+  #route(frame: ByzantineFrame, peer: ByzantinePeer | undefined, from: Endpoint): void {
+    const epoch = this.#epoch
+    if (frame.status) this.#listener.onStatus(frame.status, from, epoch, this.#nowMs)
+    else if (frame.succession) this.#onSuccession(frame.succession, peer)
+    else if (peer === undefined) countDrop(this.counters, 'source')
+    else if (frame.report) epoch.transmitter.onReport(peer, frame.report, this.#nowMs)
+    else if (frame.fetch) epoch.provider.onFetch(frame.fetch, peer, from, this.#nowMs)
+    else if (frame.sync) epoch.provider.onSync(frame.sync.height, peer, from, this.#nowMs)
+    // Ranks differ between epochs. A decision is sent only to a member of its epoch.
+    else if (!frame.decision && frame.epoch !== epoch.roster.epoch.number) this.counters.duplicates++
+    else if (frame.claim) epoch.agreement.claim(frame.claim, peer.rank)
+    else if (frame.accusation) this.#convict(frame.accusation, peer.rank)
+    else if (frame.decision && this.#ledger.height === 1 && frame.decision.batch.height > 1) {
+      if (!epoch.admission.hearHistory(frame.decision, peer)) this.#reject(peer.rank)
+    } else epoch.agreement.receive(frame, peer)
   }
 
-  #isIn(roster: Roster): boolean {
-    return roster.keeps(this.#epoch.roster, this.self.name)
+  /** A succession is either approvals for this epoch, or shows the way to a later one. */
+  #onSuccession(succession: Succession, peer: ByzantinePeer | undefined): void {
+    const { handover, admission } = this.#epoch
+    if (peer !== undefined && handover.isOpenFor(succession)) {
+      const wasCertified = handover.approvals.certified !== undefined
+      if (!handover.add(succession, this.#nowMs)) this.#reject(peer.rank)
+      else if (!wasCertified && handover.approvals.certified !== undefined) this.#announce()
+    } else if (handover.discovery.learn(succession, this.#ledger.position.lineage)) admission.noteSuccession()
   }
 
-  /**
-   * Takes the incarnation that the ledger has for this member. Returns false if an earlier incarnation has had a view.
-   */
-  #identify(): boolean {
-    const own = this.#ledger.membersAfter(this.#ledger.position).find(({ name }) => name === this.self.name)
-    if (this.#joiner.hasJoined) return own?.incarnation === this.self.incarnation
-    this.self.incarnation = own?.incarnation ?? this.#session
-    return true
+  /** That member has sent something that no honest member sends. */
+  #reject(rank: number): void {
+    countDrop(this.counters, 'signature')
+    this.#epoch.peers.ofRank(rank)?.penalize(this.#nowMs)
   }
 
-  #endpointOf({ name, incarnation }: Pick<Member, 'name' | 'incarnation'>): Endpoint | undefined {
-    if (incarnation === this.self.incarnation) return this.self.endpoint
-    return this.#epoch.peers.all.find(peer => peer.name === name)?.endpoints[0]
+  /** @param source  the member that is at fault if the accusation proves nothing */
+  #convict(accusation: Accusation, source: number): void {
+    const { agreement, faults } = this.#epoch
+    if (faults.isConvicted(accusation.member) || this.#ledger.height === 1 || !agreement.isOpen) return
+    if (!agreement.signing.proves(accusation)) return this.#reject(source)
+    faults.convict(accusation)
+    const member = this.#publisher.membersAfter(this.#ledger.position)[accusation.member]
+    this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
+    this.#epoch.send(null, { accusation })
   }
+
+  // Extending the ledger
 
   /** Extends the ledger as far as it can within one epoch. */
   #order(reachable: readonly ByzantinePeer[]): void {
@@ -335,94 +361,9 @@ export class ByzantineEngine implements MemberEngine {
     } while (this.#submitPushed())
   }
 
-  /** Goes to the later epoch that the others report, if batches do not lead there. Returns whether it did. */
-  #follow(): boolean {
-    const roster = this.#epoch.handover.destination(this.#isBusy, this.#joiner.hasJoined, this.#nowMs)
-    if (roster === undefined) return false
-    if (this.#isIn(roster)) this.#enter(roster)
-    else {
-      this.changes.onEpoch(roster.epoch.number, [roster.members])
-      this.#closeRemoved()
-    }
-    return true
-  }
-
-  /** The ledger has moved, perhaps into another epoch. */
-  #noteEpoch(): void {
-    const { roster, position } = this.#ledger
-    const { wanted } = this.changes
-    if (wanted !== undefined) {
-      const lists = position.successions.slice(wanted.epoch).map(({ members }) => members)
-      this.changes.onEpoch(roster.epoch.number, [...lists, roster.members])
-    }
-    if (roster.epoch.number === this.#epoch.roster.epoch.number) return
-    if (this.#isIn(roster)) return this.#enter(roster)
-    this.#epoch.handover.retire()
-    this.#announce()
-  }
-
-  #closeRemoved(): void {
-    if (!this.#joiner.hasJoined) return this.#close(removal(this.#config.group))
-    this.outbox.events.push({ type: 'removed' })
-    this.#close()
-  }
-
-  get #ownState(): OwnState {
-    const { primary } = this.#epoch.agreement
-    const isVoter = this.#epoch.isVoting
-    const convicted = this.#epoch.faults.convicted
-    return { height: this.#ledger.height, isVoter, isStalled: this.#isBusy, primary, convicted }
-  }
-
-  #route(frame: ByzantineFrame, peer: ByzantinePeer | undefined, from: Endpoint): void {
-    if (frame.status) this.#listener.onStatus(frame.status, from, this.#epoch, this.#nowMs)
-    else if (frame.succession) this.#hearSuccession(frame.succession, peer)
-    else if (peer === undefined) countDrop(this.counters, 'source')
-    else if (frame.report) this.#epoch.transmitter.onReport(peer, frame.report, this.#nowMs)
-    else if (frame.fetch) this.#epoch.provider.onFetch(frame.fetch, peer, from, this.#nowMs)
-    else if (frame.sync) this.#epoch.provider.onSync(frame.sync.height, peer, from, this.#nowMs)
-    // Ranks differ between epochs. A decision is sent only to a member of its epoch.
-    else if (!frame.decision && frame.epoch !== this.#epoch.roster.epoch.number) this.counters.duplicates++
-    else if (frame.claim) this.#epoch.agreement.claim(frame.claim, peer.rank)
-    else if (frame.accusation) this.#convict(frame.accusation, peer.rank)
-    else if (frame.decision && this.#ledger.height === 1 && frame.decision.batch.height > 1) {
-      if (!this.#epoch.admission.hearHistory(frame.decision, peer)) this.#reject(peer.rank)
-    } else this.#epoch.agreement.receive(frame, peer)
-  }
-
-  #hearSuccession(succession: Succession, peer: ByzantinePeer | undefined): void {
-    const handover = this.#epoch.handover
-    if (peer !== undefined && handover.isOpenFor(succession)) {
-      const wasCertified = handover.approvals.certified !== undefined
-      if (!handover.add(succession, this.#nowMs)) this.#reject(peer.rank)
-      else if (!wasCertified && handover.approvals.certified !== undefined) this.#announce()
-    } else if (handover.discovery.learn(succession, this.#ledger.position.lineage))
-      this.#epoch.admission.noteSuccession()
-  }
-
-  #reject(rank: number): void {
-    countDrop(this.counters, 'signature')
-    this.#epoch.peers.ofRank(rank)?.penalize(this.#nowMs)
-  }
-
-  /** @param source  the member that is at fault if the accusation proves nothing */
-  #convict(accusation: Accusation, source: number): void {
-    const { agreement, faults } = this.#epoch
-    if (faults.isConvicted(accusation.member) || this.#ledger.height === 1 || !agreement.isOpen) return
-    if (!agreement.signing.proves(accusation)) return this.#reject(source)
-    faults.convict(accusation)
-    const member = this.#publisher.membersAfter(this.#ledger.position)[accusation.member]
-    this.outbox.events.push({ type: 'faulty', fault: { member, proof: proofOf(member.name, accusation) } })
-    this.#epoch.send(null, { accusation })
-  }
-
-  /** The application or the disk is behind, so this member takes no further batch. */
-  get #isBusy(): boolean {
-    return this.#publisher.unreadBytes > 4 * this.#config.windowBytesMax || this.#epoch.setup.journal?.isBehind === true
-  }
-
+  /** Moves the ledger to a checkpoint or an opening of the others, if it needs one and that has arrived. */
   #skip(reachable: readonly ByzantinePeer[]): void {
-    if (this.#isBusy || this.#epoch.handover.isRetired) return
+    if (this.#isStalled || this.#epoch.handover.isRetired) return
     const checkpoint = this.#epoch.agreement.skip(reachable, this.#joiner.isBacklogFull, this.#nowMs)
     // A member that has joined must be able to deliver what it decides.
     if (checkpoint === null && (this.#joiner.hasJoined || !this.#epoch.agreement.open(reachable, this.#nowMs))) return
@@ -432,38 +373,27 @@ export class ByzantineEngine implements MemberEngine {
     if (this.#joiner.hasJoined) this.#publisher.skip(this.self.incarnation, this.#blockSender.decided | 0, checkpoint!)
   }
 
+  /** Claims, votes and delivers, height after height, until this member must wait or the epoch ends. */
   #advance(reachable: readonly ByzantinePeer[]): void {
-    while (this.#epoch.agreement.isOpen) {
-      if (!this.#epoch.agreement.isVoter && this.#pollVote(reachable)) {
-        this.#epoch.agreement.admit(this.#nowMs)
+    const { agreement, admission, transmitter, load, limits } = this.#epoch
+    const sender = this.#blockSender
+    const nowMs = this.#nowMs
+    while (agreement.isOpen) {
+      if (!agreement.isVoter && admission.pollVote(sender.decided > 0, this.#ledger.position, reachable, nowMs)) {
+        agreement.admit(nowMs)
         this.#announce()
       }
-      this.#epoch.admission.compareHeights(this.#ledger.height, reachable)
+      admission.compareHeights(this.#ledger.height, reachable)
       this.#claim(reachable)
-      const isStalled = this.#isBusy || (this.#joiner.isBacklogFull && this.#epoch.agreement.isSkipping)
-      const entry = isStalled ? null : this.#epoch.agreement.step(this.#nowMs)
-      if (isStalled) this.#epoch.agreement.pause()
+      if (this.#isStalled || (this.#joiner.isBacklogFull && agreement.isSkipping)) return agreement.pause()
+      const entry = agreement.step(nowMs)
       if (entry === null) return
       if (entry.decision.batch.succession !== undefined) return this.#endEpoch(entry)
-      this.#blockSender.settle(entry.position, this.#nowMs)
-      this.#epoch.transmitter.rests.onDecided(entry.position.height, this.#nowMs)
-      this.#blockSender.onBatchDecided(
-        this.#epoch.load.surroundings(reachable, this.#epoch.limits.blockBytes),
-        this.#nowMs,
-      )
-      if (this.#joiner.hasJoined) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
+      sender.settle(entry.position, nowMs)
+      transmitter.rests.onDecided(entry.position.height, nowMs)
+      sender.onBatchDecided(load.surroundings(reachable, limits.blockBytes), nowMs)
+      if (this.#joiner.hasJoined) this.#publisher.publish(entry, sender.decided | 0, 'live')
     }
-  }
-
-  #endEpoch(entry: ParsedEntry): void {
-    this.#noteEpoch()
-    if (this.#epoch.handover.isRetired) return
-    this.#identify()
-    if (this.#joiner.hasJoined) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
-  }
-
-  #pollVote(reachable: readonly ByzantinePeer[]): boolean {
-    return this.#epoch.admission.pollVote(this.#blockSender.decided > 0, this.#ledger.position, reachable, this.#nowMs)
   }
 
   /** Claims this member's next block, if one is due, and begins to multicast it. */
@@ -504,6 +434,78 @@ export class ByzantineEngine implements MemberEngine {
     return true
   }
 
+  /** The application or the disk is behind, so this member takes no further batch. */
+  get #isStalled(): boolean {
+    return this.#publisher.unreadBytes > 4 * this.#config.windowBytesMax || this.#epoch.setup.journal?.isBehind === true
+  }
+
+  // Changing the epoch
+
+  /** Goes to the later epoch that the others report, if batches do not lead there. Returns whether it did. */
+  #follow(): boolean {
+    const roster = this.#epoch.handover.destination(this.#isStalled, this.#joiner.hasJoined, this.#nowMs)
+    if (roster === undefined) return false
+    if (this.#isIn(roster)) this.#enter(roster)
+    else {
+      this.changes.onEpoch(roster.epoch.number, [roster.members])
+      this.#closeRemoved()
+    }
+    return true
+  }
+
+  /** @param entry  the last batch of the epoch */
+  #endEpoch(entry: ParsedEntry): void {
+    this.#noteEpoch()
+    if (this.#epoch.handover.isRetired) return
+    this.#identify()
+    if (this.#joiner.hasJoined) this.#publisher.publish(entry, this.#blockSender.decided | 0, 'live')
+  }
+
+  /** The ledger has moved, perhaps into another epoch. */
+  #noteEpoch(): void {
+    const { roster, position } = this.#ledger
+    const { wanted } = this.changes
+    if (wanted !== undefined) {
+      const lists = position.successions.slice(wanted.epoch).map(({ members }) => members)
+      this.changes.onEpoch(roster.epoch.number, [...lists, roster.members])
+    }
+    if (roster.epoch.number === this.#epoch.roster.epoch.number) return
+    if (this.#isIn(roster)) return this.#enter(roster)
+    this.#epoch.handover.retire()
+    this.#announce()
+  }
+
+  /** Moves on to a later epoch, which has this member. */
+  #enter(roster: Roster): void {
+    this.#content.retain([])
+    this.#epoch = this.#epoch.next(roster, this.#config, this.#nowMs)
+    this.#epoch.transmitter.refit()
+    this.#blockSender.reopen(this.#epoch.rank)
+    this.#health.enter(roster, this.#epoch.peers)
+    this.#announce()
+  }
+
+  #isIn(roster: Roster): boolean {
+    return roster.keeps(this.#epoch.roster, this.self.name)
+  }
+
+  /**
+   * Takes the incarnation that the ledger has for this member. Returns false if an earlier incarnation has had a view.
+   */
+  #identify(): boolean {
+    const own = this.#ledger.membersAfter(this.#ledger.position).find(({ name }) => name === this.self.name)
+    if (this.#joiner.hasJoined) return own?.incarnation === this.self.incarnation
+    this.self.incarnation = own?.incarnation ?? this.#session
+    return true
+  }
+
+  #endpointOf({ name, incarnation }: Pick<Member, 'name' | 'incarnation'>): Endpoint | undefined {
+    if (incarnation === this.self.incarnation) return this.self.endpoint
+    return this.#epoch.peers.all.find(peer => peer.name === name)?.endpoints[0]
+  }
+
+  // The rest of a turn
+
   /** Repeats what may have been lost, and requests what is missing. */
   #repair(reachable: readonly ByzantinePeer[]): void {
     const epoch = this.#epoch
@@ -517,6 +519,7 @@ export class ByzantineEngine implements MemberEngine {
     })
   }
 
+  /** Brings the next status forward. */
   #announce(): void {
     this.#announcer.onNews(this.#nowMs)
   }
@@ -541,10 +544,16 @@ export class ByzantineEngine implements MemberEngine {
       for (const peer of reachable) if (peer.status!.level > 0) this.#epoch.send(peer, { succession })
   }
 
-  #sendLimit(reachable: readonly ByzantinePeer[]): SendLimit | null {
-    if (this.#epoch.transmitter.limit !== null || !this.#isRefusing) return this.#epoch.transmitter.limit
-    const stalled = reachable.filter(({ status }) => status!.isStalled).length
-    return this.#isBusy || stalled > this.#epoch.roster.faultsMax ? 'reader' : 'network'
+  get #ownState(): OwnState {
+    const { agreement, faults, isVoting } = this.#epoch
+    const { height } = this.#ledger
+    return {
+      height,
+      isVoter: isVoting,
+      isStalled: this.#isStalled,
+      primary: agreement.primary,
+      convicted: faults.convicted,
+    }
   }
 
   /** Why this member's calls wait, or null. */
@@ -558,6 +567,15 @@ export class ByzantineEngine implements MemberEngine {
     )
   }
 
+  #sendLimit(reachable: readonly ByzantinePeer[]): SendLimit | null {
+    const { transmitter, roster } = this.#epoch
+    if (transmitter.limit !== null || !this.#isRefusing) return transmitter.limit
+    const stalled = reachable.filter(({ status }) => status!.isStalled).length
+    return this.#isStalled || stalled > roster.faultsMax ? 'reader' : 'network'
+  }
+
+  // Closing
+
   /** Closes a member that has been removed or is leaving, once the others no longer need it. */
   #depart(reachable: readonly ByzantinePeer[]): void {
     const { handover } = this.#epoch
@@ -567,6 +585,12 @@ export class ByzantineEngine implements MemberEngine {
     }
     const end = this.#departure?.pollEnd(this.#blockSender.hasMessages, this.#ledger.height, reachable, this.#nowMs)
     if (end) this.#close(end.error)
+  }
+
+  #closeRemoved(): void {
+    if (!this.#joiner.hasJoined) return this.#close(removal(this.#config.group))
+    this.outbox.events.push({ type: 'removed' })
+    this.#close()
   }
 
   #close(error?: TuttiError): void {
