@@ -27,7 +27,7 @@ export class ByzantineDeparture {
 
   /**
    * Returns how the member closes, or null if it stays for now.
-   * @param hasMessages  some of the messages that the engine has taken are undecided
+   * @param hasMessages  the engine has taken messages of the application that are still undecided
    */
   pollEnd(
     hasMessages: boolean,

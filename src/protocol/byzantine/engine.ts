@@ -480,7 +480,7 @@ export class ByzantineEngine implements MemberEngine {
     this.#content.retain([])
     this.#epoch = this.#epoch.next(roster, this.#config, this.#nowMs)
     this.#epoch.transmitter.refit()
-    this.#blockSender.reopen(this.#epoch.rank)
+    this.#blockSender.onEpoch(this.#epoch.rank)
     this.#health.enter(roster, this.#epoch.peers)
     this.#announce()
   }
@@ -583,7 +583,8 @@ export class ByzantineEngine implements MemberEngine {
       if (handover.isRelieved || this.#departure?.isOverdue(this.#nowMs)) this.#closeRemoved()
       return
     }
-    const end = this.#departure?.pollEnd(this.#blockSender.hasMessages, this.#ledger.height, reachable, this.#nowMs)
+    const { hasAwaitedMessages } = this.#blockSender
+    const end = this.#departure?.pollEnd(hasAwaitedMessages, this.#ledger.height, reachable, this.#nowMs)
     if (end) this.#close(end.error)
   }
 

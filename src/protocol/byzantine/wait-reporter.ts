@@ -62,7 +62,7 @@ export class WaitReporter {
 
   /** Why this member gets no decision in its epoch. Null while it has a quorum and no block is overdue. */
   decisionBlocker(epoch: ByzantineEpoch, hasJoined: boolean, nowMs: number): Blocker | null {
-    const sinceMs = Math.max(this.#sender.open?.sinceMs ?? nowMs, epoch.transmitter.pushedAtMs)
+    const sinceMs = Math.max(this.#sender.open?.claimedAtMs ?? nowMs, epoch.transmitter.pushedAtMs)
     if (this.hasQuorum && nowMs - sinceMs < OVERDUE_MS) return null
     const { roster, admission } = epoch
     const { isVoter, primary } = epoch.agreement
