@@ -6,6 +6,7 @@ import { CausalOrder } from '../../../src/protocol/ordering/causal.js'
 import { CausalStamp } from '../../../src/protocol/view/causal-stamp.js'
 import { OrderedDelivery } from '../../../src/protocol/view/ordered-delivery.js'
 import { InFlight } from '../../../src/runtime/in-flight.js'
+import { MESSAGE } from '../../../src/runtime/traffic.js'
 import { endVector, vectorBytes } from '../../../src/wire/causal-vector.js'
 import { Assembly } from '../../../src/wire/fragments.js'
 import * as wire from '../../../src/wire/header.js'
@@ -141,6 +142,7 @@ describe('after 2^31 packets more', () => {
     const entry = {
       data: new Uint8Array(0),
       class: messageClass,
+      traffic: MESSAGE,
       resolve: () => settled.push('sent'),
       reject: () => settled.push('lost'),
     }
