@@ -235,9 +235,9 @@ export class Locks {
     this.#releasing.add(id)
     try {
       // The claim itself may have been overtaken.
-      const isDone = async () =>
+      const tryRelease = async () =>
         (await isConfirmed(this.#replica.send({ name, id, isFree: true }, { traffic }))) && !this.#isQueued(name, id)
-      while (!(await isDone()) && !this.#group.signal.aborted);
+      while (!(await tryRelease()) && !this.#group.signal.aborted);
     } catch (error) {
       report(this.#group, `cannot release the lock ${JSON.stringify(String(name))}`, error)
     }
