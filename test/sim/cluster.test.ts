@@ -16,7 +16,7 @@ function clusterOf(options: ClusterOptions = {}, hosts = 'abc') {
       void process.join().then(group => group.on('message', () => {}))
       return {
         unfinished: undefined as string | undefined,
-        stopped: (how: string) => ends.push(`${process.id} ${how}`),
+        onStopped: (how: string) => ends.push(`${process.id} ${how}`),
       }
     },
   })

@@ -166,10 +166,10 @@ class CallsRun {
 
   #run(process: HostProcess): Caller {
     const calls: CallRecord[] = []
-    const stopped = (): void => {
+    const onStopped = (): void => {
       for (const call of calls) if (isOpen(call) && !process.isLeaving) call.outcome = 'crashed'
     }
-    const application = { process, state: 0, calls, stopped }
+    const application = { process, state: 0, calls, onStopped }
     this.#join(application).catch(error => this.#cluster.timeline.onFailed(process.host, error))
     return application
   }
