@@ -210,9 +210,11 @@ describe('a restart with logs', { tags: 'slow' }, () => {
     world.crash('a')
     const [a] = await world.startAll('a')
     const epoch = { number: 9, id: '9'.repeat(64), base: 99 }
+    // A member that has joined follows only into an epoch that has a checkpoint.
+    const checkpoints = [{ height: 99, digest: '8'.repeat(64), length: 1 }]
     const { liar } = apps[1]
     for (const { roster, rank } of thieves) {
-      const status = { ...liar.endpoint, roster: roster.digest, epoch } as ByzantineStatus
+      const status = { ...liar.endpoint, roster: roster.digest, epoch, checkpoints } as ByzantineStatus
       liar.send(null, { status: signStatus(roster.names[rank], status, roster.signatures) })
     }
     await world.run(2_000)
