@@ -19,6 +19,18 @@ const [a, b, c] = good.executions
 
 test('a correct history passes', () => expect(checkCalls([good, good])).toEqual([]))
 
+test('only the replicas on one side of a partition must agree on the order', () => {
+  const on = (side: string, ...steps: number[]) => ({
+    ...good,
+    executions: [a, { ...b, fork: 'x', step: steps[0] }, { ...c, fork: side, step: steps[1] }],
+  })
+  expect(checkCalls([on('y', 1, 2), on('y', 3, 0)])).toEqual([])
+  expect(checkCalls([on('x', 1, 2), on('x', 3, 0)])).toMatchObject([
+    { checker: 'call-order' },
+    { checker: 'call-order' },
+  ])
+})
+
 test.each<[string, string, Partial<CallRecord>]>([
   ['majority', 'with 1 of 3 votes', { reply: { value: 'no', electorate: ['a', 'b', 'c'] } }],
   ['majority', 'left a out', { executions: [c], reply: { value: 'no', electorate: ['c'] } }],
@@ -30,6 +42,7 @@ test.each<[string, string, Partial<CallRecord>]>([
   ['call-order', 'twice', { executions: [a, a, b, c] }],
   ['call-order', 'states 0 and 1', { executions: [a, b, { ...c, state: '1' }] }],
   ['call-order', 'before and after', { executions: [a, b, { ...c, step: -1 }] }],
+  ['call-order', 'states 0 and 1', { executions: [a, { ...b, fork: 'x' }, { ...c, fork: 'x', state: '1' }] }],
   ['call-termination', 'still waits', { outcome: undefined }],
   ['call-termination', 'healthy', { outcome: 'ERR_TUTTI_NO_MAJORITY' }],
   ['call-termination', 'no final tally', { tally: undefined }],

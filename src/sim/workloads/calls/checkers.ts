@@ -10,6 +10,8 @@ export interface Execution {
   readonly value: string | null
   /** The application's state, if the handler is synchronous. */
   readonly state?: string | undefined
+  /** The lineage of the replica's side, if that has continued beside the rest of the group. See `ForkTracker`. */
+  fork?: string | undefined
 }
 
 /** A call, as its caller and the replicas saw it. */
@@ -63,16 +65,23 @@ export const CALL_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     if (isCalm && tally.agreed.length + tally.disagreed.length < agrees.size) yield 'overlooked an answer'
   },
 
-  /** Replicas run each request at most once, in one order; synchronous handlers see the same state. */
+  /**
+   * Replicas run each request at most once, in one order; synchronous handlers see the same state. Each fork
+   * has an order of its own.
+   */
   *'call-order'({ executions }, history) {
-    const steps = new Map(executions.map(({ replica, step }) => [replica, step]))
-    if (steps.size < executions.length) yield 'had its request run twice by one replica'
-    const states = new Set(executions.flatMap(({ state }) => state ?? []))
-    if (states.size > 1) yield `was answered from the states ${[...states].join(' and ')}`
-    for (const other of history) {
-      const shared = other.executions.filter(({ replica }) => steps.has(replica))
-      if (new Set(shared.map(({ replica, step }) => step < steps.get(replica)!)).size > 1)
-        yield `had its request run both before and after ${other.request}`
+    if (new Set(executions.map(({ replica }) => replica)).size < executions.length)
+      yield 'had its request run twice by one replica'
+    for (const fork of new Set(executions.map(each => each.fork))) {
+      const side = executions.filter(each => each.fork === fork)
+      const steps = new Map(side.map(({ replica, step }) => [replica, step]))
+      const states = new Set(side.flatMap(({ state }) => state ?? []))
+      if (states.size > 1) yield `was answered from the states ${[...states].join(' and ')}`
+      for (const other of history) {
+        const shared = other.executions.filter(each => each.fork === fork && steps.has(each.replica))
+        if (new Set(shared.map(({ replica, step }) => step < steps.get(replica)!)).size > 1)
+          yield `had its request run both before and after ${other.request}`
+      }
     }
   },
 

@@ -11,6 +11,7 @@ import { SeededRandom } from '../../random.js'
 import type { Simulation } from '../../simulation.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { CALL_CHECKERS, type CallRecord, checkCalls } from './checkers.js'
+import { ForkTracker } from './forks.js'
 
 export interface CallsOptions extends ClusterOptions {
   /** Runs a negative control: k + 1 of the 2k + 1 replicas are wrong, so `majority` must fail. */
@@ -213,13 +214,14 @@ class CallsRun {
     const isCorrect = this.#correct.includes(group.self.name)
     // The wrong answers tend to arrive first.
     const delayMs = isCorrect ? this.#random.pick([0, 0, 3, 15]) : 0
+    const forks = new ForkTracker(group, this.#cluster.options.servers === undefined ? this.#sim.trace : [])
     const answering = group.answer(request => {
       const { record, registered } = this.#calls.get(request.text())!
       const value = isCorrect ? record.correct : this.#random.chance(0.9) ? 'wrong' : null
       const state = delayMs === 0 ? String(application.state) : undefined
       if (record.executions.length === 0 && !record.isCalm) record.required = this.#present(group, registered)
       const step = this.#cluster.timeline.count(group.self.name, 'executions', `${record.request}: ${value}`)
-      record.executions.push({ replica: idOf(group.self), step, value, state })
+      record.executions.push(forks.mark({ replica: idOf(group.self), step, value, state }))
       if (value === null) throw new Error('a faulty replica')
       return delayMs === 0 ? value : this.#sim.sleep(delayMs).then(() => value)
     })
