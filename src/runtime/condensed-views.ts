@@ -1,6 +1,6 @@
 import type { DeliveredEvent } from '../base/delivery.js'
 import { isView } from '../base/delivery.js'
-import type { ViewEvent } from '../base/types.js'
+import type { View, ViewEvent } from '../base/types.js'
 import { changeOf, viewEvent } from '../protocol/view/published.js'
 
 /** How many of the latest views stay unchanged while they wait for a first reader. */
@@ -45,16 +45,25 @@ function summaryOf<T extends QueuedEvent>(run: readonly T[]): readonly (T | View
   const end = run.findLastIndex(isView)
   const between = run.slice(1, end).filter(event => !isView(event))
   const kept = between.filter(event => event === between.findLast(other => kindOf(other) === kindOf(event)))
-  const { view, agreed } = views.at(-1)!
+  return [run[0], ...kept, spanning(views[0].view, views.slice(1)), ...run.slice(end + 1)]
+}
+
+/**
+ * The last of several consecutive views, for an application that does not get the others.
+ * @param seen  the application's view before them, if it has had one
+ */
+export function spanning(seen: View | undefined, views: readonly ViewEvent[]): ViewEvent {
+  const { view, agreed, gone, hasUnstableTail } = views.at(-1)!
   // The first view of a new incarnation lists all of its members as joined.
-  const hasRejoined = views.slice(1).some(each => each.change.joined.length === each.view.members.length)
+  const hasRejoined = views.some(each => each.change.joined.length === each.view.members.length)
+  const last = seen === undefined || hasRejoined ? null : { published: seen, isOver: true }
   const departures = views.flatMap(({ change }) => change.departures)
   const reasons = new Map(departures.map(({ member, reason }) => [member.incarnation, reason]))
-  const change = changeOf(hasRejoined ? null : { published: views[0].view, isOver: true }, view, false, reasons)
+  const change = changeOf(last, view, false, reasons)
   let { stayed } = change
-  for (const each of views.slice(1)) {
+  for (const each of views) {
     const together = new Set(each.change.stayed.map(({ incarnation }) => incarnation))
     stayed = stayed.filter(({ incarnation }) => together.has(incarnation))
   }
-  return [run[0], ...kept, viewEvent(view, { ...change, stayed }, agreed, []), ...run.slice(end + 1)]
+  return viewEvent(view, { ...change, stayed }, agreed, gone, hasUnstableTail)
 }

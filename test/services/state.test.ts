@@ -362,3 +362,54 @@ describe('a joiner gets the state in spite of changes of the view', () => {
     ])
   })
 })
+
+describe('if the sender of the state fails, the first view after the state is compared with the last one before it', () => {
+  const namesOf = members => members.map(({ name }) => name).sort()
+
+  /** Crashes the member that first sends the state to `journal`. Returns the changes that `journal` gets from now on. */
+  function loseFirstSender(journal: Journal) {
+    const restore = journal.restore.bind(journal)
+    journal.restore = async (chunks, origin) => {
+      journal.restore = restore
+      sim.crash(origin.from!.name)
+      await restore(chunks, origin)
+    }
+    const changes: object[] = []
+    journal.group.on('view', (_, { joined, left, departures, stayed }) => {
+      expect(departures.map(({ member }) => member)).toEqual(left)
+      changes.push({ joined: namesOf(joined), left: namesOf(left), stayed: namesOf(stayed) })
+    })
+    return changes
+  }
+
+  test('after a lost merge', async () => {
+    sim.partition(['a', 'b', 'c'], ['d', 'e'])
+    const [a, b] = [await open('a'), await open('b'), await open('c')]
+    const [d] = [await open('d'), await open('e')]
+    await sim.run(100)
+    a.snapshot = () => new Promise<string>(() => {}) as never
+    await a.group.send('one')
+    const changes = loseFirstSender(d)
+    a.group.on('view', ({ members }) => members.length === 5 && sim.crash('e'))
+    sim.heal()
+    await sim.runUntil(() => changes.length > 0)
+    expect(changes[0]).toEqual({ joined: ['b', 'c'], left: ['e'], stayed: [] })
+    expect(d.lines).toEqual(b.lines)
+  })
+
+  test('after an exclusion', async () => {
+    allowWarnings('TUTTI_EXCLUDED')
+    const [a, b] = [await open('a'), await open('b'), await open('c')]
+    const d = await open('d')
+    await sim.run(100)
+    a.snapshot = () => new Promise<string>(() => {}) as never
+    const changes = loseFirstSender(d)
+    sim.partition(['a', 'b', 'c'], ['d'])
+    await sim.runUntil(() => a.group.view.members.length === 3)
+    await sim.until(a.group.send('one'))
+    sim.heal()
+    await sim.runUntil(() => changes.length > 0)
+    expect(changes[0]).toEqual({ joined: ['b', 'c', 'd'], left: [], stayed: [] })
+    expect(d.lines).toEqual(b.lines)
+  })
+})

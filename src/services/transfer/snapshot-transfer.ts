@@ -1,6 +1,7 @@
-import { type DeliveredEvent, Delivery, type StateEvent } from '../../base/delivery.js'
+import { type DeliveredEvent, Delivery, isView, type StateEvent } from '../../base/delivery.js'
 import { hasCode, messageOf, stateError, TuttiError } from '../../base/errors.js'
-import type { GroupState, Member } from '../../base/types.js'
+import type { GroupState, Member, ViewEvent } from '../../base/types.js'
+import { spanning } from '../../runtime/condensed-views.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
@@ -65,6 +66,8 @@ export class SnapshotTransfer implements Transfer {
   /** Events that follow the state, and the places at which this member gives its own state to others. */
   #held: (DeliveredEvent | (() => void))[] = []
   #heldBytes = 0
+  /** The views that were dropped with a state that did not arrive, until the next view. */
+  #skipped: ViewEvent[] = []
   /** Settles when the application's last `restore` has. */
   #restoring: Promise<unknown> = Promise.resolve()
   /** See `end`. */
@@ -136,7 +139,8 @@ export class SnapshotTransfer implements Transfer {
   }
 
   /** Keeps events that follow a state which has not arrived. Returns false if there is none. */
-  hold(batch: readonly DeliveredEvent[]): boolean {
+  hold(batch: DeliveredEvent[]): boolean {
+    if (this.#skipped.length > 0) this.#spanSkipped(batch)
     if (this.#incoming === null) {
       if (this.#state !== undefined) this.#provenance.onEvents(batch)
       return false
@@ -155,6 +159,13 @@ export class SnapshotTransfer implements Transfer {
         this.#heldBytes += this.#context.unread.countAsRead(event)
     }
     return true
+  }
+
+  /** Makes the next view describe the difference from the application's last view, instead of from a dropped one. */
+  #spanSkipped(batch: DeliveredEvent[]): void {
+    const next = batch.find(isView)
+    if (next === undefined) return
+    batch[batch.indexOf(next)] = spanning(this.#provenance.lastView?.view, [...this.#skipped.splice(0), next])
   }
 
   /** Takes a message of the transfer. Returns false for other messages. */
@@ -205,7 +216,10 @@ export class SnapshotTransfer implements Transfer {
     incoming.inbox.abort(
       new TuttiError('ERR_TUTTI_STATE', `${incoming.from.name} has left before it had sent the state`),
     )
-    for (const event of held) if (event instanceof Delivery) this.#channel.consume(event)
+    for (const event of held) {
+      if (event instanceof Delivery) this.#channel.consume(event)
+      else if (typeof event !== 'function' && isView(event)) this.#skipped.push(event)
+    }
     this.#incoming = null
     this.#held = []
     this.#heldBytes = 0

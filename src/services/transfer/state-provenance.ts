@@ -1,4 +1,5 @@
 import type { DeliveredEvent } from '../../base/delivery.js'
+import type { ViewEvent } from '../../base/types.js'
 import { follows } from '../../wire/ancestry.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 
@@ -6,17 +7,18 @@ import type { AgreedView } from '../../wire/view-codec.js'
 export class StateProvenance {
   /** Whether the application has got `merged` since its state last belonged to a view. */
   hasMerged = false
-  #view: AgreedView | undefined
+  /** The last view that the application has got. */
+  lastView: ViewEvent | undefined
   /** The last view in which the state has changed. */
   #changedIn: AgreedView | undefined
 
   /** These events go to the application. */
   onEvents(events: readonly DeliveredEvent[]): void {
     for (const event of events) {
-      if (event.type === 'messages') this.#changedIn = this.#view
+      if (event.type === 'messages') this.#changedIn = this.lastView?.agreed
       else if (event.type === 'merged') this.hasMerged ||= !event.won
       else if (event.type === 'view') {
-        this.#view = event.agreed
+        this.lastView = event
         this.hasMerged = false
         // The last messages of the view before may now exist only in this lineage.
         if (event.hasUnstableTail && this.#changedIn !== undefined) this.#changedIn = event.agreed
@@ -30,6 +32,6 @@ export class StateProvenance {
     // The snapshot has the changes of the views before this one.
     this.#changedIn = view.hasMessages && { ...view, id: view.id - 1 }
     // A lineage that this member has continued with its own state has those changes too.
-    return former !== undefined && ![former, this.#view ?? former].some(earlier => follows(view, earlier))
+    return former !== undefined && ![former, this.lastView?.agreed ?? former].some(earlier => follows(view, earlier))
   }
 }

@@ -70,5 +70,8 @@ function objectionTo(
   }
   // The application may not have seen the first views of its member.
   if (there?.before === undefined) return undefined
+  // Nor does it see the first views after a lost merge, if it gets the state of a later one. Until then it has no vote.
+  const wasWaiting = before.members.some(member => member.incarnation === incarnation && !member.voter)
+  if (wasWaiting && there.before.lineage !== there.lineage && !there.isShared) return undefined
   return there.isShared && there.before.view === before.view ? undefined : cameFromElsewhere
 }

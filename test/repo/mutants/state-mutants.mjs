@@ -64,6 +64,13 @@ export const stateMutants = [
     tests: ['test/services/state.test.ts'],
   },
   {
+    name: 'states: compares a view with one that the application has not seen',
+    file: 'src/services/transfer/snapshot-transfer.ts',
+    find: 'this.#skipped.length > 0',
+    replace: 'false',
+    tests: ['test/services/state.test.ts'],
+  },
+  {
     name: 'states: waits for events that the application never reads before `join` resolves',
     file: 'src/services/transfer/snapshot-transfer.ts',
     find: 'this.#events.supersede(',

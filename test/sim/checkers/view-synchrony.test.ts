@@ -128,6 +128,31 @@ it('accepts a first view that the application sees late', () => {
   ).toEqual([])
 })
 
+describe('a member that has lost a merge, and whose application skips the first view', () => {
+  const afterSkipping = (skipped: string, transfer: string) =>
+    whatIsWrong(`
+      a starts
+      b starts
+      b sees 1 of y: b
+      b gives way to x
+      a sees 3: ${skipped}
+      a sees 4 with a b: a b?
+      b sees 4 with${transfer}: a b?`)
+  const cameFromElsewhere = ['a has b in the transfer of view 4, but b did not come from view 3']
+
+  it('may have been waiting for the state in it', () => {
+    expect(afterSkipping('a b?', '')).toEqual([])
+  })
+
+  it('is caught if it voted in that view', () => {
+    expect(afterSkipping('a b', '')).toEqual(cameFromElsewhere)
+  })
+
+  it('is caught if its application is told that it came from there', () => {
+    expect(afterSkipping('a b?', ' a b')).toEqual(cameFromElsewhere)
+  })
+})
+
 it('catches a `transfer` with a member that the previous view did not have', () => {
   expect(
     whatIsWrong(`
