@@ -3,6 +3,7 @@ import { markAsUntransferable } from 'node:worker_threads'
 /*
  * The application may keep a message, so the message is copied out of its packet. Allocating a block of memory costs
  * more than filling it, so copies share blocks. A kept message keeps its whole block alive, which limits their size.
+ * Outgoing bytes have separate blocks, so that a kept reply does not keep its request alive.
  */
 
 /** Size of the block that small copies share: twice that of Node's own pool. */
@@ -26,7 +27,7 @@ interface TextBuffer extends Buffer {
   utf8Write(text: string, offset: number, lengthMax: number): number
 }
 
-/** A block of memory for messages that the application may keep. */
+/** A block of memory that several messages share. */
 export class MessageMemory {
   readonly buffer: ArrayBuffer
   readonly bytes: TextBuffer
@@ -41,13 +42,27 @@ export class MessageMemory {
 }
 
 export const NO_MEMORY = new MessageMemory(0)
-let shared = NO_MEMORY
+let received = NO_MEMORY
+let outgoing = NO_MEMORY
 
-/** Returns a block whose last `length` used bytes are the caller's. */
-export function reserve(length: number): MessageMemory {
-  if (length > shared.bytes.length - shared.used) shared = new MessageMemory(Math.max(length, BLOCK_BYTES_MIN))
-  shared.used += length
-  return shared
+/** Takes `length` bytes from that block, or from a new one if they do not fit. Returns the block. */
+function take(current: MessageMemory, length: number): MessageMemory {
+  const fits = length <= current.bytes.length - current.used
+  const block = fits ? current : new MessageMemory(Math.max(length, BLOCK_BYTES_MIN))
+  block.used += length
+  return block
+}
+
+/** Returns a block for received messages, whose last `length` used bytes are the caller's. */
+export function reserveReceived(length: number): MessageMemory {
+  received = take(received, length)
+  return received
+}
+
+/** Like `reserveReceived`, for a message that this process sends. */
+export function reserveOutgoing(length: number): MessageMemory {
+  outgoing = take(outgoing, length)
+  return outgoing
 }
 
 /**
@@ -57,16 +72,16 @@ export function reserve(length: number): MessageMemory {
 export function encodeText(text: string, headBytes = 0): Buffer {
   // Measuring the text takes as long as encoding it.
   const lengthMax = headBytes + UTF8_BYTES_PER_UNIT_MAX * text.length
-  const length = lengthMax <= shared.bytes.length - shared.used ? lengthMax : headBytes + Buffer.byteLength(text)
-  const block = reserve(length)
+  const length = lengthMax <= outgoing.bytes.length - outgoing.used ? lengthMax : headBytes + Buffer.byteLength(text)
+  const block = reserveOutgoing(length)
   const start = block.used - length
   block.used = start + headBytes + block.bytes.utf8Write(text, start + headBytes, length - headBytes)
   return new FastBuffer(block.buffer, start, block.used - start)
 }
 
-/** The most bytes to reserve at once for messages of that average size, if at least `lengthMin` are needed. */
+/** The most bytes to reserve at once for received messages of that average size, if at least `lengthMin` are needed. */
 export function reservable(lengthMin: number, messageBytes: number): number {
-  const room = shared.bytes.length - shared.used
+  const room = received.bytes.length - received.used
   if (lengthMin <= room) return room
   return Math.min(Math.max(BLOCK_MESSAGES * messageBytes, BLOCK_BYTES_MIN), BLOCK_BYTES_MAX) | 0
 }

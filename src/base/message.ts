@@ -1,4 +1,4 @@
-import { FastBuffer, type MessageMemory, NO_MEMORY, reservable, reserve } from './copies.js'
+import { FastBuffer, type MessageMemory, NO_MEMORY, reservable, reserveReceived } from './copies.js'
 import { INSPECT, type Inspect, print } from './inspect.js'
 import type { Member, Order } from './types.js'
 
@@ -100,7 +100,7 @@ export class MessageReader {
       to = end
     }
     this.#copied = next
-    this.#memory = reserve(to - from)
+    this.#memory = reserveReceived(to - from)
     this.#shift = this.#memory.used - to
     this.#memory.bytes.set(this.#bytes.subarray(from, to), from + this.#shift)
   }

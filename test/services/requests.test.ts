@@ -276,3 +276,16 @@ test('an aborted request names the call and the member', async () => {
   b.on('request', () => {})
   await expect(sim.until(a.ask('b', '', { signal: sim.timeout(100) }))).rejects.toThrow('`ask` has had no reply from b')
 })
+
+test.each([
+  ['text', 'x'.repeat(3_000)],
+  ['bytes', Buffer.alloc(3_000)],
+])('kept replies do not keep the %s of their requests in memory', async (_, document) => {
+  const [a, b] = await membersOf(sim, ['a', 'b'])
+  b.on('request', request => request.reply('id'))
+  // In one process, the copy of the request at `b` shares a block with the reply.
+  const blocks = new Set<ArrayBufferLike>()
+  for (let i = 0; i < 100; i++) blocks.add((await sim.until(a.ask('b', document))).data.buffer)
+  const keptBytes = [...blocks].reduce((sum, { byteLength }) => sum + byteLength, 0)
+  expect(keptBytes).toBeLessThan(1.4 * 100 * document.length)
+})

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { ExtData, encode, encodeDateToTimeSpec, encodeTimeSpecToTimestamp } from '@msgpack/msgpack'
-import { FastBuffer, isBuffer, reserve } from '../../base/copies.js'
+import { FastBuffer, isBuffer, reserveOutgoing } from '../../base/copies.js'
 import { hasCode, messageOf, TuttiError } from '../../base/errors.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import { hidesContents } from './instances.js'
@@ -63,7 +63,7 @@ export class Writer {
 
   /** Like `bytes`, but in memory that is shared with other messages, which saves an allocation. */
   sharedBytes(): Uint8Array {
-    const { buffer, bytes, used } = reserve(this.#at)
+    const { buffer, bytes, used } = reserveOutgoing(this.#at)
     this.#buffer.copy(bytes, used - this.#at, 0, this.#at)
     return new FastBuffer(buffer, used - this.#at, this.#at)
   }
@@ -77,7 +77,7 @@ export class Writer {
     this.#unsigned(0xc4, size)
     const headerBytes = this.#at - size
     const length = head.length + this.#at
-    const { buffer, bytes, used } = reserve(length)
+    const { buffer, bytes, used } = reserveOutgoing(length)
     const start = used - length
     bytes.set(head, start)
     for (let i = 0; i < headerBytes; i++) bytes[start + head.length + i] = this.#buffer[size + i]

@@ -1,4 +1,4 @@
-import { encodeText, FastBuffer, reserve } from '../../base/copies.js'
+import { encodeText, FastBuffer, reserveOutgoing } from '../../base/copies.js'
 import { bytesOf } from '../../runtime/send-options.js'
 import { writeU32 } from '../../wire/header.js'
 
@@ -24,7 +24,7 @@ export const REASON_CHARACTERS_MAX = 1_000
 export function frameOf(content: Uint8Array | string): Buffer {
   if (typeof content === 'string') return encodeText(content, HEADER_BYTES)
   const length = HEADER_BYTES + bytesOf(content, Number.POSITIVE_INFINITY).length
-  const { buffer, used } = reserve(length)
+  const { buffer, used } = reserveOutgoing(length)
   const frame = new FastBuffer(buffer, used - length, length)
   frame.set(content, HEADER_BYTES)
   return frame
