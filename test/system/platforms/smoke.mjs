@@ -100,6 +100,17 @@ const STEPS = {
     await group.leave()
   },
 
+  async 'two services with full limits of open requests ask each other back'() {
+    const shops = await Promise.all([0, 1].map(() => join('shops', { ...options, expect: 2 })))
+    for (const shop of shops)
+      shop.on('request', async request => {
+        request.reply(request.text() === 'price' ? '12' : (await shop.ask(request.from, 'price')).data)
+      })
+    const orders = shops.flatMap((shop, i) => Array.from({ length: 300 }, () => shop.ask(shops[1 - i].self, 'order')))
+    for (const reply of await Promise.all(orders)) assert.equal(reply.text(), '12')
+    for (const shop of shops) await shop.leave()
+  },
+
   async 'the pipe reaches a member through peers'() {
     const group = await join('orders', { ...options, peers: '127.0.0.1' })
     const received = once(group, 'message')
