@@ -260,6 +260,26 @@ describe('the limit of 256 open requests', () => {
     expect(reports).toMatchObject([{ call: 'ask', reason: 'requests', members: ['b'] }])
   })
 
+  test.each([
+    ['three clients', ['x', 'y', 'z'], 200, 1],
+    ['one client, whose listeners exceed their own limits', ['x'], 140, 300],
+  ])('keeps the order of the calls at a gateway for %s', async (_, names, requests, forwards) => {
+    const [store, gateway, ...clients] = await membersOf(sim, ['store', 'gateway', ...names])
+    const [called, arrived] = [[], []]
+    store.on('request', request => {
+      arrived.push(request.text())
+      void sim.sleep(20).then(() => request.reply(''))
+    })
+    gateway.on('request', async request => {
+      const isLast = called.length >= requests - 3
+      await many(isLast ? forwards : 1, () => gateway.ask('store', `${called[called.push(`${called.length}`) - 1]}`))
+      request.reply('')
+    })
+    await sim.until(Promise.all(clients.map(client => many(requests, () => client.ask('gateway', '')))))
+    expect(called.length).toBeGreaterThan(512)
+    expect(arrived).toEqual(called)
+  })
+
   test('lets two members ask each other back', async () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     for (const group of [a, b])

@@ -31,6 +31,9 @@ export abstract class OutgoingRequest implements OpenRequest, AwaitedCall {
   /** The position among this member's requests, and the time at which it first had to wait. */
   position = 0
   queuedAtMs: number | undefined
+  /** Its neighbours in a `RequestQueue`. */
+  older: OutgoingRequest | undefined
+  newer: OutgoingRequest | undefined
   /** The application's signal, whose abort rejects the request. */
   signal: AbortSignal | undefined
   /** Called at the end of the request. */

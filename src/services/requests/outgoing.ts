@@ -15,6 +15,8 @@ const POLL_MS = 500
 
 type Sent = Extract<Place, { is: 'sent' }>
 
+const byPosition = (a: OutgoingRequest, b: OutgoingRequest): number => a.position - b.position
+
 /**
  * The requests of this member that have not ended. A request gets its target only when one has room, so a slow member
  * takes no share of a backlog. It gets its number at the same time, so the numbers rise along each direct stream.
@@ -111,11 +113,11 @@ export class OutgoingRequests {
   /** The requests that have not been sent, in the order of the calls. */
   get queued(): OutgoingRequest[] {
     const queued = [...this.#queues.keys()].flatMap(route => this.#queuedOn(route))
-    return [...this.#returned, ...queued].sort((a, b) => a.position - b.position)
+    return [...this.#returned, ...queued].sort(byPosition)
   }
 
-  #queuedOn(route: RequestRoute): OutgoingRequest[] {
-    return [...(this.#queues.get(route)?.values() ?? [])].flatMap(({ requests }) => [...requests])
+  #queuedOn(route: RequestRoute, beforePosition = Number.POSITIVE_INFINITY): OutgoingRequest[] {
+    return [...(this.#queues.get(route)?.values() ?? [])].flatMap(queue => queue.before(beforePosition))
   }
 
   readonly #reroute = (): void => {
@@ -129,11 +131,11 @@ export class OutgoingRequests {
   #route(request: OutgoingRequest): void {
     const { route, run } = request
     const target = route.pick(run, this.#context.clock)
-    if (target !== undefined) return this.#send(request, target)
+    if (target !== undefined) return this.#sendInOrder(request, route, target)
     const queues = this.#queues.get(route) ?? new Map<ListenerRun | undefined, RequestQueue>()
     const queue = queues.get(run) ?? new RequestQueue(route, run, this.#onEmpty)
     this.#queues.set(route, queues.set(run, queue))
-    queue.requests.add(request)
+    queue.add(request)
     request.place = { is: 'queued', queue }
     request.queuedAtMs ??= this.#context.clock.now()
     this.#context.driver.schedule(POLL_MS, this.#reportWaits)
@@ -147,13 +149,29 @@ export class OutgoingRequests {
 
   /** Gives a free place at the target to a request that waits. Routes that share the target take turns. */
   #refill(target: RequestTarget, run: ListenerRun | undefined): void {
-    if (this.#areRoutesStale) return
+    if (this.#areRoutesStale || !target.hasRoom(run)) return
     for (const [route, queues] of this.#queues) {
       const queue = queues.get(run)
       if (queue === undefined || !route.targets.has(target)) continue
       if (this.#queues.size > 1 && this.#queues.delete(route)) this.#queues.set(route, queues)
-      return this.#send(queue.shift(), target)
+      const request = queue.oldest!
+      queue.delete(request)
+      return this.#sendInOrder(request, route, target)
     }
+  }
+
+  /**
+   * A listener has places of its own, so its request can have room while earlier ones wait. It must not overtake them,
+   * and would deadlock if it waited for them. So it takes them along, beyond their limit.
+   */
+  #sendInOrder(request: OutgoingRequest, route: RequestRoute, target: RequestTarget): void {
+    if (this.#queues.size > 0 && route.targets.size === 1) {
+      for (const earlier of this.#queuedOn(route, request.position).sort(byPosition)) {
+        this.remove(earlier)
+        this.#send(earlier, target)
+      }
+    }
+    this.#send(request, target)
   }
 
   #send(request: OutgoingRequest, target: RequestTarget): void {
@@ -190,7 +208,7 @@ export class OutgoingRequests {
   readonly #reportWaits = (): void => {
     const { clock, driver, reporter } = this.#context
     for (const queue of [...this.#queues.values()].flatMap(queues => [...queues.values()])) {
-      const [first] = queue.isReported ? [] : queue.requests
+      const first = queue.isReported ? undefined : queue.oldest
       const waiting = first?.waiting(clock.now() - first.queuedAtMs!)
       if (waiting === undefined) continue
       queue.isReported = true
