@@ -13,8 +13,9 @@ export const V0_4 = '5c63713a'
 export const V0_5 = 'b658a424'
 export const V0_6 = '5156ad8f'
 export const V0_7 = 'c3881548'
+export const V0_8 = '91be4f1c'
 /** The releases whose members share a group with current ones. */
-export const RELEASES = [V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7] as const
+export const RELEASES = [V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8] as const
 export type Release = (typeof RELEASES)[number]
 /** The release from which most users upgrade. A test names another one only if it is about that one's behaviour. */
 export const PREVIOUS_RELEASE: Release = RELEASES.at(-1)!

@@ -1,7 +1,7 @@
 import type { Delivery } from 'tutti'
 import { onTestFinished } from 'vitest'
 import type { Library, Party } from './conversations.js'
-import { importModule, type Release, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7 } from './release.js'
+import { importModule, type Release, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8 } from './release.js'
 
 export interface Payload {
   readonly channel: string
@@ -33,6 +33,7 @@ const CLASSES: Record<Release, Record<'snapshots' | 'logs' | 'logSender', Place>
   [V0_5]: SINCE_V0_2,
   [V0_6]: SINCE_V0_2,
   [V0_7]: SINCE_V0_2,
+  [V0_8]: SINCE_V0_2,
 }
 
 /** Records what members of the release receive from one member. It hooks into the release only, whose code is frozen. */
@@ -65,7 +66,8 @@ export class Wiretap {
       })
     }
     const { prototype } = await this.#load(logSender)
-    intercept(prototype, 'requested', (proceed, _: string, [kind]: string[]) =>
+    const method = 'requested' in prototype ? 'requested' : 'onRequest' // renamed in 0.8
+    intercept(prototype, method, (proceed, _: string, [kind]: string[]) =>
       kind === 'after' || kind === 'since' ? this.#beforeLogTransfer().then(proceed) : proceed(),
     )
   }

@@ -16,7 +16,19 @@ import {
 } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { type Ability, lacks } from '../../src/sim/abilities.js'
-import { buildRelease, hasRelease, RELEASES, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7 } from '../compat/release.js'
+import {
+  buildRelease,
+  hasRelease,
+  RELEASES,
+  V0_1,
+  V0_2,
+  V0_3,
+  V0_4,
+  V0_5,
+  V0_6,
+  V0_7,
+  V0_8,
+} from '../compat/release.js'
 
 const timeout = 120_000
 
@@ -51,6 +63,7 @@ describe.runIf(RELEASES.every(commit => hasRelease(commit)))('workloads with an 
     [V0_5, []],
     [V0_6, []],
     [V0_7, []],
+    [V0_8, []],
   ] as const)('know what %s lacks', { timeout }, async (commit, lacking) => {
     const release = await loadRelease(buildRelease(commit))
     expect(ABILITIES.filter(ability => lacks(release, ability))).toEqual(lacking)
