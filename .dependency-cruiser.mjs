@@ -190,6 +190,7 @@ const LAYERS = {
   },
   integrations: {
     layers: [
+      'errors',
       'health',
       'reports',
       'view-cause',

@@ -174,6 +174,8 @@ export type {
   ReportedChange,
   ReportedCounter,
   ReportedSeat,
+  RequestOutcome,
+  RequestStats,
   Sending,
   SendLimit,
   Snapshot,

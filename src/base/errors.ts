@@ -104,8 +104,18 @@ export function invariant(condition: boolean, rule: string): asserts condition {
 export const isGone = (error: unknown): boolean =>
   hasCode(error, 'ERR_TUTTI_NOT_MEMBER', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN')
 
+/** Describes what the application has thrown. Reading such a value can throw too, such as in a getter or `toString`. */
+export function describeThrown(thrown: unknown, describe: (thrown: unknown) => string): string {
+  try {
+    return describe(thrown)
+  } catch {
+    return 'a value that cannot be read'
+  }
+}
+
 /** The text of anything that was thrown. */
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+export const messageOf = (thrown: unknown): string =>
+  describeThrown(thrown, error => String(error instanceof Error ? error.message : error))
 
 export const hasCode = (error: unknown, ...codes: readonly ErrorCode[]): boolean =>
   error instanceof TuttiError && codes.includes(error.code)

@@ -329,6 +329,28 @@ export interface Sending {
  */
 export type ReadPath = 'batches' | 'polling' | 'datagrams'
 
+/** How a call of `ask` or `bus.request` has ended. */
+export type RequestOutcome = 'replied' | 'threw' | 'timeout' | 'aborted' | 'no-listener' | 'interrupted'
+
+/** The requests of `ask`, or those to one pattern on one bus. */
+export interface RequestStats {
+  call: 'ask' | 'request'
+  /** Null for `ask`. */
+  bus: string | null
+  /** The pattern of the responder. Null for `ask`, and for requests that have no responder. */
+  pattern: string | null
+  /** This member's calls that have ended. */
+  outcomes: Record<RequestOutcome, number>
+  /** How long those calls took in all, and how many of them took at most `upToMs`. */
+  durations: { sumMs: number; buckets: { upToMs: number; calls: number }[] }
+  /** This member's calls that have been sent, and have no answer yet. */
+  open: number
+  /** This member's calls that wait for a responder, or behind the limit of open requests. */
+  waiting: number
+  /** Requests that a handler or listener of this member has received, and has not answered yet. */
+  running: number
+}
+
 /**
  * Counters since the member started, and its current sending rate. `dropped` counts malformed and foreign packets by
  * cause.
@@ -353,6 +375,8 @@ export interface Stats extends Sending {
   awaitedDisks: string[]
   /** The health of a Byzantine group. Null in any other group. */
   health: Health | null
+  /** The requests that this member has made or answered. */
+  requests: RequestStats[]
   datagramsIn: number
   datagramsOut: number
   packetsIn: number

@@ -418,7 +418,8 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   stats(): Stats {
-    return { ...this.#driver.stats(), sealed: this.#sealed?.isSealed ?? false }
+    const requests = this.#services.crashTolerant?.requests.tallies.stats ?? []
+    return { ...this.#driver.stats(), requests, sealed: this.#sealed?.isSealed ?? false }
   }
 
   /**
@@ -563,7 +564,7 @@ export class Group extends Messenger<GroupEvents> {
     if (event.type === 'stored')
       return this.#services.crashTolerant!.durability.onStored(event.tag, event.rank, event.index)
     if (event.type === 'responds')
-      return this.#services.crashTolerant!.responders.directory.onAnnounced(event.incarnation)
+      return this.#services.crashTolerant!.responders.directory.onAnnounced(event.incarnation, event.prefixes)
     if (event.type === 'abandoned' || event.type === 'excluded') this.#gate?.end()
     if (event.type === 'quorum') this.#context.reachability.onLease(event.hasQuorum, this.#ports.clock.now())
     const lost = this.#sends.handle(event)

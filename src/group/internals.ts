@@ -185,6 +185,11 @@ export class GroupInternals {
     return requireCrashTolerant(this.#services, 'requests by topic')
   }
 
+  /** For `tutti/bus`. See `Requests.onLimit`. */
+  onRequestLimit(openMax: number): void {
+    this.#services.crashTolerant?.requests.onLimit(openMax)
+  }
+
   /** For exports: undefined unless a crash can undo a message that the logs do not have yet. */
   get durability(): Pick<Durability, 'confirm'> | undefined {
     return this.#context.engine.isLogged ? this.#services.crashTolerant?.durability : undefined

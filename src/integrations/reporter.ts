@@ -1,4 +1,5 @@
 import { type Group, TuttiError } from 'tutti'
+import { messageOf } from '../base/errors.js'
 
 /** Reports a failure that no caller would see. */
 export type ReportFailure = (what: string, cause: unknown) => void
@@ -12,7 +13,7 @@ export function reporter(group: Group | Promise<Group>): ReportFailure {
   let lastWarning: string | undefined
   return async (what, cause) => {
     const code = cause instanceof TuttiError ? cause.code : 'ERR_TUTTI_OPTION'
-    const message = `${what}: ${cause instanceof Error ? cause.message : cause}`
+    const message = `${what}: ${messageOf(cause)}`
     const member = await joined
     if (member?.listenerCount('error')) member.emit('error', new TuttiError(code, message, { cause }))
     else if (message !== lastWarning) {

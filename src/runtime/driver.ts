@@ -222,8 +222,8 @@ export class Driver {
     this.wake()
   }
 
-  announceResponders(): void {
-    this.#engine.crashTolerant?.announceResponders()
+  announceResponders(prefixes: number[]): void {
+    this.#engine.crashTolerant?.announceResponders(prefixes)
     this.#defer()
   }
 
@@ -279,7 +279,7 @@ export class Driver {
     noteSource(this.#engine.counters, from, 1)
   }
 
-  stats(): Omit<Stats, 'sealed'> {
+  stats(): Omit<Stats, 'sealed' | 'requests'> {
     const { counters, slowReaders, status } = this.#engine
     const { dropped, droppedFrom } = counters
     const { clock, network } = this.#ports

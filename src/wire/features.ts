@@ -147,6 +147,9 @@ export const MESSAGE_WAITS = 2 ** 34
 /** Survivors give the changes of their unstable tail an epoch of their own (unstable-tails.ts). */
 export const TAIL_EPOCHS = 2 ** 35
 
+/** A caller tells a responder when it no longer waits for a request (services/requests). */
+export const REQUEST_CANCELS = 2 ** 36
+
 /** The fields in which profiles and views carry a set of features. */
 interface FeatureWords {
   readonly features?: number | null | undefined
@@ -210,4 +213,5 @@ export const FEATURES = unionOf(
   COMPACT_QUEUES,
   MESSAGE_WAITS,
   TAIL_EPOCHS,
+  REQUEST_CANCELS,
 )

@@ -293,6 +293,43 @@ describe('the rest of the group', () => {
     await sim.until(groups[1].leave(), 1_000)
   })
 
+  test('is not contacted for its responders to other topics', async () => {
+    const { groups, buses } = await busesOf('abcd')
+    sim.cut('c', 'd', { unicastOnly: true })
+    buses[1].respond('shop.price.*', () => 'b')
+    for (let i = 0; i < 200; i++) buses[3].respond(`shop.stock.${i}.*`, () => 'd')
+    new TopicBus(groups[3], 'other').respond('>', () => 'other')
+    await sim.run(200)
+    expect(await all([buses[2].request('shop.price.pear'), buses[0].request('shop.stock.150.x')])).toEqual(['b', 'd'])
+    await sim.until(groups[2].leave(), 1_000)
+  })
+
+  test('is found at once when it begins to respond to a further topic', async () => {
+    const [a, b, c] = (await busesOf('abc')).buses
+    b.respond('x.y', () => 'b')
+    c.respond('z', () => 'c')
+    await all([a.request('x.y')])
+    await sim.run(5_000)
+    for (const pattern of ['x.y', '*.y']) {
+      const responder = c.respond(pattern, () => 'c')
+      await sim.run(10)
+      expect(tally(await all(times(10, () => a.request('x.y'))))).toEqual({ b: 5, c: 5 })
+      await responder.close()
+    }
+  })
+
+  test('shares a first burst to each topic, and a member that is slow to answer holds up no other topic', async () => {
+    const [a, b, c, d] = (await busesOf('abcd')).buses
+    for (const pattern of ['x', 'y']) b.respond(pattern, () => 'b')
+    c.respond('y', () => 'c')
+    d.respond('z', () => 'd')
+    sim.cut('a', 'd', { unicastOnly: true })
+    await all([a.request('x')])
+    void outcomeOf(a.request('z'))
+    const replies = [a.request('x'), ...times(10, () => a.request('y'))]
+    expect(tally(await sim.until(Promise.all(replies), 20))).toEqual({ b: 6, c: 5 })
+  })
+
   test('finds the responders again after an exclusion', { tags: 'slow' }, async () => {
     allowWarnings('TUTTI_EXCLUDED')
     const { groups, buses } = await busesOf('abc')

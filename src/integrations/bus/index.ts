@@ -5,6 +5,7 @@ import { deferred } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { encodeValue, MESSAGE, withWriter } from '../../services/msgpack/index.js'
+import { OPEN_REQUESTS_MAX } from '../../services/requests/limit.js'
 import { hasCode, type ReportFailure, reporter } from '../reporter.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, type ChangeFeed, cacheableSync } from './cacheable.js'
@@ -22,6 +23,7 @@ import { checkPattern, checkRequestTopic, checkRetainedTopic, hasWildcard } from
 import { TopicPublisher } from './publisher.js'
 import { type Audience, Receiver } from './receiver.js'
 import { requestFrame } from './requests/codec.js'
+import { LateFailures } from './requests/late-failures.js'
 import { Requester, requestAfterJoin, TIMEOUT_MS } from './requests/requester.js'
 import { TopicResponder } from './requests/responder.js'
 import type {
@@ -91,6 +93,8 @@ export class TopicBus<
   readonly #report: ReportFailure
   readonly #publisher: TopicPublisher
   readonly #queues: boolean
+  readonly #openRequestsMax: number
+  readonly #lateFailures = new LateFailures()
   readonly #audience: Audience = {
     routes: this.#routes,
     subscriptions: this.#subscriptions,
@@ -125,6 +129,7 @@ export class TopicBus<
     const [name, options] = typeof second === 'object' ? ['bus', second] : [second, third]
     checkBusOptions(options)
     this.#queues = options.queue ?? true
+    this.#openRequestsMax = options.openRequestsMax ?? OPEN_REQUESTS_MAX
     this.#report = reporter(group)
     this.#publisher = new TopicPublisher(this.#report)
     if ('then' in group) group.then(joined => this.#open(joined, name)).catch(error => this.#onJoinFailed(error))
@@ -240,7 +245,7 @@ export class TopicBus<
     checkPattern(pattern)
     checkRespondArguments(handler, options)
     this.#checkOpen()
-    const responder = new TopicResponder(pattern, handler as RequestHandler, options.signal)
+    const responder = new TopicResponder(pattern, handler as RequestHandler, options.signal, this.#lateFailures)
     const forget = (): void => void this.#responders.delete(responder)
     this.#responders.add(responder)
     responder.closed.then(forget, forget)
@@ -288,6 +293,7 @@ export class TopicBus<
 
   #open(group: Group, name: string): void {
     group.internals.scope.adopt(this)
+    group.internals.onRequestLimit(this.#openRequestsMax)
     this.#receiver = Receiver.of(group.channel(name))
     this.#receiver.join(this.#audience)
     this.#publisher.onJoined(this.#receiver)
@@ -307,7 +313,7 @@ export class TopicBus<
 
   #openRequester(): Requester {
     this.#checkOpen()
-    this.#requester ??= new Requester(this.#receiver!.channel)
+    this.#requester ??= new Requester(this.#receiver!.channel, this.#openRequestsMax)
     return this.#requester
   }
 

@@ -6,7 +6,7 @@ import type { PublishMode } from './publisher.js'
 import type { RequestOptions, RespondOptions } from './requests/types.js'
 import type { BusOptions, CallbackOptions, ClearOptions, PublishOptions } from './types.js'
 
-const BUS_OPTIONS = new Set(['queue'])
+const BUS_OPTIONS = new Set(['queue', 'openRequestsMax'])
 const PUBLISH_OPTIONS = new Set(['retain', 'order', 'safe', 'queue', 'lost', 'signal'])
 const CLEAR_OPTIONS = new Set(['queue', 'signal'])
 const SUBSCRIBE_OPTIONS = new Set(['highWaterMark', 'overflow', 'missed', 'signal', 'callback'])
@@ -23,6 +23,7 @@ export const TOTAL_AND_SAFE = DELIVERIES[0][1]
 export function checkBusOptions(options: BusOptions): void {
   rejectUnknownOptions('TopicBus', options, BUS_OPTIONS)
   checkFlag('queue', options.queue)
+  checkLimit('openRequestsMax', options.openRequestsMax)
 }
 
 /** @throws TuttiError if an option is invalid, or the signal is aborted */
@@ -51,9 +52,8 @@ export function checkClearOptions(options: ClearOptions): void {
 
 export function checkSubscribeOptions(options: Partial<CallbackOptions>): void {
   rejectUnknownOptions('bus.subscribe', options, SUBSCRIBE_OPTIONS)
-  const { highWaterMark = 1, overflow = 'wait', missed, callback, signal } = options
-  if (!(Number.isInteger(highWaterMark) || highWaterMark === Number.POSITIVE_INFINITY) || highWaterMark < 1)
-    throw wrong('highWaterMark', 'a whole number of at least 1', highWaterMark)
+  const { highWaterMark, overflow = 'wait', missed, callback, signal } = options
+  checkLimit('highWaterMark', highWaterMark)
   if (!OVERFLOWS.includes(overflow)) throw wrong('overflow', "'wait', 'drop-oldest' or 'latest'", overflow)
   if (missed !== undefined && typeof missed !== 'function') throw wrong('missed', 'a function', missed)
   if ('callback' in options && typeof callback !== 'function') throw wrong('callback', 'a function', callback)
@@ -75,6 +75,11 @@ export function checkRespondArguments(handler: unknown, options: RespondOptions)
 
 function checkFlag(name: string, value: unknown = false): void {
   if (typeof value !== 'boolean') throw wrong(name, 'true or false', value)
+}
+
+function checkLimit(name: string, value = 1): void {
+  if (!(Number.isInteger(value) || value === Number.POSITIVE_INFINITY) || value < 1)
+    throw wrong(name, 'a whole number of at least 1', value)
 }
 
 function checkUnaborted(signal: AbortSignal | undefined): void {

@@ -6,6 +6,8 @@ export type Subscriber<T = unknown> = (data: T) => unknown
 export interface BusOptions {
   /** The default for the option `queue` of `publish` and `clear`. Default: true. */
   readonly queue?: boolean | undefined
+  /** How many requests can be open at each responder. Further ones wait. May be `Infinity`. Default: 256. */
+  readonly openRequestsMax?: number | undefined
 }
 
 export interface PublishOptions {

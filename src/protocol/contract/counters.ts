@@ -3,7 +3,16 @@ import type { Endpoint, Sending, Stats } from '../../base/types.js'
 /** The counters of the engine. Only the ports know `path` and `sealed`. */
 export type Counters = Omit<
   Stats,
-  'path' | 'readPath' | 'sealed' | 'slowReaders' | 'lagMs' | 'diskFault' | 'awaitedDisks' | 'health' | keyof Sending
+  | 'path'
+  | 'readPath'
+  | 'sealed'
+  | 'slowReaders'
+  | 'lagMs'
+  | 'diskFault'
+  | 'awaitedDisks'
+  | 'health'
+  | 'requests'
+  | keyof Sending
 >
 
 export function newCounters(): Counters {

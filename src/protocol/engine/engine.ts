@@ -536,9 +536,9 @@ export class Engine {
     this.#current!.announceStored(index)
   }
 
-  /** Tells all members once, and unreliably, that this one responds to requests by topic. */
-  announceResponders(): void {
-    this.#current?.announceResponders()
+  /** Tells all members once, and unreliably, that this one responds to topics with those prefixes. */
+  announceResponders(prefixes: number[]): void {
+    this.#current?.announceResponders(prefixes)
   }
 
   /** See `InstalledView`. */

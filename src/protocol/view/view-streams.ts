@@ -325,8 +325,10 @@ export class ViewStreams {
       return true
     }
     if (announce || beat || suspect) this.contacts.onMulticast(rank, nowMs)
-    if (announce?.responds)
-      this.#environment.outbox.events.push({ type: 'responds', incarnation: this.view.members[rank].incarnation })
+    if (announce?.responds) {
+      const { incarnation } = this.view.members[rank]
+      this.#environment.outbox.events.push({ type: 'responds', incarnation, prefixes: announce.prefixes ?? [] })
+    }
     if (announce?.limiting?.length)
       this.incoming.open(rank).role = announce.limiting.includes(this.rank) ? 'limiting' : 'polled'
     // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
@@ -365,8 +367,8 @@ export class ViewStreams {
   }
 
   /** See `Engine`. To older releases, the frame is a tail probe that tells them nothing new. */
-  announceResponders(): void {
-    const announce = { last: this.out.received.min, responds: true }
+  announceResponders(prefixes: number[]): void {
+    const announce = { last: this.out.received.min, responds: true, prefixes }
     if (this.topology.size > 1) this.#environment.control(null, this, { announce })
   }
 

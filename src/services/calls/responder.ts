@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { deferred } from '../../base/async.js'
 import { AsyncScope } from '../../base/async-scope.js'
-import { optionError, TuttiError } from '../../base/errors.js'
+import { describeThrown, optionError, TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
@@ -183,6 +183,8 @@ function answerBytes(value: unknown, bytesMax: number): Uint8Array {
 
 function errorBytes(error: unknown, bytesMax: number): Uint8Array {
   const code = error instanceof TuttiError ? ` (${error.code})` : ''
-  const text = error instanceof Error ? `${error.name}: ${error.message}${code}` : inspect(error)
+  const text = describeThrown(error, thrown =>
+    thrown instanceof Error ? `${thrown.name}: ${thrown.message}${code}` : inspect(thrown),
+  )
   return Buffer.from(text).subarray(0, Math.min(ERROR_BYTES_MAX, bytesMax))
 }

@@ -3,11 +3,24 @@ import type { Message } from '../../base/delivery.js'
 import { TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
 import type { Waiting } from '../../runtime/wait-monitor.js'
-import { HEADER_BYTES, NO_LISTENER, REPLY } from './messages.js'
+import { OPEN_REQUESTS_MAX } from './limit.js'
+import { FOR_CHANNEL, HEADER_BYTES, NO_LISTENER, REPLY } from './messages.js'
 import type { OutgoingRequests } from './outgoing.js'
 import { OutgoingRequest } from './outgoing-request.js'
 import { Reply } from './request.js'
 import type { RequestRoute } from './route.js'
+import type { RequestTally } from './tally.js'
+import { type Callee, RequestTarget } from './target.js'
+
+/** The listeners for requests on one channel of a member. */
+export class ChannelTarget extends RequestTarget {
+  readonly tally: RequestTally
+
+  constructor(callee: Callee, tag: number, tally: RequestTally) {
+    super(callee, FOR_CHANNEL, tag)
+    this.tally = tally
+  }
+}
 
 /** A call of `ask`: a request to one channel of one member. */
 export class Ask extends OutgoingRequest {
@@ -18,14 +31,26 @@ export class Ask extends OutgoingRequest {
   #reject!: (error: TuttiError) => void
   #detach = NOTHING
 
-  constructor(outgoing: OutgoingRequests, route: RequestRoute, frame: Uint8Array) {
-    super(frame)
+  constructor(outgoing: OutgoingRequests, route: RequestRoute, frame: Uint8Array, calledAtMs: number) {
+    super(frame, calledAtMs)
     this.route = route
     this.#outgoing = outgoing
     this.reply = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
     })
+  }
+
+  get openMax(): number {
+    return OPEN_REQUESTS_MAX
+  }
+
+  get hasTimeout(): boolean {
+    return false
+  }
+
+  tallyOn({ targets: [target] }: RequestRoute): RequestTally {
+    return target.tally
   }
 
   cancelOn(signal: AbortSignal): void {
@@ -39,7 +64,7 @@ export class Ask extends OutgoingRequest {
     if (kind === NO_LISTENER) return this.onRefused()
     if (kind !== REPLY) return this.reject(threw(from, content))
     this.#resolve(new Reply(from, content))
-    this.#end()
+    this.#end(undefined)
   }
 
   onRefused(): void {
@@ -52,17 +77,16 @@ export class Ask extends OutgoingRequest {
 
   reject(error: TuttiError): void {
     this.#reject(error)
-    this.#end()
+    this.#end(error)
   }
 
   waiting(waitedMs: number): Waiting | undefined {
-    return this.behindLimit('ask', waitedMs)
+    return this.behindLimit('ask', waitedMs, 'wait for requests in turn')
   }
 
-  #end(): void {
+  #end(error: TuttiError | undefined): void {
     this.#detach()
-    this.stopReadingAhead()
-    this.#outgoing.remove(this)
+    this.#outgoing.end(this, error)
   }
 }
 

@@ -3,15 +3,20 @@
 // limit of their own. An `AsyncLocalStorage` tells which listener makes a request, but is slow before Node.js 24.
 // Therefore only the listeners in the second half of a caller's limit are tracked. That half can always proceed, and
 // makes room for the rest.
+//
+// A member does not know its callers' limits, so it goes by its own lowest one. That is enough: in a cycle of members
+// that wait for each other, at least one has a limit that is no higher than its caller's.
+import { describeThrown, TuttiError } from '../../base/errors.js'
 import { OnDemandStorage } from '../../base/on-demand-storage.js'
 import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { IN_ORDER } from '../../runtime/traffic.js'
-import { type ListenerRun, OPEN_REQUESTS_MAX } from './limit.js'
+import type { ListenerRun } from './limit.js'
 import { FAILED, frameOf, NO_LISTENER, REASON_CHARACTERS_MAX, REPLY, writeHeader } from './messages.js'
 import type { RequestEnding } from './request.js'
+import type { RequestTally } from './tally.js'
 
 const runs = new OnDemandStorage<ListenerRun>()
 
@@ -25,6 +30,8 @@ export class RemoteCaller {
   held = 0
   /** Those of them that are tracked. */
   readonly #tracked = new Set<ListenerRun>()
+  /** By number: the requests whose handlers have not answered at once, and for which it still waits. */
+  readonly awaited = new Map<number, IncomingRequest>()
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #incarnation: string
@@ -39,10 +46,8 @@ export class RemoteCaller {
     return this.#channel.payloadBytesMax
   }
 
-  /** Calls the listener for a request. */
-  handle<T>(request: IncomingRequest, listener: () => T): T {
-    if (this.held <= OPEN_REQUESTS_MAX / 2) return listener()
-    const run = request.track()
+  /** Calls a listener whose requests get a limit of their own. */
+  track<T>(run: ListenerRun, listener: () => T): T {
     this.#tracked.add(run)
     return runs.begin(run, listener)
   }
@@ -57,8 +62,10 @@ export class RemoteCaller {
     channel.tell(this.#incarnation, frame, IN_ORDER).catch(this.#context.onSendError)
   }
 
-  /** One of the two members has left, so the listeners that never answer must not keep the storage enabled. */
+  /** One of the two members is out of the group, so no answer will reach the caller. */
   close(): void {
+    for (const request of this.awaited.values()) request.onGivenUp()
+    // Listeners that never answer must not keep the storage enabled.
     for (const _ of this.#tracked) runs.end(this.#context.driver)
     this.#tracked.clear()
     runs.disableIfIdle()
@@ -70,35 +77,70 @@ export class IncomingRequest implements RequestEnding {
   readonly from: Member
   readonly #caller: RemoteCaller
   readonly #id: number
-  #run: ListenerRun | undefined
+  /** Undefined unless its listener is tracked. It is not this object, because a timer of the listener keeps it. */
+  readonly #run: ListenerRun | undefined
+  /** Set when the handler begins. */
+  #tally: RequestTally | undefined
+  #state: 'new' | 'awaited' | 'given up' = 'new'
+  #controller: AbortController | undefined
 
-  constructor(from: Member, caller: RemoteCaller, id: number) {
+  /** @param lowestLimit  the lowest limit of open requests with which this member calls others */
+  constructor(from: Member, caller: RemoteCaller, id: number, lowestLimit: number) {
     this.from = from
     this.#caller = caller
     this.#id = id
     caller.lastId = id
-    caller.held++
+    this.#run = ++caller.held > lowestLimit / 2 ? {} : undefined
   }
 
   get answerBytesMax(): number {
     return this.#caller.answerBytesMax
   }
 
-  /** Calls the application's listener or handler. */
-  handle<T>(listener: () => T): T {
-    return this.#caller.handle(this, listener)
+  get isGivenUp(): boolean {
+    return this.#state === 'given up'
   }
 
-  /** The run is not this object, because a timer that the listener starts keeps it. */
-  track(): ListenerRun {
-    this.#run = {}
-    return this.#run
+  /** It is created on demand, because a signal costs about as much as the rest of a request. */
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController()
+      if (this.isGivenUp) this.#abort()
+    }
+    return this.#controller.signal
+  }
+
+  /** Undefined unless the handler has read its signal, and that is aborted. */
+  get abortReason(): unknown {
+    return this.#controller?.signal.reason
+  }
+
+  /** Calls the application's listener or handler. */
+  handle<T>(tally: RequestTally, listener: () => T): T {
+    this.#tally = tally
+    tally.running++
+    return this.#run === undefined ? listener() : this.#caller.track(this.#run, listener)
+  }
+
+  /** The handler answers later. Until then, the caller may give up. */
+  defer(): void {
+    this.#state = 'awaited'
+    this.#caller.awaited.set(this.#id, this)
+  }
+
+  onGivenUp(): void {
+    this.#state = 'given up'
+    this.#caller.awaited.delete(this.#id)
+    // The signal's listeners must not run in the middle of a view change.
+    if (this.#controller !== undefined) queueMicrotask(() => this.#abort())
   }
 
   /** @throws TuttiError if the frame is too large. The request then still needs an answer */
   answer(kind: number, frame: Uint8Array): void {
     writeHeader(frame, kind, this.#id, 0)
     this.#caller.answer(frame, this.#run)
+    if (this.#state === 'awaited') this.#caller.awaited.delete(this.#id)
+    if (this.#tally !== undefined) this.#tally.running--
   }
 
   refuse(): void {
@@ -115,11 +157,15 @@ export class IncomingRequest implements RequestEnding {
   }
 
   onFailed(error: unknown): void {
-    this.fail(frameOf(String(error).slice(0, REASON_CHARACTERS_MAX)))
+    this.fail(frameOf(describeThrown(error, String).slice(0, REASON_CHARACTERS_MAX)))
   }
 
   /** Sends as much of a failure's description as fits into a message. */
   fail(frame: Uint8Array): void {
     this.answer(FAILED, frame.subarray(0, this.answerBytesMax))
+  }
+
+  #abort(): void {
+    this.#controller!.abort(new TuttiError('ERR_TUTTI_ABORTED', `${this.from.name} no longer waits for the reply`))
   }
 }

@@ -4,12 +4,14 @@ import { writeU32 } from '../../wire/header.js'
 
 export const REQUESTS_CHANNEL = 'tutti:requests'
 
-/** The kinds of messages: a request for a channel or for a responder, or one of the three ends of a request. */
+/** The kinds of messages: a request for a channel or for a responder, one of its three answers, or its cancellation. */
 export const FOR_CHANNEL = 0
 export const REPLY = 1
 export const NO_LISTENER = 2
 export const FAILED = 3
 export const FOR_RESPONDER = 4
+/** The caller of a responder no longer waits. Only in views with REQUEST_CANCELS: older releases read it as FAILED. */
+export const CANCEL = 5
 
 /**
  * Before the content: the kind (1 byte), the number of the request at its caller (4), and its address (4). The address

@@ -5,16 +5,25 @@ import { listed } from '../../base/prose.js'
 import type { AwaitedCall } from '../../runtime/unread/loop-calls.js'
 import { REPORT_AFTER_MS, type Waiting } from '../../runtime/wait-monitor.js'
 import { currentRun } from './incoming.js'
-import { type ListenerRun, OPEN_REQUESTS_MAX } from './limit.js'
-import type { OpenRequest, RequestRoute, RequestTarget } from './route.js'
+import type { ListenerRun } from './limit.js'
+import type { RequestRoute } from './route.js'
+import type { RequestTally } from './tally.js'
+import type { OpenRequest, RequestTarget } from './target.js'
 
 /** Where a request is: in a queue at its caller, or on its way to a target. */
 export type Place =
-  | { readonly is: 'queued'; readonly queue: { delete(request: OutgoingRequest): void } }
+  | {
+      readonly is: 'queued'
+      readonly tally: RequestTally
+      readonly queue: { readonly isOverloaded?: boolean; delete(request: OutgoingRequest): void }
+    }
   | {
       readonly is: 'sent'
+      readonly tally: RequestTally
       readonly target: RequestTarget
       readonly id: number
+      /** 'held' until the direct stream has accepted the message. 'given up' if the caller did so meanwhile. */
+      stage: 'held' | 'given up' | 'under way'
       /** Takes the message back while it waits for the window. */
       withdrawal: AbortController | undefined
     }
@@ -24,6 +33,7 @@ export abstract class OutgoingRequest implements OpenRequest, AwaitedCall {
   readonly behind = 'told'
   /** The content, behind the room for the header. */
   readonly frame: Uint8Array
+  readonly calledAtMs: number
   /** The listener that has made the request, if it is tracked. */
   readonly run: ListenerRun | undefined = currentRun()
   /** Null before the request is submitted, and after its end. */
@@ -39,8 +49,9 @@ export abstract class OutgoingRequest implements OpenRequest, AwaitedCall {
   /** Called at the end of the request. */
   stopReadingAhead = NOTHING
 
-  constructor(frame: Uint8Array) {
+  constructor(frame: Uint8Array, calledAtMs: number) {
     this.frame = frame
+    this.calledAtMs = calledAtMs
   }
 
   get target(): RequestTarget | undefined {
@@ -49,6 +60,14 @@ export abstract class OutgoingRequest implements OpenRequest, AwaitedCall {
 
   /** The targets that can take the request now. */
   abstract get route(): RequestRoute
+
+  /** The request waits while this many are open at each target. */
+  abstract get openMax(): number
+
+  abstract get hasTimeout(): boolean
+
+  /** Where the request counts while it waits on that route. */
+  abstract tallyOn(route: RequestRoute): RequestTally
 
   abstract onAnswer(kind: number, message: Message<'told'>, target: RequestTarget): void
 
@@ -64,15 +83,16 @@ export abstract class OutgoingRequest implements OpenRequest, AwaitedCall {
 
   awaits(incarnation: string): boolean {
     if (this.target !== undefined) return this.target.callee.member.incarnation === incarnation
-    return this.route.members.some(member => member.incarnation === incarnation)
+    return this.route.targets.some(({ callee }) => callee.member.incarnation === incarnation)
   }
 
-  protected behindLimit(call: Waiting['call'], waitedMs: number): Waiting | undefined {
+  /** @param advice  what to do if the replies are not slow */
+  protected behindLimit(call: Waiting['call'], waitedMs: number, advice: string): Waiting | undefined {
     if (waitedMs < REPORT_AFTER_MS) return undefined
     const members = this.route.members.map(({ name }) => name)
     const remedy =
-      `${OPEN_REQUESTS_MAX} earlier requests to ${members.length > 1 ? 'each of ' : ''}${listed(members)} have no ` +
-      'reply yet, and further ones wait for them. Check whether the replies are slow, or wait for requests in turn'
+      `${this.openMax} earlier requests to ${members.length > 1 ? 'each of ' : ''}${listed(members)} have no ` +
+      `reply yet, and further ones wait for them. Check whether the replies are slow, or ${advice}`
     return { call, reason: 'requests', members, remedy }
   }
 }

@@ -4,36 +4,30 @@ import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { tooLarge } from '../../runtime/send-options.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { REQUEST } from '../../runtime/traffic.js'
-import type { ListenerRun } from './limit.js'
-import { writeHeader } from './messages.js'
+import { IN_ORDER, REQUEST } from '../../runtime/traffic.js'
+import { hasFeature, REQUEST_CANCELS } from '../../wire/features.js'
+import { Backlog } from './backlog.js'
+import { CANCEL, FAILED, frameOf, REPLY, writeHeader } from './messages.js'
 import type { OutgoingRequest, Place } from './outgoing-request.js'
-import { RequestQueue } from './request-queue.js'
-import { Callee, type RequestRoute, type RequestTarget } from './route.js'
-
-const POLL_MS = 500
+import type { RequestRoute } from './route.js'
+import { Callee, type RequestTarget } from './target.js'
 
 type Sent = Extract<Place, { is: 'sent' }>
 
-const byPosition = (a: OutgoingRequest, b: OutgoingRequest): number => a.position - b.position
-
 /**
- * The requests of this member that have not ended. A request gets its target only when one has room, so a slow member
- * takes no share of a backlog. It gets its number at the same time, so the numbers rise along each direct stream.
+ * The requests of this member that have not ended. A request gets its number only when it leaves the `Backlog`, so the
+ * numbers rise along each direct stream.
  */
 export class OutgoingRequests {
+  readonly backlog: Backlog
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   /** By incarnation. */
   readonly #callees = new Map<string, Callee>()
-  readonly #queues = new Map<RequestRoute, Map<ListenerRun | undefined, RequestQueue>>()
-  /** The requests that wait for `#reroute`. */
-  readonly #returned = new Set<OutgoingRequest>()
-  #areRoutesStale = false
-  #lastPosition = 0
   #lastId = 0
 
   constructor(channel: ServiceChannel, context: MemberContext) {
+    this.backlog = new Backlog(context, (request, target) => this.#send(request, target))
     this.#channel = channel
     this.#context = context
   }
@@ -55,138 +49,109 @@ export class OutgoingRequests {
   submit(request: OutgoingRequest): void {
     const { payloadBytesMax, readAhead } = this.#channel
     if (request.frame.length > payloadBytesMax) throw tooLarge(request.frame.length, payloadBytesMax)
-    this.#reroute()
-    request.position = ++this.#lastPosition
     request.stopReadingAhead = readAhead.during(request)
-    this.#route(request)
+    this.backlog.submit(request)
   }
 
-  /** Takes a request from its place, which the next one gets. */
-  remove(request: OutgoingRequest): void {
-    const { place } = request
-    request.place = null
-    if (place === null) return
-    if (place.is === 'queued') return place.queue.delete(request)
-    place.withdrawal?.abort()
-    place.target.callee.open.delete(place.id)
-    place.target.count(request.run, -1)
-    if (this.#queues.size > 0) this.#refill(place.target, request.run)
+  /** @param error  undefined if the request has got its reply */
+  end(request: OutgoingRequest, error: TuttiError | undefined): void {
+    request.place?.tally.onEnded(error, this.#context.clock.now() - request.calledAtMs)
+    request.stopReadingAhead()
+    this.#remove(request)
   }
 
-  /** Like `remove`, for a request whose handler may still be running. */
-  giveUp(request: OutgoingRequest): void {
-    request.target?.callee.onGivenUp(this.#context.clock.now())
-    this.remove(request)
+  /** A request is about to end without an answer, although its handler may be running. */
+  giveUp({ place }: OutgoingRequest): void {
+    if (place?.is !== 'sent') return
+    if (place.stage === 'under way') this.#cancel(place)
+    else place.stage = 'given up'
   }
 
   /** Sends a request again that has not run, ahead of the later ones that wait. */
   retry(request: OutgoingRequest): void {
-    this.onRoutesChanged()
-    this.remove(request)
-    request.place = { is: 'queued', queue: this.#returned }
-    this.#returned.add(request)
-  }
-
-  /** Nothing more is sent on the old routes. Changes come in bursts, so the waiting requests move in the next turn. */
-  onRoutesChanged(): void {
-    this.#areRoutesStale = true
-    this.#context.driver.schedule(0, this.#reroute)
+    const { tally } = request.place!
+    this.backlog.onRoutesChanged()
+    this.#remove(request)
+    this.backlog.takeBack(request, tally)
   }
 
   /** A request has been answered. */
   onAnswer(kind: number, id: number, message: Message<'told'>): void {
-    const request = this.#callees.get(message.from.incarnation)?.open.get(id)
-    request?.onAnswer(kind, message, request.target!)
-  }
-
-  /** Ends the requests to that member. @param leaver  which of the two members is out of the group */
-  drop(callee: Callee, leaver: string): void {
-    this.#callees.delete(callee.member.incarnation)
-    const notSent = `${leaver} dropped out of the group before the request was sent`
-    for (const route of callee.channels.values())
-      for (const request of this.#queuedOn(route)) request.reject(new TuttiError('ERR_TUTTI_NOT_MEMBER', notSent))
-    const unknown = `${leaver} dropped out of the group before the reply came, so the request may or may not have run`
-    this.onRoutesChanged()
-    for (const request of callee.open.values()) request.reject(new TuttiError('ERR_TUTTI_FATE_UNKNOWN', unknown))
-  }
-
-  /** The requests that have not been sent, in the order of the calls. */
-  get queued(): OutgoingRequest[] {
-    const queued = [...this.#queues.keys()].flatMap(route => this.#queuedOn(route))
-    return [...this.#returned, ...queued].sort(byPosition)
-  }
-
-  #queuedOn(route: RequestRoute, beforePosition = Number.POSITIVE_INFINITY): OutgoingRequest[] {
-    return [...(this.#queues.get(route)?.values() ?? [])].flatMap(queue => queue.before(beforePosition))
-  }
-
-  readonly #reroute = (): void => {
-    if (!this.#areRoutesStale) return
-    this.#areRoutesStale = false
-    const { queued } = this
-    for (const request of queued) this.remove(request)
-    for (const request of queued) this.#route(request)
-  }
-
-  #route(request: OutgoingRequest): void {
-    const { route, run } = request
-    const target = route.pick(run, this.#context.clock)
-    if (target !== undefined) return this.#sendInOrder(request, route, target)
-    const queues = this.#queues.get(route) ?? new Map<ListenerRun | undefined, RequestQueue>()
-    const queue = queues.get(run) ?? new RequestQueue(route, run, this.#onEmpty)
-    this.#queues.set(route, queues.set(run, queue))
-    queue.add(request)
-    request.place = { is: 'queued', queue }
-    request.queuedAtMs ??= this.#context.clock.now()
-    this.#context.driver.schedule(POLL_MS, this.#reportWaits)
-  }
-
-  readonly #onEmpty = ({ route, run }: RequestQueue): void => {
-    const queues = this.#queues.get(route)!
-    queues.delete(run)
-    if (queues.size === 0) this.#queues.delete(route)
-  }
-
-  /** Gives a free place at the target to a request that waits. Routes that share the target take turns. */
-  #refill(target: RequestTarget, run: ListenerRun | undefined): void {
-    if (this.#areRoutesStale || !target.hasRoom(run)) return
-    for (const [route, queues] of this.#queues) {
-      const queue = queues.get(run)
-      if (queue === undefined || !route.targets.has(target)) continue
-      if (this.#queues.size > 1 && this.#queues.delete(route)) this.#queues.set(route, queues)
-      const request = queue.oldest!
-      queue.delete(request)
-      return this.#sendInOrder(request, route, target)
-    }
+    const callee = this.#callees.get(message.from.incarnation)
+    if (callee === undefined) return
+    const request = callee.open.get(id)
+    if (request === undefined) return this.#onLateAnswer(kind, id, callee)
+    const target = request.target!
+    if (kind === REPLY) target.onSuccess()
+    else if (kind === FAILED) target.onFailure(this.#context.clock.now())
+    request.onAnswer(kind, message, target)
   }
 
   /**
-   * A listener has places of its own, so its request can have room while earlier ones wait. It must not overtake them,
-   * and would deadlock if it waited for them. So it takes them along, beyond their limit.
+   * Ends the requests to that member.
+   * @param ownRoutes  the routes that lead to no other member
+   * @param leaver  which of the two members is out of the group
    */
-  #sendInOrder(request: OutgoingRequest, route: RequestRoute, target: RequestTarget): void {
-    if (this.#queues.size > 0 && route.targets.size === 1) {
-      for (const earlier of this.#queuedOn(route, request.position).sort(byPosition)) {
-        this.remove(earlier)
-        this.#send(earlier, target)
-      }
-    }
-    this.#send(request, target)
+  drop(callee: Callee, ownRoutes: Iterable<RequestRoute>, leaver: string): void {
+    this.#callees.delete(callee.member.incarnation)
+    const notSent = `${leaver} dropped out of the group before the request was sent`
+    for (const route of ownRoutes)
+      for (const request of this.backlog.on(route)) request.reject(new TuttiError('ERR_TUTTI_NOT_MEMBER', notSent))
+    const unknown = `${leaver} dropped out of the group before the reply came, so the request may or may not have run`
+    this.backlog.onRoutesChanged()
+    for (const request of callee.open.values()) request.reject(new TuttiError('ERR_TUTTI_FATE_UNKNOWN', unknown))
+  }
+
+  /** Takes a request from its place, which the next one gets. */
+  #remove(request: OutgoingRequest): void {
+    const { place } = request
+    if (place === null) return
+    if (place.is === 'queued') return this.backlog.remove(request)
+    request.place = null
+    place.withdrawal?.abort()
+    place.target.callee.open.delete(place.id)
+    place.target.count(request.run, -1)
+    place.tally.open--
+    this.backlog.onRoom(place.target, request.run)
+  }
+
+  #onLateAnswer(kind: number, id: number, callee: Callee): void {
+    const target = callee.targetOfGivenUp(id)
+    if (kind === FAILED) return target?.onLateFailure(id)
+    if (kind === REPLY) target?.onSuccess()
+    callee.forgetGivenUp(id)
+  }
+
+  #cancel({ target, id }: Sent): void {
+    const { callee } = target
+    const { incarnation } = callee.member
+    const { clock, latestView: view, onSendError } = this.#context
+    // A callee that was dropped learns it from the view.
+    if (this.#callees.get(incarnation) !== callee) return
+    callee.onGivenUp(id, target, clock.now())
+    if (view === null || !hasFeature(view, REQUEST_CANCELS)) return
+    // The features of the engine's view say nothing about a member that is only in the application's view.
+    if (!view.members.some(member => member.incarnation === incarnation)) return
+    const frame = frameOf('')
+    writeHeader(frame, CANCEL, id, 0)
+    this.#channel.tell(incarnation, frame, IN_ORDER).catch(onSendError)
   }
 
   #send(request: OutgoingRequest, target: RequestTarget): void {
-    const { callee, kind, address } = target
+    const { callee, kind, address, tally } = target
     this.#lastId = (this.#lastId + 1) >>> 0
-    const place: Sent = { is: 'sent', target, id: this.#lastId, withdrawal: undefined }
+    const place: Sent = { is: 'sent', tally, target, id: this.#lastId, stage: 'held', withdrawal: undefined }
     request.place = place
     callee.open.set(place.id, request)
     target.count(request.run, 1)
+    tally.open++
     // It has got the place of a request with the same signal, and is about to be rejected too.
     if (request.signal?.aborted) return
     writeHeader(request.frame, kind, place.id, address)
     const { incarnation } = callee.member
-    if (this.#context.lifecycle.acceptsCalls && this.#channel.offer(incarnation, request.frame, REQUEST)) return
-    void this.#sendWhenWindowOpens(request, place)
+    const { acceptsCalls } = this.#context.lifecycle
+    if (acceptsCalls && this.#channel.offer(incarnation, request.frame, REQUEST)) place.stage = 'under way'
+    else void this.#sendWhenWindowOpens(request, place)
   }
 
   async #sendWhenWindowOpens(request: OutgoingRequest, place: Sent): Promise<void> {
@@ -200,20 +165,11 @@ export class OutgoingRequests {
     try {
       await tell(place.withdrawal.signal)
       place.withdrawal = undefined
+      // A message cannot be withdrawn once a part of it has been sent.
+      if (place.stage === 'given up') this.#cancel(place)
+      place.stage = 'under way'
     } catch (error) {
       if (request.place === place) request.onUndelivered(error as TuttiError, place.target)
     }
-  }
-
-  readonly #reportWaits = (): void => {
-    const { clock, driver, reporter } = this.#context
-    for (const queue of [...this.#queues.values()].flatMap(queues => [...queues.values()])) {
-      const first = queue.isReported ? undefined : queue.oldest
-      const waiting = first?.waiting(clock.now() - first.queuedAtMs!)
-      if (waiting === undefined) continue
-      queue.isReported = true
-      reporter.onWaiting(waiting)
-    }
-    if (this.#queues.size > 0) driver.schedule(POLL_MS, this.#reportWaits)
   }
 }

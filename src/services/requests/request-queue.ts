@@ -8,6 +8,7 @@ export class RequestQueue {
   readonly run: ListenerRun | undefined
   /** The application has been told that these requests wait. */
   isReported = false
+  #isOverloaded = false
   /** The ends of a doubly linked list. */
   #oldest: OutgoingRequest | undefined
   #newest: OutgoingRequest | undefined
@@ -21,6 +22,24 @@ export class RequestQueue {
 
   get oldest(): OutgoingRequest | undefined {
     return this.#oldest
+  }
+
+  /** Whether a request that had to wait here has timed out since this queue formed. */
+  get isOverloaded(): boolean {
+    return this.#isOverloaded
+  }
+
+  /**
+   * The request that gets the next free place. Under overload that is the newest, because the oldest has too little time
+   * left for a reply. A request without a timeout never loses its turn for good, and never passes an earlier one.
+   */
+  get next(): OutgoingRequest | undefined {
+    return this.#isOverloaded && this.#oldest?.hasTimeout && this.#newest!.hasTimeout ? this.#newest : this.#oldest
+  }
+
+  onOverload(): void {
+    // Requests without a responder share a queue, whatever their topics.
+    this.#isOverloaded = this.route.targets.length > 0
   }
 
   /** The requests that were called before the one with that position. */

@@ -3,12 +3,13 @@ import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { distance } from '../../wire/seqno.js'
 import { FOR_RESPONDER } from '../requests/messages.js'
-import type { OutgoingRequests } from '../requests/outgoing.js'
-import { RequestRoute, RequestTarget } from '../requests/route.js'
+import { RequestRoute } from '../requests/route.js'
+import type { Requests } from '../requests/service.js'
+import type { RequestTallies, RequestTally } from '../requests/tally.js'
+import { type Callee, RequestTarget } from '../requests/target.js'
+import { Announcers } from './announcers.js'
 import type { SendNotice } from './messages.js'
 
-/** How long a caller collects responders before its first request goes out, so that a first burst is spread out. */
-export const COLLECT_MS = 100
 /** The cache of routes is cleared when it reaches this many topics. */
 const TOPICS_MAX = 65_536
 
@@ -18,24 +19,26 @@ const NO_ROUTE = new RequestRoute([])
 class Listing extends RequestTarget {
   readonly bus: string
   readonly pattern: string
+  readonly #tallies: RequestTallies
+  #tally: RequestTally | undefined
 
-  constructor(callee: RequestTarget['callee'], id: number, bus: string, pattern: string) {
+  constructor(callee: Callee, id: number, bus: string, pattern: string, tallies: RequestTallies) {
     super(callee, FOR_RESPONDER, id)
     this.bus = bus
     this.pattern = pattern
+    this.#tallies = tallies
   }
-}
 
-/** A member that has announced responders. */
-interface Announcer {
-  state: 'unwatched' | 'watched' | 'listed'
-  /** By id. */
-  readonly listings: Map<number, Listing>
+  get tally(): RequestTally {
+    this.#tally ??= this.#tallies.of(this.bus, this.pattern)
+    return this.#tally
+  }
 }
 
 /** The responders on one bus, and the routes that have been found among them. */
 class BusRoutes {
   readonly patterns = new PatternTree<Listing>(TOPIC_PATTERNS)
+  /** Only the topics whose responders have been collected. */
   readonly byTopic = new Map<string, RequestRoute>()
   /** Topics with the same responders share a route, and so their turns and their queue. */
   readonly byListings = new Map<string, RequestRoute>()
@@ -46,67 +49,61 @@ class BusRoutes {
   }
 }
 
-/** What a caller knows of the responders. Until its first request, a member only notes who has announced any. */
+/** The responders of the members that a caller watches, and the route of each topic. */
 export class ResponderDirectory {
   readonly #context: MemberContext
-  readonly #outgoing: OutgoingRequests
-  readonly #tell: SendNotice
-  /** By incarnation. */
-  readonly #announcers = new Map<string, Announcer>()
-  /** By name of the bus. */
+  readonly #requests: Requests
+  readonly #announcers: Announcers
+  /** By incarnation, and then by id. */
+  readonly #listings = new Map<string, Map<number, Listing>>()
+  /** By name of the bus. It is empty until this member's first request. */
   readonly #buses = new Map<string, BusRoutes>()
-  #phase: 'unused' | 'collecting' | 'ready' = 'unused'
-  /** When this member got the first view of its stint. The announcements follow that view. */
-  #enteredAtMs = Number.POSITIVE_INFINITY
 
-  constructor(context: MemberContext, outgoing: OutgoingRequests, tell: SendNotice) {
+  constructor(context: MemberContext, requests: Requests, tell: SendNotice) {
     this.#context = context
-    this.#outgoing = outgoing
-    this.#tell = tell
-  }
-
-  /** This member is about to make a request. */
-  use(): void {
-    if (this.#phase === 'unused') this.#collect()
+    this.#requests = requests
+    this.#announcers = new Announcers(context, tell, this.#onAnnouncersChanged)
   }
 
   /** @param isInHurry  the request cannot wait until the responders have been collected */
   routeOf(bus: string, topic: string, isInHurry: boolean): RequestRoute {
-    const routes = this.#phase === 'ready' || isInHurry ? this.#buses.get(bus) : undefined
-    if (routes === undefined) return NO_ROUTE
-    return routes.byTopic.get(topic) ?? this.#findRoute(routes, topic)
+    const routes = this.#routesOf(bus)
+    const known = routes.byTopic.get(topic)
+    if (known !== undefined) return known
+    if (!this.#announcers.collect(bus, topic)) return isInHurry ? this.#findRoute(routes, topic) : NO_ROUTE
+    if (routes.byTopic.size >= TOPICS_MAX) routes.byTopic.clear()
+    const route = this.#findRoute(routes, topic)
+    routes.byTopic.set(topic, route)
+    return route
   }
 
   onEntered(): void {
-    this.#enteredAtMs = this.#context.clock.now()
-    if (this.#phase !== 'unused') this.#collect()
+    this.#announcers.onEntered()
   }
 
-  onAnnounced(incarnation: string): void {
-    const announcer = this.#announcerOf(incarnation)
-    if (this.#phase !== 'unused') this.#watch(incarnation, announcer)
+  onAnnounced(incarnation: string, prefixes: readonly number[]): void {
+    this.#announcers.onAnnounced(incarnation, prefixes)
   }
 
   onOpen(member: Member, id: number, bus: string, pattern: string): void {
-    const { listings } = this.#announcerOf(member.incarnation)
+    const { outgoing, tallies } = this.#requests
+    const listings = this.#listings.get(member.incarnation) ?? new Map<number, Listing>()
     if (listings.has(id)) return
-    const listing = new Listing(this.#outgoing.calleeOf(member), id, bus, pattern)
-    const routes = this.#buses.get(bus) ?? new BusRoutes()
-    listings.set(id, listing)
-    this.#buses.set(bus, routes)
+    const listing = new Listing(outgoing.calleeOf(member), id, bus, pattern, tallies)
+    const routes = this.#routesOf(bus)
+    this.#listings.set(member.incarnation, listings.set(id, listing))
     routes.patterns.add(pattern, listing)
     routes.forgetRoutes()
-    this.#outgoing.onRoutesChanged()
+    outgoing.backlog.onRoutesChanged()
   }
 
   onListed({ incarnation }: Member): void {
-    this.#announcerOf(incarnation).state = 'listed'
-    this.#finishIfCollected()
+    this.#announcers.onListed(incarnation)
   }
 
   /** Sends the requests elsewhere that have crossed the notice, as a client of HTTP/2 does after GOAWAY. */
   onClose({ incarnation }: Member, id: number, lastRequest: number | null): void {
-    const listing = this.#announcers.get(incarnation)?.listings.get(id)
+    const listing = this.#listings.get(incarnation)?.get(id)
     if (listing === undefined) return
     this.#remove(listing)
     for (const [number, request] of listing.callee.open)
@@ -115,65 +112,49 @@ export class ResponderDirectory {
 
   /** That responder has refused a request, or cannot be reached. */
   forget({ callee, address }: RequestTarget): void {
-    const listing = this.#announcers.get(callee.member.incarnation)?.listings.get(address)
+    const listing = this.#listings.get(callee.member.incarnation)?.get(address)
     if (listing !== undefined) this.#remove(listing)
   }
 
   /** Forgets the members that do not pass the test. */
   keep(isKept: (incarnation: string) => boolean): void {
-    for (const [incarnation, { listings }] of this.#announcers) {
+    this.#announcers.keep(isKept)
+    for (const [incarnation, listings] of this.#listings) {
       if (isKept(incarnation)) continue
       for (const listing of listings.values()) this.#remove(listing)
-      this.#announcers.delete(incarnation)
+      this.#listings.delete(incarnation)
     }
   }
 
-  #announcerOf(incarnation: string): Announcer {
-    const announcer = this.#announcers.get(incarnation) ?? { state: 'unwatched', listings: new Map() }
-    this.#announcers.set(incarnation, announcer)
-    return announcer
-  }
-
-  #watch(incarnation: string, announcer: Announcer): void {
-    if (announcer.state !== 'unwatched') return
-    announcer.state = 'watched'
-    this.#tell(incarnation, ['watch'])
+  #routesOf(bus: string): BusRoutes {
+    let routes = this.#buses.get(bus)
+    if (routes === undefined) {
+      routes = new BusRoutes()
+      this.#buses.set(bus, routes)
+    }
+    return routes
   }
 
   #remove(listing: Listing): void {
-    const routes = this.#buses.get(listing.bus)!
-    this.#announcers.get(listing.callee.member.incarnation)!.listings.delete(listing.address)
+    const routes = this.#routesOf(listing.bus)
+    this.#listings.get(listing.callee.member.incarnation)!.delete(listing.address)
     routes.patterns.delete(listing.pattern, listing)
     routes.forgetRoutes()
-    this.#outgoing.onRoutesChanged()
+    this.#requests.outgoing.backlog.onRoutesChanged()
   }
 
   #findRoute(routes: BusRoutes, topic: string): RequestRoute {
-    if (routes.byTopic.size >= TOPICS_MAX) routes.byTopic.clear()
     const listings = routes.patterns.match(topic)
     const key = listings.map(({ callee, address }) => `${callee.member.incarnation}:${address}`).join()
     const firstTurn = Number.parseInt(this.#context.engine.self.incarnation.slice(0, 6), 16)
     const route = routes.byListings.get(key) ?? new RequestRoute(listings, firstTurn)
     routes.byListings.set(key, route)
-    routes.byTopic.set(topic, route)
     return route
   }
 
-  #collect(): void {
-    this.#phase = 'collecting'
-    for (const [incarnation, announcer] of this.#announcers) this.#watch(incarnation, announcer)
-    this.#context.driver.cancel(this.#finishCollecting)
-    this.#context.driver.after(COLLECT_MS, this.#finishCollecting)
-  }
-
-  #finishIfCollected(): void {
-    const hasHeardAll = this.#context.clock.now() >= this.#enteredAtMs + COLLECT_MS
-    if (hasHeardAll && [...this.#announcers.values()].every(({ state }) => state === 'listed')) this.#finishCollecting()
-  }
-
-  readonly #finishCollecting = (): void => {
-    if (this.#phase !== 'collecting') return
-    this.#phase = 'ready'
-    this.#outgoing.onRoutesChanged()
+  readonly #onAnnouncersChanged = (): void => {
+    if (this.#buses.size === 0) return
+    for (const routes of this.#buses.values()) routes.byTopic.clear()
+    this.#requests.outgoing.backlog.onRoutesChanged()
   }
 }

@@ -1,11 +1,11 @@
 // How callers find the responders of a topic:
 //
-//   responder  ── "I have responders" ──►  all members     a control frame, repeated at growing intervals
-//   caller     ── watch ───────────────►  responder        at the caller's first request
-//   responder  ── open … listed ───────►  caller           then each later open and close
+//   responder  ── its prefixes ────►  all members     a control frame, repeated at growing intervals
+//   caller     ── watch ───────────►  responder       at the first request to a topic with one of those prefixes
+//   responder  ── open … listed ───►  caller          then each later open and close
 //
 // The announcement is no message of the group. So it enters no log, and does not give a lineage a history that would
-// count in a merge. Only callers and responders open direct streams to each other.
+// count in a merge. A caller opens direct streams only to the members that may respond to its topics.
 import type { Message } from '../../base/delivery.js'
 import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
@@ -28,8 +28,9 @@ export class Responders implements Service {
   constructor(channel: ServiceChannel, context: MemberContext, requests: Requests) {
     // A notice must not overtake the replies, nor they the notice.
     const tell: SendNotice = (to, notice) => void channel.tell(to, pack(notice), IN_ORDER).catch(context.onSendError)
-    const onAnnounced = (): void => this.directory.onAnnounced(context.engine.self.incarnation)
-    this.directory = new ResponderDirectory(context, requests.outgoing, tell)
+    const onAnnounced = (prefixes: readonly number[]): void =>
+      this.directory.onAnnounced(context.engine.self.incarnation, prefixes)
+    this.directory = new ResponderDirectory(context, requests, tell)
     this.#own = new OwnResponders(context, requests, tell, onAnnounced)
     this.#channel = channel
     this.#context = context

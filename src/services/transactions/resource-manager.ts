@@ -1,7 +1,7 @@
 // Rules such as T4 are defined in docs/internals/commit.md.
 
 import { inspect } from 'node:util'
-import { TuttiError } from '../../base/errors.js'
+import { describeThrown, TuttiError } from '../../base/errors.js'
 import type { Outcome } from '../../protocol/commit/decision.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { unpackState } from '../msgpack/index.js'
@@ -135,7 +135,7 @@ export class ResourceManager {
       const result = this.#participant.prepare(unpackState<unknown[]>(parts)[rank], branch.tx)
       if (isPending(result)) await result
     } catch (error) {
-      refusal = textOf(error).slice(0, DETAIL_LENGTH_MAX)
+      refusal = describeThrown(error, textOf).slice(0, DETAIL_LENGTH_MAX)
     }
     if (branch.deadlineMs !== undefined) this.#onPrepared(branch, refusal)
     // The handler has overrun its limit, and may have taken the part after `abort`.
@@ -159,7 +159,7 @@ export class ResourceManager {
       }
     } catch (cause) {
       // The text may quote a part, and end up in a terminal.
-      const text = textOf(cause).replace(/\p{Cc}/gu, ' ')
+      const text = describeThrown(cause, textOf).replace(/\p{Cc}/gu, ' ')
       if (cause instanceof HeuristicError) {
         this.#end(branch)
         return this.#listener.onDeviated(id, branch.outcome ?? 'aborted', text.slice(0, DETAIL_LENGTH_MAX))

@@ -39,6 +39,7 @@ const counted = (): number[] => {
     awaitedDisks,
     lagMs,
     health,
+    requests,
     ...counters
   } = group.stats()
   return Object.values(counters).sort()
@@ -56,7 +57,7 @@ test('a registry of prom-client has the same counters as the group', async () =>
   expect(valueIn('tutti_views_total')).toBe(views)
   expect(valueIn('tutti_members')).toBe(2)
   expect(valueIn('tutti_view_id')).toBe(group.view.id)
-  const counters = metrics.filter(({ name }) => name.endsWith('_total') && name !== 'tutti_packets_dropped_total')
+  const counters = metrics.filter(({ name }) => name.endsWith('_total') && !/_(packets_dropped|requests)_/.test(name))
   expect(counters.map(({ values }) => values[0].value).sort()).toEqual(counted())
 })
 

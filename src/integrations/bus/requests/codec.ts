@@ -1,9 +1,9 @@
 // The contents of a request by topic, and of its answers: see `tutti:requests` in proto/payloads.md.
-import { inspect } from 'node:util'
 import type { Message } from 'tutti'
 import { STATE, withWriter } from '../../../services/msgpack/index.js'
 import { ValueReader } from '../../../services/msgpack/reader.js'
-import { frameOf, HEADER_BYTES, REASON_CHARACTERS_MAX } from '../../../services/requests/messages.js'
+import { frameOf, HEADER_BYTES } from '../../../services/requests/messages.js'
+import { failureOf } from './failure.js'
 
 const ROOM_FOR_HEADER = new Uint8Array(HEADER_BYTES)
 
@@ -27,21 +27,21 @@ export const replyFrame = (reply: unknown, bytesMax: number): Uint8Array =>
 export const readerOf = ({ block, start, length }: Message): ValueReader =>
   new ValueReader(block, 'buffer', start + HEADER_BYTES, start + length)
 
-/** Describes anything that a handler has thrown. */
-export function failureFrame(thrown: unknown): Uint8Array {
-  const { name, message, code } = Object(thrown) as Record<string, unknown>
-  const cut = (text: unknown): string | undefined =>
-    typeof text === 'string' ? text.slice(0, REASON_CHARACTERS_MAX) : undefined
-  const text = cut(message) ?? cut(thrown) ?? cut(inspect(thrown))
-  return frameOf(JSON.stringify({ name: cut(name), code: typeof code === 'number' ? code : cut(code), message: text }))
+/** Describes anything that a handler has thrown. The stack is left out unless it fits. */
+export function failureFrame(thrown: unknown, bytesMax: number): Uint8Array {
+  const failure = failureOf(thrown)
+  const frame = frameOf(JSON.stringify(failure))
+  return frame.length <= bytesMax ? frame : frameOf(JSON.stringify({ ...failure, stack: undefined }))
 }
 
 /** The error that a failure describes. A description that did not fit into a message becomes the error's message. */
 export function errorOf(message: Message): Error {
   const text = message.dataFrom(HEADER_BYTES).toString()
   try {
-    const { name = 'Error', message, code } = JSON.parse(text)
-    return Object.assign(new Error(message), { name: String(name) }, code === undefined ? {} : { code })
+    const { name = 'Error', message, code, stack } = JSON.parse(text)
+    const error = Object.assign(new Error(message), { name: String(name) }, code === undefined ? {} : { code })
+    if (typeof stack === 'string') error.stack = stack
+    return error
   } catch {
     return new Error(text)
   }

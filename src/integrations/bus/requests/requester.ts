@@ -6,8 +6,11 @@ import type { Waiting } from '../../../runtime/wait-monitor.js'
 import { NO_LISTENER, REPLY } from '../../../services/requests/messages.js'
 import type { OutgoingRequests } from '../../../services/requests/outgoing.js'
 import { OutgoingRequest } from '../../../services/requests/outgoing-request.js'
-import type { RequestRoute, RequestTarget } from '../../../services/requests/route.js'
-import { COLLECT_MS, type ResponderDirectory } from '../../../services/responders/directory.js'
+import type { RequestRoute } from '../../../services/requests/route.js'
+import type { RequestTally } from '../../../services/requests/tally.js'
+import type { RequestTarget } from '../../../services/requests/target.js'
+import { COLLECT_MS } from '../../../services/responders/announcers.js'
+import type { ResponderDirectory } from '../../../services/responders/directory.js'
 import { errorOf, readerOf } from './codec.js'
 
 export const TIMEOUT_MS = 10_000
@@ -25,17 +28,22 @@ export class Requester {
   readonly channel: Channel
   readonly outgoing: OutgoingRequests
   readonly directory: ResponderDirectory
+  readonly openMax: number
+  /** Counts the requests that have no responder. */
+  readonly unrouted: RequestTally
   readonly #deadlines = new TimerHeap<PendingRequest>()
   #alarmAtMs = Number.POSITIVE_INFINITY
   /** Why no more requests are sent. */
   closedBy: TuttiError | undefined
 
   /** @throws TuttiError in a Byzantine group */
-  constructor(channel: Channel) {
+  constructor(channel: Channel, openMax: number) {
     const { requests, responders } = channel.group.internals.requestServices
     this.channel = channel
     this.outgoing = requests.outgoing
     this.directory = responders.directory
+    this.openMax = openMax
+    this.unrouted = requests.tallies.of(channel.name, null)
   }
 
   /**
@@ -45,8 +53,7 @@ export class Requester {
   request(call: RequestCall, elapsedMs = 0): Promise<unknown> {
     const { lifecycle, clock } = this.channel.group.internals
     lifecycle.check(call.signal)
-    this.directory.use()
-    const request = new PendingRequest(this, call, clock.now() + call.timeoutMs - elapsedMs)
+    const request = new PendingRequest(this, call, clock.now() - elapsedMs)
     this.outgoing.submit(request)
     this.#deadlines.add(request)
     if (request.dueMs < this.#alarmAtMs) this.#setAlarm()
@@ -57,7 +64,7 @@ export class Requester {
   /** Rejects the requests that have not been sent. The others still get their replies. */
   close(error: TuttiError): void {
     this.closedBy = error
-    for (const request of this.outgoing.queued)
+    for (const request of this.outgoing.backlog.requests)
       if (request instanceof PendingRequest && request.requester === this) request.reject(error)
   }
 
@@ -90,10 +97,10 @@ class PendingRequest extends OutgoingRequest implements Timer {
   #reject!: (error: TuttiError) => void
   #detach = NOTHING
 
-  constructor(requester: Requester, call: RequestCall, dueMs: number) {
-    super(call.frame)
+  constructor(requester: Requester, call: RequestCall, calledAtMs: number) {
+    super(call.frame, calledAtMs)
     this.requester = requester
-    this.dueMs = dueMs
+    this.dueMs = calledAtMs + call.timeoutMs
     this.#call = call
     this.reply = new Promise((resolve, reject) => {
       this.#resolve = resolve
@@ -106,48 +113,58 @@ class PendingRequest extends OutgoingRequest implements Timer {
     return this.requester.directory.routeOf(this.requester.channel.name, topic, timeoutMs < 2 * COLLECT_MS)
   }
 
+  get openMax(): number {
+    return this.requester.openMax
+  }
+
+  get hasTimeout(): boolean {
+    return this.dueMs !== Number.POSITIVE_INFINITY
+  }
+
+  tallyOn({ targets }: RequestRoute): RequestTally {
+    return targets.length > 0 ? targets[0].tally : this.requester.unrouted
+  }
+
   cancelOn(signal: AbortSignal): void {
     this.signal = signal
-    this.#detach = onAbort(signal, () => this.#giveUp(aborted(signal, this.#state)))
+    this.#detach = onAbort(signal, () => {
+      // `AbortSignal.timeout` shows an overload just as `timeoutMs` does.
+      if (signal.reason?.name === 'TimeoutError') this.requester.outgoing.backlog.onTimeout(this)
+      this.reject(aborted(signal, this.#state))
+    })
   }
 
   expire(): void {
-    const { topic, timeoutMs } = this.#call
-    const hasNoResponder = this.place?.is === 'queued' && this.route.targets.size === 0
-    this.#giveUp(
-      hasNoResponder
-        ? new TuttiError('ERR_TUTTI_NO_LISTENER', `${noResponder(topic)} within ${timeoutMs} ms. ${RESPOND}`)
-        : new TuttiError('ERR_TUTTI_TIMEOUT', `${this.#state} within ${timeoutMs} ms (timeoutMs)`),
-    )
+    this.requester.outgoing.backlog.onTimeout(this)
+    this.reject(this.#timeout)
   }
 
   onAnswer(kind: number, message: Message<'told'>, target: RequestTarget): void {
     if (kind === NO_LISTENER) return this.#retryWithout(target)
-    if (kind !== REPLY) return this.reject(handlerThrew(this.#call.topic, message))
+    if (kind !== REPLY) return this.#fail(handlerThrew(this.#call.topic, message))
     try {
       this.#resolve(readerOf(message).readAll())
     } catch (cause) {
       this.requester.channel.countMalformed()
-      this.#reject(
-        new TuttiError('ERR_TUTTI_FATE_UNKNOWN', `the reply of ${message.from.name} is malformed`, { cause }),
-      )
+      const problem = `the reply of ${message.from.name} is malformed`
+      return this.#fail(new TuttiError('ERR_TUTTI_FATE_UNKNOWN', problem, { cause }))
     }
-    this.#end()
+    this.#end(undefined)
   }
 
   onUndelivered(error: TuttiError, target: RequestTarget): void {
     if (error.code === 'ERR_TUTTI_NOT_MEMBER') this.#retryWithout(target)
-    else this.reject(error)
+    else this.#fail(error)
   }
 
   reject(error: TuttiError): void {
-    this.#reject(error)
-    this.#end()
+    this.requester.outgoing.giveUp(this)
+    this.#fail(error)
   }
 
   /** A request with the default timeout needs no report on a missing responder, because it soon fails. */
   waiting(waitedMs: number): Waiting | undefined {
-    if (this.route.targets.size > 0) return this.behindLimit('request', waitedMs)
+    if (this.route.targets.length > 0) return this.behindLimit('request', waitedMs, RAISE_LIMIT)
     if (waitedMs < TIMEOUT_MS || this.#call.timeoutMs <= TIMEOUT_MS) return undefined
     return { call: 'request', reason: 'responder', members: [], remedy: `${noResponder(this.#call.topic)}. ${RESPOND}` }
   }
@@ -155,7 +172,17 @@ class PendingRequest extends OutgoingRequest implements Timer {
   get #state(): string {
     const request = `the request to ${inspect(this.#call.topic)}`
     if (this.target !== undefined) return `${request} has had no reply from ${this.target.callee.member.name}`
-    return `${request} has found no responder${this.route.targets.size > 0 ? ' with room for it' : ''}`
+    if (this.route.targets.length === 0) return `${request} has found no responder`
+    return `${request} has not been sent, because no responder had room for it`
+  }
+
+  get #timeout(): TuttiError {
+    const within = `within ${this.#call.timeoutMs} ms`
+    if (this.target !== undefined) return new TuttiError('ERR_TUTTI_TIMEOUT', `${this.#state} ${within} (timeoutMs)`)
+    if (this.route.targets.length === 0)
+      return new TuttiError('ERR_TUTTI_NO_LISTENER', `${noResponder(this.#call.topic)} ${within}. ${RESPOND}`)
+    const remedy = `Add responders, or ${RAISE_LIMIT}, which is ${this.openMax}`
+    return new TuttiError('ERR_TUTTI_TIMEOUT', `${this.#state} ${within} (timeoutMs). No handler has run. ${remedy}`)
   }
 
   #retryWithout(target: RequestTarget): void {
@@ -166,22 +193,23 @@ class PendingRequest extends OutgoingRequest implements Timer {
   onRefused(): void {
     const { closedBy, outgoing } = this.requester
     if (closedBy === undefined) outgoing.retry(this)
-    else this.reject(closedBy)
+    else this.#fail(closedBy)
   }
 
-  #giveUp(error: TuttiError): void {
-    this.requester.outgoing.giveUp(this)
-    this.reject(error)
+  /** Ends a request whose handler is known not to be running. */
+  #fail(error: TuttiError): void {
+    this.#reject(error)
+    this.#end(error)
   }
 
-  #end(): void {
+  #end(error: TuttiError | undefined): void {
     this.#detach()
-    this.stopReadingAhead()
     this.requester.onEnded(this)
-    this.requester.outgoing.remove(this)
+    this.requester.outgoing.end(this, error)
   }
 }
 
+const RAISE_LIMIT = "raise the bus's option openRequestsMax"
 const RESPOND = 'Check the topic, and that a member has called `respond` on a bus with the same name'
 
 const noResponder = (topic: string): string => `no responder for ${inspect(topic)} has appeared`

@@ -7,7 +7,7 @@ export type AnyRequests = Record<string, (data: unknown) => unknown>
 export interface RequestOptions {
   /** Limits the whole call, including the wait for a responder. May be `Infinity`. Default: 10,000. */
   readonly timeoutMs?: number | undefined
-  /** Aborts the call with ERR_TUTTI_ABORTED. A handler that has begun runs on. */
+  /** Aborts the call with ERR_TUTTI_ABORTED. A handler that has begun sees it in its own signal. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -20,6 +20,8 @@ export interface TopicRequest<Topic extends string = string> {
   readonly topic: Topic
   /** The caller. */
   readonly from: Member
+  /** Is aborted when the caller no longer waits for the reply. Pass it to `fetch`, or to a nested request. */
+  readonly signal: AbortSignal
 }
 
 /** Returns the reply. If it throws, the request rejects with ERR_TUTTI_ANSWER. */

@@ -1,0 +1,107 @@
+import type { MemberContext } from '../../runtime/context.js'
+import type { SendNotice } from './messages.js'
+import { ANY_TOPIC, prefixesOfTopic } from './prefixes.js'
+
+/** The longest time for which a topic's first requests wait for its responders, so that a first burst is spread out. */
+export const COLLECT_MS = 100
+
+/** A member that has announced responders. */
+interface Announcer {
+  /** 'awaited': it is watched, and the requests with its prefixes wait for its list of responders. */
+  state: 'unwatched' | 'awaited' | 'watched'
+  prefixes: ReadonlySet<number>
+}
+
+/** The members that have responders. A caller watches those that may respond to the topics of its requests. */
+export class Announcers {
+  readonly #context: MemberContext
+  readonly #tell: SendNotice
+  readonly #onChanged: () => void
+  /** By incarnation. */
+  readonly #announcers = new Map<string, Announcer>()
+  /** The announced prefixes with which this member has made a request. */
+  readonly #used = new Set<number>()
+  /** When this member got the first view of its stint. The announcements follow that view. */
+  #enteredAtMs = Number.POSITIVE_INFINITY
+  /** 'listening': requests wait until COLLECT_MS after that view. 'entered': no request has been made since then. */
+  #phase: 'entered' | 'listening' | 'ready' = 'entered'
+
+  /** @param onChanged  `collect` must be called again for each topic */
+  constructor(context: MemberContext, tell: SendNotice, onChanged: () => void) {
+    this.#context = context
+    this.#tell = tell
+    this.#onChanged = onChanged
+  }
+
+  /** Watches the members that may respond to that topic. Returns false while requests should wait for their lists. */
+  collect(bus: string, topic: string): boolean {
+    if (this.#phase === 'entered') this.#listen()
+    const prefixes = prefixesOfTopic(bus, topic)
+    let isCollected = this.#phase === 'ready'
+    for (const [incarnation, announcer] of this.#announcers) {
+      for (const prefix of prefixes) {
+        if (!announcer.prefixes.has(prefix)) continue
+        this.#used.add(prefix)
+        if (announcer.state === 'unwatched') this.#watch(incarnation, announcer, 'awaited')
+        isCollected &&= announcer.state === 'watched'
+      }
+    }
+    return isCollected
+  }
+
+  onEntered(): void {
+    this.#enteredAtMs = this.#context.clock.now()
+    this.#phase = 'entered'
+    this.#context.driver.cancel(this.#stopListening)
+    this.#onChanged()
+  }
+
+  onAnnounced(incarnation: string, announced: readonly number[]): void {
+    const prefixes = announced.length > 0 ? announced : [ANY_TOPIC]
+    const announcer = this.#announcers.get(incarnation) ?? { state: 'unwatched', prefixes: new Set() }
+    if (prefixes.every(prefix => announcer.prefixes.has(prefix))) return
+    announcer.prefixes = new Set(prefixes)
+    this.#announcers.set(incarnation, announcer)
+    if (announcer.state !== 'unwatched') return
+    if (!prefixes.some(prefix => this.#used.has(prefix))) return this.#onChanged()
+    // A new worker must not hold up the requests that the others can take. It is awaited only if they wait anyway.
+    const isCollecting = [...this.#announcers.values()].some(({ state }) => state === 'awaited')
+    this.#watch(incarnation, announcer, isCollecting ? 'awaited' : 'watched')
+  }
+
+  onListed(incarnation: string): void {
+    const announcer = this.#announcers.get(incarnation)
+    if (announcer !== undefined) this.#stopAwaiting(announcer)
+  }
+
+  /** Forgets the members that do not pass the test. */
+  keep(isKept: (incarnation: string) => boolean): void {
+    for (const incarnation of this.#announcers.keys()) if (!isKept(incarnation)) this.#announcers.delete(incarnation)
+    const announcers = [...this.#announcers.values()]
+    for (const prefix of this.#used)
+      if (!announcers.some(({ prefixes }) => prefixes.has(prefix))) this.#used.delete(prefix)
+  }
+
+  #listen(): void {
+    const leftMs = Math.min(COLLECT_MS, this.#enteredAtMs + COLLECT_MS - this.#context.clock.now())
+    this.#phase = leftMs > 0 ? 'listening' : 'ready'
+    if (leftMs > 0) this.#context.driver.after(leftMs, this.#stopListening)
+  }
+
+  readonly #stopListening = (): void => {
+    this.#phase = 'ready'
+    this.#onChanged()
+  }
+
+  #watch(incarnation: string, announcer: Announcer, state: 'awaited' | 'watched'): void {
+    announcer.state = state
+    this.#tell(incarnation, ['watch'])
+    if (state === 'awaited') this.#context.driver.after(COLLECT_MS, () => this.#stopAwaiting(announcer))
+  }
+
+  #stopAwaiting(announcer: Announcer): void {
+    if (announcer.state !== 'awaited') return
+    announcer.state = 'watched'
+    this.#onChanged()
+  }
+}
