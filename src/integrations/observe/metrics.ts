@@ -1,11 +1,11 @@
-import type { DiskFault, Group, Sending, SendLimit, Stats } from 'tutti'
+import type { DiskFault, Group, RequestStats, Sending, SendLimit, Stats } from 'tutti'
 
 /** A metric that can be read from any group, with one value for each set of labels. */
 export interface Metric {
   /** In the style of Prometheus; counters end with `_total`. */
   readonly name: string
   readonly help: string
-  readonly type: 'counter' | 'gauge'
+  readonly type: 'counter' | 'gauge' | 'histogram'
   /** How `prom-client` combines the workers of a cluster. Default: 'sum'. */
   readonly aggregator?: Aggregator
   read(group: Group): readonly Value[]
@@ -16,7 +16,11 @@ type Aggregator = 'sum' | 'min' | 'max'
 interface Value {
   readonly labels: Readonly<Record<string, string>>
   readonly value: number
+  /** In a histogram: the metric's name with one of the HISTOGRAM_SUFFIXES. */
+  readonly metricName?: string
 }
+
+const HISTOGRAM_SUFFIXES = ['_bucket', '_sum', '_count']
 
 type NumericStat = { [Key in keyof Stats]: Stats[Key] extends number ? Key : never }[keyof Stats]
 
@@ -62,7 +66,7 @@ type Reading = number | boolean | readonly Value[] | undefined
 /** Labels each value of a reading with the name of its group. */
 function valuesOf({ name }: Group, reading: Reading = []): Value[] {
   const values = typeof reading === 'object' ? reading : [{ labels: {}, value: Number(reading) }]
-  return values.map(({ labels, value }) => ({ labels: { group: name, ...labels }, value }))
+  return values.map(value => ({ ...value, labels: { group: name, ...value.labels } }))
 }
 
 function gauge(name: string, aggregator: Aggregator, help: string, read: (group: Group) => Reading): Metric {
@@ -135,6 +139,35 @@ function readAbsentSeats(group: Group): Value[] {
   return seriesOf(group, namedSeats, names, member => Number(absent.some(({ name }) => name === member)))
 }
 
+/** The values of each kind of request, labelled with that kind. Prometheus treats an empty label as absent. */
+const byRequestKind = ({ requests }: Stats, read: (kind: RequestStats) => readonly Value[]): Value[] =>
+  requests.flatMap(kind => {
+    const labels = { call: kind.call, bus: kind.bus ?? '', pattern: kind.pattern ?? '' }
+    return read(kind).map(value => ({ ...value, labels: { ...labels, ...value.labels } }))
+  })
+
+const requestGauge = (field: 'open' | 'waiting' | 'running', help: string): Metric =>
+  gauge(`requests_${field}`, 'sum', help, group =>
+    byRequestKind(group.stats(), kind => [{ labels: {}, value: kind[field] }]),
+  )
+
+const REQUEST_DURATION = 'tutti_request_duration_seconds'
+
+function readDurations({ outcomes, durations: { buckets, sumMs } }: RequestStats): Value[] {
+  const count = Object.values(outcomes).reduce((sum, calls) => sum + calls)
+  const bucket = (le: string, value: number): Value => ({
+    labels: { le },
+    value,
+    metricName: `${REQUEST_DURATION}_bucket`,
+  })
+  return [
+    ...buckets.map(({ upToMs, calls }) => bucket(`${upToMs / 1_000}`, calls)),
+    bucket('+Inf', count),
+    { labels: {}, value: sumMs / 1_000, metricName: `${REQUEST_DURATION}_sum` },
+    { labels: {}, value: count, metricName: `${REQUEST_DURATION}_count` },
+  ]
+}
+
 export const METRICS: readonly Metric[] = [
   gauge('members', 'max', 'Members of the view', ({ view }) => view.members.length),
   gauge('view_id', 'max', 'Number of the view', ({ view }) => view.id),
@@ -204,6 +237,20 @@ export const METRICS: readonly Metric[] = [
   counter('packets_dropped', 'Malformed and foreign packets, by cause', ({ dropped }) =>
     Object.entries(dropped).map(([cause, value]) => ({ labels: { cause }, value })),
   ),
+  counter('requests', "This member's requests that have ended, by outcome", stats =>
+    byRequestKind(stats, ({ outcomes }) =>
+      Object.entries(outcomes).map(([outcome, value]) => ({ labels: { outcome }, value })),
+    ),
+  ),
+  {
+    name: REQUEST_DURATION,
+    help: "Time from the call of this member's requests to their end",
+    type: 'histogram',
+    read: group => valuesOf(group, byRequestKind(group.stats(), readDurations)),
+  },
+  requestGauge('open', "This member's requests that have been sent, and have no answer yet"),
+  requestGauge('waiting', "This member's requests that wait for a responder, or behind the limit of open requests"),
+  requestGauge('running', 'Requests that a handler or listener of this member has not answered yet'),
 ]
 
 const escaped = (text: string): string => text.replace(/[\\"\n]/g, found => (found === '\n' ? '\\n' : `\\${found}`))
@@ -211,9 +258,9 @@ const escaped = (text: string): string => text.replace(/[\\"\n]/g, found => (fou
 /** The metrics of a group in the text format of Prometheus, version 0.0.4. */
 export function metricsText(group: Group): string {
   return METRICS.map(({ name, help, type, read }) => {
-    const lines = read(group).map(({ labels, value }) => {
+    const lines = read(group).map(({ labels, value, metricName = name }) => {
       const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text)}"`)
-      return `${name}{${pairs.join(',')}} ${value}\n`
+      return `${metricName}{${pairs.join(',')}} ${value}\n`
     })
     return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`
   }).join('')
@@ -270,7 +317,7 @@ type Observe = (result: { observe(value: number, attributes: Record<string, stri
 /** Adds the metrics of a group to a meter of `@opentelemetry/api`, until this member leaves. */
 export function registerOpenTelemetry(meter: OpenTelemetryMeter, group: Group | Promise<Group>): void {
   whenJoined(group, member => {
-    const removals = METRICS.map(({ name, help: description, type, read }) => {
+    const removals = METRICS.flatMap(withoutHistogram).map(({ name, help: description, type, read }) => {
       // Exporters for Prometheus add `_total` themselves.
       const instrument =
         type === 'counter'
@@ -285,6 +332,16 @@ export function registerOpenTelemetry(meter: OpenTelemetryMeter, group: Group | 
     member.once('left', () => {
       for (const remove of removals) remove()
     })
+  })
+}
+
+/** OpenTelemetry has no observable histogram, so each series of one becomes a counter. */
+function withoutHistogram(metric: Metric): Metric[] {
+  if (metric.type !== 'histogram') return [metric]
+  return HISTOGRAM_SUFFIXES.map(suffix => {
+    const name = metric.name + suffix
+    const read = (group: Group): Value[] => metric.read(group).filter(({ metricName }) => metricName === name)
+    return { ...metric, name, type: 'counter', read }
   })
 }
 
