@@ -20,6 +20,8 @@ export const NAMES = {
   reconfigure: 'group.reconfigure',
   /** Seats, and the rules by which a group regains a lost quorum without an operator. */
   recovery: 'servers',
+  /** The signal of a handler, `openRequestsMax`, and the rules for overload and broken workers. */
+  requestLoad: 'group.onRequestLimit',
   /** Requests by topic. */
   requests: 'bus.request',
   /** `reply`, changes with an id, and snapshots with shared references. */

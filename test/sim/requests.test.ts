@@ -3,11 +3,12 @@ import { expect, test } from 'vitest'
 import { checkRequests } from '../../src/sim/workloads/requests/checkers.js'
 
 const RUN = { process: 'b', pattern: 'x.*', topic: 'x.y', from: 'a', result: { reply: 'b 1' } }
-const TIMES = { afterMs: 5, pausedMs: 0 }
+const TIMES = { atMs: 1_005, afterMs: 5, pausedMs: 0 }
 const REQUEST = { name: '1', process: 'a', host: 'a', topic: 'x.y', timeoutMs: 100, runs: [RUN] }
 
 const failed = (code: string, more = {}) => ({ outcome: { ...TIMES, code: `ERR_TUTTI_${code}`, ...more } })
 const ran = (more: object) => ({ runs: [{ ...RUN, ...more }] })
+const abortedAt = (atMs: number, hadParted = false) => ran({ abort: { atMs, hadParted } })
 
 function brokenBy(change: object) {
   const request = { ...REQUEST, outcome: { ...TIMES, reply: 'b 1' }, ...change }
@@ -20,6 +21,8 @@ test.each([
   ['no responder', { ...failed('NO_LISTENER', { afterMs: 100 }), runs: [] }],
   ['a timeout of a paused caller', failed('TIMEOUT', { afterMs: 500, pausedMs: 400 })],
   ['an abort', { ...failed('ABORTED'), isAborted: true }],
+  ['a signal after an abort', { ...failed('ABORTED'), isAborted: true, ...abortedAt(1_005) }],
+  ['a signal at a member that has parted from the caller', { ...failed('FATE_UNKNOWN'), ...abortedAt(1_000, true) }],
   ['a crash of the caller', { outcome: 'crashed' }],
 ])('a history with %s passes', (_, change) => {
   expect(brokenBy(change)).toEqual([])
@@ -37,11 +40,32 @@ test.each([
   ['request-outcome', 'an undocumented code', failed('NOT_MEMBER')],
   ['request-closing', 'a run after `close`', ran({ beganLate: true })],
   ['request-closing', 'a run after `closed`', ran({ outlasted: true })],
+  ['request-signal', 'a signal before the caller gives up', { ...failed('FATE_UNKNOWN'), ...abortedAt(1_000) }],
+  ['request-signal', 'a signal of a request that is answered', abortedAt(1_005, true)],
+  [
+    'request-signal',
+    'no signal in a healthy group',
+    { ...failed('ABORTED'), isAborted: true, trial: { kind: 'cancellation' } },
+  ],
   ['request-termination', 'a request that never settles', { outcome: undefined }],
   ['request-termination', 'a late timeout', failed('TIMEOUT', { afterMs: 500 })],
   ['request-termination', 'a failure in a healthy group', { ...failed('FATE_UNKNOWN'), isCalm: true }],
 ])('%s catches %s', (checker, _, change) => {
   expect(brokenBy(change)).toEqual([checker])
+})
+
+test.each([
+  ['overload', 'every fifth', i => i % 5 === 0, []],
+  ['overload', 'the last quarter', i => i >= 75, ['request-overload']],
+  ['broken worker', 'every fourth', i => i % 4 === 0, []],
+  ['broken worker', 'every third', i => i % 3 === 0, ['request-balance']],
+])('a trial of four workers (%s) in which %s of the requests fails', (kind, _, fails, checkers) => {
+  const history = Array.from({ length: 100 }, (_, i) => ({
+    ...REQUEST,
+    trial: { kind, responders: 4 },
+    ...(fails(i) ? failed('TIMEOUT', { afterMs: 100 }) : { outcome: { ...TIMES, reply: 'b 1' } }),
+  }))
+  expect(checkRequests(history as never).map(({ checker }) => checker)).toEqual(checkers)
 })
 
 test('requests keep their guarantees under faults', { tags: 'slow', timeout: 120_000 }, async () => {

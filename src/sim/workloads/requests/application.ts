@@ -1,3 +1,4 @@
+import { abortable, NOTHING, onAbort } from '../../../base/async.js'
 import type { TuttiError } from '../../../base/errors.js'
 import type { Responder, TopicBus, TopicRequest } from '../../../integrations/bus/index.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
@@ -6,6 +7,7 @@ import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
 import { internalsOf } from '../../internals.js'
 import type { SeededRandom } from '../../random.js'
+import type { Simulation } from '../../simulation.js'
 import type { HandlerRun, RequestOutcome, RequestRecord } from './history.js'
 
 /** Every process responds to the first pattern, and some to each of the others. Nobody responds to `nothing`. */
@@ -14,15 +16,27 @@ const TOPICS = ['work.often', 'work.often', 'work.rare', 'mail.to.ann', 'nothing
 const CALM_TIMEOUT_MS = 10_000
 /** More than one responder takes at once. */
 const BURST = 300
+const OPEN_REQUESTS_MAXES = [256, 256, 16, Number.POSITIVE_INFINITY]
 
 /** What a request asks of its handler. */
 interface Job {
   readonly number: number
   readonly workMs: number
   readonly throws: boolean
+  /** The process whose handler throws without doing the work. */
+  readonly brokenAt?: string | undefined
+  /** The handler stops its work when its signal is aborted. */
+  readonly heedsSignal: boolean
   /** The handler makes a request of its own. */
   readonly nests: boolean
   readonly padding: string
+}
+
+/** A request that is about to be made. */
+export interface Order extends Pick<RequestRecord, 'topic' | 'timeoutMs' | 'isCalm' | 'trial'> {
+  readonly job: Omit<Job, 'number'>
+  /** When the caller aborts the request. */
+  readonly abortAfterMs?: number | undefined
 }
 
 interface OpenResponder {
@@ -33,6 +47,7 @@ interface OpenResponder {
 
 /** What the applications of one run share. */
 export interface RequestsStage {
+  readonly sim: Simulation
   readonly random: SeededRandom
   readonly timeline: Timeline
   /** The requests, by number. */
@@ -73,8 +88,20 @@ export class RequestsApplication implements Application {
     if (random.chance(0.2)) offerAt(this.process, 'beside')
     if (this.#bus === undefined) return
     const count = random.chance(0.02) ? BURST : random.pick([1, 1, 8])
-    for (let i = 0; i < count; i++) void this.#request(isCalm)
+    for (let i = 0; i < count; i++) void this.request(this.#randomOrder(isCalm))
     if (random.chance(0.3)) this.#replace(random.pick(PATTERNS))
+  }
+
+  /** Opens a further bus, on which this process responds to that pattern. */
+  serve(name: string, pattern: string, openRequestsMax: number): TopicBus {
+    const bus = this.#openBus(name, openRequestsMax)
+    this.#respond(pattern, bus)
+    return bus
+  }
+
+  #openBus(name: string, openRequestsMax: number): TopicBus {
+    const { process } = this
+    return new process.release.TopicBus!(process.group!, name, process.lacks('requestLoad') ? {} : { openRequestsMax })
   }
 
   async #join(options: JoinOptions): Promise<void> {
@@ -87,7 +114,7 @@ export class RequestsApplication implements Application {
     group.on('excluded', () => timeline.count(process.host, 'exclusions'))
     group.on('merged', (_, won) => won || timeline.count(process.host, 'lost merges'))
     if (process.lacks('requests') || !process.isRunning || process.isLeaving) return
-    this.#bus = new process.release.TopicBus!(group)
+    this.#bus = this.#openBus('bus', random.pick(OPEN_REQUESTS_MAXES))
     for (const pattern of PATTERNS) if (pattern === PATTERNS[0] || random.chance(0.5)) this.#respond(pattern)
   }
 
@@ -102,12 +129,12 @@ export class RequestsApplication implements Application {
     if (open === undefined || pattern === PATTERNS[0]) this.#respond(pattern)
   }
 
-  #respond(pattern: string): void {
+  #respond(pattern: string, bus = this.#bus!): void {
     const handler = (job: unknown, request: TopicRequest): Promise<string> =>
       this.#handle(job as Job, request, pattern, open)
     let open: OpenResponder
     try {
-      open = { responder: this.#bus!.respond(pattern, handler), running: new Set(), isClosed: false }
+      open = { responder: bus.respond(pattern, handler), running: new Set(), isClosed: false }
     } catch (error) {
       if (isRefusalOfLeaver(error as TuttiError, this.process)) return
       throw error
@@ -118,66 +145,94 @@ export class RequestsApplication implements Application {
     })
   }
 
-  async #handle(job: Job, { topic, from }: TopicRequest, pattern: string, open: OpenResponder): Promise<string> {
-    const { id } = this.process
-    const record = this.#stage.requests[job.number]
-    const beganLate = open.isClosed || this.process.isLeaving
+  async #handle(job: Job, request: TopicRequest, pattern: string, open: OpenResponder): Promise<string> {
+    const { process } = this
+    const { id } = process
+    const { topic, from } = request
+    const beganLate = open.isClosed || process.isLeaving
     const run: HandlerRun = { process: id, pattern, topic, from: from.name, beganLate, outlasted: false }
-    record.runs.push(run)
+    const isBroken = job.brokenAt === id
+    this.#stage.requests[job.number].runs.push(run)
     open.running.add(run)
-    if (job.workMs > 0) await this.process.sleep(job.workMs)
-    if (job.nests && this.process.isRunning) await this.#request(false, false)
+    const signal = process.lacks('requestLoad') ? undefined : this.#watchSignal(request, run)
+    const heeded = job.heedsSignal ? signal : undefined
+    if (job.workMs > 0 && !isBroken) await abortable(process.sleep(job.workMs), heeded).catch(NOTHING)
+    if (job.nests && process.isRunning) await this.request(this.#randomOrder(false, false))
     open.running.delete(run)
     const result = `${job.number} at ${id}`
-    run.result = job.throws ? { thrown: result } : { reply: result }
-    if (job.throws) throw Object.assign(new Error('refused'), { code: result })
+    const throws = job.throws || isBroken || heeded?.aborted
+    run.result = throws ? { thrown: result } : { reply: result }
+    if (throws) throw Object.assign(new Error('refused'), { code: result })
     return result
   }
 
-  async #request(isCalm: boolean, mayNest = !isCalm): Promise<void> {
-    const { random, requests, timeline } = this.#stage
-    const { process } = this
-    const job: Job = {
-      number: requests.length,
-      workMs: random.pick([0, 0, 2, 30, 200]),
-      throws: !isCalm && random.chance(0.1),
-      nests: mayNest && random.chance(0.1),
-      padding: random.chance(0.02) ? 'x'.repeat(20_000) : '',
-    }
-    const record: RequestRecord = {
-      name: `request ${job.number}`,
-      process: process.id,
-      host: process.host,
+  #watchSignal({ from, signal }: TopicRequest, run: HandlerRun): AbortSignal {
+    const group = this.process.group!
+    const { internals } = group
+    const { stint } = internals
+    onAbort(signal, () => {
+      const hasCaller = group.view.members.some(({ incarnation }) => incarnation === from.incarnation)
+      const hadParted = !hasCaller || internals.stint !== stint || internals.lifecycle.isClosed
+      run.abort = { atMs: this.#stage.sim.nowMs, hadParted }
+      this.#stage.timeline.count(this.process.host, 'aborted signals')
+    })
+    return signal
+  }
+
+  #randomOrder(isCalm: boolean, mayNest = !isCalm): Order {
+    const { random } = this.#stage
+    return {
+      job: {
+        workMs: random.pick([0, 0, 2, 30, 200]),
+        throws: !isCalm && random.chance(0.1),
+        heedsSignal: random.chance(0.5),
+        nests: mayNest && random.chance(0.1),
+        padding: random.chance(0.02) ? 'x'.repeat(20_000) : '',
+      },
       topic: random.pick(isCalm ? TOPICS.slice(0, 3) : TOPICS),
       timeoutMs: isCalm ? CALM_TIMEOUT_MS : random.pick([20, 300, 1_500]),
       isCalm,
+      abortAfterMs: !isCalm && random.chance(0.1) ? random.pick([0.1, 5, 100]) : undefined,
+    }
+  }
+
+  /** Makes a request, and records its outcome. */
+  async request({ job, abortAfterMs, ...order }: Order, bus = this.#bus!): Promise<void> {
+    const { sim, requests, timeline } = this.#stage
+    const { process } = this
+    const number = requests.length
+    const record: RequestRecord = {
+      name: `request ${number}`,
+      process: process.id,
+      host: process.host,
       isAborted: false,
       isLeaving: false,
       runs: [],
+      ...order,
     }
     requests.push(record)
     this.#pending.add(record)
-    const signal = !isCalm && random.chance(0.1) ? this.#abortLater(record) : undefined
+    const signal = abortAfterMs === undefined ? undefined : this.#abortLater(record, abortAfterMs)
     const clock = internalsOf(process.group!).clock!
     const [startMs, pausedBeforeMs] = [clock.now(), process.isActive ? this.#pausedMs : 0]
-    const result: Omit<RequestOutcome, 'afterMs' | 'pausedMs'> = await this.#bus!.request(record.topic, job, {
-      timeoutMs: record.timeoutMs,
-      signal,
-    }).then(
-      reply => ({ reply }),
-      (error: TuttiError) => {
-        record.isLeaving = isRefusalOfLeaver(error, process)
-        return { code: error.code, causeCode: (error.cause as TuttiError | undefined)?.code }
-      },
-    )
-    record.outcome ??= { ...result, afterMs: clock.now() - startMs, pausedMs: this.#pausedMs - pausedBeforeMs }
+    const result: Pick<RequestOutcome, 'reply' | 'code' | 'causeCode'> = await bus
+      .request(record.topic, { number, ...job }, { timeoutMs: record.timeoutMs, signal })
+      .then(
+        reply => ({ reply }),
+        (error: TuttiError) => {
+          record.isLeaving = isRefusalOfLeaver(error, process)
+          return { code: error.code, causeCode: (error.cause as TuttiError | undefined)?.code }
+        },
+      )
+    const times = { atMs: sim.nowMs, afterMs: clock.now() - startMs, pausedMs: this.#pausedMs - pausedBeforeMs }
+    record.outcome ??= { ...result, ...times }
     this.#pending.delete(record)
     timeline.count(process.host, `requests: ${result.code ?? 'replied'}`, record.name)
   }
 
-  #abortLater(record: RequestRecord): AbortSignal {
+  #abortLater(record: RequestRecord, ms: number): AbortSignal {
     const controller = new AbortController()
-    void this.process.sleep(this.#stage.random.pick([0.1, 5, 100])).then(() => {
+    void this.process.sleep(ms).then(() => {
       record.isAborted = true
       controller.abort()
     })

@@ -1,10 +1,15 @@
 import { PatternTree, TOPIC_PATTERNS } from '../../../base/pattern-tree.js'
 import type { Violation } from '../../checkers/index.js'
-import { type Finding, forEachSubject, judge } from '../../cluster/checker.js'
-import type { RequestRecord } from './history.js'
+import { type Finding, forEachSubject, judge, type WorkloadCheckers } from '../../cluster/checker.js'
+import type { RequestRecord, Trial } from './history.js'
 
 /** A timer fires on a later tick, and a busy process takes its turn late. */
 const LATE_MS = 50
+
+/** Under an overload of a quarter, 80 % of the requests can succeed. */
+const SUCCESS_SHARE_MIN = 0.6
+/** A caller needs this many failures to notice a broken worker. */
+const FIRST_FAILURES = 5
 
 const subjectsOf = (history: readonly RequestRecord[]): readonly RequestRecord[] => history
 const findingOf = ({ process, name, topic }: RequestRecord, what: string): Finding => ({
@@ -18,7 +23,7 @@ function matches(pattern: string, topic: string): boolean {
   return tree.match(topic).length > 0
 }
 
-export const REQUEST_CHECKERS = forEachSubject(subjectsOf, findingOf, {
+const OF_EACH_REQUEST = forEachSubject(subjectsOf, findingOf, {
   /** A request runs at most once, in a handler whose pattern matches, and with its own topic and caller. */
   *'request-at-most-once'({ topic, host, runs }) {
     if (runs.length > 1) yield `ran at ${runs.map(({ process }) => process).join(' and ')}`
@@ -57,6 +62,21 @@ export const REQUEST_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
+  /**
+   * A handler's signal is aborted only if its caller no longer waits, or is cut off and will get no answer. In a healthy
+   * group, the signal is aborted once the caller has given up.
+   */
+  *'request-signal'({ outcome, runs, trial }) {
+    for (const { process, abort } of runs) {
+      if (abort === undefined && trial?.kind === 'cancellation')
+        yield `was given up, but its signal at ${process} stayed`
+      if (abort === undefined || outcome === undefined || outcome === 'crashed') continue
+      const isAnswered = outcome.code === undefined || outcome.code === 'ERR_TUTTI_ANSWER'
+      if (isAnswered || (outcome.atMs > abort.atMs && !abort.hadParted))
+        yield `had its signal aborted at ${process}, although its caller still waited`
+    }
+  },
+
   /** Every request settles within `timeoutMs`. Once the faults have ended, it succeeds even in a rolling restart. */
   *'request-termination'({ outcome, timeoutMs, isCalm }) {
     if (outcome === undefined) yield 'still waits'
@@ -65,6 +85,35 @@ export const REQUEST_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     if (isCalm && outcome.code !== undefined) yield `failed with ${outcome.code} in a healthy group`
   },
 })
+
+const ofTrial = (history: readonly RequestRecord[], kind: Trial['kind']): RequestRecord[] =>
+  history.filter(({ trial }) => trial?.kind === kind)
+
+const failuresOf = (requests: readonly RequestRecord[]): number =>
+  requests.filter(({ outcome }) => typeof outcome !== 'object' || outcome.code !== undefined).length
+
+export const REQUEST_CHECKERS: WorkloadCheckers<readonly RequestRecord[]> = {
+  ...OF_EACH_REQUEST,
+
+  /** Failures stay in proportion to an overload, also when it has lasted for longer than the timeout. */
+  *'request-overload'(history) {
+    const all = ofTrial(history, 'overload')
+    const late = all.slice(all.length / 2)
+    const failures = failuresOf(late)
+    if (failures > (1 - SUCCESS_SHARE_MIN) * late.length)
+      yield { process: late[0].process, what: `had ${failures} of ${late.length} requests fail in a slight overload` }
+  },
+
+  /** A worker that fails at once gets no more than its share of the requests. */
+  *'request-balance'(history) {
+    const all = ofTrial(history, 'broken worker')
+    if (all.length === 0) return
+    const [{ process, trial }] = all
+    const failures = failuresOf(all)
+    if (failures > all.length / trial!.responders + FIRST_FAILURES)
+      yield { process, what: `had ${failures} of ${all.length} requests fail at one of ${trial!.responders} workers` }
+  },
+}
 
 export const checkRequests = (history: readonly RequestRecord[]): Violation[] =>
   judge(REQUEST_CHECKERS, history).violations

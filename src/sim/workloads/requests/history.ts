@@ -9,8 +9,24 @@ export interface HandlerRun {
   readonly beganLate: boolean
   /** Its responder's `closed` has resolved while it was running. */
   outlasted: boolean
+  /**
+   * When its signal was aborted before it ended, and whether its member had then parted from the caller: it had seen a
+   * view without the caller, or its stint had ended.
+   */
+  abort?: { readonly atMs: number; readonly hadParted: boolean }
   /** Its reply, or the code of its error. Undefined while it runs. */
   result?: { readonly reply: string } | { readonly thrown: string }
+}
+
+/**
+ * A period in which one caller puts a healthy group to a test.
+ * - 'overload': a quarter more requests than the responders have room for
+ * - 'broken worker': one responder throws at once
+ * - 'cancellation': the caller gives up on handlers that wait for their signals
+ */
+export interface Trial {
+  readonly kind: 'overload' | 'broken worker' | 'cancellation'
+  readonly responders: number
 }
 
 /** A request by topic, as its caller and the handlers saw it. */
@@ -23,6 +39,7 @@ export interface RequestRecord {
   readonly timeoutMs: number
   /** All faults have ended, and a responder for it will be there in time. */
   readonly isCalm: boolean
+  readonly trial?: Trial | undefined
   /** The caller has aborted its signal, or has begun to leave. */
   isAborted: boolean
   isLeaving: boolean
@@ -36,6 +53,8 @@ export interface RequestOutcome {
   /** The codes of the error and of its cause. */
   readonly code?: string
   readonly causeCode?: unknown
+  /** The simulator's time. */
+  readonly atMs: number
   /** The time since the call by the caller's clock, and how much of it the caller's process was paused at most. */
   readonly afterMs: number
   readonly pausedMs: number

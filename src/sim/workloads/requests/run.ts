@@ -4,10 +4,12 @@ import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
 import type { Timeline } from '../../cluster/timeline.js'
 import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
+import type { Simulation } from '../../simulation.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { RequestsApplication, type RequestsStage } from './application.js'
 import { checkRequests, REQUEST_CHECKERS } from './checkers.js'
 import type { RequestRecord } from './history.js'
+import { runTrials } from './trials.js'
 
 /** A workload in which members make requests by topic, and open and close responders, while faults strike. */
 export function requestsWorkload(options: ClusterOptions = {}): Workload {
@@ -16,6 +18,7 @@ export function requestsWorkload(options: ClusterOptions = {}): Workload {
 }
 
 class RequestsRun implements RequestsStage {
+  readonly sim: Simulation
   readonly random: SeededRandom
   readonly requests: RequestRecord[] = []
   readonly timeline: Timeline
@@ -38,6 +41,7 @@ class RequestsRun implements RequestsStage {
         run: process => new RequestsApplication(process, this, { partition, failureTimeoutMs: 400 }),
       },
     )
+    this.sim = this.#cluster.sim
     this.timeline = this.#cluster.timeline
     this.#faults = new FaultInjector(this.#cluster, random, {
       durationsMs: [100, 450, 900],
@@ -64,6 +68,7 @@ class RequestsRun implements RequestsStage {
     await this.#faults.drill()
     await cluster.mustSettle({ calmMs: 200 })
     await this.#restartCalmly(this.random.pick(cluster.hosts))
+    await runTrials(cluster, this.random)
   }
 
   async #round(): Promise<void> {

@@ -1,0 +1,57 @@
+import type { TopicBus } from '../../../integrations/bus/index.js'
+import type { SimCluster } from '../../cluster/cluster.js'
+import type { SeededRandom } from '../../random.js'
+import type { Order, RequestsApplication } from './application.js'
+import type { Trial } from './history.js'
+
+const TOPIC = 'trial'
+const WORK_MS = 40
+const JOB: Order['job'] = { workMs: WORK_MS, throws: false, heedsSignal: false, nests: false, padding: '' }
+/** The limit of open requests in the overload. It is low, so that few requests are needed. */
+const PLACES = 2
+const OVERLOAD = 1.25
+const OVERLOAD_MS = 1_600
+
+/** Lets one caller of the current release run each `Trial` in a cluster that has settled. */
+export async function runTrials(cluster: SimCluster<RequestsApplication>, random: SeededRandom): Promise<void> {
+  const workers = cluster.applications.filter(({ process }) => !process.lacks('requests'))
+  const callers = workers.filter(({ process }) => !process.lacks('requestLoad'))
+  if (callers.length === 0) return
+  const caller = random.pick(callers)
+
+  /** Each trial has a bus of its own, so that the caller remembers nothing of the earlier ones. */
+  async function run(
+    kind: Trial['kind'],
+    places: number,
+    ms: number,
+    count: number,
+    order: () => Asked,
+  ): Promise<void> {
+    const trial: Trial = { kind, responders: workers.length }
+    const bus: TopicBus = workers.map(worker => worker.serve(kind, TOPIC, places))[workers.indexOf(caller)]
+    const calls: Promise<void>[] = []
+    await cluster.sim.run(50)
+    await cluster.work(random, ms, count, () => {
+      calls.push(caller.request({ topic: TOPIC, isCalm: false, trial, ...order() }, bus))
+    })
+    await cluster.sim.until(Promise.all(calls))
+  }
+
+  const count = Math.round((OVERLOAD * workers.length * PLACES * OVERLOAD_MS) / WORK_MS)
+  await run('overload', PLACES, OVERLOAD_MS, count, () => ({ job: JOB, timeoutMs: 200 }))
+
+  const job = { ...JOB, brokenAt: random.pick(workers).process.id }
+  if (workers.length > 1) await run('broken worker', 256, 200, 30 * workers.length, () => ({ job, timeoutMs: 1_500 }))
+
+  // Cancellations need a feature of the view.
+  if (callers.length < cluster.applications.length) return
+  const waits = { ...JOB, workMs: 1_000, heedsSignal: true }
+  await run('cancellation', 256, 20, 8, () => ({
+    job: waits,
+    timeoutMs: 200,
+    abortAfterMs: random.pick([0.1, 20, 400]),
+  }))
+  await cluster.sim.run(waits.workMs)
+}
+
+type Asked = Pick<Order, 'job' | 'timeoutMs' | 'abortAfterMs'>
