@@ -7,6 +7,7 @@ import type { Execution } from './checkers.js'
  * Finds the executions of a replica that belong to a *fork*: a side that has continued beside the rest of the group.
  * That happens with `partition: 'continue'`, and when a rejecting firewall has misled the members. A fork closes the
  * last common view by itself, so it also owns the executions between the loss of its quorum and its first view.
+ * A fork stays one if it wins the merge, and the replicas that join it become part of it.
  */
 export class ForkTracker {
   readonly #trace: readonly TraceLine[]
@@ -19,8 +20,11 @@ export class ForkTracker {
   constructor(group: Group, trace: readonly TraceLine[]) {
     this.#trace = trace
     this.#view = group.view
+    this.#fork = this.#forkOf(group.view)
     group.on('quorum', hasQuorum => {
       if (!hasQuorum) this.#sinceQuorumLoss ??= []
+      // A fork's own quorum can be reported before the last requests of the common view, and before its first view.
+      else if (group.view.lineage === this.#view.lineage) this.#sinceQuorumLoss = undefined
     })
     group.on('view', view => this.#onView(view))
   }
@@ -33,18 +37,30 @@ export class ForkTracker {
   }
 
   #onView(view: View): void {
-    if (view.lineage !== this.#view.lineage) {
-      this.#fork = !view.primary || this.#isMisledTo(view) ? view.lineage : undefined
-      if (this.#fork !== undefined) for (const execution of this.#sinceQuorumLoss ?? []) execution.fork = this.#fork
-    }
+    const { lineage, id, primary } = view
+    this.#fork = this.#forkOf(view)
+    if (lineage !== this.#view.lineage && (!primary || id === misledStartOf(lineage, this.#trace)))
+      for (const execution of this.#sinceQuorumLoss ?? []) execution.fork = lineage
     this.#view = view
     this.#sinceQuorumLoss = undefined
   }
 
-  #isMisledTo(next: View): boolean {
-    const { lineage, id } = this.#view
-    const isMisled = (line: TraceLine): boolean =>
-      'event' in line && line.event === 'misled' && line.lineage === lineage && line.view === id
-    return next.id === id + 1 && this.#trace.some(isMisled)
+  /** The answer depends on the lineage alone, so its founders and those who join it later are compared. */
+  #forkOf({ lineage, primary }: View): string | undefined {
+    return !primary || misledStartOf(lineage, this.#trace) !== undefined ? lineage : undefined
   }
+}
+
+/** Returns the id of the lineage's first view, if that follows a view in which a firewall has misled a member. */
+function misledStartOf(lineage: string, trace: readonly TraceLine[]): number | undefined {
+  const events = trace.filter(line => 'event' in line)
+  const views = events.filter(line => line.event === 'view')
+  const start = views.find(view => view.lineage === lineage)?.id
+  const isMisled = (first: (typeof views)[number], place: number): boolean => {
+    if (first.lineage !== lineage || first.id !== start) return false
+    const before = views.slice(0, place).findLast(({ process }) => process === first.process)
+    if (before?.id !== start - 1) return false
+    return events.some(line => line.event === 'misled' && line.lineage === before.lineage && line.view === before.id)
+  }
+  return views.some(isMisled) ? start : undefined
 }
