@@ -320,18 +320,21 @@ describe('a retained value', () => {
     expect(log).toEqual(['x=1', 'missed', 'x=2 (retained)', 'own=2'])
   })
 
-  test('of the side that continues reaches both sides after a merge', async () => {
+  test("of the side that continues reaches both sides after a merge, and both emit 'missed'", async () => {
     const { groups, buses } = await busesOf('ab', { ...QUIET, partition: 'continue' })
     const logs = buses.map(bus => read(bus.subscribe('x')))
     await sim.run(100)
     const heal = sim.partition(['a'], ['b'])
     await sim.runUntil(() => groups.every(({ view }) => view.members.length === 1))
     await sim.until(Promise.all(buses.map((bus, i) => bus.publish('x', i, RETAIN))))
+    const gaps = [0, 0]
+    for (const [i, bus] of buses.entries()) bus.on('missed', () => gaps[i]++)
     heal()
     await sim.runUntil(() => groups.every(({ view }) => view.members.length === 2))
     await sim.run(200)
     const [value] = await retainedAt(buses[0])
     expect(logs.map(log => log.at(-1))).toEqual([value, value])
+    expect(gaps).toEqual([1, 1])
   })
 
   test('survives a checkpoint by members without a bus, and a power cut', async () => {
