@@ -1,5 +1,6 @@
 import { runWorkload, topicsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import type { TraceLine } from '../../src/sim/trace.js'
 import { checkTopics } from '../../src/sim/workloads/topics/checkers.js'
 import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../src/sim/workloads/topics/history.js'
 import { outcomeOf } from '../../src/sim/workloads/topics/history.js'
@@ -26,10 +27,11 @@ function history() {
     const options = { pattern: '*', overflow: 'wait', highWaterMark: 2 } as const
     const result = { yields: [got(1, true), got(5), got(6)], dropped: 0, unreadMax: 2, isComplete: true }
     const subscription: SubscriptionRecord = { ...options, begin: 4, segment: 0, isStartCalm: true, ...result }
-    return { id, isPlain: false, receipts, subscriptions: [subscription], life: 0, mergesWon: 0, isFinal: true }
+    return { id, isPlain: false, receipts, subscriptions: [subscription], life: 0, gaps: [], isFinal: true }
   })
   const [subscription] = b.subscriptions
-  return { calls, processes: [a, b], got, receipts: b.receipts, subscription, yields: subscription.yields }
+  const trace: TraceLine[] = []
+  return { calls, processes: [a, b], trace, got, receipts: b.receipts, subscription, yields: subscription.yields }
 }
 
 test('a correct history passes', () => {
@@ -65,7 +67,7 @@ test.each([
       receipts,
       subscriptions: [],
       life: 1,
-      mergesWon: 0,
+      gaps: [],
       isFinal: false,
     })
     markUndone()
@@ -73,23 +75,46 @@ test.each([
   },
 )
 
-/** b reads from the start, is separated at the end, and has dropped one message. */
-function dropAtGap(id: number, gaps: SubscriptionRecord['gaps'], life = 1, mergesWon = 0) {
-  const spoiled = history()
+const GAP = { lineage: 'L', view: 7, hasRejoined: false }
+const merged = (won: boolean, process = 'b') => ({ process, event: 'merged', lineage: 'L', won })
+const view = (id: number, lineage = 'L') => ({ process: 'b', event: 'view', lineage, id })
+const WON_MERGE = [merged(true), view(7)]
+
+test.each([
+  ['it has rejoined', [{ ...GAP, hasRejoined: true }], [view(7)], false],
+  ['it has won a merge', [GAP], WON_MERGE, false],
+  ['its bus reads the view of a won merge late', [GAP], [...WON_MERGE, view(8)], false],
+  ['it has won two merges', [GAP, { ...GAP, view: 8 }], [...WON_MERGE, merged(true), view(8)], false],
+  ['nothing has happened', [GAP], [view(7)], true],
+  ['only another process has won a merge', [GAP], [merged(true, 'a'), view(7)], true],
+  ['it has won a merge one view earlier', [GAP], [merged(true), view(6), view(7)], true],
+  ['it wins a merge one view later', [GAP], [view(7), merged(true), view(8)], true],
+  ['it has won a merge in another lineage', [GAP], [merged(true), view(7, 'K'), view(7)], true],
+  ['it has lost a merge, but has not rejoined', [GAP], [merged(false), view(7)], true],
+  ['it has reported that merge already', [GAP, GAP], WON_MERGE, true],
+])("a process emits 'missed', and %s", (_, gaps, trace, isViolation) => {
+  const reported = assign(history(), { trace })
+  assign(reported.processes[1], { gaps })
+  expect(checkTopics(reported)).toMatchObject(isViolation ? [{ checker: 'topic-missed', process: 'b' }] : [])
+})
+
+/** b reads from the start, emits 'missed' at the end, and has dropped one message. */
+function dropAtGap(id: number, gaps: SubscriptionRecord['gaps'], life = 1, trace: object[] = []) {
+  const spoiled = assign(history(), { trace })
   const yields = [0, 1, 2, 4, 5, 6].filter(each => each !== id).map(each => spoiled.got(each))
   assign(spoiled.subscription, { begin: 0, dropped: 1, gaps, yields })
-  assign(spoiled.processes[1], { life, mergesWon })
+  assign(spoiled.processes[1], { life, gaps: [{ ...GAP, hasRejoined: life > 0 }] })
   return checkTopics(spoiled).some(({ checker }) => checker === 'subscription-stream')
 }
 
 test("with 'wait', only the retained message of a cleared topic may be dropped, at a gap that is not marked", () => {
-  expect([dropAtGap(2, 'event'), dropAtGap(2, 'event', 0, 1)]).toEqual([false, false])
+  expect([dropAtGap(2, 'event'), dropAtGap(2, 'event', 0, WON_MERGE)]).toEqual([false, false])
   expect([
     dropAtGap(1, 'event'),
     dropAtGap(4, 'event'),
     dropAtGap(2, 'option'),
     dropAtGap(2, 'event', 0),
-    dropAtGap(1, 'event', 0, 1),
+    dropAtGap(1, 'event', 0, WON_MERGE),
   ]).not.toContain(false)
 })
 

@@ -17,6 +17,13 @@ export const topicMutants = [
     tests,
   },
   {
+    name: "topics: a bus emits 'missed' when another member joins",
+    file: 'src/integrations/bus/receiver.ts',
+    find: 'this.#hasMerged || stayed.length === 0',
+    replace: 'this.#hasMerged || stayed.length < view.members.length',
+    tests: ['test/sim/topics.test.ts'],
+  },
+  {
     name: 'topics: a plain message overtakes a retained one that is repeated',
     file: 'src/integrations/bus/publisher.ts',
     find: "return order !== 'total' || !retention?.pollUnsettled()",

@@ -7,6 +7,7 @@ import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
 import type { SeededRandom } from '../../random.js'
 import {
+  type MissedEvent,
   matches,
   namesOneOf,
   outcomeOf,
@@ -81,7 +82,7 @@ export class TopicsApplication implements Application {
       receipts: [],
       subscriptions: [],
       life: 0,
-      mergesWon: 0,
+      gaps: [],
       isFinal: false,
     }
     process
@@ -159,13 +160,15 @@ export class TopicsApplication implements Application {
     })
     for (const topic of [...TOPICS, UNSAFE_TOPIC])
       bus.subscribe<number>(topic, data => this.#onMessage(data, topic, token, view))
+    let gap: MissedEvent = { lineage: group.view.lineage, view: group.view.id, hasRejoined: false }
     // After a pause, the event for one separation can come when the next has begun already.
-    group.channel('bus').prependListener('view', (_, { stayed }) => {
+    group.channel('bus').prependListener('view', ({ lineage, id }, { stayed }) => {
+      gap = { lineage, view: id, hasRejoined: stayed.length === 0 }
       this.#isSeparated ||= this.#hasOptions && stayed.length === 0
     })
     bus.on('missed', () => {
       this.#segment++
-      if (!this.#isSeparated) this.record.mergesWon++
+      this.record.gaps.push(gap)
       this.#isSeparated = false
       scene.timeline.count(id, 'separations')
     })

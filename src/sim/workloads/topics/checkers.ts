@@ -1,6 +1,7 @@
 import type { Violation } from '../../checkers/index.js'
 import { type Finding, forEachSubject, judge } from '../../cluster/checker.js'
 import {
+  isAtWonMerge,
   matches,
   namesOneOf,
   type ProcessRecord,
@@ -71,11 +72,23 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
+  /** A bus emits 'missed' only when its member has rejoined or has won a merge, and only once for each such view. */
+  *'topic-missed'({ id, gaps }, { trace }) {
+    for (const [i, gap] of gaps.entries()) {
+      const { lineage, view, hasRejoined } = gap
+      if (gaps[i - 1]?.lineage === lineage && gaps[i - 1].view === view) yield `emitted 'missed' twice in view ${view}`
+      else if (!hasRejoined && !isAtWonMerge(gap, id, trace))
+        yield `emitted 'missed' in view ${view}, without a separation or a merge`
+    }
+  },
+
   /**
    * A subscription yields the messages of its pattern from its beginning on, except for those that it counts as
    * dropped. With 'wait' and without the option `missed`, those are retained ones whose topic is gone after a gap.
    */
-  *'subscription-stream'({ receipts, subscriptions, life, mergesWon }, { calls }) {
+  *'subscription-stream'({ id: process, receipts, subscriptions, life, gaps }, { calls, trace }) {
+    // The winner of a merge has a gap too, although its life continues.
+    const mergesWon = gaps.filter(gap => isAtWonMerge(gap, process, trace)).length
     const mayBeGone = ({ id, topic, segment }: TopicReceipt): boolean =>
       segment < life + mergesWon &&
       calls[id].kind === 'retain' &&

@@ -1,4 +1,5 @@
 import type { Order } from '../../../base/types.js'
+import type { TraceLine } from '../../trace.js'
 
 /** A place in the group's total order. It rises from one lineage to the next. */
 export type Token = bigint
@@ -94,6 +95,14 @@ export interface SubscriptionRecord {
   isComplete: boolean
 }
 
+/** An event 'missed', described by the last view that the bus had read. */
+export interface MissedEvent {
+  readonly lineage: string
+  readonly view: number
+  /** Whether that view lists nobody in `stayed`, as after a separation. */
+  readonly hasRejoined: boolean
+}
+
 export interface ProcessRecord {
   readonly id: string
   /** Whether its release has only plain messages. */
@@ -102,8 +111,7 @@ export interface ProcessRecord {
   readonly subscriptions: SubscriptionRecord[]
   /** How many separations have begun. */
   life: number
-  /** How many merges its side has won. Its bus reports each as a gap, although its life continues. */
-  mergesWon: number
+  readonly gaps: MissedEvent[]
   /** Whether the process was running at the end. */
   isFinal: boolean
 }
@@ -112,6 +120,21 @@ export interface TopicsHistory {
   /** The calls, by id. */
   readonly calls: readonly TopicCall[]
   readonly processes: readonly ProcessRecord[]
+  /** The events of the groups, which show the merges independently of the buses. */
+  readonly trace: readonly TraceLine[]
+}
+
+/** Whether the gap is at the view with which a merge ended, and the side of that process has won the merge. */
+export function isAtWonMerge({ lineage, view }: MissedEvent, process: string, trace: readonly TraceLine[]): boolean {
+  let hasWon = false
+  for (const line of trace) {
+    if (line.process !== process || !('event' in line)) continue
+    if (line.event === 'merged') hasWon = line.won
+    if (line.event !== 'view') continue
+    if (line.lineage === lineage && line.id === view) return hasWon
+    hasWon = false
+  }
+  return false
 }
 
 /** Whether an error asks for the upgrade of one of these members. */

@@ -80,7 +80,7 @@ class TopicsRun {
   }
 
   play(): Promise<Verdict> {
-    const history = { calls: this.#scene.calls, processes: this.#processes }
+    const history = { calls: this.#scene.calls, processes: this.#processes, trace: this.#cluster.sim.trace }
     return this.#cluster.verdict(this.#schedule(), () => ({ violations: checkTopics(history) }))
   }
 

@@ -5,7 +5,10 @@ import type { TopicsHistory } from './history.js'
  * Survivors that a firewall misleads continue beside the group, and only one of the two orders lasts. Returns a
  * function that marks what the other side has received from now on. With `servers`, its confirmations must still hold.
  */
-export function watchSplit({ sim, options }: SimCluster, { calls, processes }: TopicsHistory): () => void {
+export function watchSplit(
+  { sim, options }: SimCluster,
+  { calls, processes }: Omit<TopicsHistory, 'trace'>,
+): () => void {
   const [firstLine, firstCall] = [sim.trace.length, calls.length]
   const firstReceipts = processes.map(({ receipts }) => receipts.length)
   return () => {
