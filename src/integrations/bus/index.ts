@@ -67,8 +67,8 @@ export type {
 
 interface BusEvents {
   /**
-   * This member has rejoined the others after a partition or an exclusion, and has missed the messages in between.
-   * Clear any cache that depends on them. Subscriptions receive the retained values again.
+   * This member is in one group with the others again after a partition, an exclusion or a merge, and may have missed
+   * messages. Clear any cache that depends on them. Subscriptions receive the retained values again.
    */
   missed: []
 }

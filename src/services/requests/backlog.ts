@@ -129,7 +129,7 @@ export class Backlog {
     if (queues.size === 0) this.#queues.delete(route)
   }
 
-  /** Sends one request that can go to the target, and returns whether it has. Routes that share the target take turns. */
+  /** Sends one request from a route with that target, and returns whether it has. Such routes take turns. */
   #refill(target: RequestTarget, run: ListenerRun | undefined): boolean {
     for (const [route, queues] of this.#queues) {
       const queue = queues.get(run)

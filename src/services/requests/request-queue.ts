@@ -30,8 +30,8 @@ export class RequestQueue {
   }
 
   /**
-   * The request that gets the next free place. Under overload that is the newest, because the oldest has too little time
-   * left for a reply. A request without a timeout never loses its turn for good, and never passes an earlier one.
+   * The request that gets the next free place. Under overload that is the newest, because the oldest has too little
+   * time left for a reply. A request without a timeout passes no earlier one, and is sent once it is the oldest.
    */
   get next(): OutgoingRequest | undefined {
     return this.#isOverloaded && this.#oldest?.hasTimeout && this.#newest!.hasTimeout ? this.#newest : this.#oldest

@@ -7,14 +7,14 @@ const STACK_CHARACTERS_MAX = 4_000
 /** Libraries wrap the reason of an abort in errors of their own. A chain of causes can also be a cycle. */
 const CAUSES_MAX = 8
 
-export interface Failure {
+export interface HandlerFailure {
   readonly name: string | undefined
   readonly code: string | number | undefined
   readonly message: string
   readonly stack: string | undefined
 }
 
-export function failureOf(thrown: unknown): Failure {
+export function failureOf(thrown: unknown): HandlerFailure {
   const [name, code, message, stack] = ['name', 'code', 'message', 'stack'].map(key => fieldOf(thrown, key))
   const whole = [message, thrown].find(text => typeof text === 'string') ?? describeThrown(thrown, inspect)
   const short = cut(whole)!

@@ -8,7 +8,7 @@ import type { Timeline } from '../../cluster/timeline.js'
 import { internalsOf } from '../../internals.js'
 import type { SeededRandom } from '../../random.js'
 import type { Simulation } from '../../simulation.js'
-import type { HandlerRun, RequestOutcome, RequestRecord } from './history.js'
+import type { CallerOutcome, HandlerRun, RequestRecord } from './history.js'
 
 /** Every process responds to the first pattern, and some to each of the others. Nobody responds to `nothing`. */
 const PATTERNS = ['work.*', 'work.rare', '*.often', 'mail.>']
@@ -33,7 +33,7 @@ interface Job {
 }
 
 /** A request that is about to be made. */
-export interface Order extends Pick<RequestRecord, 'topic' | 'timeoutMs' | 'isCalm' | 'trial'> {
+export interface PlannedRequest extends Pick<RequestRecord, 'topic' | 'timeoutMs' | 'isCalm' | 'trial'> {
   readonly job: Omit<Job, 'number'>
   /** When the caller aborts the request. */
   readonly abortAfterMs?: number | undefined
@@ -88,7 +88,7 @@ export class RequestsApplication implements Application {
     if (random.chance(0.2)) offerAt(this.process, 'beside')
     if (this.#bus === undefined) return
     const count = random.chance(0.02) ? BURST : random.pick([1, 1, 8])
-    for (let i = 0; i < count; i++) void this.request(this.#randomOrder(isCalm))
+    for (let i = 0; i < count; i++) void this.request(this.#planRandomly(isCalm))
     if (random.chance(0.3)) this.#replace(random.pick(PATTERNS))
   }
 
@@ -157,7 +157,7 @@ export class RequestsApplication implements Application {
     const signal = process.lacks('requestLoad') ? undefined : this.#watchSignal(request, run)
     const heeded = job.heedsSignal ? signal : undefined
     if (job.workMs > 0 && !isBroken) await abortable(process.sleep(job.workMs), heeded).catch(NOTHING)
-    if (job.nests && process.isRunning) await this.request(this.#randomOrder(false, false))
+    if (job.nests && process.isRunning) await this.request(this.#planRandomly(false, false))
     open.running.delete(run)
     const result = `${job.number} at ${id}`
     const throws = job.throws || isBroken || heeded?.aborted
@@ -179,7 +179,7 @@ export class RequestsApplication implements Application {
     return signal
   }
 
-  #randomOrder(isCalm: boolean, mayNest = !isCalm): Order {
+  #planRandomly(isCalm: boolean, mayNest = !isCalm): PlannedRequest {
     const { random } = this.#stage
     return {
       job: {
@@ -197,7 +197,7 @@ export class RequestsApplication implements Application {
   }
 
   /** Makes a request, and records its outcome. */
-  async request({ job, abortAfterMs, ...order }: Order, bus = this.#bus!): Promise<void> {
+  async request({ job, abortAfterMs, ...planned }: PlannedRequest, bus = this.#bus!): Promise<void> {
     const { sim, requests, timeline } = this.#stage
     const { process } = this
     const number = requests.length
@@ -208,14 +208,14 @@ export class RequestsApplication implements Application {
       isAborted: false,
       isLeaving: false,
       runs: [],
-      ...order,
+      ...planned,
     }
     requests.push(record)
     this.#pending.add(record)
     const signal = abortAfterMs === undefined ? undefined : this.#abortLater(record, abortAfterMs)
     const clock = internalsOf(process.group!).clock!
     const [startMs, pausedBeforeMs] = [clock.now(), process.isActive ? this.#pausedMs : 0]
-    const result: Pick<RequestOutcome, 'reply' | 'code' | 'causeCode'> = await bus
+    const result: Pick<CallerOutcome, 'reply' | 'code' | 'causeCode'> = await bus
       .request(record.topic, { number, ...job }, { timeoutMs: record.timeoutMs, signal })
       .then(
         reply => ({ reply }),

@@ -63,8 +63,8 @@ const OF_EACH_REQUEST = forEachSubject(subjectsOf, findingOf, {
   },
 
   /**
-   * A handler's signal is aborted only if its caller no longer waits, or is cut off and will get no answer. In a healthy
-   * group, the signal is aborted once the caller has given up.
+   * A handler's signal is aborted only if its caller no longer waits, or is cut off and will get no answer. In a
+   * healthy group, the signal is aborted once the caller has given up.
    */
   *'request-signal'({ outcome, runs, trial }) {
     for (const { process, abort } of runs) {

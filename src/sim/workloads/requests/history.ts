@@ -45,10 +45,10 @@ export interface RequestRecord {
   isLeaving: boolean
   readonly runs: HandlerRun[]
   /** 'crashed' if its process has ended first. */
-  outcome?: 'crashed' | RequestOutcome
+  outcome?: 'crashed' | CallerOutcome
 }
 
-export interface RequestOutcome {
+export interface CallerOutcome {
   readonly reply?: unknown
   /** The codes of the error and of its cause. */
   readonly code?: string

@@ -1,12 +1,12 @@
 import type { TopicBus } from '../../../integrations/bus/index.js'
 import type { SimCluster } from '../../cluster/cluster.js'
 import type { SeededRandom } from '../../random.js'
-import type { Order, RequestsApplication } from './application.js'
+import type { PlannedRequest, RequestsApplication } from './application.js'
 import type { Trial } from './history.js'
 
 const TOPIC = 'trial'
 const WORK_MS = 40
-const JOB: Order['job'] = { workMs: WORK_MS, throws: false, heedsSignal: false, nests: false, padding: '' }
+const JOB: PlannedRequest['job'] = { workMs: WORK_MS, throws: false, heedsSignal: false, nests: false, padding: '' }
 /** The limit of open requests in the overload. It is low, so that few requests are needed. */
 const PLACES = 2
 const OVERLOAD = 1.25
@@ -20,19 +20,13 @@ export async function runTrials(cluster: SimCluster<RequestsApplication>, random
   const caller = random.pick(callers)
 
   /** Each trial has a bus of its own, so that the caller remembers nothing of the earlier ones. */
-  async function run(
-    kind: Trial['kind'],
-    places: number,
-    ms: number,
-    count: number,
-    order: () => Asked,
-  ): Promise<void> {
+  async function run(kind: Trial['kind'], places: number, ms: number, count: number, plan: () => Asked): Promise<void> {
     const trial: Trial = { kind, responders: workers.length }
     const bus: TopicBus = workers.map(worker => worker.serve(kind, TOPIC, places))[workers.indexOf(caller)]
     const calls: Promise<void>[] = []
     await cluster.sim.run(50)
     await cluster.work(random, ms, count, () => {
-      calls.push(caller.request({ topic: TOPIC, isCalm: false, trial, ...order() }, bus))
+      calls.push(caller.request({ topic: TOPIC, isCalm: false, trial, ...plan() }, bus))
     })
     await cluster.sim.until(Promise.all(calls))
   }
@@ -54,4 +48,4 @@ export async function runTrials(cluster: SimCluster<RequestsApplication>, random
   await cluster.sim.run(waits.workMs)
 }
 
-type Asked = Pick<Order, 'job' | 'timeoutMs' | 'abortAfterMs'>
+type Asked = Pick<PlannedRequest, 'job' | 'timeoutMs' | 'abortAfterMs'>
