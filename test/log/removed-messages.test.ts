@@ -37,7 +37,7 @@ async function keep(beginsAfter?: number): Promise<string> {
     body.writeUInt32BE(data.length)
     await write([messagesRecord({ rank: 0, safe: true, channel, count: 1, index: i + 1 }, body)])
   }
-  const persisted = await readPersistentState(log)
+  const persisted = await readPersistentState(log, 'log')
   const file = await log.keep!(
     '1-5',
     copyLog({ group: 'orders', log, persisted, timeOfDayMs: 0, removal: { after: 1, beginsAfter } }),

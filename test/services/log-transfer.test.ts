@@ -32,7 +32,7 @@ test('a joiner refuses a log that ends before its first view', async () => {
 test('a provider that restarts the group with a joiner sends it the log up to the new view', {
   tags: 'slow',
 }, async () => {
-  const world = new World(1, { log: { dir: 'log' }, servers: 3, confirm: 'majority' })
+  const world = new World({}, { log: { dir: 'log' }, servers: 3, confirm: 'majority' })
   for (const name of 'abc') await world.add(name)
   const { a } = world.groups
   await world.until(a.send('first'))

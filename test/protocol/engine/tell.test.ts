@@ -4,8 +4,10 @@ import { newCounters } from '../../../src/protocol/contract/counters.js'
 import { Outbox } from '../../../src/protocol/contract/outbox.js'
 import { DirectStreams } from '../../../src/protocol/engine/direct-streams.js'
 import { PENDING, REFUSED, TAKEN } from '../../../src/protocol/engine/engine.js'
+import { RoundTrip } from '../../../src/protocol/multicast/round-trip.js'
 import { streamTag } from '../../../src/protocol/view/direct-stream.js'
 import { environmentOf } from '../../../src/protocol/view/environment.js'
+import { ParkedBytes } from '../../../src/protocol/view/parked-bytes.js'
 import { publish } from '../../../src/protocol/view/published.js'
 import { STATUS_MS } from '../../../src/wire/timing.js'
 import { packet } from '../../wire/reference.js'
@@ -214,7 +216,8 @@ test('two members whose streams have the same tag are distinguished by their end
   expect(streamTag(self.incarnation, c.incarnation, lineage)).toBe(tag)
   const outbox = new Outbox()
   const config = { group: 'g', packetBytes: 1_400, windowBytesMax: 1 << 20, random: () => 1 } as EngineConfig
-  const links = new DirectStreams({ ...environmentOf(config, newCounters(), outbox), self, control: () => {} })
+  const environment = environmentOf(config, newCounters(), outbox, new ParkedBytes(Number.POSITIVE_INFINITY))
+  const links = new DirectStreams({ ...environment, self, control: () => {} })
   const settings = {
     primary: true,
     checkBodies: false,
@@ -240,7 +243,7 @@ test('two members whose streams have the same tag are distinguished by their end
     continues: false,
     logged: false,
   }
-  links.install(view, publish(view))
+  links.install(view, publish(view), new RoundTrip(view.members.length, config.random))
   for (const { incarnation, endpoint } of [b, c]) {
     expect(links.to(incarnation)?.peer.incarnation).toBe(incarnation)
     expect(links.of(tag, endpoint)?.peer.incarnation).toBe(incarnation)

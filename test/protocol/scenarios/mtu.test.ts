@@ -47,7 +47,7 @@ test.each([
   'the view follows the MTU of %s, and nobody is excluded',
   { tags: 'slow' },
   async (_, name, options: JoinOptions) => {
-    const hosts = new Hosts(1, options)
+    const hosts = new Hosts({}, options)
     await hosts.addAll('abcd')
     const log = hosts.logs[name]
     const { id } = hosts.groups.a.view
@@ -65,7 +65,7 @@ test.each([
 )
 
 test('a member that is alone admits a joiner after its MTU has fallen', async () => {
-  const hosts = new Hosts(1)
+  const hosts = new Hosts()
   await hosts.add('a')
   hosts.resize('a', 1252)
   await hosts.add('b')
@@ -74,7 +74,7 @@ test('a member that is alone admits a joiner after its MTU has fallen', async ()
 })
 
 test('a joiner enters once it knows the MTU that has kept it out', async () => {
-  const hosts = new Hosts(1)
+  const hosts = new Hosts()
   await hosts.add('a')
   hosts.impair({ bytesMax: 1252 }, { to: 'b' })
   await hosts.add('b')
@@ -93,7 +93,7 @@ test.each([
   '%s recover if %s can no longer receive packets that %s has sent',
   { tags: 'slow' },
   async (names, small, sender) => {
-    const hosts = new Hosts(1)
+    const hosts = new Hosts()
     await hosts.addAll(names)
     const log = hosts.logs[small]
     hosts.groups[sender].offer(LONG)
@@ -107,7 +107,7 @@ test.each([
 )
 
 test('a member rejoins if a direct stream from before its MTU fell no longer reaches it', async () => {
-  const hosts = new Hosts(1)
+  const hosts = new Hosts()
   await hosts.addAll('abc')
   const { a } = hosts.groups
   const log = hosts.logs.b
@@ -143,7 +143,7 @@ describe.runIf(hasRelease(V0_1))('beside a member of 0.1', { tags: 'slow' }, () 
   })
 
   test('the size changes once the coordinator is a new member', async () => {
-    const hosts = new Hosts(1)
+    const hosts = new Hosts()
     await hosts.add('o', {}, old)
     await hosts.addAll('ab')
     await hosts.add('p', {}, old)

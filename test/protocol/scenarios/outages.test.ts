@@ -46,7 +46,7 @@ class Shop extends World {
 
 /** The servers, in this order of seniority, with three apples in their map. w is a witness. */
 async function stocked(names: string, common: JoinOptions = {}): Promise<Shop> {
-  const shop = new Shop(1, common)
+  const shop = new Shop({}, common)
   for (const name of names) await (name === 'w' ? shop.add(name, { witness: true }) : shop.open(name))
   await shop.until(shop.maps[names[0]].set('apples', 3))
   await shop.run(500)
@@ -152,7 +152,7 @@ function refuseProbesOf(...side: Group[]): () => void {
 test('a survivor that its old lineage readmits and excludes reports no earlier message as lost', {
   tags: 'slow',
 }, async () => {
-  const shop = new Shop(1)
+  const shop = new Shop()
   for (const name of 'abcd') await shop.open(name)
   const { a, c, d } = shop.groups
   const { lineage } = a.view
@@ -423,7 +423,7 @@ describe('a provisional lineage', () => {
     'of an empty log keeps out a client with %j',
     { tags: 'slow' },
     async client => {
-      const shop = new Shop(1)
+      const shop = new Shop()
       const server = (dir: string) => ({ expect: 2, quorumMin: 2, log: { dir } })
       await shop.open('abc', server('old'))
       await shop.until(shop.maps.a.set('apples', 3))
@@ -443,7 +443,7 @@ describe('a provisional lineage', () => {
 
   test.runIf(hasRelease(V0_2))('of an older empty log does not let a client begin', { tags: 'slow' }, async () => {
     const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
-    const shop = new Shop(1)
+    const shop = new Shop()
     const server = { expect: 2, quorumMin: 2, log: { dir: 'log' } }
     await shop.open('ab', server)
     await shop.until(shop.maps.a.set('apples', 3))
@@ -458,7 +458,7 @@ describe('a provisional lineage', () => {
   })
 
   test('in a log is established by a restart with a lower expect', async () => {
-    const shop = new Shop(1, { log: { dir: 'log' } })
+    const shop = new Shop({}, { log: { dir: 'log' } })
     await shop.open('a', { expect: 3 })
     shop.crash('a')
     await shop.open('a')
@@ -518,7 +518,7 @@ describe('in a merge', () => {
   })
 
   test('a side is not heavier for a first change that it has applied alone', async () => {
-    const shop = new Shop(1, { partition: 'continue' })
+    const shop = new Shop({}, { partition: 'continue' })
     for (const name of 'abc') await shop.open(name)
     const sales = await shop.until(shop.groups.a.replicate('sales', { initial: () => 0, apply: (n: number) => n + 1 }))
     const connect = shop.partition(['a'])
