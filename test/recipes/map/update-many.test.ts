@@ -1,7 +1,7 @@
 import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import type { ReplicatedMap } from 'tutti/map'
-import { expect, expectTypeOf, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
 
 const transfer = (map: ReplicatedMap<number>, from: string, to: string) =>
@@ -14,7 +14,6 @@ test('writes, creates and deletes in one change, and resolves with the values', 
   b.map.on('change', () => seen.push([...b.map].join(' ')))
   const values = await sim.until(a.map.updateMany(['x', 'y', 'z'], async ([x = 0, y = 0]) => [y, undefined, x]))
   await sim.run(10)
-  expectTypeOf(values).toEqualTypeOf<[number, undefined, number]>()
   expect(values).toEqual([2, undefined, 1])
   expect(events).toEqual(['set x 1>2 write', 'delete y 2> write', 'set z >1 write'])
   expect(seen).toEqual(Array(3).fill('x,2 z,1'))

@@ -13,6 +13,7 @@ import type {
   View,
 } from 'tutti'
 import { TopicBus } from 'tutti/bus'
+import type { ReplicatedMap } from 'tutti/map'
 import { expectTypeOf } from 'vitest'
 
 /** declarations.test.ts compiles this file against the build. It never runs. */
@@ -111,6 +112,11 @@ export async function applyInPlace(group: Group): Promise<void> {
   const released: ReplicaOptions<number, number> = { initial: () => 0, apply: (sum, n) => sum + n }
   const sent: Promise<void> = (await group.replicate('sum', released)).send(1)
   await sent
+}
+
+export async function updateMany(map: ReplicatedMap<number>): Promise<void> {
+  const values = await map.updateMany(['x', 'y', 'z'], async ([x = 0, y = 0]) => [y, undefined, x])
+  expectTypeOf(values).toEqualTypeOf<[number, undefined, number]>()
 }
 
 export async function topics(group: Group): Promise<void> {
