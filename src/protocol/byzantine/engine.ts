@@ -346,6 +346,7 @@ export class ByzantineEngine implements MemberEngine {
   #order(reachable: readonly ByzantinePeer[]): void {
     const epoch = this.#epoch
     const { journal } = epoch.setup
+    this.#blockSender.clearPause()
     this.#receiver.reportArrivals(epoch, reachable)
     if (journal?.damage !== undefined) {
       if (!this.#follow() && epoch.admission.isDispensable(reachable)) journal.replace()

@@ -112,6 +112,11 @@ export class BlockSender {
     return this.#open === null && this.#fillingBlock.length > LARGE_SHARE * blockBytes
   }
 
+  /** Ends the pause until `pollPause` renews it, so that a member that no longer claims does not wake up for it. */
+  clearPause(): void {
+    this.#pauseEndMs = Number.POSITIVE_INFINITY
+  }
+
   /**
    * Returns whether the filling block must wait for other members. `BlockPauses` explains why.
    * @param surroundings  null unless a large block is due
@@ -180,7 +185,6 @@ export class BlockSender {
    */
   onEpoch(rank: number): void {
     if (this.#open !== null) this.#open = { ...this.#open, claim: { ...this.#open.claim, sender: rank }, isVoid: true }
-    this.#pauseEndMs = Number.POSITIVE_INFINITY
   }
 
   /** @param number  the next number that the group will decide for this member */
