@@ -1,8 +1,9 @@
 // Rule M4 is defined in docs/internals/majority.md.
 
-import { type DeliveredEvent, Delivery, type StateEvent } from '../../base/delivery.js'
+import { type DeliveredEvent, Delivery, isView, type StateEvent } from '../../base/delivery.js'
 import { stateError, type TuttiError } from '../../base/errors.js'
-import type { Member, ViewEvent } from '../../base/types.js'
+import type { Member, View, ViewEvent } from '../../base/types.js'
+import { spanning } from '../../runtime/condensed-views.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { asFirstView, type EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
@@ -47,7 +48,10 @@ export class LogTransfer implements Transfer {
   #isLive = false
   /** Events other than messages that have arrived while the application reads the log. */
   #pending: DeliveredEvent[] = []
-  #view: ViewEvent | null = null
+  /** The last view that the application has got. */
+  #seen: View | undefined
+  /** The latest view that has arrived while the application reads the log, with all changes since `#seen`. */
+  #unseen: ViewEvent | undefined
   #isFounder = false
   /** The features of the last view. */
   #features = 0
@@ -165,12 +169,13 @@ export class LogTransfer implements Transfer {
   hold(batch: DeliveredEvent[]): boolean {
     if (this.#isLive) {
       this.#replay.onPassed(batch)
+      this.#seen = batch.findLast(isView)?.view ?? this.#seen
       return false
     }
     for (const event of batch.splice(0)) {
       if (event instanceof Delivery && event.type === 'messages') this.#replay.postpone(event)
       else if (event.type === 'view') {
-        this.#view = event
+        this.#unseen = spanning(this.#seen, this.#unseen ? [this.#unseen, event] : [event])
         this.#isFounder ||= event.change.isFounder
         // These events come before the messages that this member lacks.
       } else if (event.type === 'excluded' || event.type === 'merged') batch.push(event)
@@ -259,10 +264,16 @@ export class LogTransfer implements Transfer {
       if (!signal.aborted) this.#listener.onRestored()
     })
     if (this.#isLive) return
-    this.#replay.begin(() => {
-      this.#isLive = true
-      return [asFirstView(this.#view!, this.#isFounder), ...this.#pending.splice(0)]
-    })
+    this.#replay.begin(() => this.#goLive())
+  }
+
+  /** The application has caught up with the log. Returns the events that have waited for that. */
+  #goLive(): DeliveredEvent[] {
+    const event = this.#seen === undefined ? asFirstView(this.#unseen!, this.#isFounder) : this.#unseen!
+    this.#isLive = true
+    this.#seen = event.view
+    this.#unseen = undefined
+    return [event, ...this.#pending.splice(0)]
   }
 }
 

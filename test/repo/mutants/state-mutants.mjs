@@ -71,6 +71,13 @@ export const stateMutants = [
     tests: ['test/services/state.test.ts'],
   },
   {
+    name: 'states: with a log, the view after a lost merge passes for a first one',
+    file: 'src/services/transfer/log-transfer.ts',
+    find: 'this.#seen === undefined ?',
+    replace: 'true ?',
+    tests: ['test/group/view-changes.test.ts'],
+  },
+  {
     name: 'states: waits for events that the application never reads before `join` resolves',
     file: 'src/services/transfer/snapshot-transfer.ts',
     find: 'this.#events.supersede(',
