@@ -1,7 +1,7 @@
 import type { Batch, GroupEvent, Message } from '../base/delivery.js'
 import type { TuttiError } from '../base/errors.js'
-import type { Order, View, ViewChange } from '../base/types.js'
-import type { Group } from '../group/group.js'
+import type { Member, Order, View, ViewChange } from '../base/types.js'
+import { Group } from '../group/group.js'
 import type { SendOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
 import { internalsOf } from './internals.js'
@@ -178,13 +178,15 @@ export class Recorder {
     this.#event({ event: 'recovered', orphans, ...((state || witness) && { upTo: this.#group?.events.position }) })
   }
 
-  #onView({ lineage, id, members, primary }: View, { stayed }: ViewChange): void {
-    const transfer = stayed.map(({ name }) => name)
+  #onView({ lineage, id, members, primary }: View, { joined, left, stayed }: ViewChange): void {
+    const transfer = namesIn(stayed)
+    // Before 0.9: these lists can be wrong after a lost merge.
+    const change = this.#group instanceof Group && { change: { joined: namesIn(joined), left: namesIn(left) } }
     // The state of this member from before may differ from the group's.
     const reset = this.#hasView && stayed.length === 0 && members.length > 1
     this.#hasView = true
     const plain = members.map(({ name, incarnation, voter }) => ({ name, incarnation, voter }))
-    this.#event({ event: 'view', lineage, id, members: plain, primary, transfer, reset })
+    this.#event({ event: 'view', lineage, id, members: plain, primary, transfer, reset, ...change })
   }
 
   #onMessage(message: Message): void {
@@ -274,3 +276,5 @@ function payloadOf(data: Uint8Array | string): Payload {
     return { base64: Buffer.from(data.buffer, data.byteOffset, data.length).toString('base64') }
   }
 }
+
+const namesIn = (members: readonly Member[]): string[] => members.map(({ name }) => name)

@@ -46,6 +46,12 @@ export interface TraceMember {
   readonly voter: boolean
 }
 
+/** The names in `joined` and `left` of a view's event. */
+export interface TraceChange {
+  readonly joined: readonly string[]
+  readonly left: readonly string[]
+}
+
 export type TraceEvent = Line & (MemberEvent | AgreementEvent)
 
 type MemberEvent =
@@ -66,6 +72,8 @@ type MemberEvent =
       readonly primary: boolean
       /** Names of the members that came from the previous view together with this one. */
       readonly transfer?: readonly string[]
+      /** Not in the output of `tutti pipe`, nor for a member of another build. */
+      readonly change?: TraceChange
       /** Whether this member's earlier state may differ from the group's. */
       readonly reset?: boolean
     }
@@ -204,6 +212,10 @@ const optional =
   value =>
     value === undefined || check(value)
 const names: Check = value => value === undefined || (Array.isArray(value) && value.every(string))
+const change: Check = value => {
+  const { joined, left } = (value ?? {}) as Fields
+  return [joined, left].every(list => list !== undefined && names(list))
+}
 const members: Check = value =>
   Array.isArray(value) && value.every(member => string(member?.name) && string(member?.incarnation))
 
@@ -215,7 +227,7 @@ const COMMANDS: Record<string, Record<string, Check>> = {
 }
 const EVENTS: Record<string, Record<string, Check>> = {
   ready: { name: string, incarnation: string, servers: optional(count) },
-  view: { lineage: string, id: count, members, transfer: names },
+  view: { lineage: string, id: count, members, transfer: names, change: optional(change) },
   message: {
     from: string,
     incarnation: string,

@@ -238,7 +238,7 @@ class TraceReader {
 
   #view(reading: Reading, line: Extract<Event, { event: 'view' }>): void {
     const { process, life, stay: before } = reading
-    const { lineage, id, members, primary, transfer } = line
+    const { lineage, id, members, primary, transfer, change } = line
     const isSuccessor = before?.lineage === lineage && before.end === 'open'
     if (isSuccessor) before.end = 'survived'
     else if (before !== undefined) this.#break(reading, line)
@@ -253,6 +253,7 @@ class TraceReader {
       incarnations: new Set(members.map(member => member.incarnation)),
       primary,
       transfer,
+      change,
       before,
       isSuccessor,
       isShared: isSuccessor || (before !== undefined && (transfer?.includes(process.name) ?? false)),

@@ -25,6 +25,7 @@ import { tokens } from './tokens.js'
 import { totalOrder } from './total-order.js'
 import { unblocking } from './unblocking.js'
 import { viewAgreement } from './view-agreement.js'
+import { viewChanges } from './view-changes.js'
 import { viewSynchrony } from './view-synchrony.js'
 
 export type { Checker, Violation } from './checker.js'
@@ -48,6 +49,7 @@ export const checkers: readonly Checker[] = [
   selfInclusion,
   localMonotonicity,
   viewAgreement,
+  viewChanges,
   oneSuccessor,
   primaryComponent,
   membershipPrecision,

@@ -1,5 +1,5 @@
 import type { Order } from '../../base/types.js'
-import type { Payload, TraceMember } from '../trace.js'
+import type { Payload, TraceChange, TraceMember } from '../trace.js'
 
 /** The parts of a history: processes, their lives, and the messages and views of each life. */
 
@@ -77,6 +77,7 @@ export interface Stay {
   readonly incarnations: ReadonlySet<string>
   readonly primary: boolean
   readonly transfer: readonly string[] | undefined
+  readonly change: TraceChange | undefined
   /** The previous view of this life. */
   readonly before: Stay | undefined
   /** Whether the member continued from the previous view in the same lineage. */

@@ -27,6 +27,7 @@ import type { TraceLine } from '../../../src/sim/trace.js'
  * Views; the default lineage is x. A member with a question mark does not vote:
  *
  *   a sees 1: a b c? | a sees 1 of y: a b | a sees 2 with a b: a b c (its transfer) | a sees 2 aside: a (not primary)
+ *   a sees 3: a b d; joined d, left c
  *
  * Agreement on the successor of a view. A ballot is round.rank, and `as` gives the rank of the acceptor:
  *
@@ -70,8 +71,8 @@ function lineOf(text: string): TraceLine {
     [/^is misled in (\d+)$/, view => ({ process, event: 'misled', tag: TAG, lineage: 'x', view: Number(view) })],
     [/^starts in (\S+)$/, group => ({ process, event: 'ready', ...self, group })],
     [
-      /^sees (\d+)(?: of (\S+))?( aside)?(?: with([^:]*))?: (.*)$/,
-      (id, lineage = 'x', aside, transfer, members) => ({
+      /^sees (\d+)(?: of (\S+))?( aside)?(?: with([^:]*))?: ([^;]*)(?:; joined(.*), left(.*))?$/,
+      (id, lineage = 'x', aside, transfer, members, joined, left) => ({
         process,
         event: 'view',
         lineage,
@@ -79,6 +80,9 @@ function lineOf(text: string): TraceLine {
         members: words(members).map(memberOf),
         primary: aside === undefined,
         ...(transfer === undefined ? {} : { transfer: words(transfer) }),
+        ...(joined === undefined
+          ? {}
+          : { change: { joined: words(joined).map(nameOf), left: words(left).map(nameOf) } }),
       }),
     ],
     [
