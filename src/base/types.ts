@@ -56,6 +56,8 @@ export interface ViewEvent {
    * enumerable.
    */
   readonly hasUnstableTail: boolean
+  /** @internal Index of the last message before the view. Only the crash-tolerant engine sets it. Not enumerable. */
+  readonly index: number | undefined
 }
 
 /**

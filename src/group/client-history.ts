@@ -1,5 +1,6 @@
 import type { DeliveredEvent, StateEvent } from '../base/delivery.js'
-import { keeps } from '../wire/ancestry.js'
+import type { ViewEvent } from '../base/types.js'
+import { isRolledBack, keeps } from '../wire/ancestry.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
 /**
@@ -12,6 +13,8 @@ export class ClientHistory {
   /** The last message that this member has delivered in a group with logs. */
   #lastIndex = 0
   #lastView: AgreedView | undefined
+  /** The last of those messages that is known to be committed. An ordinary power cut can remove later ones. */
+  #committedIndex = 0
 
   constructor(onLoss: (view: AgreedView, former: AgreedView) => void) {
     this.#onLoss = onLoss
@@ -20,7 +23,7 @@ export class ClientHistory {
   onBatch(batch: readonly (DeliveredEvent | StateEvent)[]): void {
     for (let i = 0; i < batch.length; i++) {
       const event = batch[i]
-      if (event.type === 'view') this.#onView(event.agreed)
+      if (event.type === 'view') this.#onView(event)
       else if (this.#view?.logged && event.type === 'messages' && event.index !== undefined) {
         this.#lastIndex = event.index + event.count - 1
         this.#lastView = this.#view
@@ -28,11 +31,19 @@ export class ClientHistory {
     }
   }
 
-  #onView(view: AgreedView): void {
+  /** This member has lost its view. @param durableIndex  see `Durability.index` */
+  onStintEnded(durableIndex: number): void {
+    if (this.#lastView === undefined) return
+    this.#committedIndex = Math.max(this.#committedIndex, Math.min(durableIndex, this.#lastIndex))
+  }
+
+  #onView(event: ViewEvent): void {
+    const [view, former] = [event.agreed, this.#lastView]
     this.#view = view
-    const former = this.#lastView
-    if (former === undefined || keeps(view, former, this.#lastIndex)) return
+    if (former === undefined) return
+    if (keeps(view, former, this.#lastIndex) && !isRolledBack(event, former, this.#committedIndex)) return
     this.#lastView = undefined
+    this.#committedIndex = 0
     this.#onLoss(view, former)
   }
 }

@@ -308,12 +308,8 @@ export class Diagnostics implements Reporter {
 
   /** This member has no log. It has joined `view`, which may lack messages that it had delivered in `former`. */
   onHistoryLost(view: AgreedView, former: AgreedView): void {
-    const cause =
-      view.origin !== former.origin && view.staleAt === undefined
-        ? 'the servers have started again without their logs'
-        : 'the group was re-formed, or restored from a backup'
     this.onPossibleLoss(
-      `${cause}. So the group may lack messages and writes that it had committed. ` +
+      `${causeOfLoss(view, former)}. So the group may lack messages and writes that it had committed. ` +
         "To receive this member's former copy of a map or a state machine, listen for 'discarded'",
     )
   }
@@ -395,4 +391,11 @@ export class Diagnostics implements Reporter {
       error instanceof TuttiError ? error : new TuttiError('ERR_TUTTI_NETWORK', error.message, { cause: error })
     if (this.#group.listenerCount('error') > 0) this.#emit('error', wrapped)
   }
+}
+
+function causeOfLoss(view: AgreedView, former: AgreedView): string {
+  if (view.lineage === former.lineage) return 'the servers have started again from older copies of their logs'
+  if (view.origin !== former.origin && view.staleAt === undefined)
+    return 'the servers have started again without their logs'
+  return 'the group was re-formed, or restored from a backup'
 }

@@ -599,6 +599,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#context.stint = new Stint()
     this.#lacksMembers = true
     this.#lifecycle.renew(exclusion)
+    this.#clientHistory?.onStintEnded(this.#services.crashTolerant?.durability.index ?? 0)
     this.#registry.abandon(isStale)
     this.#context.journal?.undoReplacement()
   }

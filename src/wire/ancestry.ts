@@ -1,4 +1,5 @@
 import type { AgreedView, Ancestor } from '../base/agreed-view.js'
+import type { ViewEvent } from '../base/types.js'
 import { fromHex, toHex } from './bytes.js'
 import { ANCESTRY, hasFeature } from './features.js'
 import type { tutti } from './generated/control.js'
@@ -28,7 +29,7 @@ export const follows = (view: AgreedView, earlier: Pick<AgreedView, 'lineage' | 
 
 /**
  * For a member without a log that comes from a group with logs: whether `view` is known to have the message `index` of
- * the view `earlier`, and all messages before it.
+ * the view `earlier`, and all messages before it. Within a lineage it has, unless `isRolledBack` finds otherwise.
  *
  * `staleAt` alone does not show that. It records only the latest cut, and the log that was cut may have had other
  * messages at the same indexes. So the ancestors must also show that this log had reached the view `earlier`.
@@ -39,6 +40,19 @@ export function keeps(view: AgreedView, earlier: Pick<AgreedView, 'lineage' | 'i
   const isCutThere = parent?.lineage === earlier.lineage && parent.viewId === earlier.id
   return (isCutThere || follows(view, earlier)) && index <= (view.staleAt ?? 0)
 }
+
+/**
+ * For a member without a log that rejoins its lineage: whether the servers have started from older copies of their
+ * logs. No ordinary restart reuses the number of a view, or the index of a committed message. The group may already
+ * have passed both again, so `false` proves nothing.
+ * @param earlier  a view that the member has had before it lost its place
+ * @param committed  index of a message that was committed by then
+ */
+export const isRolledBack = (
+  { agreed, index = Number.POSITIVE_INFINITY }: Pick<ViewEvent, 'agreed' | 'index'>,
+  earlier: Pick<AgreedView, 'lineage' | 'id'>,
+  committed: number,
+): boolean => agreed.logged && agreed.lineage === earlier.lineage && (agreed.id <= earlier.id || index < committed)
 
 export const encodeAncestry = ({ ancestors, staleAt }: Ancestry): Pick<tutti.View.$Properties, keyof Ancestry> => ({
   ancestors: ancestors?.map(({ lineage, viewId }) => ({ lineage: fromHex(lineage), viewId })),

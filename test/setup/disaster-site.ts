@@ -9,6 +9,7 @@ import { checkRestoreOptions } from '../../src/runtime/restore-options.js'
 import { judge } from '../../src/sim/cluster/checker.js'
 import { LOSS_CHECKERS, LossAuditor } from '../../src/sim/cluster/loss-auditor.js'
 import { SeededRandom } from '../../src/sim/random.js'
+import { SimFile } from '../../src/sim/sim-file.js'
 
 const SERVER = { servers: 3, confirm: 'majority', failureTimeoutMs: 3_000, log: { dir: 'log' } } as const
 const CLIENT = { voter: false }
@@ -43,11 +44,16 @@ export class DisasterSite extends Simulation {
     return this.#auditor.reports.filter(({ process }) => process === name).map(({ code }) => code)
   }
 
+  /** `openGroup` of the release that the next servers run. */
+  openServer = openGroup
+
   /** Called for each server that has joined. */
   onServer: (group: Group) => unknown = () => {}
 
   async serve(names = 'abc'): Promise<void> {
-    await this.until(Promise.all([...names].map(name => this.#run(name, this.#server).then(this.onServer))))
+    await this.until(
+      Promise.all([...names].map(name => this.#run(name, this.#server, this.openServer).then(this.onServer))),
+    )
     await this.run(500)
   }
 
@@ -105,18 +111,31 @@ export class DisasterSite extends Simulation {
     await this.serve()
   }
 
-  async restartInTurn(): Promise<void> {
-    for (const name of 'abc') {
+  /** Takes a snapshot of the servers' volumes. Returns a function that crashes the servers, and starts them from it. */
+  snapshotVolumes(names = 'abc'): () => Promise<void> {
+    const volumes = [...names].map(name =>
+      [...this.disk(name, 'log').files].map(([path, file]) => [path, copyOf(file)]),
+    )
+    return async () => {
+      this.#destroy(names)
+      for (const [i, name] of [...names].entries())
+        for (const [path, file] of volumes[i]) this.disk(name, 'log').files.set(path, file)
+      await this.serve(names)
+    }
+  }
+
+  async restartInTurn(names = 'abc'): Promise<void> {
+    for (const name of names) {
       await this.until(this.groups[name].leave())
       this.#kill(name)
       await this.serve(name)
     }
   }
 
-  async cutPower(): Promise<void> {
-    this.#kill('abc')
+  async cutPower(names = 'abc'): Promise<void> {
+    this.#kill(names)
     await this.run(this.#random.between(0, 5_000))
-    await this.serve()
+    await this.serve(names)
   }
 
   get #tool() {
@@ -146,4 +165,11 @@ export class DisasterSite extends Simulation {
     this.groups[name] = group
     return group
   }
+}
+
+function copyOf(file: SimFile): SimFile {
+  const copy = new SimFile()
+  copy.write(file.read(0, file.length), 0)
+  copy.sync(copy.changes)
+  return copy
 }

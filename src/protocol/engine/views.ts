@@ -96,7 +96,8 @@ export class Views {
     this.changes.add(streams.published, change, nowMs)
     const isContinued =
       last !== null && last.view.lineage !== view.lineage && (index === null || view.members.length === 1)
-    outbox.deliveries.push(viewEvent(streams.published, change, view, gone, isContinued && last.hasUnstable))
+    const hasUnstableTail = isContinued && last.hasUnstable
+    outbox.deliveries.push(viewEvent(streams.published, change, view, gone, hasUnstableTail, streams.index))
     outbox.onView()
     const endpoints = view.members.map(member => member.endpoint)
     outbox.events.push({

@@ -68,8 +68,9 @@ export function viewEvent(
   agreed: AgreedView,
   gone: readonly string[],
   hasUnstableTail = false,
+  index?: number,
 ): ViewEvent {
-  const event: ViewEvent = { type: 'view', view, change, agreed, gone, hasUnstableTail }
+  const event: ViewEvent = { type: 'view', view, change, agreed, gone, hasUnstableTail, index }
   const hidden = { enumerable: false }
-  return Object.defineProperties(event, { agreed: hidden, gone: hidden, hasUnstableTail: hidden })
+  return Object.defineProperties(event, { agreed: hidden, gone: hidden, hasUnstableTail: hidden, index: hidden })
 }

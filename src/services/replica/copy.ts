@@ -24,10 +24,10 @@
 // 5. It calls `onCurrent`, which resolves `replicate` and sends the writes that have waited.
 
 import { invariant, messageOf, stateError, type TuttiError } from '../../base/errors.js'
-import type { Member } from '../../base/types.js'
+import type { Member, ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { follows, keeps } from '../../wire/ancestry.js'
+import { follows, isRolledBack, keeps } from '../../wire/ancestry.js'
 import { COMPACT_QUEUES, hasFeature, LARGE_STATES, MACHINES, OUTCOMES, SHARED_STATE } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { ChangeOrigin, Machine, SnapshotDecoder } from '../machines/contract.js'
@@ -136,6 +136,8 @@ interface Interruption {
   hasSkippedAhead?: true
   /** The log has failed to bring the copy up to date. */
   needsHolder?: true
+  /** The servers have started from logs that may be older than the data. */
+  isRolledBack?: true
 }
 
 export class Copy {
@@ -165,6 +167,11 @@ export class Copy {
   #changedIn: AgreedView | undefined
   /** Index of the last change that the copy has applied or kept since it was suspended. */
   #takenIndex = 0
+  /**
+   * Index of the last change that the copy has applied while it was current. The data's own index can be that of a drop
+   * or a checkpoint instead, which another holder's data need not have.
+   */
+  #appliedIndex = 0
   /**
    * The copy has been current in a view without members before 0.4. Those members need a snapshot as a plain tree,
    * which loses shared references. From then on, this copy no longer falls back to a tree for such a reader.
@@ -329,6 +336,7 @@ export class Copy {
     if (!this.isCurrent) return void this.#state.backlog!.changes.push(change)
     if (isSafe) this.#stableCount = version.count
     this.#changedIn = this.#position.view
+    this.#appliedIndex = change.origin.index
     this.#apply(change, this.#liveFaults)
   }
 
@@ -375,8 +383,10 @@ export class Copy {
    * delivered, and the group has given their numbers to other changes. So they move into an epoch of their own.
    * Otherwise this copy could pass for a current or a newer one.
    */
-  onRejoined(incarnation: string): void {
+  onRejoined(incarnation: string, event: ViewEvent): void {
     invariant(!this.isCurrent, 'a copy is suspended while its member has no view')
+    if (this.#changedIn && isRolledBack(event, this.#changedIn, this.#data.index))
+      this.#interruption.isRolledBack = true
     if (this.version === null || this.version.count <= this.#stableCount) return
     this.version = branch(this.version, incarnation, this.#stableCount)
     this.#interruption.hasUnstableTail = true
@@ -596,10 +606,11 @@ export class Copy {
     const { view } = this.#position
     const former = this.#data
     const isReplaced = (data !== former || this.isCatchingUp) && this.#suspendedAt !== undefined
-    const reportLoss = isReplaced && data !== former ? this.#lossReport(former, version) : undefined
+    const reportLoss = isReplaced && data !== former ? this.#lossReport(former, data, version) : undefined
     if (data !== former && this.isStale) this.#discardStale()
     this.#data = data
     this.#changedIn = view
+    this.#appliedIndex = Math.min(this.#appliedIndex, data.index)
     this.version = view.logged
       ? versionAt(view.lineage, Math.max(data.index, changes.at(-1)?.origin.index ?? 0))
       : version
@@ -623,15 +634,15 @@ export class Copy {
     if (hasFeature(this.#position.view, OUTCOMES)) this.machine.noteLoss?.(this.state)
   }
 
-  /** If the state of version `next` may lack changes of the former one, returns a function that reports that. */
-  #lossReport({ state, index }: IndexedState, next: Version): (() => void) | undefined {
+  /** If `data`, of version `next`, may lack changes of the former state, returns a function that reports that. */
+  #lossReport({ state, index }: IndexedState, data: IndexedState, next: Version): (() => void) | undefined {
     const own = this.version ?? UNCHANGED
     const { view, index: upTo } = this.#position
     const last = this.#suspendedAt!.view
     const { mustReportStale } = this
     const report = (): void => {
-      // Within a lineage, logs lose only changes that were never confirmed.
-      if (!view.logged || last.lineage !== view.lineage) this.losses++
+      // Within a lineage, a log removes only changes that were never confirmed. A client reports only confirmed ones.
+      if (!view.logged || last.lineage !== view.lineage || this.#log === undefined) this.losses++
       // The entries of such a table are merged into the group's, so the application sees no discarded copy. It must
       // still learn that the changes which this copy has missed are lost.
       if (mustReportStale && (this.traits.salvage || this.machine.noteLoss)) this.reportStale()
@@ -644,11 +655,17 @@ export class Copy {
         ? report
         : undefined
     // With logs, a version is only an index. The log tells whether the old data is part of the group's history.
-    // A client has only the view to go by.
     const log = this.#log
-    if (log === undefined) return keeps(view, this.#changedIn!, index) ? undefined : report
+    if (log === undefined) return this.#isKeptForClient(index, data) ? undefined : report
     const isKept = (): boolean => log.has(last, index) ?? last.lineage === view.lineage
     return () => void log.whenComplete(upTo).then(() => isKept() || report(), report)
+  }
+
+  /** Whether `data` has the changes up to `index`. Without a log, only the views and the indexes tell. */
+  #isKeptForClient(index: number, data: IndexedState): boolean {
+    // A restart uses up indexes, which can hide a short rollback. The state's last change still shows it.
+    if (this.#interruption.isRolledBack || data.index < this.#appliedIndex) return false
+    return keeps(this.#position.view, this.#changedIn!, index)
   }
 
   #apply(encoded: EncodedChange, faults: ChangeFaults, machine = this.machine): void {

@@ -220,7 +220,7 @@ export class ReplicaManager implements Service, StateRegistry {
         change.left.some(({ incarnation }) => incarnation === incoming?.provider.incarnation)
       if (incoming !== undefined && incoming.index === undefined && isCutOff) copy.suspend()
       if (hasStayed) copy.onStayed()
-      else if (agreed.lineage === this.position.view.lineage) copy.onRejoined(this.#incarnation)
+      else if (agreed.lineage === this.position.view.lineage) copy.onRejoined(this.#incarnation, event)
     }
     if (this.locator === this.#search) this.directory.inherit()
     this.directory.end(hasStayed)

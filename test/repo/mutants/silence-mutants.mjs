@@ -1,4 +1,5 @@
 const CLIENTS = ['test/protocol/operator/client-losses.test.ts']
+const OLDER_LOGS = ['test/protocol/operator/older-logs.test.ts']
 const ANCESTRY = ['test/wire/ancestry.test.ts']
 const NAMES = ['test/group/name-collisions.test.ts']
 const EXPORT = ['test/integrations/export.test.ts']
@@ -11,8 +12,8 @@ export const silenceMutants = [
   [
     'a client drops its copy',
     'src/services/replica/copy.ts',
-    'index) ? undefined : report',
-    'index) ? undefined : undefined',
+    'data) ? undefined : report',
+    'data) ? undefined : undefined',
     CLIENTS,
   ],
   ['a client reports every new lineage', 'src/wire/reforms.ts', 'last && ancestorsFrom(last)', 'undefined', CLIENTS],
@@ -24,6 +25,30 @@ export const silenceMutants = [
     'index <= (view.staleAt ?? 0)',
     'index <= (view.staleAt ?? Infinity)',
     ANCESTRY,
+  ],
+  ['a rollback may reuse the number of a view', 'src/wire/ancestry.ts', 'agreed.id <= earlier.id', 'false', OLDER_LOGS],
+  ['a rollback may reuse a committed index', 'src/wire/ancestry.ts', 'index < committed', 'false', OLDER_LOGS],
+  [
+    'a client refuses the views after a rollback',
+    'src/protocol/membership/agreement/decision-log.ts',
+    ' && !entered.isClient',
+    '',
+    OLDER_LOGS,
+  ],
+  ['a copy ignores a rollback', 'src/services/replica/copy.ts', 'this.#interruption.isRolledBack || ', '', OLDER_LOGS],
+  [
+    'a copy ignores a short rollback',
+    'src/services/replica/copy.ts',
+    'data.index < this.#appliedIndex',
+    'false',
+    OLDER_LOGS,
+  ],
+  [
+    'a client takes orphans for a rollback',
+    'src/group/client-history.ts',
+    'Math.min(durableIndex, this.#lastIndex)',
+    'this.#lastIndex',
+    OLDER_LOGS,
   ],
   [
     'a retry aborts a part that the group has forgotten',

@@ -18,6 +18,13 @@ export interface PastRank {
   readonly rank: number
 }
 
+interface EnteredView {
+  readonly id: number
+  readonly incarnation: string
+  /** This member has no log in a group with logs, and so never votes. */
+  readonly isClient: boolean
+}
+
 interface LoggedDecision {
   /** Null if this member joined by that decision: it knows only the tag of the view before. */
   readonly closed: AgreedView | null
@@ -50,7 +57,7 @@ interface DecisionAnswer extends KnownDecision {
 export class DecisionLog {
   readonly #entries = new Map<number, LoggedDecision>()
   /** By lineage: the last view that this member was in, and its incarnation there. */
-  readonly #entered = new Recent<string, { readonly id: number; readonly incarnation: string }>(DECISIONS_MAX)
+  readonly #entered = new Recent<string, EnteredView>(DECISIONS_MAX)
   /** `join` resolves only at a full member. Before that, its application has received nothing. */
   wasFullMember = false
   /** The last view that this process was in. */
@@ -77,7 +84,8 @@ export class DecisionLog {
     const { lineage, id } = view
     this.wasFullMember ||= isFullMember(view, rank)
     this.lastView = view
-    this.#entered.set(lineage, { id, incarnation: view.members[rank].incarnation })
+    const { incarnation, hasLog } = view.members[rank]
+    this.#entered.set(lineage, { id, incarnation, isClient: view.logged && !hasLog })
   }
 
   /**
@@ -85,11 +93,15 @@ export class DecisionLog {
    * time: 1. b votes on the successor of the view. 2. b gives up the lineage. 3. b rejoins, and a member that knows no
    * later view admits it there. 4. b votes for another successor. The same incarnation must not enter the next view
    * either, because the others assume that it has delivered the last one to its end.
+   *
+   * A client's new incarnation may enter. A view that has it was decided after the client's last view, so a number that
+   * is not higher shows a rollback of the logs. The client has no vote to repeat, and must enter to report the loss.
    */
   isOver({ lineage, id, members }: AgreedView): boolean {
     const entered = this.#entered.get(lineage)
     if (entered === undefined || id > entered.id + 1) return false
-    return id <= entered.id || members.some(({ incarnation }) => incarnation === entered.incarnation)
+    const mayVoteAgain = id <= entered.id && !entered.isClient
+    return mayVoteAgain || members.some(({ incarnation }) => incarnation === entered.incarnation)
   }
 
   /** The decision for member `rank` of the view with that tag, unless it is unknown or was sent there just before. */
