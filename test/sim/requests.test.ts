@@ -56,7 +56,8 @@ test.each([
 
 test.each([
   ['overload', 'every fifth', i => i % 5 === 0, []],
-  ['overload', 'the last quarter', i => i >= 75, ['request-overload']],
+  ['overload', 'a late quarter', i => i >= 60 && i < 85, []],
+  ['overload', 'the last 36 %', i => i >= 64, ['request-overload']],
   ['broken worker', 'every fourth', i => i % 4 === 0, []],
   ['broken worker', 'every third', i => i % 3 === 0, ['request-balance']],
 ])('a trial of four workers (%s) in which %s of the requests fails', (kind, _, fails, checkers) => {

@@ -6,8 +6,8 @@ import type { RequestRecord, Trial } from './history.js'
 /** A timer fires on a later tick, and a busy process takes its turn late. */
 const LATE_MS = 50
 
-/** Under an overload of a quarter, 80 % of the requests can succeed. */
-const SUCCESS_SHARE_MIN = 0.6
+/** Under an overload of a quarter, 20 % of the requests must fail. Random arrivals add to that. */
+const FAILURE_SHARE_MAX = 0.35
 /** A caller needs this many failures to notice a broken worker. */
 const FIRST_FAILURES = 5
 
@@ -95,13 +95,12 @@ const failuresOf = (requests: readonly RequestRecord[]): number =>
 export const REQUEST_CHECKERS: WorkloadCheckers<readonly RequestRecord[]> = {
   ...OF_EACH_REQUEST,
 
-  /** Failures stay in proportion to an overload, also when it has lasted for longer than the timeout. */
+  /** Failures stay in proportion to an overload. The queue defers them, so only the whole trial shows their share. */
   *'request-overload'(history) {
     const all = ofTrial(history, 'overload')
-    const late = all.slice(all.length / 2)
-    const failures = failuresOf(late)
-    if (failures > (1 - SUCCESS_SHARE_MIN) * late.length)
-      yield { process: late[0].process, what: `had ${failures} of ${late.length} requests fail in a slight overload` }
+    const failures = failuresOf(all)
+    if (failures > FAILURE_SHARE_MAX * all.length)
+      yield { process: all[0].process, what: `had ${failures} of ${all.length} requests fail in a slight overload` }
   },
 
   /** A worker that fails at once gets no more than its share of the requests. */
