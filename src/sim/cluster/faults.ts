@@ -420,6 +420,8 @@ export class FaultInjector<Own extends string = never> {
     const dir = cluster.logOf(host)
     cluster.heal()
     if (dir === undefined || !(await settle()) || cluster.process(host)!.lacks('storage')) return
+    // A log heals only in a group with seats, and one member of 0.2 switches those off.
+    if (cluster.hosts.some(each => cluster.process(each)?.lacks('recovery'))) return
     // A log heals only beside a majority with working disks, and a workload may have broken another one.
     const disks = cluster.hosts.flatMap(each =>
       cluster.logOf(each) ? cluster.sim.disk(each, cluster.logOf(each)!) : [],
