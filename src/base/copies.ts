@@ -45,23 +45,20 @@ export const NO_MEMORY = new MessageMemory(0)
 let received = NO_MEMORY
 let outgoing = NO_MEMORY
 
-/** Takes `length` bytes from that block, or from a new one if they do not fit. Returns the block. */
-function take(current: MessageMemory, length: number): MessageMemory {
-  const fits = length <= current.bytes.length - current.used
-  const block = fits ? current : new MessageMemory(Math.max(length, BLOCK_BYTES_MIN))
-  block.used += length
-  return block
-}
+const roomIn = (block: MessageMemory): number => block.bytes.length - block.used
+const newBlock = (length: number): MessageMemory => new MessageMemory(Math.max(length, BLOCK_BYTES_MIN))
 
 /** Returns a block for received messages, whose last `length` used bytes are the caller's. */
 export function reserveReceived(length: number): MessageMemory {
-  received = take(received, length)
+  if (length > roomIn(received)) received = newBlock(length)
+  received.used += length
   return received
 }
 
 /** Like `reserveReceived`, for a message that this process sends. */
 export function reserveOutgoing(length: number): MessageMemory {
-  outgoing = take(outgoing, length)
+  if (length > roomIn(outgoing)) outgoing = newBlock(length)
+  outgoing.used += length
   return outgoing
 }
 
@@ -72,7 +69,7 @@ export function reserveOutgoing(length: number): MessageMemory {
 export function encodeText(text: string, headBytes = 0): Buffer {
   // Measuring the text takes as long as encoding it.
   const lengthMax = headBytes + UTF8_BYTES_PER_UNIT_MAX * text.length
-  const length = lengthMax <= outgoing.bytes.length - outgoing.used ? lengthMax : headBytes + Buffer.byteLength(text)
+  const length = lengthMax <= roomIn(outgoing) ? lengthMax : headBytes + Buffer.byteLength(text)
   const block = reserveOutgoing(length)
   const start = block.used - length
   block.used = start + headBytes + block.bytes.utf8Write(text, start + headBytes, length - headBytes)
@@ -81,7 +78,7 @@ export function encodeText(text: string, headBytes = 0): Buffer {
 
 /** The most bytes to reserve at once for received messages of that average size, if at least `lengthMin` are needed. */
 export function reservable(lengthMin: number, messageBytes: number): number {
-  const room = received.bytes.length - received.used
+  const room = roomIn(received)
   if (lengthMin <= room) return room
   return Math.min(Math.max(BLOCK_MESSAGES * messageBytes, BLOCK_BYTES_MIN), BLOCK_BYTES_MAX) | 0
 }
