@@ -134,6 +134,27 @@ export const stateMutants = [
     tests: ['test/services/replica/state-directory.test.ts'],
   },
   {
+    name: 'replicas: lets every member report the holders',
+    file: 'src/services/replica/directory/directory-locator.ts',
+    find: 'HOLDER_REPORTERS = 3',
+    replace: 'HOLDER_REPORTERS = 4096',
+    tests: ['test/services/replica/holder-reports.test.ts'],
+  },
+  {
+    name: 'replicas: lets no member report the holders',
+    file: 'src/services/replica/directory/directory-locator.ts',
+    find: 'HOLDER_REPORTERS = 3',
+    replace: 'HOLDER_REPORTERS = 0',
+    tests: ['test/services/replica/holder-reports.test.ts'],
+  },
+  {
+    name: 'replicas: trusts members of another lineage to report the holders',
+    file: 'src/services/replica/directory/directory-locator.ts',
+    find: 'this.#haveLastDirectory.has(incarnation)',
+    replace: 'true',
+    tests: ['test/services/replica/holder-reports.test.ts'],
+  },
+  {
     name: 'replicas: lets a joiner vote without the directory',
     file: 'src/services/replica/directory/directory-locator.ts',
     find: 'tombstones.length === 0',

@@ -1,7 +1,6 @@
 import { listed } from '../../../base/prose.js'
 import type { Member, View } from '../../../base/types.js'
 import { CLIENTS, FEATURES, hasFeature, MAP_ENTRIES } from '../../../wire/features.js'
-import { Topology } from '../../../wire/topology.js'
 import { isTable } from '../built-in.js'
 import type { LocalStates, Locator, StateBlocker } from '../locator.js'
 import type { DirectoryReport, KnownState, Notice } from '../messages.js'
@@ -15,6 +14,9 @@ import { HolderProbes } from './holder-probes.js'
 import { LogSource } from './log-source.js'
 import type { NoticeStream } from './notice-stream.js'
 import type { StateSource } from './state-source.js'
+
+/** How many of the members that share a directory report its holders. One would do; the others are a margin. */
+const HOLDER_REPORTERS = 3
 
 /**
  * Keeps this member's copies and the group's directory in agreement.
@@ -145,12 +147,15 @@ export class DirectoryLocator implements Locator {
     return this.#held.has(name) && this.#held.get(name) !== this.#states.copy(name)?.id
   }
 
-  /** Whether this follower can omit the lists of holders, which may be long, because a core member reports them. */
+  /**
+   * Whether this member can omit the lists of holders, which grow with the group, because senior members report the
+   * same lists. Rank alone would not show that: a joiner with a vote ranks before the clients.
+   *
+   * In every release, a member relies only on its seniors. So the most senior one with these lists reports them.
+   */
   #isRepresented({ view, self }: DirectoryRound): boolean {
-    const core = view.members
-      .slice(0, new Topology(this.#states.position.view).coreSize)
-      .map(({ incarnation }) => incarnation)
-    return !core.includes(self) && core.some(each => this.#haveLastDirectory.has(each))
+    const informed = view.members.filter(({ incarnation }) => this.#haveLastDirectory.has(incarnation))
+    return informed.findIndex(({ incarnation }) => incarnation === self) >= HOLDER_REPORTERS
   }
 
   /** A notice of the current round. */
