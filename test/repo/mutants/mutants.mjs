@@ -19,6 +19,7 @@ import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
 import { rateLimitMutants } from './rate-limit-mutants.mjs'
+import { rejoinMutants } from './rejoin-mutants.mjs'
 import { requestMutants } from './request-mutants.mjs'
 import { restartMutants } from './restart-mutants.mjs'
 import { restoreMutants } from './restore-mutants.mjs'
@@ -61,6 +62,7 @@ export const mutants = [
   ...streamMutants,
   ...seatMutants,
   ...topicMutants,
+  ...rejoinMutants,
   ...requestMutants,
   ...staleMutants,
   ...silenceMutants,

@@ -96,9 +96,9 @@ export const silenceMutants = [
   ],
   [
     'a suspension is no pause',
-    'src/protocol/engine/engine.ts',
-    'pauses.last, pauses.lastSuspension',
-    'pauses.last',
+    'src/protocol/membership/failure/pauses.ts',
+    ' || explains(this.lastSuspension)',
+    '',
     ['test/group/exclusion-warning.test.ts'],
   ],
 ].map(([name, file, find, replace, tests]) => ({ name: `silence: ${name}`, file, find, replace, tests }))
