@@ -228,7 +228,7 @@ export class ReplicaManager implements Service, StateRegistry {
     const isSurvivor = hasStayed ? agreed.lineage !== this.position.view.lineage : event.hasUnstableTail
     if (isSurvivor && !agreed.logged && hasFeature(agreed, TAIL_EPOCHS))
       this.directory.renumber((name, version) => this.#tails.separate(name, version, agreed.lineage))
-    this.#tails.onView()
+    this.#tails.onStable()
     this.#notices.reset()
     this.#borrowed.cancelAll()
     this.#position ??= { view: agreed, index: 0 }
@@ -270,6 +270,7 @@ export class ReplicaManager implements Service, StateRegistry {
     if (content?.[0] === 'pause') return this.loads.onPause(from.incarnation, content[1], message.view)
     if (content === null || index === undefined) return this.channel.countMalformed()
     this.#position!.index = index
+    if (message.safe === true) this.#tails.onStable()
     if (content[0] === 'change') this.#onChange(content[1], content[2], message)
     else if (content[0] === 'barrier') this.#onBarrier(content[1], message)
     else if (content[0] === 'initial')
@@ -427,7 +428,7 @@ export class ReplicaManager implements Service, StateRegistry {
     if (isRequest(bytes)) this.log?.require(MACHINES)
     const version = this.locator?.count(name, from, index) ?? null
     if (version !== null) {
-      this.#tails.onChange(name, version, message.safe)
+      if (message.safe !== true) this.#tails.onUnstableChange(name, version)
       this.taps.get(name)?.onChange(bytes, message)
     }
     const state = this.#open.get(name)

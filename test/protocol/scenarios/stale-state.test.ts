@@ -150,6 +150,28 @@ describe('the changes that only a misled survivor has delivered', () => {
     },
   )
 
+  test.each(['change', 'opening'])('do not include unsafe changes before the %s of another state', async later => {
+    const site = reportingSite('abc', { quorumMin: 2 })
+    await site.open()
+    const machine = { initial: (): string[] => [], apply: (list: string[], item: string) => void list.push(item) }
+    const [a, b, c] = await site.each(group => group.replicate('list', machine))
+    const prices = await site.each(group => ReplicatedMap.open(group, 'prices'))
+    await site.until(a.send('common', { safe: false }))
+    await site.run(100)
+    if (later === 'change') await site.until(prices[0].set('committed', 1))
+    else await site.until(ReplicatedMap.open(site.groups.a, 'stock'))
+    await site.run(2_000)
+    site.reject(['c'])
+    prices[2].set('in flight', 1).catch(() => {})
+    await site.until(b.send('confirmed'))
+    await site.run(2_000)
+    site.heal()
+    site.partition(['a'])
+    await site.run(5_000)
+    expect(site.groups.b.view.members.map(({ name }) => name)).toEqual(['c', 'b'])
+    expect([b.state, c.state]).toEqual(Array(2).fill(['common', 'confirmed']))
+  })
+
   test.each(seeds(2, 8))(
     'are no loss to survivors that have delivered them at different times (seed %i)',
     async seed => {

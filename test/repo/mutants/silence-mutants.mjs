@@ -78,6 +78,13 @@ export const silenceMutants = [
     'version.count',
     STATE,
   ],
+  [
+    'a safe message leaves earlier changes unstable',
+    'src/services/replica/manager.ts',
+    'if (message.safe === true) this.#tails.onStable()',
+    '',
+    STATE,
+  ],
   ['groups with the same tag merge', ROUTER, 'if (isOfOtherGroup(body, sender.nameCheck))', 'if (false)', NAMES],
   ['a joiner waits for the other group', ROUTER, 'if (hail?.viewTag)', 'if (false)', NAMES],
   [

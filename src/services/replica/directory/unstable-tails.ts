@@ -1,4 +1,3 @@
-import type { Safe } from '../../../base/delivery.js'
 import { branch, type Version } from '../version.js'
 
 /**
@@ -8,16 +7,16 @@ import { branch, type Version } from '../version.js'
  * 1. a takes b and c for dead, and delivers its own three changes. 2. b and c exclude a, and confirm one change.
  * 3. a returns. Its history is longer, so it would pass for a continuation of theirs, and replace it.
  *
- * So survivors move these changes into an epoch of their own.
+ * So survivors move these changes into an epoch of their own. A tail must be as short as possible: the quorum's history
+ * does not count as a continuation of it, even if it has the same changes.
  */
 export class UnstableTails {
   /** By state: the number of changes before its tail. */
   readonly #stableCounts = new Map<string, number>()
 
   /** @param version  the version after the change */
-  onChange(name: string, version: Version, safe: Safe): void {
-    if (safe === true) this.#stableCounts.delete(name)
-    else if (!this.#stableCounts.has(name)) this.#stableCounts.set(name, version.count - 1)
+  onUnstableChange(name: string, version: Version): void {
+    if (!this.#stableCounts.has(name)) this.#stableCounts.set(name, version.count - 1)
   }
 
   /**
@@ -28,7 +27,8 @@ export class UnstableTails {
     return version.count === 0 ? version : branch(version, lineage, this.#stableCounts.get(name) ?? version.count)
   }
 
-  onView(): void {
-    this.#stableCounts.clear()
+  /** A view or a safe message has fixed the places of all earlier changes, in every state. */
+  onStable(): void {
+    if (this.#stableCounts.size > 0) this.#stableCounts.clear()
   }
 }
