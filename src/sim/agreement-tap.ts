@@ -8,10 +8,16 @@ import { groupTagFor } from '../wire/group-name.js'
 import { CONTROL, HEADER_BYTES, kindOf, OK, rankOf, stableOf, validateHeader, viewTagOf } from '../wire/header.js'
 import type { AgreementEvent, TraceSeats } from './trace.js'
 
-/** The ranks of the voters, the seats, the lineage and the id of each view, by its tag. */
+/** The ranks and incarnations of the voters, the seats, the lineage and the id of each view, by its tag. */
 export type Voters = Map<
   number,
-  { readonly voters: number[]; readonly seats: TraceSeats[]; readonly lineage: string; readonly id: number }
+  {
+    readonly voters: number[]
+    readonly incarnations: string[]
+    readonly seats: TraceSeats[]
+    readonly lineage: string
+    readonly id: number
+  }
 >
 
 const NOBODY: Endpoint = { address: '', port: 0 }
@@ -91,9 +97,14 @@ export class AgreementTap {
     }
     if (accepted) return [{ event: 'accepted', tag, ballot: accepted.ballot ?? 0, rank }]
     if (!decide) return []
-    const survivors = decide.value?.next?.members?.filter(({ voter }) => voter).length
-    const founding = this.#founds(tag, decide.value) && { survivors }
+    const founding = this.#founds(tag, decide.value) && { survivors: this.#survivors(tag, decide.value!.next!) }
     return [{ event: 'decided', tag, value: this.#value(decide.value), ...founding }]
+  }
+
+  /** Counts the voters of the closing view that continue. A member that `next` promotes had no vote on it. */
+  #survivors(tag: number, next: tutti.View.$Properties): number | undefined {
+    const { incarnations } = this.#voters.get(tag)!
+    return next.members?.filter(({ incarnation }) => incarnations.includes(toHex(incarnation!))).length
   }
 
   #founds(tag: number, value: tutti.Value.$Properties | null | undefined): { founds: true } | undefined {
@@ -118,6 +129,7 @@ export class AgreementTap {
     }
     this.#voters.set(tag, {
       voters: ranks.filter(rank => members[rank].voter),
+      incarnations: members.filter(({ voter }) => voter).map(({ incarnation }) => toHex(incarnation!)),
       seats: [seats ?? [], formerSeats ?? []].filter(list => list.length > 0).map(seatsOf),
       lineage: toHex(lineage),
       id: view?.id ?? 0,

@@ -162,7 +162,7 @@ export type AgreementEvent =
       readonly event: 'decided'
       readonly tag: number
       readonly value: string
-      /** The number of voters, if the value starts a new lineage. */
+      /** The number of the closing view's voters that continue, if the value starts a new lineage. */
       readonly survivors?: number
     }
 
