@@ -226,6 +226,40 @@ test('without logs, a member may wait for a silent host beside a new group, if i
   expect(check(MEMORY, besideNewGroup()).violations).toMatchObject([{ checker: 'explained-wait' }])
 })
 
+describe('a member waits beside a majority that has restarted behind a partition', () => {
+  const listens = (process: string, endpoint: string): Step => [process, { type: 'endpoint', endpoint }]
+  const [old, moved] = [listens('c2', 'old'), listens('c2', 'new')]
+  const told = [waits('no-quorum', 'c')]
+
+  test.each<[string, Step[], OutageObservation[], string[]]>([
+    ['rightly, if a host has left its address meanwhile', [old, moved], told, []],
+    ['wrongly, if it does not say so', [old, moved], [], ['explained-wait']],
+    ['wrongly, if the host has kept its address', [old], told, ['everyone-returns']],
+    ['wrongly, if the host has left another address', [listens('c2', 'other'), moved], told, ['everyone-returns']],
+    [
+      'wrongly, if the host could answer first',
+      [old, network(true), network(false), moved],
+      told,
+      ['everyone-returns'],
+    ],
+  ])('%s', (_, moves, reports, broken) => {
+    const { violations } = check(MEMORY, [
+      listens('c1', 'old'),
+      network(false),
+      ...kill('b1', 'c1'),
+      ['a1', call(2, 'write'), ...reports],
+      start('b2'),
+      start('c2'),
+      ...view(1, 'b2 c2', 'Y'),
+      ['b2', copy()],
+      ...moves,
+      network(true),
+      ...recovers('b2 c2', [7_000]),
+    ])
+    expect(violations.map(({ checker }) => checker)).toEqual(broken)
+  })
+})
+
 test('a lone server may confirm a durable message only without seats', () => {
   const sends = (seats?: string): Step[] => [
     ...kill('b1', 'c1'),

@@ -8,6 +8,7 @@ import type { Group } from '../../../group/group.js'
 import type { Lease } from '../../../recipes/lock.js'
 import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
+import { textOf } from '../../../wire/endpoints.js'
 import { majorityOf } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
 import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
@@ -43,6 +44,7 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
   #messages: number[] = []
   #lastConfirmed: number | undefined
   #locks = 0
+  #notedEndpoint: string | undefined
 
   /** @param dir  the directory of its log, if it keeps one */
   constructor(process: HostProcess, role: HostRole, dir: string | undefined, stage: OutageStage) {
@@ -55,6 +57,14 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
     this.note({ type: 'start', host, name: this.name, role, disk: dir && `${host}/${dir}`, isOld, lacksRecovery })
     subscribe(VIEWS, this.#onInstalled)
     void this.#run()
+  }
+
+  /** Records the endpoint, if it is new. */
+  noteEndpoint(): void {
+    const endpoint = this.#network && textOf(this.#network.endpoint)
+    if (endpoint === undefined || endpoint === this.#notedEndpoint) return
+    this.#notedEndpoint = endpoint
+    this.note({ type: 'endpoint', endpoint })
   }
 
   /** What it must achieve after an outage. */
@@ -158,6 +168,7 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
 
   readonly #tap = (ports: Ports): Ports => {
     this.#network = ports.network
+    this.noteEndpoint()
     return { ...ports, log: ports.log && tapLog(ports.log, observation => this.note(observation)) }
   }
 

@@ -181,6 +181,7 @@ export class Deployment {
   }
 
   heal(): void {
+    for (const application of this.cluster.applications) application.noteEndpoint()
     this.sim.heal()
     if (!this.#isHealthy) this.note({ type: 'network', isHealthy: true })
     this.#isHealthy = true

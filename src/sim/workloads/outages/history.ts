@@ -42,6 +42,8 @@ export type OutageObservation =
     }
   | { type: 'view'; lineage: string; id: number; voters: readonly string[]; others: readonly string[] }
   | { type: 'excluded' }
+  /** Where the process listens: noted when it starts, and at the end of the network faults in which it has moved. */
+  | { type: 'endpoint'; endpoint: string }
   /** The process appends a view to its log: one that it installs, or one for which it votes. */
   | { type: 'store'; as: 'view' | 'vote'; view: StoredView; incarnation: string }
   | { type: 'synced'; tag: number }

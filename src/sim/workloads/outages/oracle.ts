@@ -84,7 +84,7 @@ function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
   const missing = [...views, ...newest]
     .flatMap(view => votersOf(history, view))
     .filter(start => isStopped(history, start))
-  if (missing.some(start => isSilent(history, start))) return ruling('open', "a missing voter's host is silent")
+  if (missing.some(start => mayPassForAlive(history, start))) return ruling('open', "a missing voter's host is silent")
   const former = related.flatMap(view => votersOf(history, view))
   if (!newest.some(holds) && former.some(start => isSilent(history, start)))
     return ruling('open', 'the host of a former holder of the map is silent')
@@ -104,7 +104,7 @@ function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
 export function awaitsSilentHost(history: OutageHistory, process: string): boolean {
   const view = history.viewAt(process)
   if (history.scope.hasLogs || view === undefined || hasLivingQuorum(history, view)) return false
-  return votersOf(history, view).some(start => isStopped(history, start) && isSilent(history, start))
+  return votersOf(history, view).some(start => isStopped(history, start) && mayPassForAlive(history, start))
 }
 
 const count = <T>(list: readonly T[], isCounted: (each: T) => boolean): number => list.filter(isCounted).length
@@ -122,6 +122,24 @@ const isStopped = (history: OutageHistory, { process }: OutageRecord<'start'>): 
 
 const isSilent = (history: OutageHistory, { host }: OutageRecord<'start'>): boolean =>
   history.all('power').findLast(power => power.host === host)?.isOn === false
+
+/**
+ * Whether the host of a dead process has given up that process's address before the network let it answer there. The
+ * simulated address is silent while the successor that has moved away from it runs.
+ */
+function isVacated(history: OutageHistory, dead: OutageRecord<'start'>): boolean {
+  const last = history.all('endpoint', dead.process).at(-1)
+  return history.running().some(({ process }) => {
+    const [first, moved] = history.all('endpoint', process)
+    if (moved === undefined || first.endpoint !== last?.endpoint) return false
+    const network = history.upTo(moved).all('network').at(-1)
+    return network?.isHealthy === false && network.atMs <= first.atMs
+  })
+}
+
+/** Whether nothing answers at the address of a dead process, so that the survivors have no proof of its death. */
+const mayPassForAlive = (history: OutageHistory, dead: OutageRecord<'start'>): boolean =>
+  isSilent(history, dead) || isVacated(history, dead)
 
 /**
  * The processes that vote in a view: those that have installed it, or else the last of each name that was in its
