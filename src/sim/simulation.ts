@@ -1,3 +1,4 @@
+import { checkSignal, onAbort } from '../base/async.js'
 import type { Ports } from '../base/ports.js'
 import { warnOfIgnoredOption, warnOfUnknownOptions } from '../base/unknown-options.js'
 import { openByzantineMode } from '../group/byzantine.js'
@@ -87,6 +88,7 @@ interface Life {
   member?: Group
 }
 
+const SLEEP = new Set(['signal'])
 const SCOPE = new Set(['from', 'to'])
 const CUT_OPTIONS = new Set(['multicastOnly', 'unicastOnly'])
 const CRASH_OPTIONS = new Set(['isSilent', 'losesPower'])
@@ -299,9 +301,29 @@ export class Simulation {
     return promise
   }
 
-  /** Resolves after `ms` of simulated time. Another call, such as `run`, must advance the time. */
-  sleep(ms: number): Promise<void> {
-    return new Promise(resolve => this.at(this.nowMs + ms, resolve))
+  /**
+   * Resolves after `ms` of simulated time. Another call, such as `run`, must advance the time. If `signal` aborts, it
+   * rejects with an AbortError, like `setTimeout` of node:timers/promises.
+   */
+  sleep(ms: number, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    return new Promise((resolve, reject) => {
+      warnOfUnknownOptions('sim.sleep', options, SLEEP)
+      const { signal } = options
+      checkSignal(signal)
+      const abort = (): void =>
+        reject(
+          Object.assign(new Error('The operation was aborted', { cause: signal!.reason }), {
+            name: 'AbortError',
+            code: 'ABORT_ERR',
+          }),
+        )
+      if (signal?.aborted) return abort()
+      const forget = onAbort(signal, abort)
+      this.at(this.nowMs + ms, () => {
+        forget()
+        resolve()
+      })
+    })
   }
 
   /** Like `AbortSignal.timeout`, but in simulated time. */
