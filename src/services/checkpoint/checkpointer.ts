@@ -20,6 +20,7 @@ import { encodeSeatId } from '../../wire/seats.js'
 import { isServed } from '../../wire/served.js'
 import { encodeView } from '../../wire/view-codec.js'
 import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
+import { SnapshotWatchdog } from './snapshot-watchdog.js'
 import type { LogWarnings } from './warnings.js'
 
 /** A state of the application that differs from the one after the last message that it has received. */
@@ -101,6 +102,7 @@ export class Checkpointer {
   readonly #options: CheckedOptions
   readonly #warnings: LogWarnings
   readonly #application: ApplicationProgress
+  readonly #watchdog: SnapshotWatchdog
   #idle: Promise<unknown> = Promise.resolve()
   /**
    * The application has passed a state to `checkpoint`. Its `snapshot` may lag behind the messages that it has
@@ -124,6 +126,7 @@ export class Checkpointer {
     this.#options = options
     this.#warnings = warnings
     this.#application = application
+    this.#watchdog = new SnapshotWatchdog(context)
     this.#isExplicit = options.state?.manualCheckpoints === true
   }
 
@@ -145,6 +148,7 @@ export class Checkpointer {
   /** Resolves when no checkpoint is under way. */
   close(): Promise<unknown> {
     this.isClosed = true
+    this.#watchdog.start()
     return this.#idle
   }
 
@@ -182,7 +186,7 @@ export class Checkpointer {
     // The promise may reject while an earlier checkpoint is written.
     data.catch(() => {})
     return this.inTurn(async () => {
-      const draft = { index, data: await data, fromSnapshot: given === undefined }
+      const draft = { index, data: await this.#watchdog.watch(data), fromSnapshot: given === undefined }
       if (persisted.last === undefined)
         throw new TuttiError('ERR_TUTTI_LOG', 'a checkpoint cannot be written yet, because the log has no view')
       const before = await this.#last()
@@ -344,7 +348,8 @@ export class Checkpointer {
     const upTo = Math.max(this.#journal.recordOf(index), before?.number ?? 0)
     const { nextTurn } = this.#context
     const replicas = snapshots.map(replica => ({ ...replica, chunks: chunksOf(replica.chunks, { nextTurn }) }))
-    const application = chunksOf(data ?? [], { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN })
+    const parts = draft.data === undefined ? (data ?? []) : this.#watchdog.watchParts(draft.data)
+    const application = chunksOf(parts, { nextTurn, partsPerTurn: SNAPSHOT_PARTS_PER_TURN })
     const from = before === undefined ? 0 : before.states.index - before.states.lag
     const lag = pinning.length === 0 ? 0 : index - from
     const states = { index, replicas, stateless: data === undefined, fromSnapshot, lag, features }
