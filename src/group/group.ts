@@ -104,7 +104,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #mergeLosses: MergeLosses
   /** Only a member without a log has one. */
   readonly #clientHistory: ClientHistory | undefined
-  readonly #windDown = new WindDown()
+  readonly #windDown: WindDown
   /** By tag: the open channels, and the event queues of these channels and of the group (tag 0). */
   readonly #channels = new Map<number, Channel>()
   readonly #queues = new Map<number, EventQueue>([[0, this.events]])
@@ -182,6 +182,8 @@ export class Group extends Messenger<GroupEvents> {
     const registry = new ServiceRegistry(context, sends, readAhead)
     this.#context = context
     this.#lifecycle = context.lifecycle
+    this.#windDown = new WindDown(context)
+    this.#windDown.readers.add(() => [...this.#queues.values()].flatMap(({ loop }) => loop ?? []))
     this.#sends = sends
     this.#parking = parking
     const releases = new ReleaseSurvey(context)
@@ -255,8 +257,8 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   /**
-   * Aborts when this incarnation of the member ends: the group excludes it, its lineage ends, or it starts to leave. If
-   * the member continues, this property then holds a new signal.
+   * Aborts when this incarnation of the member ends: the group excludes it, its lineage ends, or it leaves. If the
+   * member continues, this property then holds a new signal. `leave` first gives running handlers and readers 2.5 s.
    */
   get signal(): AbortSignal {
     return this.#lifecycle.signal
@@ -366,18 +368,15 @@ export class Group extends Messenger<GroupEvents> {
   }
 
   /**
-   * Leaves the group: accepted messages are sent, the other members agree on a view without this one, and the sockets
-   * close. If that takes more than 5 s, the member closes anyway, and the promise rejects with ERR_TUTTI_LEAVE_TIMEOUT.
+   * Leaves the group. First, handlers, readers that are behind, leaders and shards get up to 5 s to finish.
+   *
+   * Then accepted messages are sent, the other members agree on a view without this one, and the sockets close. If that
+   * takes more than 5 s, the member closes anyway, and the promise rejects with ERR_TUTTI_LEAVE_TIMEOUT.
    * A member that has just created its group waits briefly for an overlooked group to answer, and warns if one does.
    */
   leave(): Promise<void> {
     this.#driver.scope.run(() => {
-      if (this.#lifecycle.isLeaving) return
-      if (this.#windDown.hasWork) this.#lifecycle.stop()
-      this.#windDown.run(
-        (ms, fire) => this.#driver.after(ms, fire),
-        () => this.#handOver(),
-      )
+      if (!this.#lifecycle.isLeaving) this.#windDown.run(() => this.#handOver())
     })
     return this.#lifecycle.left
   }
@@ -476,6 +475,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#ready.reject(error)
     // The application has already received the error that matters.
     this.leave().catch(() => {})
+    this.#lifecycle.abort()
   }
 
   /** See `GateOutlet.passToStates`. */
@@ -647,7 +647,7 @@ export class Group extends Messenger<GroupEvents> {
     const isUnexpected = this.#lifecycle.phase === 'joined'
     this.#lifecycle.close(error)
     this.#context.stint.end()
-    void this.#windDown.stop()
+    this.#windDown.close()
     this.#sends.close(this.#lifecycle.error)
     this.#registry.close(this.#lifecycle.error)
     this.#services.crashTolerant?.leases.end(this.#lifecycle.error)

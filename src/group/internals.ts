@@ -18,7 +18,8 @@ import { mayConfirm } from '../wire/minority.js'
 import { distance } from '../wire/seqno.js'
 import { type AgreedView, headcount } from '../wire/view-codec.js'
 import { type CrashTolerantServices, type ModeServices, requireCrashTolerant } from './mode.js'
-import type { WindDown } from './wind-down.js'
+import type { ReaderRegistry } from './reader-registry.js'
+import type { WindDown, WorkEnd } from './wind-down.js'
 
 /**
  * What tutti's own recipes, integrations and commands need of a member beyond the public API.
@@ -116,8 +117,17 @@ export class GroupInternals {
   }
 
   /** `stop` is called when this member leaves or closes. See `WindDown`. */
-  beforeLeaving(stop: () => Promise<void>): () => void {
-    return this.#windDown.add(stop)
+  beforeLeaving(stop: WorkEnd): () => void {
+    return this.#windDown.addStop(stop)
+  }
+
+  /** A leaving member keeps its signal and its locks for this work. See `WindDown`. */
+  finishBeforeLeaving(finish: WorkEnd): () => void {
+    return this.#windDown.addFinish(finish)
+  }
+
+  get readers(): Pick<ReaderRegistry, 'add' | 'report' | 'areAwaited'> {
+    return this.#windDown.readers
   }
 
   get reporter(): Pick<Reporter, 'onWaiting' | 'onListenerError'> {

@@ -22,9 +22,9 @@ export function pendingCall(
   services: ServiceRegistry,
   transfer: Transfer,
 ): Pending | null {
-  const { phase } = context.lifecycle
+  const { phase, hasJoined } = context.lifecycle
   if (phase === 'closed') return null
-  const call = phase === 'leaving' ? 'leave' : phase === 'joined' && context.engine.view ? 'send' : 'join'
+  const call = phase === 'leaving' ? 'leave' : hasJoined && context.engine.view ? 'send' : 'join'
   return (
     blocked(call, context, transfer) ??
     tooFewVoters(call, context) ??

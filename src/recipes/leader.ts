@@ -1,5 +1,5 @@
 import type { Group } from 'tutti'
-import { abortable, checkSignal, deferred } from '../base/async.js'
+import { abortable, checkSignal, deferred, onAbort } from '../base/async.js'
 import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import { checkFlag, checkFunction, checkKey } from './arguments.js'
 import { campaign } from './lock/candidacy.js'
@@ -53,5 +53,15 @@ export async function leader(
       settled.resolve()
     }
   }
-  return campaign(group, { name, subject, signal, primaryOnly, work: delayLeaving })
+  if (signal?.aborted || group.internals.lifecycle.isLeaving) return
+  const resignation = new AbortController()
+  const forgetSignal = onAbort(signal, () => resignation.abort(signal!.reason))
+  // A leaving member keeps its locks for its handlers, but the next leader need not wait for those.
+  const forgetLeaving = group.internals.beforeLeaving(() => void resignation.abort())
+  try {
+    await campaign(group, { name, subject, signal: resignation.signal, primaryOnly, work: delayLeaving })
+  } finally {
+    forgetSignal()
+    forgetLeaving()
+  }
 }

@@ -77,6 +77,13 @@ export async function runOnce(
   return abortable(claim(key, signal, primaryOnly), signal)
 }
 
+/** No other member repeats a run. So `leave` waits for it, and a member that is leaving competes for none. */
+function delayLeaving({ internals }: Group, key: string, run: Promise<void>): void {
+  if (internals.lifecycle.isLeaving) throw internals.lifecycle.error
+  const remedy = `the job ${key} is still running, and \`leave\` waits only 5 s for it. Await \`idle\` before you leave`
+  void run.then(internals.finishBeforeLeaving(() => internals.watchTask(run, remedy)))
+}
+
 /**
  * Lets one member of the group run each scheduled run of a task: `cron.schedule('0 3 * * *', backup, { name: 'backup',
  * distributed: true, runCoordinator: runCoordinator(group) })`. If the group has no quorum for `distributedLease`
@@ -100,7 +107,9 @@ export function runCoordinator(group: Group | Promise<Group>, options: Partition
       void run.promise.then(() => runs.delete(run.promise))
       let hasWon = false
       try {
-        hasWon = await runOnce(group, key, { signal: AbortSignal.timeout(ttlMs), primaryOnly: primaryOnly ?? false })
+        const signal = AbortSignal.timeout(ttlMs)
+        delayLeaving(await abortable(group, signal), key, run.promise)
+        hasWon = await runOnce(group, key, { signal, primaryOnly: primaryOnly ?? false })
         return hasWon
       } finally {
         if (hasWon) won.set(key, run)

@@ -67,7 +67,7 @@ export async function shards(
   checkSignal(signal)
   checkFlag('primaryOnly', primaryOnly)
   let group: Group | undefined
-  const isOver = () => signal?.aborted || group?.signal.aborted
+  const isOver = () => signal?.aborted || group?.signal.aborted || group?.internals.lifecycle.isLeaving
   const table = await abortable(joining, signal)
     .then(joined => {
       group = joined

@@ -1,4 +1,5 @@
 import type { GroupEvent } from '../base/delivery.js'
+import { type Reader, traceBody } from './reader.js'
 
 /** The sequence of events over which an iterator runs. */
 export interface Iterated {
@@ -6,6 +7,8 @@ export interface Iterated {
   open(): void
   /** The next event, or null. */
   next(): GroupEvent | null
+  /** Whether the event that `next` has returned is the last one so far. */
+  isLast(): boolean
   /** Resolves when there may be another event; null: there will be none. */
   more(): Promise<void> | null
   /** The iterator has ended, and the rest of the events is for others. */
@@ -16,7 +19,7 @@ export interface Iterated {
  * The iterator begins with the first call of `next`. `return` ends it at once, even if it waits, and loses no event. A
  * generator would wait for the next event first.
  */
-export function iterate(events: Iterated): AsyncIterableIterator<GroupEvent> {
+export function iterate(events: Iterated, reader: Reader): AsyncIterableIterator<GroupEvent> {
   let state: 'new' | 'open' | 'over' = 'new'
   const end = (): void => {
     const wasOpen = state === 'open'
@@ -44,14 +47,17 @@ export function iterate(events: Iterated): AsyncIterableIterator<GroupEvent> {
     next: () => {
       // An event that has come already costs one resolved promise.
       const event = state === 'open' && last === null ? events.next() : null
-      if (event !== null) return Promise.resolve({ done: false, value: event })
+      if (event !== null) {
+        const ready = Promise.resolve<IteratorResult<GroupEvent>>({ done: false, value: event })
+        return events.isLast() ? traceBody(reader, ready) : ready
+      }
       const result = last === null ? next() : last.then(next)
       const done = () => {
         if (last === settled) last = null
       }
       const settled = result.then(done, done)
       last = settled
-      return result
+      return traceBody(reader, result)
     },
     return: async () => {
       end()

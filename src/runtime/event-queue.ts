@@ -10,7 +10,8 @@ import { optionError } from '../base/errors.js'
 import type { ViewEvent } from '../base/types.js'
 import { viewEvent } from '../protocol/view/published.js'
 import { condense, type QueuedEvent } from './condensed-views.js'
-import { iterate } from './event-iterator.js'
+import { type Iterated, iterate } from './event-iterator.js'
+import type { Reader } from './reader.js'
 import type { Discarder } from './unread/discarder.js'
 
 /** The events that are delivered in sequence. */
@@ -36,6 +37,8 @@ interface Source {
 
 /** The application, as the event queue sees it. */
 export interface EventQueueOutlet {
+  /** Names the group or the channel in warnings. */
+  readonly subject: string
   /** The application has read these messages. */
   consume(delivery: Delivery): void
   /** Calls the listeners for an event that is not a message. */
@@ -76,6 +79,10 @@ export class EventQueue {
   #isPulling = false
   #wake: (() => void) | null = null
   #taken = 0
+  /** The type of the event that a loop has last taken. Undefined once the loop has asked for another one. */
+  #takenType: GroupEvent['type'] | undefined
+  /** The loop that iterates over the events, if any. */
+  loop: Reader | undefined
   /** Index of the last message in total order that the application has received. */
   position = 0
   /** Only a channel with `receive: false` has one. */
@@ -261,6 +268,12 @@ export class EventQueue {
     return this.hasUnread && this.#held.findLastIndex(isDelivery) >= this.#head
   }
 
+  get unreadMessages(): number {
+    const counts = this.#held.slice(this.#head).map(event => (event instanceof Delivery ? event.count : 0))
+    if (this.#partReader !== null) counts[0] = this.#partReader.left
+    return counts.reduce((sum, count) => sum + count, 0)
+  }
+
   /**
    * The deliveries that wait: see `unreadAmong`. The rest of a delivery that was read in part is among them, so the
    * caller can move it.
@@ -283,13 +296,19 @@ export class EventQueue {
   }
 
   iterate(): AsyncIterableIterator<GroupEvent> {
-    return iterate({
+    const loop = this.#newLoop()
+    const events: Iterated = {
       open: () => {
         if (this.#isIterated)
           throw optionError('the group has an iterator already. Only one loop at a time can iterate over it')
         this.#isIterated = true
+        this.loop = loop
       },
       next: () => this.#next(),
+      isLast: () =>
+        this.#partReader === null
+          ? !this.hasUnread
+          : this.#partReader.left === 0 && this.#head + 1 === this.#held.length,
       more: () => {
         if (!this.#hasEnded) return this.#awoken()
         // The loop does not wait for the rest of a replay. Listeners must not get the events after that gap.
@@ -298,11 +317,31 @@ export class EventQueue {
       },
       close: () => {
         this.#isIterated = false
+        this.loop = undefined
         this.discarder?.onIteratorEnd()
         this.#wake?.()
         this.flush()
       },
-    })
+    }
+    return iterate(events, loop)
+  }
+
+  #newLoop(): Reader {
+    const queue = this
+    return {
+      subject: this.#outlet.subject,
+      get isBehind() {
+        // A replay can take any time, and its messages stay in the log.
+        if (queue.loop !== this || queue.#held.some(event => event?.type === 'source')) return false
+        return queue.#takenType === 'message' || queue.#takenType === 'told' || queue.hasUnreadMessages
+      },
+      get unread() {
+        return queue.unreadMessages
+      },
+      get progress() {
+        return queue.taken
+      },
+    }
   }
 
   /** Stops calling the listeners. Returns a function that resumes. */
@@ -334,8 +373,10 @@ export class EventQueue {
       const event = this.#takeOne()
       if (event === null) continue
       this.#taken++
+      this.#takenType = event.type
       return event
     }
+    this.#takenType = undefined
     return null
   }
 

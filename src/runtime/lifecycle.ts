@@ -3,7 +3,7 @@ import { aborted, deferred } from '../base/async.js'
 import { TuttiError } from '../base/errors.js'
 import type { ExclusionReason } from '../base/types.js'
 
-/** 'stopping': the member has begun to leave, but accepts calls until the work of its leaders and shards has ended. */
+/** 'stopping': the member has begun to leave, but accepts calls until the application's work has ended. */
 export type LifecyclePhase = 'joining' | 'joined' | 'stopping' | 'leaving' | 'closed'
 
 /** The phases of a member, and the signal of its current incarnation. */
@@ -41,7 +41,7 @@ export class Lifecycle {
     return this.phase === 'closed'
   }
 
-  /** Aborts when the group excludes the member, its lineage ends, or it begins to leave. */
+  /** Aborts when the group excludes the member, its lineage ends, or it leaves. */
   get signal(): AbortSignal {
     return this.#incarnation.signal
   }
@@ -96,6 +96,10 @@ export class Lifecycle {
 
   stop(): void {
     this.phase = 'stopping'
+  }
+
+  /** Aborts the signal of a member that is leaving. */
+  abort(): void {
     this.#incarnation.abort()
   }
 

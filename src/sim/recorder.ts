@@ -156,9 +156,13 @@ export class Recorder {
     group[Symbol.asyncIterator] = () => {
       const iterator = iterate.call(group)
       const next = iterator.next.bind(iterator)
-      iterator.next = async (...args) => {
-        const result = await next(...args)
-        if (!result.done) this.#onTaken(result.value)
+      iterator.next = (...args) => {
+        const result = next(...args)
+        // The loop must await the same promise as in production: see `traceBody`. It also gets any error.
+        result.then(
+          ({ done, value }) => done || this.#onTaken(value),
+          () => {},
+        )
         return result
       }
       return iterator

@@ -23,6 +23,7 @@ import { checkPattern, checkRequestTopic, checkRetainedTopic, hasWildcard } from
 import { TopicPublisher } from './publisher.js'
 import { type Audience, Receiver } from './receiver.js'
 import { requestFrame } from './requests/codec.js'
+import { isAbort } from './requests/failure.js'
 import { LateFailures } from './requests/late-failures.js'
 import { Requester, requestAfterJoin, TIMEOUT_MS } from './requests/requester.js'
 import { TopicResponder } from './requests/responder.js'
@@ -103,6 +104,7 @@ export class TopicBus<
   }
   readonly #feed: Feed = {
     internals: () => this.#receiver!.channel.group.internals,
+    queue: () => this.#receiver!.channel.events,
     onProgress: (subscription, hasRoom) => this.#receiver!.onProgress(subscription, hasRoom),
     onClosed: subscription => {
       this.#subscriptions.delete(subscription)
@@ -167,7 +169,7 @@ export class TopicBus<
   async clear(topic: keyof Topics & string, options: ClearOptions = {}): Promise<void> {
     checkClearOptions(options)
     checkRetainedTopic(topic)
-    this.#checkOpen()
+    this.#checkMaySend()
     const { queue = this.#queues, signal } = options
     const outgoing = { content: ['clear', topic] as const, delivery: TOTAL_AND_SAFE, queue, lost: undefined }
     return this.#publisher.send(outgoing, signal)
@@ -222,7 +224,7 @@ export class TopicBus<
     try {
       checkRequestTopic(topic)
       checkRequestOptions(options)
-      this.#checkOpen()
+      this.#checkMaySend()
       const { timeoutMs = TIMEOUT_MS, signal } = options
       const call = { topic, frame: requestFrame(topic, data, this.#messageBytesMax), timeoutMs, signal }
       if (this.#receiver !== undefined) return this.#openRequester().request(call)
@@ -273,16 +275,18 @@ export class TopicBus<
   }
 
   /**
-   * Ends all subscriptions and responders, and rejects the requests that have not been sent. Messages that were
-   * published are still sent, and the member stays in the group.
+   * Ends all subscriptions and responders. Once the running handlers have finished, it rejects the requests that have
+   * not been sent. Messages that were published are still sent, and the member stays in the group.
    */
   close(): void {
     this.#ended ??= { error: new TuttiError('ERR_TUTTI_LEFT', 'this bus is closed') }
     for (const subscription of this.#subscriptions) subscription.close()
     this.#routes.removeSubscribers()
     for (const responder of this.#responders) void responder.close()
-    this.#requester?.close(this.#ended.error as TuttiError)
     this.#joining.resolve()
+    const running = this.#runningResponder()
+    if (running !== undefined) return void running.closed.then(() => this.close())
+    this.#requester?.close(this.#ended.error as TuttiError)
     const receiver = this.#receiver
     if (receiver !== undefined) this.#publisher.close(() => receiver.leave(this.#audience))
   }
@@ -312,7 +316,7 @@ export class TopicBus<
   }
 
   #openRequester(): Requester {
-    this.#checkOpen()
+    this.#checkMaySend()
     this.#requester ??= new Requester(this.#receiver!.channel, this.#openRequestsMax)
     return this.#requester
   }
@@ -335,6 +339,15 @@ export class TopicBus<
     if (this.#ended !== undefined) throw this.#ended.error
   }
 
+  /** Nothing tells the calls of a handler from others. So a closed bus accepts all calls while a handler is running. */
+  #checkMaySend(): void {
+    if (this.#ended !== undefined && this.#runningResponder() === undefined) throw this.#ended.error
+  }
+
+  #runningResponder(): TopicResponder | undefined {
+    return [...this.#responders].find(({ isRunning }) => isRunning)
+  }
+
   #publish(topic: string, data: unknown, options: PublishOptions): Promise<void> {
     const delivery = checkPublishOptions(options)
     const { retain, queue = this.#queues, signal } = options
@@ -342,7 +355,7 @@ export class TopicBus<
     this.#receiver?.requests.onPublished()
     if (retain) {
       checkRetainedTopic(topic)
-      this.#checkOpen()
+      this.#checkMaySend()
       const value = encodeValue(data, MESSAGE, this.#messageBytesMax)
       return this.#publisher.send({ content: ['retain', topic, value], delivery, queue, lost }, signal)
     }
@@ -370,21 +383,29 @@ export class TopicBus<
     return subscription
   }
 
-  async #readInto(subscription: Subscription, callback: CallbackOptions['callback']): Promise<void> {
-    const failed = (error: unknown): void => this.#receiver!.channel.outlet.onError(error)
+  async #readInto(subscription: TopicSubscription, callback: CallbackOptions['callback']): Promise<void> {
     try {
       for await (const message of subscription) {
         try {
           const result = callback(message)
           if (result !== undefined) await result
         } catch (error) {
-          failed(error)
+          this.#onCallbackFailed(subscription, error)
         }
       }
     } catch (error) {
       // An abort is the application's own wish, and a failed `join` has been reported.
       if (this.#ended === undefined && !hasCode(error, 'ERR_TUTTI_ABORTED')) this.#report('bus.subscribe', error)
     }
+  }
+
+  /** Messages arrive until the member is out of the view, and a graceful shutdown must not end with a crash. */
+  #onCallbackFailed(subscription: TopicSubscription, error: unknown): void {
+    const { group, outlet } = this.#receiver!.channel
+    const { signal, internals } = group
+    const isCutShort = signal.aborted && (hasCode(error, 'ERR_TUTTI_LEFT') || isAbort(error, signal.reason))
+    if (isCutShort && internals.lifecycle.isLeaving) internals.readers.report(subscription)
+    else outlet.onError(error)
   }
 
   #warnOfWildcard(topic: string): void {

@@ -49,6 +49,7 @@ export class Receiver {
   readonly retention: Retention | undefined
   readonly conflicts: RetainedConflicts
   readonly requests: LoopRequests
+  readonly #forgetReaders: () => void
   #audiences: readonly Audience[] = []
   /** The retained publications in the channel's queue. */
   readonly #relayed = new Fifo<Publication & { readonly message: Message }>()
@@ -94,6 +95,7 @@ export class Receiver {
     channel.on('view', (view, change) => this.#onView(view, change))
     channel.on('message', message => this.#receive(message))
     channel.group.on('left', this.#onLeft)
+    this.#forgetReaders = channel.group.internals.readers.add(() => this.#subscriptions)
   }
 
   join(audience: Audience): void {
@@ -106,6 +108,7 @@ export class Receiver {
     this.#audiences = this.#audiences.filter(each => each !== audience)
     if (this.#audiences.length > 0) return
     this.channel.group.off('left', this.#onLeft)
+    this.#forgetReaders()
     this.channel.close()
     this.retention?.close()
   }

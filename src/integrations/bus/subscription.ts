@@ -1,7 +1,9 @@
+import { inspect } from 'node:util'
 import type { Channel } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { Fifo } from '../../runtime/fifo.js'
+import { type Reader, traceBody } from '../../runtime/reader.js'
 import { bytesOf, dataOf, type Publication, SubscriptionBacklog, UNREAD_BYTES_MAX } from './backlog.js'
 import { nextMoment } from './moments.js'
 import type { Overflow, SubscribeOptions, Subscription, TopicMessage } from './types.js'
@@ -26,6 +28,8 @@ export const NOTHING_RETAINED: RetainedStart = { found: [], has: () => true }
 /** The bus, as a subscription sees it. */
 export interface Feed {
   internals(): Pick<Channel['group']['internals'], 'budget' | 'clock' | 'nextTurn'>
+  /** The channel's queue, in which the messages of all topics wait while any subscription is full. */
+  queue(): Pick<Channel['events'], 'hasUnreadMessages' | 'unreadMessages' | 'taken'>
   /**
    * Called when a full subscription has been read from.
    * @param hasRoom  whether it is no longer full
@@ -39,7 +43,7 @@ export interface Feed {
  * Yields, in this order: the messages from before the member last rejoined, the retained values, and the messages
  * since. The retained values share their memory with the state, so they do not count towards `highWaterMark`.
  */
-export class TopicSubscription implements Subscription {
+export class TopicSubscription implements Subscription, Reader {
   readonly pattern: string
   dropped = 0
   /** The moment at which the reader last got a message, or 0. */
@@ -109,12 +113,38 @@ export class TopicSubscription implements Subscription {
     return this.#readers.size > 0
   }
 
+  get subject(): string {
+    return `the subscription ${inspect(this.pattern)}`
+  }
+
+  /** False for a reader that has chosen to lose messages, and for single calls of `next`, which no other may follow. */
+  get isBehind(): boolean {
+    if (!this.slowsPublishers || !this.#isIterated || this.#isEnded) return false
+    return this.isLoopBusy || (this.isAwaited && (this.#hasUnread() || this.#feed.queue().hasUnreadMessages))
+  }
+
+  /** Includes the messages in the channel's queue, although they may have other topics. */
+  get unread(): number {
+    const retained = Math.max(0, (this.#retained?.found.length ?? 0) - this.#retainedRead)
+    return this.#earlier.size + retained + this.#backlog.size + this.#feed.queue().unreadMessages
+  }
+
+  /** A reader that waits behind a full subscription gets further as that one is read. */
+  get progress(): number {
+    return this.tookAt + (this.isAwaited ? this.#feed.queue().taken : 0)
+  }
+
   /** Whether the reader's wait looks like one for a reply that began after that moment. Any loop waits all the time. */
   awaitsReplySince(moment: number): boolean {
     return (this.#isIterated ? this.#beganAt : this.#askedAt) > moment
   }
 
   next(): Promise<Result> {
+    const next = this.#next()
+    return this.#backlog.size > 0 || this.#hasUnread() ? next : traceBody(this, next)
+  }
+
+  #next(): Promise<Result> {
     // A loop that always finds a message would never let the event loop run.
     if (!this.#isResting && !this.#isEnded && this.#hasUnread() && this.#feed.internals().budget.spend())
       void this.#rest()

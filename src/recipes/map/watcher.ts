@@ -1,4 +1,5 @@
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
+import { type Reader, traceBody } from '../../runtime/reader.js'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import type { MapEntry } from '../../services/machines/map.js'
 import { readFormer, type ValueCache } from '../../services/memory/value-cache.js'
@@ -51,7 +52,10 @@ const DONE = { done: true, value: undefined } as const
  * Besides UNMERGED_MAX events, it holds at most one for each key that the map has, or that its reader believes it to
  * have.
  */
-export class Watcher<V> implements MapWatcher<V> {
+export class Watcher<V> implements MapWatcher<V>, Reader {
+  readonly subject = "a map's watcher"
+  /** The number of calls of `next`. */
+  progress = 0
   readonly #budget: TurnBudget
   readonly #cache: ValueCache
   readonly #detach: () => void
@@ -63,6 +67,7 @@ export class Watcher<V> implements MapWatcher<V> {
   readonly #readers: Deferred<IteratorResult<WatchEvent<V>, undefined>>[] = []
   /** Ends when the reader may continue. */
   #pause: Promise<void> | undefined
+  #isIterated = false
   #isEnded = false
   /** Thrown once, after the unread events. */
   #error: Error | undefined
@@ -76,6 +81,14 @@ export class Watcher<V> implements MapWatcher<V> {
       forget()
       ended()
     }
+  }
+
+  get isBehind(): boolean {
+    return this.#isIterated && this.progress > 0 && (this.#isEnded ? this.#count > 0 : this.#readers.length === 0)
+  }
+
+  get unread(): number {
+    return this.#count
   }
 
   /** @param mayPause  the reader may have to wait for another turn before it gets this change */
@@ -104,7 +117,9 @@ export class Watcher<V> implements MapWatcher<V> {
         this.#pause = undefined
       })
     }
-    return this.#pause?.then(() => this.#take()) ?? this.#take()
+    this.progress++
+    const next = this.#pause?.then(() => this.#take()) ?? this.#take()
+    return this.#count === 0 ? traceBody(this, next) : next
   }
 
   #take(): Promise<IteratorResult<WatchEvent<V>, undefined>> {
@@ -129,6 +144,7 @@ export class Watcher<V> implements MapWatcher<V> {
   }
 
   [Symbol.asyncIterator](): this {
+    this.#isIterated = true
     return this
   }
 

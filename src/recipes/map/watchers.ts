@@ -1,6 +1,7 @@
 import type { Group, TuttiError } from 'tutti'
 import { checkSignal, throwIfAborted } from '../../base/async.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
+import type { Reader } from '../../runtime/reader.js'
 import type { MapCapture, MapEffect, MapEntries, MapEntry, Removal } from '../../services/machines/map-entries.js'
 import { isSameStored } from '../../services/machines/stored-bytes.js'
 import { checkFlag, wrongOption } from '../arguments.js'
@@ -24,7 +25,7 @@ const OF_GROUP = new WeakMap<Group, Set<MapWatchers>>()
 export class MapWatchers {
   readonly #group: Group
   readonly #queue: SlicedQueue
-  readonly #all = new Set<Receiver>()
+  readonly #all = new Set<Receiver & Reader>()
   /** The watchers whose beginning the queue has reached. */
   readonly #index = new PrefixIndex<Receiver>()
   /**
@@ -37,6 +38,10 @@ export class MapWatchers {
   constructor(group: Group) {
     this.#group = group
     this.#queue = new SlicedQueue(group.internals.budget)
+  }
+
+  get readers(): Reader[] {
+    return [...this.#all]
   }
 
   add<V>(entries: MapEntries, options: WatchOptions): MapWatcher<V> {
@@ -178,6 +183,7 @@ function watchedMapsOf(group: Group): Set<MapWatchers> {
   if (known !== undefined) return known
   const maps = new Set<MapWatchers>()
   OF_GROUP.set(group, maps)
+  group.internals.readers.add(() => [...maps].flatMap(({ readers }) => readers))
   group.on('left', () => {
     for (const watchers of maps) watchers.close()
   })

@@ -62,7 +62,7 @@ export class OutboundStreams {
     const link = this.#linkOf(id, tag)
     const open: StreamPart = ['open', id, tag, link.windowBytes, packMeta(meta, link.chunkBytesMax)]
     const stream = new GroupWriteStream(meta, link, signal)
-    if (lifecycle.isLeaving) return stream.destroy(lifecycle.error)
+    if (!lifecycle.acceptsCalls) return stream.destroy(lifecycle.error)
     if (signal?.aborted) return stream.destroy(aborted(signal))
     const outbound: Outbound = { stream, open, closed: new AbortController(), phase: 'due' }
     this.#open.set(id, outbound)

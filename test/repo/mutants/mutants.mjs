@@ -11,6 +11,7 @@ import { epochMutants } from './epoch-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { hostMutants } from './host-mutants.mjs'
+import { leaveMutants } from './leave-mutants.mjs'
 import { logMutants } from './log-mutants.mjs'
 import { machineMutants } from './machine-mutants.mjs'
 import { majorityMutants } from './majority-mutants.mjs'
@@ -58,6 +59,7 @@ export const mutants = [
   ...outageMutants,
   ...hostMutants,
   ...storageMutants,
+  ...leaveMutants,
   ...logMutants,
   ...streamMutants,
   ...seatMutants,

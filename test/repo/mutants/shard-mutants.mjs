@@ -72,9 +72,9 @@ export const shardMutants = [
   ),
   {
     name: 'workers: refuses the writes of work that winds down',
-    file: 'src/group/group.ts',
-    find: 'this.#lifecycle.stop()',
-    replace: 'this.#lifecycle.leave()',
+    file: 'src/group/wind-down.ts',
+    find: 'lifecycle.stop()',
+    replace: 'lifecycle.leave()',
     tests: ['test/recipes/wind-down.test.ts'],
   },
   {

@@ -57,6 +57,10 @@ export class TopicResponder implements Responder {
     else this.#detach = onAbort(signal, this.close)
   }
 
+  get isRunning(): boolean {
+    return this.#running > 0
+  }
+
   /** @throws TuttiError if this member cannot respond */
   open(channel: Channel): void {
     try {
@@ -84,6 +88,7 @@ export class TopicResponder implements Responder {
       if (this.#running > 0) void internals.watchTask(this.closed, remedy)
     }
     void this.closed.then(internals.beforeLeaving(this.close))
+    void this.closed.then(internals.finishBeforeLeaving(() => (this.isRunning ? this.closed : undefined)))
   }
 
   /** The responder could not open. */

@@ -1,0 +1,84 @@
+import type { MemberContext } from '../runtime/context.js'
+import { isRunning, type Reader } from '../runtime/reader.js'
+
+/** A reader that takes no message for this long may itself be waiting for `leave`. */
+const STALL_MS = 1_000
+const POLL_MS = 5
+
+const REMEDY =
+  '`leave` waits up to 5 s for a reader, and 1 s for each message. Handle the messages faster, or wait for them ' +
+  'before you call `leave`. Do not await `leave` inside the loop or callback'
+
+/**
+ * The readers of a member, which catch up while it leaves. They keep receiving meanwhile: a message whose `publish` has
+ * resolved may still be on its way to them, and a reader may be waiting for a reply.
+ */
+export class ReaderRegistry {
+  /** False after `giveUp`, or if the process itself waits for its readers once the member has left. */
+  areAwaited = true
+  readonly #context: MemberContext
+  readonly #sources = new Set<() => Iterable<Reader>>()
+  /** The readers that have yet to catch up, and when each last got further. */
+  readonly #behind = new Map<Reader, { readonly progress: number; readonly atMs: number }>()
+  readonly #reported = new WeakSet<Reader>()
+  /** The reader that has called `leave` at its last message. It probably awaits that call. */
+  #caller: Reader | undefined
+
+  constructor(context: MemberContext) {
+    this.#context = context
+  }
+
+  /** @param source  lists some of the current readers  @returns a function that removes it */
+  add(source: () => Iterable<Reader>): () => void {
+    this.#sources.add(source)
+    return () => void this.#sources.delete(source)
+  }
+
+  /** Must be called within the application's call of `leave`. */
+  onLeave(): void {
+    this.#caller = this.#all.find(reader => isRunning(reader) && reader.unread === 0)
+  }
+
+  /** Resolves when each reader has caught up once, or has stalled. Returns undefined if none is behind. */
+  catchUp(): Promise<void> | undefined {
+    if (!this.areAwaited) return undefined
+    const atMs = this.#context.clock.now()
+    for (const reader of this.#all) {
+      if (reader.isBehind && reader !== this.#caller && !this.#behind.has(reader))
+        this.#behind.set(reader, { progress: reader.progress, atMs })
+    }
+    if (this.#behind.size === 0) return undefined
+    return new Promise(resolve => void this.#context.nextTurn().then(() => this.#poll(resolve)))
+  }
+
+  /** Ends the wait, and warns of the readers that have not caught up. */
+  giveUp(): void {
+    for (const reader of this.#behind.keys()) if (reader.isBehind) this.report(reader)
+    this.#behind.clear()
+    this.areAwaited = false
+  }
+
+  /** Warns that the reader's current message and its unread ones come too late. Each reader gets one warning. */
+  report(reader: Reader): void {
+    if (this.#reported.has(reader)) return
+    this.#reported.add(reader)
+    const { unread, subject } = reader
+    const problem = `this member is leaving with ${unread + 1} unhandled message${unread > 0 ? 's' : ''} of ${subject}`
+    this.#context.reporter.warn('TUTTI_MESSAGES_DROPPED', `${problem}. ${REMEDY}`)
+  }
+
+  get #all(): Reader[] {
+    return [...this.#sources].flatMap(source => [...source()])
+  }
+
+  #poll(done: () => void): void {
+    const nowMs = this.#context.clock.now()
+    for (const [reader, { progress }] of this.#behind) {
+      if (!reader.isBehind) this.#behind.delete(reader)
+      else if (reader.progress !== progress) this.#behind.set(reader, { progress: reader.progress, atMs: nowMs })
+    }
+    if ([...this.#behind.values()].every(({ atMs }) => nowMs - atMs >= STALL_MS)) done()
+    // A stalled reader can still catch up while the member waits for other work.
+    if (this.#behind.size > 0) this.#context.driver.after(POLL_MS, () => this.#poll(done))
+  }
+}

@@ -1,0 +1,418 @@
+import { once } from 'node:events'
+import { finished } from 'node:stream/promises'
+import type { Group, JoinOptions } from 'tutti'
+import { type SubscribeOptions, TopicBus } from 'tutti/bus'
+import { leader } from 'tutti/leader'
+import { lock } from 'tutti/lock'
+import { ReplicatedMap } from 'tutti/map'
+import { runCoordinator } from 'tutti/run-once'
+import { shards } from 'tutti/shards'
+import { transactions } from 'tutti/transactions'
+import { describe, expect, test } from 'vitest'
+import { FORMS, type FormName } from '../contract/forms.js'
+import { Site } from '../contract/site.js'
+import { allowWarnings, warningsOf } from '../warnings/warnings.js'
+
+allowWarnings('TUTTI_NO_SIZE')
+
+/** Simulated time in which a member leaves if it waits for nothing. */
+const AT_ONCE_MS = 100
+const range = (length: number) => Array.from({ length }, (_, i) => i)
+const never = () => new Promise<never>(() => {})
+const codeOf = (call: Promise<unknown>) => call.catch(({ code }) => code)
+const unhandled = async () => (await warningsOf('TUTTI_MESSAGES_DROPPED')).map(text => text.match(/with (.*?)\. /)![1])
+
+/** A group in which `b` is going to leave. */
+async function shop(form: FormName = 'servers', options: JoinOptions = {}) {
+  const sim = new Site(FORMS[form], 1)
+  const waits: string[] = []
+  const [a, b] = await sim.open({ waiting: ({ call, remedy }) => waits.push(`${call}: ${remedy}`), ...options })
+  const [busA, busB] = [new TopicBus(a), new TopicBus(b)]
+  /** Resolves with the simulated time that it has taken. */
+  const leave = async () => {
+    const startMs = sim.nowMs
+    await b.leave()
+    return sim.nowMs - startMs
+  }
+  const feed = async (count: number, send = (i: number): Promise<unknown> => busA.publish('order', i)) => {
+    await sim.run(200)
+    await sim.until(Promise.all(range(count).map(send)))
+    await sim.run(10)
+  }
+  const subscribe = (eachMs: number, options?: SubscribeOptions) => {
+    const handled: unknown[] = []
+    busB.subscribe('order', { ...options, callback: ({ data }) => sim.sleep(eachMs).then(() => handled.push(data)) })
+    return handled
+  }
+  const startHandler = async (handler: () => unknown) => {
+    let hasStarted = false
+    busB.respond('work', () => {
+      hasStarted = true
+      return handler()
+    })
+    const reply = codeOf(busA.request('work', null, { timeoutMs: 20_000 }))
+    await sim.runUntil(() => hasStarted)
+    return { reply }
+  }
+  return { sim, a, b, busA, busB, waits, leave, feed, subscribe, startHandler }
+}
+
+type Shop = Awaited<ReturnType<typeof shop>>
+type Body = () => Promise<unknown>
+
+async function loop(events: AsyncIterable<object>, body: Body): Promise<void> {
+  for await (const event of events) if (!('view' in event && 'change' in event)) await body()
+}
+
+/** By what it reads: starts a reader at `b`, and returns a function that sends it a message. */
+const READERS: Record<string, (shop: Shop, body: Body) => Promise<(i: number) => Promise<unknown>>> = {
+  async "the subscription 'callback'"({ busA, busB }, callback) {
+    busB.subscribe('callback', { callback })
+    return i => busA.publish('callback', i)
+  },
+  async "the subscription 'loop'"({ busA, busB }, body) {
+    void loop(busB.subscribe('loop'), body)
+    return i => busA.publish('loop', i)
+  },
+  async 'the group orders'({ a, b }, body) {
+    void loop(b, body)
+    return i => a.send(`${i}`, { safe: true })
+  },
+  async 'the group orders, channel jobs'({ a, b }, body) {
+    void loop(b.channel('jobs'), body)
+    return i => a.channel('jobs', { receive: false }).send(`${i}`, { safe: true })
+  },
+  async "a map's watcher"({ sim }, body) {
+    const [atA, atB] = await sim.each(group => ReplicatedMap.open(group, 'watched'))
+    void loop(atB.watch(), body)
+    return i => atA.set(`${i}`, i)
+  },
+}
+
+const tierOf = (form: FormName) => (form === 'servers' ? {} : { tags: 'slow' })
+const ALL_FORMS = Object.keys(FORMS) as FormName[]
+
+describe.each(Object.entries(READERS))('a reader of %s', (subject, read) => {
+  for (const form of ALL_FORMS)
+    test(`handles its backlog before the member leaves, and can write meanwhile (${form})`, tierOf(form), async () => {
+      const site = await shop(form)
+      const { sim, feed, leave } = site
+      const [atA, atB] = await sim.each(group => ReplicatedMap.open(group, 'handled'))
+      await feed(20, await read(site, () => sim.sleep(70).then(() => atB.set(`${atB.size}`, true))))
+      expect(atA.size).toBeLessThan(5)
+      await sim.until(leave())
+      await sim.run(50)
+      expect(atA.size).toBe(20)
+    })
+
+  test('finishes its only message', async () => {
+    const site = await shop()
+    let handled = 0
+    await site.feed(1, await read(site, () => site.sim.sleep(500).then(() => handled++)))
+    expect(await site.sim.until(site.leave())).toBeLessThan(500 + AT_ONCE_MS)
+    expect(handled).toBe(1)
+  })
+
+  test('is given up after 1 s without progress, with a warning', async () => {
+    const site = await shop()
+    await site.feed(7, await read(site, never))
+    expect(await site.sim.until(site.leave())).toBeCloseTo(1_040, -2)
+    expect(await unhandled()).toEqual([`7 unhandled messages of ${subject}`])
+  })
+
+  test.each([1, 3])('can await `leave` at the last of %i messages without a delay', async count => {
+    const site = await shop()
+    let taken = 0
+    let left!: Promise<number>
+    const body = async () => {
+      if (++taken === count) left = site.leave()
+      await (left ?? site.sim.sleep(2))
+    }
+    await site.feed(count, await read(site, body))
+    await site.sim.run(AT_ONCE_MS)
+    expect(await site.sim.until(left)).toBeLessThan(AT_ONCE_MS)
+  })
+
+  test('handles its backlog if it calls `leave` without awaiting it', async () => {
+    const site = await shop()
+    let handled = 0
+    const body = async () => {
+      if (handled === 1) void site.b.leave()
+      await site.sim.sleep(50).then(() => handled++)
+    }
+    await site.feed(5, await read(site, body))
+    await site.sim.until(once(site.b, 'left'))
+    expect(handled).toBe(5)
+  })
+
+  test('does not delay the handover while it is idle', async () => {
+    const site = await shop()
+    await site.feed(3, await read(site, async () => {}))
+    await site.sim.run(100)
+    void site.leave()
+    expect(site.b.signal.aborted).toBe(true)
+    expect(() => site.b.offer('late')).toThrow(/is leaving/)
+  })
+})
+
+describe('a subscriber', () => {
+  test('gets the message that its member has published just before leaving', async () => {
+    const { sim, busB, subscribe, leave } = await shop()
+    const handled = subscribe(200)
+    await sim.run(200)
+    await sim.until(busB.publish('order', 'last').then(leave))
+    expect(handled).toEqual(['last'])
+  })
+
+  test('handles the messages behind its highWaterMark, and so does one that waits behind it', async () => {
+    const { sim, busA, busB, subscribe, feed, leave } = await shop()
+    const handled = subscribe(60, { highWaterMark: 5 })
+    let bills = 0
+    busB.subscribe('bill', { callback: () => sim.sleep(500).then(() => bills++) })
+    await feed(32, i => busA.publish(i < 30 ? 'order' : 'bill', i))
+    await sim.until(leave())
+    expect([handled, bills]).toEqual([range(30), 2])
+  })
+
+  test('handles what a running handler publishes', async () => {
+    const { sim, busB, subscribe, startHandler, leave } = await shop()
+    const handled = subscribe(200)
+    await startHandler(() => sim.sleep(300).then(() => busB.publish('order', 'last')))
+    await sim.until(leave())
+    expect(handled).toEqual(['last'])
+  })
+
+  test('can take a lock for each message', async () => {
+    const { sim, b, busB, feed, leave } = await shop()
+    let handled = 0
+    await sim.until(lock(b, 'stock', () => {}))
+    void loop(busB.subscribe('order'), () =>
+      lock(b, 'stock', ({ signal }) => sim.sleep(10, { signal }).then(() => handled++)),
+    )
+    await feed(50)
+    await sim.until(leave())
+    expect(handled).toBe(50)
+  })
+
+  test('is awaited although another one calls `leave` at the same message', async () => {
+    const { sim, b, busB, subscribe, feed, leave } = await shop()
+    const handled = subscribe(300)
+    busB.subscribe('order', { callback: leave })
+    await feed(1)
+    await sim.until(b.leave())
+    expect(handled).toEqual([0])
+  })
+
+  test.each<[string, (shop: Shop) => unknown]>([
+    ["with 'latest'", ({ subscribe }) => subscribe(500, { overflow: 'latest' })],
+    ["with 'drop-oldest'", ({ subscribe }) => subscribe(500, { overflow: 'drop-oldest' })],
+    ['that nobody reads', ({ busB }) => busB.subscribe('order')],
+    ['that has taken a single message', ({ busB }) => busB.subscribe('order').next()],
+  ])('%s is not awaited', async (_, start) => {
+    const site = await shop()
+    start(site)
+    await site.feed(20)
+    expect(await site.sim.until(site.leave())).toBeLessThan(AT_ONCE_MS)
+  })
+
+  test('gets 5 s, and its later failures cause one warning and no error', async () => {
+    const { sim, b, busB, feed, leave } = await shop()
+    const errors: unknown[] = []
+    b.on('error', error => errors.push(error))
+    busB.subscribe('order', { callback: () => sim.sleep(400).then(() => b.send('done')) })
+    await feed(20)
+    expect(await sim.until(leave())).toBeCloseTo(5_040, -2)
+    await sim.run(4_000)
+    expect([await unhandled(), errors]).toEqual([["8 unhandled messages of the subscription 'order'"], []])
+  })
+
+  test('loses its lock after 2.5 s with a warning, but its own errors stay errors', async () => {
+    const { sim, b, busB, feed, leave } = await shop()
+    const errors: unknown[] = []
+    b.on('error', ({ cause }) => errors.push(cause))
+    await sim.until(lock(b, 'stock', () => {}))
+    busB.subscribe('order', {
+      callback: ({ data }) =>
+        data === 9 ? Promise.reject('bug') : lock(b, 'stock', ({ signal }) => sim.sleep(400, { signal })),
+    })
+    await feed(10)
+    await sim.until(leave())
+    expect([await unhandled(), errors]).toEqual([["4 unhandled messages of the subscription 'order'"], ['bug']])
+  })
+})
+
+describe('a handler of requests', () => {
+  for (const form of ALL_FORMS.filter(form => form !== 'byzantine'))
+    test(`keeps its lock, and can take another one (${form})`, tierOf(form), async () => {
+      const { sim, b, startHandler, leave } = await shop(form)
+      const hold = (name: string) => lock(b, name, ({ signal }) => sim.sleep(200, { signal }).then(() => name))
+      await sim.until(hold('first'))
+      const { reply } = await startHandler(async () => [await hold('first'), await hold('second')])
+      await sim.run(100)
+      await sim.until(leave())
+      expect(await reply).toEqual(['first', 'second'])
+    })
+
+  test('can send a stream', async () => {
+    const { sim, b, startHandler, leave } = await shop()
+    for (const group of sim.all) group.on('stream', stream => stream.resume())
+    const { reply } = await startHandler(async () => {
+      await sim.sleep(100)
+      await finished(b.createWriteStream().end('invoice'))
+      return 'sent'
+    })
+    await sim.until(leave())
+    expect(await reply).toBe('sent')
+  })
+
+  test("that waits for the group's signal gets it after 2.5 s", async () => {
+    const { sim, b, startHandler, leave } = await shop()
+    const { reply } = await startHandler(() => once(b.signal, 'abort').then(() => 'stopped'))
+    expect(await sim.until(leave())).toBeCloseTo(2_540, -2)
+    expect(await reply).toBe('stopped')
+  })
+
+  test.each<[string, (group: Group, work: () => void) => unknown]>([
+    ['leader', (group, work) => leader(group, 'mailer', work)],
+    ['owner of a shard', (group, work) => shards(group, 'mail', 1, work)],
+  ])('does not delay the next %s', async (_, compete) => {
+    const { sim, a, b, startHandler, leave } = await shop()
+    const terms: string[] = []
+    compete(b, () => terms.push('b'))
+    await sim.runUntil(() => terms.length > 0)
+    compete(a, () => terms.push('a'))
+    await sim.run(500)
+    await startHandler(() => sim.sleep(4_000))
+    expect(terms).toEqual(['b'])
+    void leave()
+    await sim.run(AT_ONCE_MS)
+    expect(terms).toEqual(['b', 'a'])
+    await sim.until(Promise.resolve(compete(b, () => terms.push('b again'))), AT_ONCE_MS)
+  })
+
+  test('finishes while a slow leader stops', async () => {
+    const { sim, b, startHandler, leave } = await shop()
+    await sim.until(lock(b, 'mailer', () => {}))
+    void leader(b, 'mailer', ({ signal }) => once(signal, 'abort').then(() => sim.sleep(3_000)))
+    await sim.run(100)
+    const { reply } = await startHandler(() => sim.sleep(4_000).then(() => 'done'))
+    expect(await sim.until(leave())).toBeCloseTo(4_030, -2)
+    expect(await reply).toBe('done')
+  })
+
+  test('can make requests and retain values after `bus.close`', async () => {
+    const { sim, busA, busB, startHandler, leave } = await shop()
+    busA.respond('price', () => 7)
+    const { reply } = await startHandler(async () => {
+      await sim.sleep(100)
+      await busB.publish('status', 'busy', { retain: true })
+      return busB.request('price')
+    })
+    busB.close()
+    await sim.until(leave())
+    expect(await reply).toBe(7)
+    await expect(busB.request('price')).rejects.toThrow('this bus is closed')
+  })
+})
+
+describe('other work', () => {
+  test('a leader that passes its signal to `sim.sleep` stops at once', async () => {
+    const { sim, b, leave } = await shop()
+    let rounds = 0
+    const leading = leader(b, 'mailer', async ({ signal }) => {
+      for (rounds = 1; !signal.aborted; rounds++) await sim.sleep(60_000, { signal })
+    })
+    await sim.runUntil(() => rounds > 0)
+    expect(await sim.until(leave())).toBeLessThan(AT_ONCE_MS)
+    await leading
+    await expect(sim.sleep(1, { signal: b.signal })).rejects.toMatchObject({
+      name: 'AbortError',
+      cause: b.signal.reason,
+    })
+  })
+
+  test('a job of `runCoordinator` is awaited and reported, and no further one begins', async () => {
+    const { sim, b, waits, leave } = await shop()
+    const coordinator = runCoordinator(b)
+    expect(await sim.until(coordinator.shouldRun('backup', 600_000))).toBe(true)
+    void sim.sleep(3_000).then(() => coordinator.onComplete('backup'))
+    const left = leave()
+    expect(await sim.until(codeOf(coordinator.shouldRun('next', 600_000)))).toBe('ERR_TUTTI_LEFT')
+    expect(await sim.until(left)).toBeCloseTo(3_040, -2)
+    expect(waits).toEqual([expect.stringContaining('the job backup is still running')])
+  })
+
+  test('an open `ask` rejects, in both directions', async () => {
+    const { sim, a, b, leave } = await shop()
+    for (const group of [a, b]) group.on('request', () => {})
+    const asks = Promise.all([a.ask('b', '?'), b.ask('a', '?')].map(codeOf))
+    await sim.run(50)
+    expect(await sim.until(leave())).toBeLessThan(AT_ONCE_MS)
+    expect(await sim.until(asks)).toEqual(['ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_FATE_UNKNOWN'])
+  })
+
+  test.each([
+    [500, 'done'],
+    [3_000, 'ERR_TUTTI_FATE_UNKNOWN'],
+  ])('a handler of `answer` that takes %i ms gives its caller %s', async (ms, outcome) => {
+    const { sim, a, b, leave } = await shop()
+    await sim.until(b.answer(() => sim.sleep(ms).then(() => 'done')))
+    const call = codeOf(a.call('?', { answer: 'first' }).then(({ data }) => String(data)))
+    await sim.run(50)
+    await sim.until(leave())
+    expect(await sim.until(call)).toBe(outcome)
+  })
+
+  test.each([
+    [500, 'committed'],
+    [4_000, 'ERR_TUTTI_FATE_UNKNOWN'],
+  ])('a transaction that takes %i ms to prepare ends with %s', async (ms, outcome) => {
+    const { sim, leave } = await shop()
+    const participant = { prepare: () => sim.sleep(ms).then(() => true), commit() {}, abort() {} }
+    const [, atB] = await sim.each(group => transactions(group, 'orders', participant))
+    await sim.until(atB.waitFor(['a', 'c']))
+    const result = codeOf(atB.transaction({ a: 1, b: 1 }).then(() => 'committed'))
+    await sim.run(50)
+    await sim.until(leave())
+    expect(await sim.until(result)).toBe(outcome)
+  })
+
+  test('an unfinished stream fails at both ends', async () => {
+    const { sim, a, b, leave } = await shop()
+    const writer = b.createWriteStream()
+    writer.write('half')
+    const [reader] = await sim.until(once(a, 'stream'))
+    const ends = Promise.all([finished(writer), finished(reader.resume())].map(codeOf))
+    await sim.until(leave())
+    expect(await sim.until(ends)).toEqual(['ERR_TUTTI_LEFT', 'ERR_TUTTI_STREAM'])
+  })
+})
+
+describe('a checkpoint', () => {
+  async function* rows(count: number, wait: Body) {
+    for (const row of range(count)) {
+      yield `${row}`
+      await wait()
+    }
+  }
+
+  test.each<[string, (sim: Site) => unknown, number, string]>([
+    ['never settles', never, 5, 'ERR_TUTTI_LEFT'],
+    ['hangs halfway', () => rows(2, never), 5, 'ERR_TUTTI_LEFT'],
+    ['takes 4 s', sim => sim.sleep(4_000).then(() => 'state'), 4, 'saved'],
+    ['yields parts for 8 s', sim => rows(8, () => sim.sleep(1_000)), 8, 'saved'],
+  ])('whose snapshot %s is reported, and `leave` ends', async (_, slowSnapshot, seconds, outcome) => {
+    let snapshot = (): unknown => 'state'
+    const { sim, b, waits, leave } = await shop('logs', {
+      state: { snapshot: () => snapshot() as string, async restore() {} },
+    })
+    await sim.until(b.send('first'))
+    await sim.run(100)
+    snapshot = () => slowSnapshot(sim)
+    const saves = range(outcome === 'saved' ? 1 : 3).map(() => codeOf(b.checkpoint().then(() => 'saved')))
+    expect((await sim.until(leave())) / 1_000).toBeCloseTo(seconds, 0)
+    expect(new Set(await Promise.all(saves))).toEqual(new Set([outcome]))
+    expect(waits).toEqual([expect.stringMatching(/^leave: a checkpoint is still waiting/)])
+    await sim.until(sim.boot('b'))
+  })
+})
