@@ -78,6 +78,11 @@ export class ExtensionHost {
     this.#runningBytes -= bytes
   }
 
+  /** See `PipeCommands.flushed`. */
+  flushed(): Promise<unknown> {
+    return Promise.allSettled(this.#commands.map(commands => commands.flushed?.()))
+  }
+
   /** Fails the running operations, because the process is ending. */
   abandon(): void {
     for (const { id } of this.#running) this.#fail(unfinished(), id)

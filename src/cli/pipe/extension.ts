@@ -39,6 +39,8 @@ export interface PipeCommands {
   readonly responses?: Readonly<Record<string, (fields: Fields) => void>>
   /** Like the extension's method of this name, for what a command has begun. */
   awaitsResponses?(): boolean
+  /** Called when the member has left. Resolves when the extension has written the events that it had buffered. */
+  flushed?(): Promise<unknown> | undefined
 }
 
 /** A feature of `tutti pipe` with options, commands and events of its own. `extensions.ts` lists them. */

@@ -72,10 +72,12 @@ export const mapExtension: PipeExtension<MapFlags> = {
   open(pipe, { map: name, watch }) {
     if (name === undefined) return {}
     const opening = ReplicatedMap.open(pipe.group, name)
+    let followed: Promise<void> | undefined
     opening
       .then(map => {
         pipe.eventNow('map', { name })
-        return watch === undefined ? undefined : follow(map, watch === true ? '' : watch, pipe)
+        if (watch !== undefined) followed = follow(map, watch === true ? '' : watch, pipe)
+        return followed
       })
       .catch(({ code, message }) => pipe.leaving.aborted || pipe.event('error', { code, message }))
     const operation = (run: Operation) =>
@@ -83,7 +85,8 @@ export const mapExtension: PipeExtension<MapFlags> = {
         event: 'result',
         ...(await run(await abortable(opening, signal), fields, signal)),
       }))
-    return { operations: Object.fromEntries(Object.entries(OPERATIONS).map(([op, run]) => [op, operation(run)])) }
+    const operations = Object.fromEntries(Object.entries(OPERATIONS).map(([op, run]) => [op, operation(run)]))
+    return { operations, flushed: () => followed }
   },
 }
 

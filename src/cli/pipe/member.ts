@@ -133,6 +133,8 @@ export class PipeMember {
 
   #meet(group: Group, state: PipeState | undefined): void {
     if (this.#session !== null) return
+    // A slow program must not keep the member in the group. It gets its buffered events afterwards.
+    group.internals.readers.areAwaited = false
     const isPrompting = this.#flags.state === true || EXTENSIONS.some(each => each.awaitsResponses?.(this.#flags))
     this.#session = new PipeSession(group, this.#output, state, () => this.#readOn(), isPrompting)
     this.#met.resolve(group)

@@ -188,7 +188,7 @@ export class PipeSession {
     }
     this.#deferred.writeAll()
     this.#deferred.isUpToDate = true
-    if (this.isLeaving) return
+    if (this.isLeaving) return void (await this.#extensions?.flushed())
     // `leave` rejects with the reason for which the group closed this member.
     await this.#group.leave()
     throw new TuttiError('ERR_TUTTI_LEFT', 'this member is closed: start it again to rejoin the group')

@@ -23,7 +23,7 @@ export const topicsExtension: PipeExtension<TopicFlags> = {
   },
 
   open(pipe, flags) {
-    const subscriptions = new Map<unknown, Subscription>()
+    const subscriptions = new Map<unknown, { readonly subscription: Subscription; readonly forwarded: Promise<void> }>()
     let opened: TopicBus | undefined
     // The bus opens on first use, so that a program without topics gets no 'missed' event.
     const bus = (): TopicBus => {
@@ -48,16 +48,16 @@ export const topicsExtension: PipeExtension<TopicFlags> = {
           const pattern = fields.pattern as string
           if (subscriptions.has(pattern)) throw badCommand('this program has a subscription to that `pattern` already')
           const subscription = bus().subscribe(pattern, { overflow, highWaterMark })
-          subscriptions.set(pattern, subscription)
-          forward(subscription, pattern, pipe).catch(error => {
+          const forwarded = forward(subscription, pattern, pipe).catch(error => {
             subscriptions.delete(pattern)
             // Any other error is that of the output, which ends the process.
             if (error instanceof TuttiError) pipe.event('error', { code: error.code, message: error.message, pattern })
           })
+          subscriptions.set(pattern, { subscription, forwarded })
           return { event: 'subscribed', pattern }
         },
         async unsubscribe({ pattern }) {
-          const subscription = subscriptions.get(pattern)
+          const subscription = subscriptions.get(pattern)?.subscription
           if (subscription === undefined)
             throw badCommand('`pattern` must be a pattern that this program has subscribed to')
           subscriptions.delete(pattern)
@@ -65,6 +65,7 @@ export const topicsExtension: PipeExtension<TopicFlags> = {
           return { event: 'unsubscribed', pattern }
         },
       },
+      flushed: () => Promise.all([...subscriptions.values()].map(({ forwarded }) => forwarded)),
     }
   },
 }
