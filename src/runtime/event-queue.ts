@@ -79,8 +79,8 @@ export class EventQueue {
   #isPulling = false
   #wake: (() => void) | null = null
   #taken = 0
-  /** The type of the event that a loop has last taken. Undefined once the loop has asked for another one. */
-  #takenType: GroupEvent['type'] | undefined
+  /** A loop has taken a message, and has not asked for the next event. */
+  #isHandlingMessage = false
   /** The loop that iterates over the events, if any. */
   loop: Reader | undefined
   /** Index of the last message in total order that the application has received. */
@@ -333,7 +333,7 @@ export class EventQueue {
       get isBehind() {
         // A replay can take any time, and its messages stay in the log.
         if (queue.loop !== this || queue.#held.some(event => event?.type === 'source')) return false
-        return queue.#takenType === 'message' || queue.#takenType === 'told' || queue.hasUnreadMessages
+        return queue.#isHandlingMessage || queue.hasUnreadMessages
       },
       get unread() {
         return queue.unreadMessages
@@ -373,10 +373,10 @@ export class EventQueue {
       const event = this.#takeOne()
       if (event === null) continue
       this.#taken++
-      this.#takenType = event.type
+      this.#isHandlingMessage = this.#partReader !== null
       return event
     }
-    this.#takenType = undefined
+    this.#isHandlingMessage = false
     return null
   }
 
