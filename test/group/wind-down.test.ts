@@ -182,6 +182,15 @@ describe('a subscriber', () => {
     expect(handled).toEqual(['last'])
   })
 
+  test('catches up while messages keep coming', async () => {
+    const { sim, busA, subscribe, feed, leave } = await shop()
+    const handled = subscribe(10)
+    await feed(50)
+    for (const i of range(300)) sim.at(sim.nowMs + 20 * i, () => void busA.publish('order', 50 + i))
+    expect(await sim.until(leave())).toBeLessThan(1_000 + AT_ONCE_MS)
+    expect(handled.slice(0, 90)).toEqual(range(90))
+  })
+
   test('can take a lock for each message', async () => {
     const { sim, b, busB, feed, leave } = await shop()
     let handled = 0
@@ -288,6 +297,19 @@ describe('a handler of requests', () => {
     await sim.run(AT_ONCE_MS)
     expect(terms).toEqual(['b', 'a'])
     await sim.until(Promise.resolve(compete(b, () => terms.push('b again'))), AT_ONCE_MS)
+  })
+
+  test("does not delay the group's signal after a fatal error", async () => {
+    allowWarnings('TUTTI_EXCLUDED')
+    let restore = async () => {}
+    const { sim, b, startHandler } = await shop('servers', {
+      state: { snapshot: () => 'state', restore: () => restore() },
+    })
+    await startHandler(never)
+    restore = () => Promise.reject(new Error('broken'))
+    sim.pause('b', 3_000)
+    const [{ code }] = await sim.until(once(b, 'error'))
+    expect([code, b.signal.aborted]).toEqual(['ERR_TUTTI_STATE', true])
   })
 
   test('finishes while a slow leader stops', async () => {

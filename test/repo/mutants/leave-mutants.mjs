@@ -9,6 +9,7 @@ const mutant = (name, file, find, replace) => ({
 /** Mutants of the work that a leaving member finishes. */
 export const leaveMutants = [
   mutant('aborts the locks of running handlers', 'group/wind-down', '(finishing, GRACE_MS_MAX', '([], GRACE_MS_MAX'),
+  mutant('keeps the locks after a fatal error', 'group/group', 'this.#lifecycle.abort()', ''),
   mutant('ignores readers that fall behind later', 'group/wind-down', '.then(() => this.readers.catchUp())', ''),
   mutant('gives up on a reader that makes progress', 'group/reader-registry', 'reader.progress !== progress', 'false'),
   mutant('waits for the reader that awaits it', 'group/reader-registry', ' && reader !== this.#caller', ''),
