@@ -1,5 +1,5 @@
 import type { GroupEvent } from '../base/delivery.js'
-import { type Reader, traceBody } from './reader.js'
+import { type Reader, traceBody } from '../base/reader.js'
 
 /** The sequence of events over which an iterator runs. */
 export interface Iterated {

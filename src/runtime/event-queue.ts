@@ -7,11 +7,11 @@ import {
   type MessageReader,
 } from '../base/delivery.js'
 import { optionError } from '../base/errors.js'
+import type { Reader } from '../base/reader.js'
 import type { ViewEvent } from '../base/types.js'
 import { viewEvent } from '../protocol/view/published.js'
 import { condense, type QueuedEvent } from './condensed-views.js'
 import { type Iterated, iterate } from './event-iterator.js'
-import type { Reader } from './reader.js'
 import type { Discarder } from './unread/discarder.js'
 
 /** The events that are delivered in sequence. */

@@ -137,7 +137,7 @@ describe.each(Object.entries(READERS))('a reader of %s', (subject, read) => {
     const site = await shop()
     let handled = 0
     const body = async () => {
-      if (handled === 1) void site.b.leave()
+      void site.b.leave()
       await site.sim.sleep(50).then(() => handled++)
     }
     await site.feed(5, await read(site, body))
@@ -172,6 +172,15 @@ describe('a subscriber', () => {
     await feed(32, i => busA.publish(i < 30 ? 'order' : 'bill', i))
     await sim.until(leave())
     expect([handled, bills]).toEqual([range(30), 2])
+  })
+
+  test('is reported if its messages wait behind a full subscription that nobody reads', async () => {
+    const { sim, busB, subscribe, feed, leave } = await shop()
+    busB.subscribe('order', { highWaterMark: 2 })
+    subscribe(0)
+    await feed(10)
+    await sim.until(leave())
+    expect(await unhandled()).toEqual([expect.stringContaining("of the subscription 'order'")])
   })
 
   test('handles what a running handler publishes', async () => {

@@ -2,8 +2,8 @@ import { inspect } from 'node:util'
 import type { Channel } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
+import { type Reader, traceBody } from '../../base/reader.js'
 import { Fifo } from '../../runtime/fifo.js'
-import { type Reader, traceBody } from '../../runtime/reader.js'
 import { bytesOf, dataOf, type Publication, SubscriptionBacklog, UNREAD_BYTES_MAX } from './backlog.js'
 import { nextMoment } from './moments.js'
 import type { Overflow, SubscribeOptions, Subscription, TopicMessage } from './types.js'
@@ -29,7 +29,7 @@ export const NOTHING_RETAINED: RetainedStart = { found: [], has: () => true }
 export interface Feed {
   internals(): Pick<Channel['group']['internals'], 'budget' | 'clock' | 'nextTurn'>
   /** The channel's queue, in which the messages of all topics wait while any subscription is full. */
-  queue(): Pick<Channel['events'], 'hasUnreadMessages' | 'unreadMessages' | 'taken'>
+  queue(): Pick<Channel['events'], 'hasUnreadMessages' | 'unreadMessages'>
   /**
    * Called when a full subscription has been read from.
    * @param hasRoom  whether it is no longer full
@@ -129,9 +129,8 @@ export class TopicSubscription implements Subscription, Reader {
     return this.#earlier.size + retained + this.#backlog.size + this.#feed.queue().unreadMessages
   }
 
-  /** A reader that waits behind a full subscription gets further as that one is read. */
   get progress(): number {
-    return this.tookAt + (this.isAwaited ? this.#feed.queue().taken : 0)
+    return this.tookAt
   }
 
   /** Whether the reader's wait looks like one for a reply that began after that moment. Any loop waits all the time. */

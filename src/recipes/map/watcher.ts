@@ -1,5 +1,5 @@
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
-import { type Reader, traceBody } from '../../runtime/reader.js'
+import { type Reader, traceBody } from '../../base/reader.js'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import type { MapEntry } from '../../services/machines/map.js'
 import { readFormer, type ValueCache } from '../../services/memory/value-cache.js'

@@ -1,7 +1,7 @@
 import type { Group, TuttiError } from 'tutti'
 import { checkSignal, throwIfAborted } from '../../base/async.js'
+import type { Reader } from '../../base/reader.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
-import type { Reader } from '../../runtime/reader.js'
 import type { MapCapture, MapEffect, MapEntries, MapEntry, Removal } from '../../services/machines/map-entries.js'
 import { isSameStored } from '../../services/machines/stored-bytes.js'
 import { checkFlag, wrongOption } from '../arguments.js'

@@ -1,4 +1,4 @@
-import { NOTHING } from '../base/async.js'
+import { NOTHING } from './async.js'
 
 /** A loop or a callback of the application that takes buffered messages one at a time. `leave` lets it catch up. */
 export interface Reader {
