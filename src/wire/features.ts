@@ -150,6 +150,9 @@ export const TAIL_EPOCHS = 2 ** 35
 /** A caller tells a responder when it no longer waits for a request (services/requests). */
 export const REQUEST_CANCELS = 2 ** 36
 
+/** Members ask an origin for its last packet number, and ask again for a stable number (protocol/view). */
+export const QUERIES = 2 ** 37
+
 /** The fields in which profiles and views carry a set of features. */
 interface FeatureWords {
   readonly features?: number | null | undefined
@@ -214,4 +217,5 @@ export const FEATURES = unionOf(
   MESSAGE_WAITS,
   TAIL_EPOCHS,
   REQUEST_CANCELS,
+  QUERIES,
 )

@@ -235,7 +235,6 @@ export class CongestionControl {
     if (isHeld) this.#heldAtMs = nowMs
     this.#wasAppLimited ||= this.isAppLimited
     this.onSent(nowMs)
-    this.limiting?.beginTurn()
     this.#streams = Math.max(this.#options.streams.count(nowMs), this.streamsAtReceiver)
     this.#options.streams.arrivedBytes += flight.arrivedBytes - this.#arrivedBytes
     this.#arrivedBytes = flight.arrivedBytes

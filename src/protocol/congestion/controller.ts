@@ -23,8 +23,8 @@ export interface Round extends Measurement {
  * `PathEstimate`.
  */
 export interface Controller {
-  /** The congestion window. The pacing rate is derived from it. */
-  readonly windowBytes: number
+  /** The congestion window. The pacing rate is derived from it. `Path` sets it until the first round has ended. */
+  windowBytes: number
   /** A cap on the combined rate of packets and repairs, or Infinity. */
   readonly bytesPerMsMax: number
   /** The fraction of packets that the path loses regardless of the sending rate. */

@@ -1,7 +1,6 @@
 import { distance, earlier, later, plus } from '../../wire/seqno.js'
 import type { Topology } from '../../wire/topology.js'
 import type { FlowControl } from '../multicast/flow-control.js'
-import type { LowWater } from '../multicast/stability.js'
 import type { Flight, ReportDetails, SentPackets } from './flight.js'
 import { UNTIMED } from './host-delay.js'
 
@@ -35,7 +34,6 @@ const STALE_PACKETS = 2 ** 24
 interface PolledStream {
   readonly window: SentPackets
   readonly flow: FlowControl
-  readonly received: LowWater
 }
 
 interface Poll {
@@ -181,15 +179,6 @@ export class LimitingReceivers {
   onNack(receiver: number, packets: number): void {
     if (this.ranks === undefined || this.#fixed !== undefined) return
     if (packets >= OVERFLOW_PACKETS + 2 * NACK_SPAN * highest(this.#lossRates, this.ranks)) this.#add([receiver])
-  }
-
-  /**
-   * Removes the stable packets from the flight. The reports of the limiting receivers do not always do that, because a
-   * receiver can become limiting after its last report. The window would then stay closed, so no new packet would bring
-   * another report.
-   */
-  beginTurn(): void {
-    this.#flight.onSeenByAll(this.#stream.received.min)
   }
 
   /** Returns the ranks if they must be announced: when they change, and with each poll, since that may be lost. */

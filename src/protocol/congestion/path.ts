@@ -5,6 +5,8 @@ import { PathEstimate } from './path-estimate.js'
 /** The first window is a full train, and less if all members together would overflow a receive buffer. */
 const INITIAL_PACKETS_MAX = 46
 const INITIAL_PACKETS_MIN = 8
+/** The copies of the first window should leave within a round trip. A gigabit link carries two trains per ms. */
+const INITIAL_PACKETS_PER_MS = 2 * INITIAL_PACKETS_MAX
 /** Above gigabit Ethernet, processors limit a stream before a link does. */
 const LINK_BYTES_PER_MS_MAX = 160_000
 /** A slower stream is link-limited even if CPU-bound: padding saves little, and bursts overflow a 100 Mbit/s link. */
@@ -28,16 +30,37 @@ export class Path {
   #slowShare = 0
   #linkShare = 0
   #cpuBoundShare = 0
-  /** How much of the initial window has yet to arrive. */
+  /** The initial window for a round trip, and how much of it has yet to arrive. */
+  readonly #initialBytesAt: (roundTripMs: number) => number
   #initialBytesLeft: number
   #deliveredBytes = 0
   #deliveryMs = 0
 
-  /** @param shareBytes  this member's share of the smallest receive buffer */
-  constructor(shareBytes: number, packetBytes: number) {
-    const packets = Math.max(INITIAL_PACKETS_MIN, Math.min(shareBytes / packetBytes, INITIAL_PACKETS_MAX))
-    this.#initialBytesLeft = packets * packetBytes
-    this.controller = new DelayController(packets * packetBytes, packetBytes, this.estimate)
+  /**
+   * @param shareBytes  this member's share of the smallest receive buffer
+   * @param copies  how often each packet leaves the host
+   */
+  constructor(shareBytes: number, packetBytes: number, copies = 1) {
+    const packetsMax = Math.min(shareBytes / packetBytes, INITIAL_PACKETS_MAX)
+    this.#initialBytesAt = roundTripMs =>
+      packetBytes * Math.max(INITIAL_PACKETS_MIN, Math.min(packetsMax, (INITIAL_PACKETS_PER_MS * roundTripMs) / copies))
+    this.#initialBytesLeft = this.#initialBytesAt(1)
+    this.controller = new DelayController(this.#initialBytesLeft, packetBytes, this.estimate)
+  }
+
+  /** Whether the receivers have answered a request of the stream. Until then, the window is a guess. */
+  get isMeasured(): boolean {
+    return this.estimate.roundTripMs > 0
+  }
+
+  /**
+   * Heartbeats measure the unloaded round trip, which a sender that starts under load cannot.
+   * @param roundTripMs  at least 1, and infinite before the first measurement
+   */
+  onHeartbeat(roundTripMs: number): void {
+    this.estimate.updateMin(roundTripMs)
+    if (!this.isMeasured && Number.isFinite(roundTripMs))
+      this.controller.windowBytes = this.#initialBytesLeft = this.#initialBytesAt(roundTripMs)
   }
 
   /** Whether the initial window has arrived. */

@@ -67,6 +67,8 @@ export class Router {
    */
   readonly #foreignViews = new Set<number>()
   #nowMs = 0
+  /** The source of the datagram that is being read. */
+  #from: Endpoint | undefined
 
   constructor(options: RouterOptions, to: Destinations) {
     this.#options = options
@@ -94,6 +96,7 @@ export class Router {
   /** Takes a packet or a train of packets, which lies in `slab`. */
   take(datagram: Uint8Array, slab: Slab, from: Endpoint, nowMs: number): void {
     this.#nowMs = nowMs
+    this.#from = from
     this.#parser.take(datagram, slab, from)
   }
 
@@ -109,7 +112,7 @@ export class Router {
 
   #onData(train: Train): void {
     const { current } = this.#to.views
-    if (current !== null && (current.view.tag | 0) === train.tag) return current.onData(train, this.#nowMs)
+    if (current !== null && (current.view.tag | 0) === train.tag) return current.onData(train, this.#nowMs, this.#from)
     if (this.#foreignViews.has(train.tag >>> 0)) return countDrop(this.#options.counters, 'foreign', train.count)
     this.needsFullTurn = true
     countDrop(this.#options.counters, 'view', train.count)

@@ -85,6 +85,7 @@ export class Repair {
   /** The estimated transit time of a repair, or 0. A NACK within this time does not show that the repair was lost. */
   queuedMs = 0
   readonly #hold: RepairHold | undefined
+  readonly #sendsCopies: boolean
   readonly #self: number
   readonly #timing: RepairTiming
   /** Ranks of the origins for which this member stands in. */
@@ -95,7 +96,9 @@ export class Repair {
   // Recent repairs. They expire by `atMs`, because the cache's own time to live would read the real clock.
   #recent: LRUCache<number, PendingRepair> | null = null
 
-  constructor(self: number, timing: RepairTiming, hold?: RepairHold) {
+  /** @param sendsCopies  the member has `peers`, so a repair to all leaves its host once for each member */
+  constructor(self: number, timing: RepairTiming, hold?: RepairHold, sendsCopies = false) {
+    this.#sendsCopies = sendsCopies
     this.#hold = hold
     this.#self = self
     this.#timing = timing
@@ -136,8 +139,7 @@ export class Repair {
     // of them.
     const atMs = isSender ? Number.NEGATIVE_INFINITY : nowMs + this.#timing.repairBackoffMs()
     const isHeld = rank === this.#self && round === 0 && this.#hold?.decideHold(requester, source.last)
-    const isHeardByAll = this.#timing.suppresses || round >= SENDER_ROUNDS
-    const to = isHeardByAll ? null : requester
+    const to = this.#goesToAll(rank, round) ? null : requester
     // Relative to this number, a range is limited to packets that exist before the loop walks through it. The numbers
     // come from the wire and can be anything.
     const base = plus(source.released, 1)
@@ -155,6 +157,13 @@ export class Repair {
         budget.repairs -= this.#pending.size - before
       }
     }
+  }
+
+  /** Whether a single request may stand for many, or other holders must see that it has been answered. */
+  #goesToAll(rank: number, round: number): boolean {
+    if (!this.#timing.suppresses) return round >= SENDER_ROUNDS
+    // A repeated request often means that the first repair still waits behind other copies. Few members share it.
+    return !(this.#sendsCopies && rank === this.#self && round > 0 && round < 2 * SENDER_ROUNDS)
   }
 
   /** Notes a request for one of this member's own packets. Returns how long its repair waits for partners. */

@@ -3,7 +3,7 @@ import { STATUS_MS } from '../../wire/timing.js'
 /** Delay of the first probe while the window is open. Each probe wakes every receiver. */
 export const FIRST_PROBE_MS = 10
 /** Under steady traffic the next packet reveals a loss, so the probe waits for it, up to this time. */
-const FEED_PROBE_MS_MAX = 50
+export const FEED_PROBE_MS_MAX = 50
 /** That wait, as a multiple of the recent interval between packets. */
 const FEED_INTERVALS = 1.5
 
@@ -16,6 +16,8 @@ export class TailProbe {
   deadlineMs = Number.POSITIVE_INFINITY
   /** The number of probes that have been due since the last packet, without the early ones. */
   count = 0
+  /** Whether the probes are timed for a closed window. */
+  isUrgent = false
   /** A NACK has arrived since the last packet. */
   #hasLost = false
   #stepMs = 1
@@ -23,22 +25,19 @@ export class TailProbe {
   #sentAtMs = Number.NEGATIVE_INFINITY
   #intervalMs = Number.POSITIVE_INFINITY
 
-  get isStopped(): boolean {
-    return this.deadlineMs === Number.POSITIVE_INFINITY
-  }
-
   /** Whether the periodic reports should have confirmed the last packet by now. */
   isOverdue(nowMs: number): boolean {
     return nowMs - this.#sentAtMs > 2 * STATUS_MS
   }
 
   /**
-   * The sender sent new packets.
+   * The sender sent new packets, or has found its window closed.
    * @param isHeld  its window is closed, and the probe requests the reports that open it
    * @param reportsMs  how long these reports may take without a probe
    */
   onSent(nowMs: number, isHeld = false, reportsMs = 0, packets = 1): void {
     this.count = 0
+    this.isUrgent = isHeld
     const feedMs = FEED_INTERVALS * Math.max(this.#intervalMs, nowMs - this.#sentAtMs)
     this.#intervalMs = nowMs - this.#sentAtMs
     this.#sentAtMs = nowMs
@@ -60,6 +59,7 @@ export class TailProbe {
   }
 
   stop(): void {
+    this.isUrgent = false
     this.deadlineMs = Number.POSITIVE_INFINITY
   }
 

@@ -229,7 +229,7 @@ export class DirectStream {
     const { control, bulkStreams, eventLoop } = this.#environment
     if (out.beginTurn(nowMs)) this.#onPacked()
     this.#emit()
-    if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) {
+    if (out.window.last !== this.#probed || (out.awaitsReports && !this.#tailProbe.isUrgent)) {
       const packets = distance(out.window.last, this.#probed)
       this.#probed = out.window.last
       const dueMs = this.#tailProbe.deadlineMs

@@ -100,14 +100,14 @@ export function congestionControlOf(
   rank: number,
   packets: SendWindow,
   { bufferBytes, windowBytes }: WindowShape,
-  { bulkStreams, usesDgram, path: last }: Environment & { readonly path: Path | undefined },
+  { bulkStreams, usesDgram, hasPeers, path: last }: Environment & { readonly path: Path | undefined },
 ): CongestionControl | null {
   const { members, packetBytes } = view
   const receivers = members.length
   if (receivers === 1 || !hasFeature(view, CONGESTION)) return null
   if (usesDgram && !areOnOneHost(members)) bufferBytes = Math.min(bufferBytes, DGRAM_FLIGHT_BYTES)
   // A window that was never used is sized anew for this view.
-  const path = last?.estimate.roundTripMs ? last : new Path(bufferBytes / receivers, packetBytes)
+  const path = last?.isMeasured ? last : new Path(bufferBytes / receivers, packetBytes, hasPeers ? receivers - 1 : 1)
   if (last !== undefined) path.estimate.updateMin(last.estimate.leastMs)
   const stream = { receivers, bufferBytes, streams: bulkStreams, stream: streamOfRank(rank), isCrashTolerant: true }
   return new CongestionControl({ path, packets, packetBytes, bytesMax: windowBytes, ...stream })

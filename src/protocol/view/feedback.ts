@@ -53,6 +53,8 @@ export interface FeedbackOptions {
   readonly hasShortBeats: boolean
   /** See `hasFewReports`. */
   readonly hasFewReports: boolean
+  /** The view has the feature QUERIES. */
+  readonly hasQueries: boolean
   /** How long the sequencer may hold back the order run of a safe packet. */
   readonly spacingMs: number
   readonly contacts: Contacts

@@ -34,6 +34,8 @@ export interface LossRecoveryOptions {
   readonly throttle: Throttle
   /** The packets that this member holds of the stream of `rank`. */
   readonly windowOf: (rank: number) => ReceiveWindow | SendWindow
+  /** As in `Environment`. Default: false. */
+  readonly hasPeers?: boolean
   /** As in `SendStreamOptions`. */
   readonly hasShortStrides?: boolean
   /** Whether the receivers read parity, and more packets are about to follow. Default: never. */
@@ -59,7 +61,7 @@ export class LossRecovery {
     this.#options = options
     this.roundTrip = new RoundTrip(endpoints.length, random, options.beating)
     this.#nacks = new NackScheduler(this.roundTrip)
-    this.#repair = new Repair(rank, this.roundTrip, this.#hold)
+    this.#repair = new Repair(rank, this.roundTrip, this.#hold, options.hasPeers)
     this.#trains = new RepairTrains(options)
   }
 

@@ -71,7 +71,7 @@ export class OrderedDelivery implements DeliverySink {
   index: number
   /** The last packet of this member that was delivered in total order. */
   lastOwnTotal: number | undefined
-  /** A safe packet of another member has arrived, and the others wait for a report of it. */
+  /** The others wait for a report of this member, because of a new safe packet. */
   hasSafeNews = false
   /** Whether a packet is queued for ordering, or has been since the last `endTurn`. */
   hasWaiting = false
@@ -240,6 +240,8 @@ export class OrderedDelivery implements DeliverySink {
     const isSafeNews = isSafe && rank !== this.#options.rank && !awaitsRun
     // The sequencer gets no run from another member, but its section waits for its report too.
     if (isSafeNews || (isSafe && awaitsRun && spacing && this.#isSequencer)) this.#hasSafeArrived = true
+    // The others must learn that this member holds the packets on which its own one depends.
+    if (isSafe && order === CAUSAL && rank === this.#options.rank) this.hasSafeNews = true
     if (isSafeNews || (order === TOTAL && this.#isSequencer))
       this.delayedAck.schedule((flags & BULK) !== 0, isSafe && awaitsRun)
     if (order === ORDER_RUNS) return this.#onOrderRuns(rank, seq, bytes, at)

@@ -10,16 +10,12 @@ import { AckAggregator } from './ack-aggregator.js'
 import type { Feedback, FeedbackOptions } from './feedback.js'
 import { Heartbeats } from './heartbeats.js'
 import { SafeReports } from './safe-reports.js'
+import { LONG_TRAIN_PACKETS } from './send-stream.js'
 
 /** Largest view in which urgent reports go to all members. The periodic status always does. */
 const REPORTS_TO_ALL_MAX = 4
 /** Largest view in which each member evaluates every status. Without FEW_REPORTS, urgent reports go to all in it. */
 const HEARS_ALL_MAX = 16
-/**
- * Shortest train that takes a report along. Its last data packet is padded to the full size, and the padding of a
- * shorter train would cost too much.
- */
-const PIGGYBACK_PACKETS_MIN = 8
 
 const NOBODY: readonly number[] = []
 
@@ -121,7 +117,7 @@ export class Reports implements Feedback {
 
   piggybackFor(packets: number): ((nowMs: number) => ControlBody) | null {
     const { delivery, incoming, out, topology } = this.#options
-    if (!hearsAll(topology) || packets < PIGGYBACK_PACKETS_MIN || out.throttle.isBandwidthLimited) return null
+    if (!hearsAll(topology) || packets < LONG_TRAIN_PACKETS || out.throttle.isBandwidthLimited) return null
     if (this.#areToAll && !this.#isPiggybacked && (delivery.hasSafeNews || this.#safe.isRequested))
       return this.#piggyback
     for (const each of incoming.all) if (each.isReportNear) return this.#piggyback
@@ -159,7 +155,8 @@ export class Reports implements Feedback {
     const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
     const safe = this.#safe
     const isSafeReport = safe.pollReport(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
-    if (isSafeReport && !safe.asks) this.#aggregator?.report()
+    if (safe.asks) this.#aggregator?.ask()
+    else if (isSafeReport) this.#aggregator?.report()
     const isSafeDue = isSafeReport && (safe.asks || !(this.#isPiggybacked || this.#aggregator))
     delivery.onSafeReported()
     this.#isPiggybacked = false

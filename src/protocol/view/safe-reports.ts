@@ -34,6 +34,11 @@ export class SafeReports {
     this.#sentUpTo = before
   }
 
+  /** The current wait between two requests. */
+  get intervalMs(): number {
+    return this.#intervalMs
+  }
+
   /** Whether to report now. @param hasNews  a safe message has arrived  @param isWaiting  a safe message waits here */
   pollReport(hasNews: boolean, isWaiting: boolean, nowMs: number): boolean {
     // A request that follows a report closely has probably crossed it. Without this, n requests cause n² reports.

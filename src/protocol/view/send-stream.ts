@@ -29,6 +29,9 @@ export const TAKEN = 1
 /** Accepted, but the window has no room for all of it. The rest follows when the window opens. */
 export const PENDING = 2
 
+/** From this many packets on, padding one of them adds little to a train. */
+export const LONG_TRAIN_PACKETS = 8
+
 const NOBODY: readonly number[] = []
 
 const isWithin = (packets: number, capacity: number): boolean => packets >= 0 && packets <= capacity
@@ -185,6 +188,11 @@ export class SendStream {
     return lanes.isHolding || (this.#pending !== null && !lanes.isOpen(this.#pending.lane))
   }
 
+  /** Messages wait for a window that only reports can open. */
+  get awaitsReports(): boolean {
+    return this.isFlowHeld || (this.isHeld && this.throttle.congestion?.awaitsReports === true)
+  }
+
   /** Ranks of the members that hold up this stream because their applications block their event loops. */
   get blockingReaders(): readonly number[] {
     return this.hasBlockingReader ? this.waitingFor.filter(rank => this.#blocking.has(rank)) : NOBODY
@@ -209,8 +217,7 @@ export class SendStream {
   /** Ranks of the members whose reports would open the closed window. */
   get waitingFor(): readonly number[] {
     if (this.isFlowHeld) return this.#lanes.lastRanks
-    const { congestion } = this.throttle
-    return this.isHeld && congestion?.awaitsReports ? congestion.late : []
+    return this.awaitsReports ? this.throttle.congestion!.late : []
   }
 
   /** How long to delay the tail probe while congestion control is waiting for reports anyway. */
@@ -237,6 +244,9 @@ export class SendStream {
 
   /** Updates the throttle, and packs more of the pending message. Returns true if that completes it. */
   beginTurn(nowMs: number): boolean {
+    // A packet can become stable without the reports that take it out of flight: the sequencer collects those on safe
+    // packets, and a receiver can become limiting after its last one. Nothing else would open the window then.
+    this.throttle.congestion?.flight.onSeenByAll(this.received.min)
     this.throttle.beginTurn(nowMs, this.isHeld)
     return this.#pending !== null && !this.isWedged && this.#pump()
   }
@@ -332,7 +342,7 @@ export class SendStream {
 
   /**
    * Closes the open packet.
-   * @param isFollowed  another packet of the train follows, so this one is padded to its full size
+   * @param isFollowed  another packet follows in this turn
    */
   closePacket(isFollowed = false): void {
     if (!this.#packer.isOpen) return
@@ -361,8 +371,8 @@ export class SendStream {
   }
 
   /**
-   * Adds a packet of order runs. The caller has closed the packet before, at its full size.
-   * @param isFollowed  another packet of the train follows
+   * Adds a packet of order runs. The caller has closed the packet before as one that is followed.
+   * @param isFollowed  another packet follows in this turn
    */
   packRuns(ranks: readonly number[], lasts: readonly number[], isSafe: boolean, isFollowed: boolean): void {
     const packer = this.#packer
@@ -513,14 +523,16 @@ export class SendStream {
   }
 
   /**
-   * Closes the open packet before another one: padded to full size or, if bandwidth is the bottleneck, unpadded as the
-   * end of its train.
+   * Closes the open packet before another one. Padding it lets the train continue, which saves a system call. That pays
+   * within one host, or if it adds little, unless bandwidth is the bottleneck. Otherwise the packet ends its train.
    */
   #fill(): void {
-    const { isBandwidthLimited } = this.throttle
-    if (!isBandwidthLimited) this.#packer.pad()
+    const { isBandwidthLimited, isLocal } = this.throttle
+    const addsLittle = this.#packer.room * LONG_TRAIN_PACKETS <= this.trainPackets * this.#packetBytes
+    const pads = !isBandwidthLimited && (isLocal || addsLittle)
+    if (pads) this.#packer.pad()
     this.#close()
-    if (isBandwidthLimited) this.emit()
+    if (!pads) this.emit()
   }
 
   #close(): void {

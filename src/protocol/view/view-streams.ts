@@ -2,7 +2,7 @@ import { invariant } from '../../base/errors.js'
 import { Slab } from '../../base/slab.js'
 import type { Endpoint, View } from '../../base/types.js'
 import { type Control, type ControlBody, encodeControl } from '../../wire/control-codec.js'
-import { CHANNEL_SWITCHES, hasFeature, PARITY_REPAIRS, SHORT_PACKETS } from '../../wire/features.js'
+import { CHANNEL_SWITCHES, hasFeature, PARITY_REPAIRS, QUERIES, SHORT_PACKETS } from '../../wire/features.js'
 import { ARRIVAL_REQUEST, BODY_CHECKED, DATA, rankOf } from '../../wire/header.js'
 import { restoreFrom } from '../../wire/parity.js'
 import { distance, earlier, FIRST_SEQ, plus } from '../../wire/seqno.js'
@@ -16,6 +16,7 @@ import { countDrop } from '../contract/counters.js'
 import type { SendProgress } from '../contract/events.js'
 import type { FailureTimeouts } from '../membership/failure/failure-detector.js'
 import { windowOf } from '../multicast/flow-control.js'
+import { Hearsay } from '../multicast/hearsay.js'
 import { PARITY_MEMBERS_MAX } from '../multicast/parity-hold.js'
 import type { ReceiveWindow } from '../multicast/receive-window.js'
 import { type RoundTrip, SMALL_GROUP } from '../multicast/round-trip.js'
@@ -86,6 +87,8 @@ export class ViewStreams {
   readonly #spacesRuns: boolean
   readonly #stability: Stability
   readonly #feedback: Feedback
+  /** Exists with `peers`. */
+  readonly #hearsay: Hearsay | undefined
   /** These three exist in a view with `confirm: 'majority'`. */
   readonly #commits: Commits | undefined
   readonly #laggards: LaggardDetector | undefined
@@ -94,6 +97,8 @@ export class ViewStreams {
   readonly #receiving: ReceiveStream[] = []
   /** Ranks of the members whose packets have requested a report on their arrival. */
   readonly #requesting: number[] = []
+  /** Ranks of the members that have asked for the number of this one's last packet. */
+  readonly #querying: number[] = []
   readonly recovery: LossRecovery
   readonly restarted: RestartedMessages
   readonly slow: SlowReaderDetector
@@ -136,7 +141,10 @@ export class ViewStreams {
       outbox,
       source: rank => this.#windowOf(rank),
       isCommitted: (rank, seq) => this.#isStable(rank, seq) || this.#commits?.has(rank, seq) === true,
-      onPlaced: (rank, seq) => this.#commits?.onHeld(0, rank, seq),
+      onPlaced: (rank, seq) => {
+        this.#stability.onReport(0, rank, seq)
+        this.#commits?.onHeld(0, rank, seq)
+      },
       onAssembled: rank => this.incoming.of(rank)?.onAssembled(),
       onReportRequest: (rank, seq) => this.#feedback.reportWhenConsumed(rank, seq),
     })
@@ -184,6 +192,7 @@ export class ViewStreams {
       random: environment.random,
       throttle,
       windowOf: rank => this.#windowOf(rank),
+      hasPeers: environment.hasPeers,
       hasShortStrides,
       mayHold: () => hasParity && !throttle.congestion?.isAppLimited && !this.out.isFlowHeld && !this.out.isWedged,
       nack: (to, gaps) => control(to, { nack: { gaps } }),
@@ -196,6 +205,13 @@ export class ViewStreams {
         delivery.reader(rank),
       )
     })
+    const hasQueries = hasFeature(view, QUERIES)
+    if (environment.hasPeers && hasQueries)
+      this.#hearsay = new Hearsay(recovery.roundTrip, {
+        lastOf: origin => this.incoming.of(origin)?.window.last ?? BEFORE,
+        query: origin => control(endpoints[origin], { nack: { asks: true } }),
+        onBelieved: (origin, last) => this.#onAnnounced(origin, last, false),
+      })
     if (topology.hasFollowers) out.share = new SharedWindow(out, windows, packetBytes, rank)
     const parts: FeedbackOptions = {
       topology,
@@ -203,6 +219,7 @@ export class ViewStreams {
       reportsDirectly: majority?.ranks.includes(rank) === true,
       hasShortBeats: hasFeature(view, SHORT_PACKETS),
       hasFewReports: hasFewReports(view),
+      hasQueries,
       spacingMs: spacing?.ms ?? 0,
       contacts,
       out,
@@ -219,7 +236,7 @@ export class ViewStreams {
       received: origin => this.#received(origin),
       parkedBytesOf: origins =>
         environment.parked.isEmpty ? undefined : origins.map(origin => this.#parkedBytes(origin)),
-      onAnnounced: (origin, last, source) => this.#onAnnounced(origin, last, source === origin),
+      onAnnounced: (origin, last, source) => this.#onMentioned(origin, last, source),
       acknowledge: this.#acknowledge.bind(this),
       control,
     }
@@ -252,7 +269,8 @@ export class ViewStreams {
   /** The earliest deadline other than the tail probe's. */
   #otherDeadlineMs(): number {
     const feedbackAtMs = this.#isQuiet ? Number.POSITIVE_INFINITY : this.#feedback.deadlineMs
-    const atMs = Math.min(feedbackAtMs, this.recovery.deadlineMs, this.slow.deadlineMs)
+    const hearsayAtMs = this.#hearsay?.deadlineMs ?? Number.POSITIVE_INFINITY
+    const atMs = Math.min(feedbackAtMs, hearsayAtMs, this.recovery.deadlineMs, this.slow.deadlineMs)
     if (this.out.isWedged) return atMs
     const majorityAtMs = Math.min(this.#commits?.deadlineMs ?? atMs, this.#lags?.deadlineMs ?? atMs)
     return Math.min(atMs, majorityAtMs, this.out.deadlineMs, this.delivery.delayedAck.deadlineMs)
@@ -269,8 +287,8 @@ export class ViewStreams {
     return lags && this.view.members.map((_, rank) => lags.of(rank, nowMs))
   }
 
-  /** Data packets of this view. */
-  onData(train: Train, nowMs: number): void {
+  /** Data packets of this view. @param from  who has sent or resent them. Default: their origin */
+  onData(train: Train, nowMs: number, from?: Endpoint): void {
     const { counters } = this.#environment
     const { rank, count, stable } = train
     if (rank === this.rank) return countDrop(counters, 'own', count)
@@ -282,7 +300,12 @@ export class ViewStreams {
     const incoming = this.incoming.open(rank)
     if (this.#receiving.at(-1) !== incoming) this.#receiving.push(incoming)
     const isNew = !incoming.window.has(train.first) || train.count > 1
-    if (train.first !== incoming.window.next) this.#isExpected = false
+    if (train.first !== incoming.window.next) {
+      this.#isExpected = false
+      // A third member's repair can overtake the origin's copies, just as its reports can.
+      if (this.#hearsay && from && distance(train.first, incoming.window.last) > 1 && !this.contacts.isFrom(rank, from))
+        return this.#hearsay.onReport(rank, train.first)
+    }
     if (incoming.receive(train, nowMs) && isNew && this.#requesting.at(-1) !== rank) {
       this.#requesting.push(rank)
       this.#isExpected = false
@@ -331,9 +354,9 @@ export class ViewStreams {
     }
     if (announce?.limiting?.length)
       this.incoming.open(rank).role = announce.limiting.includes(this.rank) ? 'limiting' : 'polled'
-    // Heartbeats have measured the unloaded round trip, which a sender that starts under load cannot.
-    if (beat) this.out.throttle.congestion?.path.estimate.updateMin(this.#reportTrips * this.roundTrip.measuredMs)
+    if (beat) this.out.throttle.congestion?.path.onHeartbeat(this.#reportTrips * this.roundTrip.measuredMs)
     if (!nack) return this.#feedback.receive(rank, body, nowMs)
+    if (nack.asks && !this.#querying.includes(rank)) this.#querying.push(rank)
     if (nack.gaps?.some(gap => gap.rank === this.rank)) this.#tailProbe.onNack()
     this.contacts.stuck.onNack(rank, nack, nowMs)
     this.recovery.onNack(rank, nack, nowMs)
@@ -370,6 +393,13 @@ export class ViewStreams {
   announceResponders(prefixes: number[]): void {
     const announce = { last: this.out.received.min, responds: true, prefixes }
     if (this.topology.size > 1) this.#environment.control(null, this, { announce })
+  }
+
+  /** Member `origin` has sent packets up to `last`, according to member `source`. */
+  #onMentioned(origin: number, last: number, source: number): void {
+    if (source === origin) this.#hearsay?.onHeard(origin)
+    if (source === origin || this.#hearsay === undefined) this.#onAnnounced(origin, last, source === origin)
+    else if (origin !== this.rank) this.#hearsay.onReport(origin, last)
   }
 
   /** Member `rank` has sent packets up to `last`. @param isFromSender  it says so itself */
@@ -435,11 +465,13 @@ export class ViewStreams {
         last = out.window.last
         this.#acknowledgeOwn()
       }
-      // Parked messages can keep the window closed before the first packet.
-      if (out.window.last !== this.#probed || (this.#tailProbe.isStopped && out.isFlowHeld)) this.#noteSent(nowMs)
+      // A message can find the window closed by an earlier burst, or by parked messages.
+      if (out.window.last !== this.#probed || (out.awaitsReports && !this.#tailProbe.isUrgent)) this.#noteSent(nowMs)
       this.#commits?.endTurn(nowMs)
       this.#lags?.endTurn(nowMs)
     }
+    this.#answerQueries()
+    this.#hearsay?.tick(nowMs)
     this.recovery.tick(nowMs)
     out.throttle.endTurn(nowMs)
     const limiting = out.throttle.congestion?.limiting?.endTurn(nowMs)
@@ -472,6 +504,14 @@ export class ViewStreams {
 
   #answerRequests(): void {
     while (this.#requesting.length > 0) this.#feedback.answerRequest(this.#requesting.pop()!)
+  }
+
+  /** The packets of this turn must have left, or they would seem lost. */
+  #answerQueries(): void {
+    while (this.#querying.length > 0) {
+      const to = this.contacts.endpoints[this.#querying.pop()!]
+      this.#environment.control(to, this, { announce: { last: this.out.window.last } })
+    }
   }
 
   /** Sends one train with the packed messages, the order runs of the sequencer, and the status if one is due soon. */

@@ -31,7 +31,7 @@ export const congestionMutants = [
   {
     name: 'congestion: forgets the window with each view',
     file: 'src/protocol/view/environment.ts',
-    find: 'last?.estimate.roundTripMs ?',
+    find: 'last?.isMeasured ?',
     replace: 'last?.estimate.roundTripMs < 0 ?',
     tests: ['test/protocol/congestion/groups.test.ts'],
   },
@@ -212,8 +212,8 @@ export const congestionMutants = [
   },
   {
     name: 'congestion: keeps a stable packet in flight',
-    file: 'src/protocol/congestion/congestion-control.ts',
-    find: 'this.limiting?.beginTurn()',
+    file: 'src/protocol/view/send-stream.ts',
+    find: 'this.throttle.congestion?.flight.onSeenByAll(this.received.min)',
     replace: '',
     tests: ['test/protocol/congestion/limiting-receivers.test.ts'],
   },

@@ -5,6 +5,7 @@ import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { congestionMutants } from './congestion-mutants.mjs'
 import { contractMutants } from './contract-mutants.mjs'
+import { delayMutants } from './delay-mutants.mjs'
 import { deliveryMutants } from './delivery-mutants.mjs'
 import { diagramMutants } from './diagram-mutants.mjs'
 import { epochMutants } from './epoch-mutants.mjs'
@@ -65,6 +66,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...rejoinMutants,
+  ...delayMutants,
   ...requestMutants,
   ...staleMutants,
   ...silenceMutants,

@@ -19,6 +19,12 @@ import { UnstableStreams } from './unstable-streams.js'
 const PROBE_SPACING_MS = 0.5
 /** At most this many requests lie between two polls. A reader that passes more has lagged, and reports by itself. */
 const REQUESTS_PER_POLL = 2
+/**
+ * While one member stalls, all followers wait. So that they do not swamp the origins, a follower waits this long per
+ * member of the view before it asks, and asks only this many origins.
+ */
+const FOLLOWER_ASK_MS_PER_MEMBER = 0.5
+const FOLLOWER_ASKS_MAX = 4
 /** For the reports that a head passes to itself. */
 const NO_SOCKET = new HostDelay()
 
@@ -55,15 +61,18 @@ export class SectionReports implements Feedback {
   #announced: number
   #announcedAtMs = Number.NEGATIVE_INFINITY
   #periods = 0
+  /** The number of safe packets that this member had delivered when the last turn ended. */
+  #safeDelivered = 0
 
   constructor(options: FeedbackOptions, nowMs: number) {
     const { topology, rank, out } = options
     this.#options = options
     this.#heartbeats = new Heartbeats(options, nowMs)
-    this.#safe = new SafeReports(out.window.last, options.roundTrip, 3 * options.spacingMs)
+    this.#isFollower = topology.isFollower(rank)
+    const waitMs = 3 * options.spacingMs + (this.#isFollower ? FOLLOWER_ASK_MS_PER_MEMBER * topology.size : 0)
+    this.#safe = new SafeReports(out.window.last, options.roundTrip, waitMs)
     this.#unstable = new UnstableStreams(options)
     this.#overdue = new OverdueReports(options)
-    this.#isFollower = topology.isFollower(rank)
     this.#announced = out.window.last
     const isHead = topology.headOf(rank) === rank
     this.#head = isHead ? new SectionHead(topology.firstOf(rank), rank, (...report) => this.#forward(...report)) : null
@@ -71,8 +80,13 @@ export class SectionReports implements Feedback {
 
   get deadlineMs(): number {
     const { atMs } = this.#heartbeats
-    if (this.#isFollower) return this.#unstable.size > 0 ? atMs : Number.POSITIVE_INFINITY
-    return this.#options.out.isWedged ? atMs : Math.min(atMs, this.#safe.deadlineMs)
+    if (this.#isFollower && this.#unstable.size === 0) return Number.POSITIVE_INFINITY
+    return this.#options.out.isWedged || !this.#mayAsk ? atMs : Math.min(atMs, this.#safe.deadlineMs)
+  }
+
+  /** The heartbeats of the core pass its answers on, so a follower asks only while that is faster. */
+  get #mayAsk(): boolean {
+    return !this.#isFollower || (this.#options.hasQueries && this.#safe.intervalMs < STATUS_MS)
   }
 
   onActivity(origin: number): void {
@@ -154,7 +168,9 @@ export class SectionReports implements Feedback {
       acknowledge(rank, received, consumed, report, hostDelay.promptAtMs(report.waited, nowMs))
       this.#options.out.setBlocking(rank, report.busy === true)
       this.#overdue.onDirectReport(rank, received, consumed, report.asks === true)
-      if (report.asks) this.#safe.onStableRequest()
+      // Each answer goes to all members, so a follower gets one only if it has missed an announcement.
+      const isAnswered = !topology.isFollower(rank) || distance(this.#announced, received) >= 0
+      if (report.asks && isAnswered) this.#safe.onStableRequest()
     }
     return true
   }
@@ -251,10 +267,12 @@ export class SectionReports implements Feedback {
     // After a pause, all members report at once, so the stream is stable before a tail probe or a period is due.
     const endsPause = nowMs - this.#talliedAtMs > STATUS_MS && !delivery.isSafeWaiting
     if (delivery.hasSafeNews || endsPause) for (const origin of this.#fresh) due.add(origin)
-    this.#safe.pollReport(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
+    // Only a delivery restarts the wait. The packets of other senders do not replace a lost announcement.
+    const { safeDelivered } = this.#options.counters
+    this.#safe.pollReport(safeDelivered > this.#safeDelivered, delivery.awaitsStability, nowMs)
+    this.#safeDelivered = safeDelivered
     delivery.onSafeReported()
-    // The core asks on behalf of all, and its heartbeats pass the answers on.
-    if (this.#safe.asks && !this.#isFollower) this.#askOrigins(nowMs)
+    if (this.#safe.asks && this.#mayAsk) this.#askOrigins(nowMs)
     if (reportsDirectly) for (const origin of due) this.#limited.add(origin)
     for (const origin of this.#limited) {
       const stream = incoming.open(origin)
@@ -270,11 +288,12 @@ export class SectionReports implements Feedback {
 
   #askOrigins(nowMs: number): void {
     const { incoming, stability, contacts, control } = this.#options
-    for (const origin of this.#unstable.origins) {
-      const stream = incoming.of(origin)
-      if (stream === undefined || stability.isStable(origin, stream.window.received)) continue
+    const awaited = this.#unstable.origins
+      .flatMap(origin => incoming.of(origin) ?? [])
+      .filter(({ rank, window }) => !stability.isStable(rank, window.received))
+    for (const stream of this.#isFollower ? awaited.slice(0, FOLLOWER_ASKS_MAX) : awaited) {
       const { received, consumed, parked } = stream.report(nowMs)
-      control(contacts.endpoints[origin], {
+      control(contacts.endpoints[stream.rank], {
         report: { received, consumed, parked, busy: this.#options.eventLoop.isBlocked, asks: true },
       })
     }

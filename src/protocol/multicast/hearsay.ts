@@ -1,0 +1,100 @@
+import { distance, later } from '../../wire/seqno.js'
+import { STATUS_MS } from '../../wire/timing.js'
+import type { RoundTrip } from './round-trip.js'
+
+/** A query is repeated after this many round trips, or this many times the wait so far. */
+const BACKOFF = 3
+
+export interface HearsayEffects {
+  /** The last packet of `origin` that has arrived here, or counts as lost. */
+  lastOf(origin: number): number
+  /** Asks `origin` for the number of its last packet. */
+  query(origin: number): void
+  /** The missing packets of `origin` up to `last` count as lost. */
+  onBelieved(origin: number, last: number): void
+}
+
+interface Doubt {
+  /** The highest packet that a third member holds. */
+  last: number
+  /** What `lastOf` has returned since `sinceMs`. Undefined until the end of the turn. */
+  known: number | undefined
+  sinceMs: number
+  dueAtMs: number
+}
+
+/**
+ * The packets of which a member knows only through third members, in a group with `peers`.
+ *
+ * The copies of a train leave their origin one after the other. So the first receiver's report can overtake the last
+ * copy. NACKs for that copy would put repairs into the queue in which it still waits, and each round would add more.
+ *
+ * The member therefore asks the origin for its last packet number. The answer follows the copy, and so reveals only
+ * real gaps. If nothing comes for a heartbeat interval, the link from the origin may be broken. The member then
+ * believes the others, until it hears the origin again.
+ */
+export class Hearsay {
+  /** When the caller must call `tick`. */
+  deadlineMs = Number.POSITIVE_INFINITY
+  readonly #roundTrip: RoundTrip
+  readonly #effects: HearsayEffects
+  /** By origin. */
+  readonly #doubts = new Map<number, Doubt>()
+  readonly #silentOrigins = new Set<number>()
+
+  constructor(roundTrip: RoundTrip, effects: HearsayEffects) {
+    this.#roundTrip = roundTrip
+    this.#effects = effects
+  }
+
+  /** A third member holds packet `last` of `origin`. */
+  onReport(origin: number, last: number): void {
+    if (distance(last, this.#effects.lastOf(origin)) <= 0) return
+    const doubt = this.#doubts.get(origin)
+    if (doubt !== undefined) doubt.last = later(doubt.last, last)
+    else if (this.#silentOrigins.has(origin)) this.#effects.onBelieved(origin, last)
+    else {
+      this.#doubts.set(origin, { last, known: undefined, sinceMs: 0, dueAtMs: 0 })
+      this.deadlineMs = Number.NEGATIVE_INFINITY
+    }
+  }
+
+  /** A frame of `origin` itself has arrived. */
+  onHeard(origin: number): void {
+    this.#silentOrigins.delete(origin)
+  }
+
+  /** Called at the end of every turn, and at `deadlineMs`. */
+  tick(nowMs: number): void {
+    if (this.#doubts.size === 0) return
+    this.deadlineMs = Number.POSITIVE_INFINITY
+    for (const [origin, doubt] of this.#doubts) {
+      if (this.#pursue(origin, doubt, nowMs)) this.deadlineMs = Math.min(this.deadlineMs, doubt.dueAtMs)
+      else this.#doubts.delete(origin)
+    }
+  }
+
+  /** Returns whether the doubt remains. */
+  #pursue(origin: number, doubt: Doubt, nowMs: number): boolean {
+    const known = this.#effects.lastOf(origin)
+    if (distance(doubt.last, known) <= 0) return false
+    const tripMs = this.#roundTrip.toMs(origin)
+    if (known !== doubt.known) {
+      // While packets arrive, the next ones are probably on their way. In a large view, many members would ask.
+      const waits = doubt.known !== undefined || this.#roundTrip.suppresses
+      doubt.known = known
+      doubt.sinceMs = nowMs
+      doubt.dueAtMs = nowMs + (waits ? tripMs : 0)
+    }
+    if (nowMs < doubt.dueAtMs) return true
+    const endMs = doubt.sinceMs + STATUS_MS
+    if (nowMs >= endMs) {
+      this.#silentOrigins.add(origin)
+      this.#effects.onBelieved(origin, doubt.last)
+      return false
+    }
+    this.#effects.query(origin)
+    doubt.dueAtMs = Math.min(nowMs + BACKOFF * Math.max(tripMs, nowMs - doubt.sinceMs), endMs)
+    return true
+  }
+}

@@ -1,0 +1,179 @@
+import { ReplicatedMap } from 'tutti/map'
+import { Simulation } from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { PacketCensus } from '../../../src/sim/packet-census.js'
+import { ControlReader } from '../../../src/wire/control-codec.js'
+import { CONTROL, kindOf } from '../../../src/wire/header.js'
+
+const PEERS = { peers: ['10.0.0.1'] }
+const SAFE_TOTAL = { order: 'total', safe: true }
+
+/** A settled group on a LAN. Its members are listed by rank. */
+async function lan(size, options = {}, network = {}) {
+  const sim = new Simulation({
+    latencyMs: [0.1, 0.1],
+    multicast: !options.peers,
+    receiveBufferBytes: 4 << 20,
+    ...network,
+  })
+  const joined = await Promise.all(
+    Array.from({ length: size }, (_, i) => sim.join('g', { name: `m${i}`, expect: size, ...options })),
+  )
+  for (const group of joined) group.on('message', () => {})
+  await sim.run(1_000)
+  const groups = joined[0].view.members.map(({ name }) => joined.find(({ self }) => self.name === name))
+  const census = new PacketCensus(false)
+  sim.count(census)
+  const timed = async promise => {
+    const startMs = sim.nowMs
+    await sim.until(promise)
+    return sim.nowMs - startMs
+  }
+  return { sim, groups, census, timed }
+}
+
+/** Withholds from a member the control frames that `matches` accepts. Returns the list of those frames. */
+function withhold(sim, { self }, matches) {
+  const reader = new ControlReader()
+  const withheld = []
+  let frame = null
+  sim.tap({
+    onSent(_, bytes) {
+      frame = kindOf(bytes, 0) === CONTROL ? reader.read(bytes, 0, { address: '', port: 0 }) : null
+    },
+    withholds: to => to === self.name && frame && matches(frame, withheld.length) && withheld.push(frame) > 0,
+    onMissed() {},
+    onMisdirected() {},
+    onCarried() {},
+  })
+  return withheld
+}
+
+const nextMessage = group => new Promise(resolve => group.once('message', resolve))
+const isHeartbeat = ({ beat }) => beat?.stamp > 0
+
+describe.each([
+  ['five members', {}, ({ ack }) => ack?.stable],
+  ['followers', { votersMax: 3 }, ({ announce }) => announce],
+])('with %s, a lost announcement of stability costs milliseconds', (_, options, isAnnouncement) => {
+  test.each([
+    ['its sender', 4, false],
+    ['another member', 3, false],
+    ['its sender, beside a feed', 4, true],
+    ['another member, beside a feed', 3, true],
+  ])('at %s', async (_, victim, hasFeed) => {
+    const { sim, groups, timed } = await lan(5, options)
+    const untilMs = sim.nowMs + 1.5
+    const lost = withhold(
+      sim,
+      groups[victim],
+      each => isHeartbeat(each) || (sim.nowMs < untilMs && isAnnouncement(each)),
+    )
+    void groups[4].send('lone', SAFE_TOTAL)
+    if (hasFeed) for (let i = 1; i < 30; i++) sim.at(sim.nowMs + 2 * i, () => groups[1].send(`${i}`, SAFE_TOTAL))
+    expect(await timed(nextMessage(groups[victim]))).toBeLessThan(10)
+    expect(lost.some(isAnnouncement)).toBe(true)
+  })
+})
+
+test.each([
+  [3, 'causal', 2],
+  [5, 'causal', 2],
+  [3, 'total', 0],
+])('among %i, a safe %s message after a plain one waits for no timer', async (size, order, sender) => {
+  const { sim, groups, timed } = await lan(size)
+  await groups[1].send('plain', { order })
+  await sim.run(2)
+  void groups[sender].send('safe', { order, safe: true })
+  expect(await timed(Promise.all(groups.map(nextMessage)))).toBeLessThan(1)
+})
+
+test.each([true, false])('after a burst whose reports are lost, a message leaves at once (safe: %s)', async safe => {
+  const { sim, groups, timed } = await lan(5)
+  const sender = groups[2]
+  let isLossy = true
+  withhold(sim, sender, frame => isHeartbeat(frame) || (isLossy && frame.report))
+  // These packets fill the first window exactly.
+  void sender.send(new Uint8Array(46 * 1_368 - 4), { safe })
+  await sim.run(40)
+  isLossy = false
+  void sender.send('next')
+  expect(await timed(nextMessage(groups[0]))).toBeLessThan(3)
+})
+
+describe('with peers', () => {
+  test.each([3, 9])('nothing is resent while the copies for %i members wait behind a slow link', async size => {
+    const { sim, groups, census } = await lan(size, PEERS)
+    sim.shape({ bytesPerMs: 2_500 }, groups[1].self.name)
+    await sim.until(groups[1].send(new Uint8Array(60_000), SAFE_TOTAL))
+    expect(census.take().repair).toBeUndefined()
+  })
+
+  test('the first window counts the copies, so others do not wait long behind it', async () => {
+    const { sim, groups, timed } = await lan(9, PEERS)
+    sim.shape({ bytesPerMs: 12_500 }, groups[1].self.name)
+    void groups[1].send(new Uint8Array(60_000))
+    expect(await timed(groups[2].send('small', { safe: true }))).toBeLessThan(20)
+  })
+
+  test('a long round trip keeps the whole first window', async () => {
+    const { groups, timed } = await lan(9, PEERS, { latencyMs: [10, 10] })
+    void groups[1].send(new Uint8Array(60_000))
+    expect(await timed(Promise.all(groups.map(nextMessage)))).toBeLessThan(20)
+  })
+
+  test("a third member's report still reveals a lost packet at once", async () => {
+    const { sim, groups, timed } = await lan(3, PEERS)
+    sim.at(sim.nowMs + 0.1, sim.cut(groups[1].self.name, groups[2].self.name))
+    expect(await timed(groups[1].send('lone', { safe: true }))).toBeLessThan(2)
+    expect(groups[1].stats().repairsSent).toBe(1)
+  })
+
+  test("a third member's repair does not make the waiting copies seem lost", async () => {
+    const { sim, groups } = await lan(4, PEERS)
+    const [, sender, lossy, far] = groups
+    sim.impair({ delayMs: [100, 100] }, { from: sender.self.name, to: far.self.name })
+    await sender.send('first')
+    await sim.run(1)
+    sim.impair({ bytesMax: 500 }, { from: sender.self.name, to: lossy.self.name })
+    await sender.send(new Uint8Array(1_000))
+    const delivered = nextMessage(far).then(() => sim.nowMs)
+    await sim.until(nextMessage(lossy))
+    const repairedAtMs = sim.nowMs
+    expect(await sim.until(delivered)).toBeGreaterThan(repairedAtMs + 50)
+  })
+
+  test('in a large view, only the first repair for one member goes to all', async () => {
+    const { sim, groups } = await lan(9, PEERS)
+    const [bystander, sender, lossy] = groups
+    const end = sim.impair({ bytesMax: 500 }, { from: sender.self.name, to: lossy.self.name })
+    let copies = 0
+    sim.onArrival(bystander.self.name, ({ length }) => length > 1_000 && copies++)
+    await sender.send(new Uint8Array(1_000))
+    await sim.runUntil(() => sender.stats().repairsSent > 2)
+    end()
+    await sim.until(nextMessage(lossy))
+    await sim.run(1)
+    expect(copies).toBe(2)
+  })
+
+  test('a member that is cut off from a sender gets its packets from the others', async () => {
+    const { sim, groups, timed } = await lan(3, { ...PEERS, failureTimeoutMs: 5_000 })
+    sim.cut(groups[1].self.name, groups[2].self.name)
+    expect(await timed(groups[1].send('first', { safe: true }))).toBeLessThan(300)
+    expect(await timed(groups[1].send('second', { safe: true }))).toBeLessThan(30)
+  })
+})
+
+test("between hosts, the sequencer's lone write is as short as that of another member", async () => {
+  const { sim, groups, census } = await lan(3)
+  const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open(group, 'm'))))
+  await sim.run(100)
+  const bytes = []
+  for (const map of maps) {
+    census.take()
+    await sim.until(map.set('key', 'x'.repeat(100)))
+    bytes.push(census.take().data.bytes)
+  }
+  expect(bytes[0]).toBe(bytes[1])
+})

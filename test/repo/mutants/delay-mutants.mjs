@@ -1,0 +1,35 @@
+const tests = ['test/protocol/scenarios/stable-delays.test.ts']
+const STREAMS = 'view/view-streams.ts'
+const SECTIONS = 'view/sections/section-reports.ts'
+
+const mutant = (name, file, find, replace) => ({
+  name: `delays: ${name}`,
+  file: `src/protocol/${file}`,
+  find,
+  replace,
+  tests,
+})
+
+/** Mistakes that cost a stable group time or bytes. */
+export const delayMutants = [
+  mutant('never asks the sequencer', 'view/reports.ts', 'this.#aggregator?.ask()', 'void 0'),
+  mutant('never repeats an announcement', 'view/ack-aggregator.ts', ' || this.#isMissed[origin]', ''),
+  mutant('lets no follower ask', SECTIONS, 'this.#options.hasQueries &&', 'false &&'),
+  mutant('lets a feed postpone the request', SECTIONS, 'safeDelivered > this.#safeDelivered', 'delivery.hasSafeNews'),
+  mutant(
+    'does not report for its own causal packet',
+    'view/ordered-delivery.ts',
+    'isSafe && order === CAUSAL',
+    'false',
+  ),
+  mutant('learns nothing from an order run', STREAMS, 'this.#stability.onReport(0, rank, seq)', ''),
+  mutant('does not probe a closed window', STREAMS, 'out.awaitsReports &&', 'out.isFlowHeld &&'),
+  mutant('believes every report', STREAMS, 'environment.hasPeers && hasQueries', 'false'),
+  mutant('believes every repair', STREAMS, '!this.contacts.isFrom(rank, from)', 'false'),
+  mutant('answers no query', STREAMS, 'this.#answerQueries()', ''),
+  mutant('keeps asking a silent origin', 'multicast/hearsay.ts', 'this.#silentOrigins.add(origin)', ''),
+  mutant('repeats a repair for all peers', 'multicast/repair.ts', 'this.#sendsCopies &&', 'false &&'),
+  mutant('ignores the copies of the first window', 'congestion/path.ts', ' / copies', ''),
+  mutant('ignores the round trip for the first window', 'congestion/path.ts', '!this.isMeasured &&', 'false &&'),
+  mutant('pads a short train', 'view/send-stream.ts', '(isLocal ||', '(true ||'),
+]
