@@ -31,6 +31,7 @@ jobs:
           - entries
           - machines
           - backpressure
+          - steady
           - byzantine
     runs-on: ubuntu-latest
     timeout-minutes: 240

@@ -27,6 +27,7 @@ import {
   type ScheduleOptions,
   shardsWorkload,
   stateWorkload,
+  steadyWorkload,
   streamsWorkload,
   topicsWorkload,
   transactionsWorkload,
@@ -54,6 +55,7 @@ const WORKLOAD_OF = {
   entries: entriesWorkload,
   machines: machinesWorkload,
   backpressure: backpressureWorkload,
+  steady: steadyWorkload,
   byzantine: byzantineWorkload,
 } satisfies Record<string, (options: ScheduleOptions & ByzantineWorkloadOptions) => Workload>
 
@@ -61,7 +63,7 @@ export const WORKLOADS = Object.keys(WORKLOAD_OF) as (keyof typeof WORKLOAD_OF)[
 
 /** The flags that only some workloads have. */
 const WORKLOADS_OF_FLAG: Partial<Record<keyof SimFlags, typeof WORKLOADS>> = {
-  members: ['messages', 'byzantine'],
+  members: ['messages', 'steady', 'byzantine'],
   seconds: ['messages'],
   messages: ['messages'],
   faults: ['messages'],
@@ -88,7 +90,7 @@ export function simCommand(): Command {
   return new Command('sim')
     .description('run groups on a simulated network with faults, and check every guarantee')
     .addOption(new Option('--workload <name>', 'what the members do').choices(WORKLOADS).default('messages'))
-    .option('--members <n>', 'members of a group, at least 2 (default: 2 to 12, drawn from the seed)', atLeast(2))
+    .option('--members <n>', 'members of a group, at least 2 (default: drawn from the seed)', atLeast(2))
     .option('--seconds <s>', 'simulated seconds, at least 10 (default: 60)', positiveNumber)
     .option('--messages <n>', 'messages sent (default: 200)', wholeNumber)
     .option(
@@ -148,6 +150,7 @@ Examples:
   tutti sim --workload topics --seeds 100      patterns and retained values
   tutti sim --workload requests --seeds 100    requests by topic
   tutti sim --workload backpressure            backlogs and slow readers
+  tutti sim --workload steady --seeds 100      delays and bytes under mild loss
   tutti sim --check trace.jsonl                check a recorded trace
 
 docs/reference/simulator.md describes the guarantees and the format of a trace.

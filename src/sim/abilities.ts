@@ -5,6 +5,8 @@ import type { Release } from './release.js'
  * the name of something that came with it.
  */
 export const NAMES = {
+  /** The bounds on the time and the bytes of a call in a stable group. */
+  boundedDelays: 'group.onRequestLimit',
   /** `ttl`, `ephemeral`, `increment`, `delete` with `if`, `sync` and `watch` of a map. */
   entries: 'map.increment',
   ifAvailable: 'shards',

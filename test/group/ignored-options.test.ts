@@ -100,6 +100,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
   'the workload transactions': simulator.transactionsWorkload,
   'the workload backpressure': simulator.backpressureWorkload,
   'the workload byzantine': simulator.byzantineWorkload,
+  'the workload steady': simulator.steadyWorkload,
   'the workload shards': simulator.shardsWorkload,
   'the workload entries': simulator.entriesWorkload,
   'the workload streams': simulator.streamsWorkload,

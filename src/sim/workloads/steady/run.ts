@@ -1,0 +1,198 @@
+import type { JoinOptions } from '../../../runtime/join-options.js'
+import { lacks } from '../../abilities.js'
+import { judge } from '../../cluster/checker.js'
+import { SimCluster } from '../../cluster/cluster.js'
+import { clusterWorkload } from '../../cluster/workload.js'
+import { PacketCensus } from '../../packet-census.js'
+import { SeededRandom } from '../../random.js'
+import type { Verdict, Workload } from '../../workload.js'
+import { SteadyApplication } from './application.js'
+import { STEADY_CHECKERS } from './checkers.js'
+import { describeCalls, type Setback, type SteadyCall, type SteadyHistory, type Step } from './history.js'
+import { callOf, install, LATENCY_MS, planOf, type SteadyOptions, type SteadyPlan } from './plan.js'
+
+const LARGE_BYTES = 60_000
+/** A step that takes this long is stuck. */
+const STEP_MS_MAX = 10_000
+
+/**
+ * A workload whose members never change, on a network with mild trouble. A view change clears any stall, so only this
+ * workload shows the delays of a stable group.
+ */
+export function steadyWorkload(options: SteadyOptions = {}): Workload {
+  const guarantees = Object.keys(STEADY_CHECKERS)
+  return clusterWorkload(options, {
+    name: 'steady',
+    guarantees,
+    hasDrills: false,
+    needs: ['group.ask'],
+    ownOptions: ['members'],
+    Run: SteadyRun,
+  })
+}
+
+class SteadyRun {
+  readonly #random: SeededRandom
+  readonly #plan: SteadyPlan
+  readonly #cluster: SimCluster<SteadyApplication>
+  readonly #census = new PacketCensus(false)
+  readonly #steps: Step[] = []
+  readonly #viewChanges: SteadyHistory['viewChanges'][number][] = []
+  #trouble: 'none' | 'loss' | 'pauses' = 'none'
+  /** The hosts with the odd link or with loss. They make half of the calls. */
+  readonly #troubled: string[]
+  /** How many messages and writes have been made. */
+  #effects = 0
+
+  constructor(seed: number, options: SteadyOptions) {
+    this.#random = new SeededRandom(seed).fork().fork()
+    this.#plan = planOf(seed, options, this.#random)
+    const { hosts, site, link, receiveBufferBytes } = this.#plan
+    this.#troubled = [link.host]
+    this.#cluster = new SimCluster(
+      seed,
+      { ...options, logs: site.disks > 0 },
+      {
+        group: 'steady',
+        errorsBreak: 'steady-progress',
+        hosts,
+        network: { latencyMs: LATENCY_MS, multicast: !site.hasPeers, receiveBufferBytes },
+        run: process => new SteadyApplication(process, this.#cluster.timeline, this.#optionsOf(process.host)),
+      },
+    )
+  }
+
+  play(): Promise<Verdict> {
+    const history = { site: this.#plan.site, steps: this.#steps, viewChanges: this.#viewChanges }
+    const { release, upgrade } = this.#cluster.options
+    // Releases before 0.9 exceed the bounds. Such a build is held to them only if it runs alone, as a negative control.
+    const isBounded = upgrade === false || !lacks(release, 'boundedDelays')
+    const checkers = isBounded ? STEADY_CHECKERS : { 'steady-progress': STEADY_CHECKERS['steady-progress'] }
+    return this.#cluster.verdict(this.#schedule(), () => judge(checkers, history))
+  }
+
+  #optionsOf(host: string): JoinOptions {
+    const { hosts, site } = this.#plan
+    const { servers = hosts.length } = this.#cluster.options
+    return {
+      // The simulated network finds the members itself, so any address will do.
+      ...(site.hasPeers && { peers: ['10.0.0.1'] }),
+      ...(hosts.indexOf(host) >= servers && { voter: false, servers: undefined, log: undefined }),
+    }
+  }
+
+  async #schedule(): Promise<void> {
+    const cluster = this.#cluster
+    const { sim } = cluster
+    const { link } = this.#plan
+    await this.#form()
+    // The first window of a sender is a guess, which is worst behind the odd link.
+    await this.#step([{ kind: 'send', host: link.host, bytes: LARGE_BYTES, order: 'fifo', safe: false }])
+    await this.#work(25)
+
+    this.#trouble = 'loss'
+    this.#losePackets()
+    await this.#work(80)
+    if (link.isShared) {
+      cluster.note(`FAULT a TCP flow to ${link.host}`)
+      const end = sim.compete(link.host)
+      await this.#work(25)
+      cluster.note('the TCP flow ends')
+      end()
+    }
+
+    this.#trouble = 'pauses'
+    await this.#work(15)
+    cluster.heal()
+  }
+
+  async #form(): Promise<void> {
+    const cluster = this.#cluster
+    const { sim } = cluster
+    const { site, link } = this.#plan
+    cluster.note(`${JSON.stringify(site)}, and the link ${JSON.stringify(link)}`)
+    install(sim, link)
+    await cluster.mustSettle({ calmMs: 1_500 })
+    cluster.note(`the members by rank: ${cluster.processes[0].group!.view.members.map(({ name }) => name).join(' ')}`)
+    for (const { host, group } of cluster.processes) {
+      const note = (): void => void this.#viewChanges.push({ process: host, atMs: sim.nowMs })
+      group!.on('view', note).on('excluded', note)
+    }
+    sim.count(this.#census)
+  }
+
+  #losePackets(): void {
+    const cluster = this.#cluster
+    const random = this.#random
+    for (const host of cluster.shuffled(random).slice(0, 1 + random.below(3))) {
+      const loss = random.pick([0.01, 0.05, 0.05])
+      for (const way of random.pick([['to'], ['from'], ['to', 'from']])) {
+        cluster.note(`FAULT ${100 * loss} % of the packets ${way} ${host} are lost`)
+        cluster.sim.impair({ loss }, { [way]: host })
+      }
+      this.#troubled.push(host)
+    }
+  }
+
+  async #work(steps: number): Promise<void> {
+    for (let i = 0; i < steps && this.#steps.at(-1)!.finishedAtMs !== undefined; i++)
+      await this.#step(this.#drawCalls())
+  }
+
+  /** Draws a lone call, a burst of one member, or bursts of several. */
+  #drawCalls(): SteadyCall[] {
+    const random = this.#random
+    const { hosts } = this.#plan
+    const call = (bytes: number, callers = random.pick([hosts, this.#troubled])): SteadyCall =>
+      callOf(random.pick(callers), bytes, hosts, random)
+    // A burst may have left the window of its sender closed.
+    const { calls: last } = this.#steps.at(-1)!
+    if (last.length > 1) return [call(100, [random.pick(last).host])]
+    if (random.chance(0.85)) return [call(random.chance(0.04) ? LARGE_BYTES : random.pick([20, 100, 100, 1_000]))]
+    const burst = (): SteadyCall[] => Array(random.pick([5, 10, 30])).fill(call(random.pick([100, 1_000, 2_000])))
+    return Array.from({ length: random.pick([1, 3, 6]) }, burst).flat()
+  }
+
+  /** Makes the calls, waits for them, and stays silent for a while. No other traffic can free a call that is stuck. */
+  async #step(calls: readonly SteadyCall[]): Promise<void> {
+    const { sim, timeline, applications } = this.#cluster
+    const atMs = sim.nowMs
+    const { host } = calls[0]
+    timeline.count(host, calls.length === 1 ? 'lone calls' : 'bursts', `begin: ${describeCalls(calls)}`)
+    let open = calls.length
+    for (const call of calls)
+      this.#cluster
+        .application(call.host)!
+        .make(call)
+        .then(
+          () => open--,
+          error => timeline.onFailed(call.host, error),
+        )
+    this.#effects += calls.filter(({ kind }) => kind !== 'request').length
+    const setbacks = this.#trouble === 'pauses' ? [this.#pause()] : []
+    const resumeMs = setbacks[0]?.untilMs ?? atMs
+
+    const isFinished = (): boolean => open === 0 && applications.every(({ effects }) => effects === this.#effects)
+    let { packetsLost } = sim.traffic
+    await sim.runUntil(() => {
+      if (sim.traffic.packetsLost > packetsLost) setbacks.push({ atMs: sim.nowMs, untilMs: sim.nowMs })
+      packetsLost = sim.traffic.packetsLost
+      return isFinished() || sim.nowMs > atMs + STEP_MS_MAX
+    })
+    const finishedAtMs = isFinished() ? sim.nowMs : undefined
+    const times = setbacks.map(({ untilMs }) => (untilMs - atMs).toFixed(1)).join(' ')
+    timeline.note(host, `${isFinished() ? 'finished' : 'is stuck'}${times && `, with setbacks after ${times} ms`}`)
+
+    const isCalm = this.#trouble === 'none'
+    const silenceMs = isCalm ? 60 : this.#random.pick([0, 1, 5, 20, 100])
+    await sim.run(Math.max(0, resumeMs - sim.nowMs) + silenceMs)
+    this.#steps.push({ calls, atMs, finishedAtMs, setbacks, isCalm, packets: this.#census.take() })
+  }
+
+  #pause(): Setback {
+    const cluster = this.#cluster
+    const ms = this.#random.pick([5, 20, 80])
+    cluster.pause(this.#random.pick(cluster.hosts), ms)
+    return { atMs: cluster.sim.nowMs, untilMs: cluster.sim.nowMs + ms }
+  }
+}

@@ -1,0 +1,69 @@
+import { loadRelease, runWorkload, steadyWorkload } from 'tutti/sim'
+import { describe, expect, test } from 'vitest'
+import { judge } from '../../src/sim/cluster/checker.js'
+import { STEADY_CHECKERS } from '../../src/sim/workloads/steady/checkers.js'
+import { buildRelease, hasRelease, V0_8 } from '../compat/release.js'
+import { byTier, casesByTier } from '../tier.js'
+
+const timeout = 600_000
+
+describe('the checkers', () => {
+  const site = { members: 9, hasPeers: false, disks: 0, roundTripMs: 0.4, bytesPerMs: 125_000 }
+  const write = { kind: 'write', host: 'a', bytes: 100 }
+  const large = { ...write, bytes: 60_000 }
+  const dropAt = atMs => ({ atMs, untilMs: atMs })
+  const sent = (kind, bytes) => ({ [kind]: { packets: 1, bytes } })
+  const broken = (step, history = {}) => {
+    const steps = [{ calls: [write], atMs: 0, finishedAtMs: 1, setbacks: [], isCalm: true, packets: {}, ...step }]
+    return judge(STEADY_CHECKERS, { site, steps, viewChanges: [], ...history }).violations.map(each => each.checker)
+  }
+
+  test.each([
+    ['a quick call', { finishedAtMs: 11 }],
+    ['a repair', { finishedAtMs: 70, setbacks: [dropAt(1)] }],
+    ['a repair that is lost too', { finishedAtMs: 120, setbacks: [dropAt(1), dropAt(20)] }],
+    ['a pause', { finishedAtMs: 100, setbacks: [{ atMs: 0, untilMs: 80 }] }],
+    ['a slow burst', { calls: [write, write], finishedAtMs: 500 }],
+    ['heartbeats', { packets: sent('heartbeat', 100_000) }],
+    ['repairs after a loss', { isCalm: false, packets: sent('repair', 100_000) }],
+    ['the copies for peers', { calls: [large], packets: sent('data', 500_000) }, { site: { ...site, hasPeers: true } }],
+  ])('accept %s', (_, step, history) => {
+    expect(broken(step, history)).toEqual([])
+  })
+
+  test.each([
+    ['a stuck burst', 'steady-progress', { calls: [write, write], finishedAtMs: undefined }],
+    ['a view change', 'steady-progress', {}, { viewChanges: [{ process: 'a', atMs: 5 }] }],
+    ['a slow call without loss', 'explained-delay', { finishedAtMs: 12 }],
+    ['a long wait for one lost packet', 'explained-delay', { finishedAtMs: 71, setbacks: [dropAt(1)] }],
+    ['a call that was late before the loss', 'explained-delay', { finishedAtMs: 30, setbacks: [dropAt(20)] }],
+    ['needless repairs', 'explained-bytes', { calls: [large], packets: sent('repair', 210_000) }],
+    ['costly small calls', 'explained-bytes', { packets: sent('report', 5_300) }],
+  ])('catch %s', (_, checker, step, history) => {
+    expect(broken(step, history)).toEqual([checker])
+  })
+})
+
+const VARIANTS = [
+  { members: 3, congested: false, logs: false },
+  { members: 10 },
+  { members: 6, votersMax: 3, sealed: true },
+  { members: 9, servers: 3, logs: true, confirm: 'majority' },
+]
+
+test.each(casesByTier(VARIANTS, [0]))('a stable group holds the bounds with %j', { timeout }, async options => {
+  const { failed, figures } = await runWorkload(steadyWorkload(options), 1, byTier(1, 2, 20))
+  expect(failed).toEqual([])
+  expect(figures['lone calls']).toBeGreaterThan(50)
+})
+
+test('a group cannot be smaller than its servers', async () => {
+  await expect(runWorkload(steadyWorkload({ members: 3, servers: 5 }), 1, 1)).rejects.toThrow('at least 5, not 3')
+})
+
+test.runIf(hasRelease(V0_8))('0.8 exceeds both bounds', { tags: 'soak', timeout }, async () => {
+  const release = await loadRelease(buildRelease(V0_8))
+  const { failed } = await runWorkload(steadyWorkload({ release, upgrade: false }), 1, 20)
+  const broken = failed.flatMap(({ violations }) => violations.map(({ checker }) => checker))
+  expect(broken).toEqual(expect.arrayContaining(['explained-delay', 'explained-bytes']))
+})
