@@ -12,6 +12,7 @@ import { describeCalls, type Setback, type SteadyCall, type SteadyHistory, type 
 import { callOf, install, LATENCY_MS, planOf, type SteadyOptions, type SteadyPlan } from './plan.js'
 
 const LARGE_BYTES = 60_000
+const CHATTERERS_MAX = 10
 /** A step that takes this long is stuck. */
 const STEP_MS_MAX = 10_000
 
@@ -43,6 +44,8 @@ class SteadyRun {
   readonly #troubled: string[]
   /** How many messages and writes have been made. */
   #effects = 0
+  /** How many calls have not resolved. */
+  #open = 0
 
   constructor(seed: number, options: SteadyOptions) {
     this.#random = new SeededRandom(seed).fork().fork()
@@ -103,6 +106,7 @@ class SteadyRun {
 
     this.#trouble = 'pauses'
     await this.#work(15)
+    await this.#chatter()
     cluster.heal()
   }
 
@@ -153,26 +157,41 @@ class SteadyRun {
     return Array.from({ length: random.pick([1, 3, 6]) }, burst).flat()
   }
 
+  /** Many members keep calling while others pause. The step at the end waits for all of these calls. */
+  async #chatter(): Promise<void> {
+    const random = this.#random
+    const { hosts } = this.#plan
+    const draw = (): SteadyCall[] => hosts.slice(0, CHATTERERS_MAX).map(host => callOf(host, 2_000, hosts, random))
+    for (let round = 0; round < 25; round++) {
+      for (const call of draw()) this.#make(call)
+      if (random.chance(0.3)) this.#pause()
+      await this.#cluster.sim.run(20)
+    }
+    await this.#step(draw())
+  }
+
+  #make(call: SteadyCall): void {
+    const cluster = this.#cluster
+    this.#open++
+    if (call.kind !== 'request') this.#effects++
+    const made = cluster.application(call.host)!.make(call)
+    made.then(
+      () => this.#open--,
+      error => cluster.timeline.onFailed(call.host, error),
+    )
+  }
+
   /** Makes the calls, waits for them, and stays silent for a while. No other traffic can free a call that is stuck. */
   async #step(calls: readonly SteadyCall[]): Promise<void> {
     const { sim, timeline, applications } = this.#cluster
     const atMs = sim.nowMs
     const { host } = calls[0]
     timeline.count(host, calls.length === 1 ? 'lone calls' : 'bursts', `begin: ${describeCalls(calls)}`)
-    let open = calls.length
-    for (const call of calls)
-      this.#cluster
-        .application(call.host)!
-        .make(call)
-        .then(
-          () => open--,
-          error => timeline.onFailed(call.host, error),
-        )
-    this.#effects += calls.filter(({ kind }) => kind !== 'request').length
+    for (const call of calls) this.#make(call)
     const setbacks = this.#trouble === 'pauses' ? [this.#pause()] : []
     const resumeMs = setbacks[0]?.untilMs ?? atMs
 
-    const isFinished = (): boolean => open === 0 && applications.every(({ effects }) => effects === this.#effects)
+    const isFinished = (): boolean => this.#open === 0 && applications.every(({ effects }) => effects === this.#effects)
     let { packetsLost } = sim.traffic
     await sim.runUntil(() => {
       if (sim.traffic.packetsLost > packetsLost) setbacks.push({ atMs: sim.nowMs, untilMs: sim.nowMs })
@@ -189,9 +208,10 @@ class SteadyRun {
     this.#steps.push({ calls, atMs, finishedAtMs, setbacks, isCalm, packets: this.#census.take() })
   }
 
+  /** Pauses a member, unless it is paused already. */
   #pause(): Setback {
     const cluster = this.#cluster
-    const ms = this.#random.pick([5, 20, 80])
+    const ms = this.#random.pick([5, 20, 80, 200])
     cluster.pause(this.#random.pick(cluster.hosts), ms)
     return { atMs: cluster.sim.nowMs, untilMs: cluster.sim.nowMs + ms }
   }
