@@ -1,6 +1,7 @@
 import { distance, earlier, later, plus } from '../../wire/seqno.js'
 import type { Topology } from '../../wire/topology.js'
 import type { FlowControl } from '../multicast/flow-control.js'
+import type { LowWater } from '../multicast/stability.js'
 import type { Flight, ReportDetails, SentPackets } from './flight.js'
 import { UNTIMED } from './host-delay.js'
 
@@ -34,6 +35,7 @@ const STALE_PACKETS = 2 ** 24
 interface PolledStream {
   readonly window: SentPackets
   readonly flow: FlowControl
+  readonly received: LowWater
 }
 
 interface Poll {
@@ -160,7 +162,9 @@ export class LimitingReceivers {
   get seenBytesMax(): number {
     let bytes = Number.POSITIVE_INFINITY
     for (const [receiver, { seenBytes, atMs }] of this.#backlogs) {
-      if (this.#turnAtMs - atMs > BACKLOG_MS) this.#backlogs.delete(receiver)
+      // Its section or the sequencer may have reported for it.
+      const hasCaughtUp = distance(this.#stream.received.of(receiver), this.#flight.seen.of(receiver)) >= 0
+      if (hasCaughtUp || this.#turnAtMs - atMs > BACKLOG_MS) this.#backlogs.delete(receiver)
       else bytes = Math.min(bytes, seenBytes)
     }
     return bytes

@@ -76,3 +76,21 @@ test('a packet that all members have is not in flight, although a receiver becom
   view.run(1)
   expect(flight.seenBytes).toBe(packedBytes)
 })
+
+test('the sender stops waiting for a receiver with a backlog once another member reports that it has caught up', () => {
+  const view = new BareView(MEMBERS, undefined)
+  view.run(500)
+  view.transfer(0, 1_000)
+  const { out } = view.hosts[0].streams
+  const { limiting } = out.throttle.congestion!
+  const polled = [1, 2, 3].find(rank => !limiting!.ranks!.includes(rank))!
+
+  for (const host of view.hosts) host.loss = 1
+  view.transfer(0, 40, 10)
+  const { last } = out.window
+  for (const rank of limiting!.ranks!) out.acknowledge(rank, last, last)
+  out.acknowledge(polled, last - 16, last - 16)
+  expect(limiting!.seenBytesMax).toBe(out.window.bytesUpTo(last - 16))
+  out.received.raiseAll(last)
+  expect(limiting!.seenBytesMax).toBe(Infinity)
+})
