@@ -11,6 +11,7 @@ describe('the checkers', () => {
   const site = { members: 9, hasPeers: false, disks: 0, roundTripMs: 0.4, bytesPerMs: 125_000 }
   const write = { kind: 'write', host: 'a', bytes: 100 }
   const large = { ...write, bytes: 60_000 }
+  const plain = { ...write, kind: 'send', order: 'fifo', safe: false }
   const dropAt = atMs => ({ atMs, untilMs: atMs })
   const sent = (kind, bytes) => ({ [kind]: { packets: 1, bytes } })
   const broken = (step, history = {}) => {
@@ -22,6 +23,7 @@ describe('the checkers', () => {
     ['a quick call', { finishedAtMs: 11 }],
     ['a repair', { finishedAtMs: 70, setbacks: [dropAt(1)] }],
     ['a repair that is lost too', { finishedAtMs: 120, setbacks: [dropAt(1), dropAt(20)] }],
+    ['a heartbeat after a lost probe', { calls: [plain], finishedAtMs: 300, setbacks: [dropAt(0), dropAt(10)] }],
     ['a pause', { finishedAtMs: 100, setbacks: [{ atMs: 0, untilMs: 80 }] }],
     ['a slow burst', { calls: [write, write], finishedAtMs: 500 }],
     ['heartbeats', { packets: sent('heartbeat', 100_000) }],
@@ -37,6 +39,9 @@ describe('the checkers', () => {
     ['a slow call without loss', 'explained-delay', { finishedAtMs: 12 }],
     ['a long wait for one lost packet', 'explained-delay', { finishedAtMs: 71, setbacks: [dropAt(1)] }],
     ['a call that was late before the loss', 'explained-delay', { finishedAtMs: 30, setbacks: [dropAt(20)] }],
+    ['a write that waits for a heartbeat', 'explained-delay', { finishedAtMs: 100, setbacks: [dropAt(0), dropAt(10)] }],
+    ['a missing probe', 'explained-delay', { calls: [plain], finishedAtMs: 100, setbacks: [dropAt(0), dropAt(9)] }],
+    ['an idle heartbeat', 'explained-delay', { calls: [plain], finishedAtMs: 330, setbacks: [dropAt(0), dropAt(10)] }],
     ['needless repairs', 'explained-bytes', { calls: [large], packets: sent('repair', 210_000) }],
     ['costly small calls', 'explained-bytes', { packets: sent('report', 5_300) }],
   ])('catch %s', (_, checker, step, history) => {

@@ -1,6 +1,6 @@
 // docs/internals/delays.md derives these bounds.
 
-import { FEED_PROBE_MS_MAX } from '../../../protocol/multicast/tail-probe.js'
+import { FEED_PROBE_MS_MAX, FIRST_PROBE_MS } from '../../../protocol/multicast/tail-probe.js'
 import { STATUS_MS } from '../../../wire/timing.js'
 import type { Setback, SteadyCall, SteadySite } from './history.js'
 
@@ -44,10 +44,13 @@ function losslessMs(call: SteadyCall, site: SteadySite): number {
 export function deadlineOf(call: SteadyCall, startMs: number, setbacks: readonly Setback[], site: SteadySite): number {
   const workMs = losslessMs(call, site)
   const repairMs = FEED_PROBE_MS_MAX + REPAIR_ROUND_TRIPS * Math.max(TICK_MS, site.roundTripMs)
+  const isPlain = call.kind === 'send' && !call.safe && site.disks === 0
   let deadlineMs = startMs + workMs
-  for (const { atMs, untilMs } of setbacks) {
+  for (const [i, { atMs, untilMs }] of setbacks.entries()) {
     if (atMs > deadlineMs) break
-    const backoffMs = Math.min(2 * (untilMs - startMs), STATUS_MS)
+    // Nobody awaits a plain message. If its tail probe is lost too, the next heartbeat reveals it.
+    const needsHeartbeat = isPlain && i > 0 && atMs >= startMs + FIRST_PROBE_MS
+    const backoffMs = needsHeartbeat ? STATUS_MS : Math.min(2 * (untilMs - startMs), STATUS_MS)
     deadlineMs = Math.max(deadlineMs, untilMs + backoffMs + repairMs + workMs)
   }
   return deadlineMs
