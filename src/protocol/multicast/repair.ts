@@ -70,7 +70,7 @@ const keyOf = (rank: number, seq: number): number => rank * 2 ** 32 + seq
  * Decides which packets to resend, to which member, and when.
  * - The sender of a packet resends it at the end of the turn: by unicast if one member requested it, by multicast if
  *   several did. If members suppress their NACKs, or if the NACK went to all members, one request can stand for many,
- *   so the repair is multicast.
+ *   so the repair is usually multicast.
  * - After SENDER_ROUNDS rounds, every member that holds the packet waits for a random time and then resends it,
  *   unless another member was faster.
  * - While a link is the limit and many members lose packets, first repairs wait, and leave as parity.
