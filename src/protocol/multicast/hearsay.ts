@@ -1,9 +1,15 @@
 import { distance, later } from '../../wire/seqno.js'
 import { STATUS_MS } from '../../wire/timing.js'
-import type { RoundTrip } from './round-trip.js'
 
 /** A query is repeated after this many round trips, or this many times the wait so far. */
 const BACKOFF = 3
+
+export interface HearsayTiming {
+  /** Whether the view is so large that members wait before they send feedback. */
+  readonly suppresses: boolean
+  /** The round trip to a member. */
+  toMs(rank: number): number
+}
 
 export interface HearsayEffects {
   /** The last packet of `origin` that has arrived here, or counts as lost. */
@@ -36,14 +42,14 @@ interface Doubt {
 export class Hearsay {
   /** When the caller must call `tick`. */
   deadlineMs = Number.POSITIVE_INFINITY
-  readonly #roundTrip: RoundTrip
+  readonly #timing: HearsayTiming
   readonly #effects: HearsayEffects
   /** By origin. */
   readonly #doubts = new Map<number, Doubt>()
   readonly #silentOrigins = new Set<number>()
 
-  constructor(roundTrip: RoundTrip, effects: HearsayEffects) {
-    this.#roundTrip = roundTrip
+  constructor(timing: HearsayTiming, effects: HearsayEffects) {
+    this.#timing = timing
     this.#effects = effects
   }
 
@@ -78,10 +84,10 @@ export class Hearsay {
   #pursue(origin: number, doubt: Doubt, nowMs: number): boolean {
     const known = this.#effects.lastOf(origin)
     if (distance(doubt.last, known) <= 0) return false
-    const tripMs = this.#roundTrip.toMs(origin)
+    const tripMs = this.#timing.toMs(origin)
     if (known !== doubt.known) {
       // While packets arrive, the next ones are probably on their way. In a large view, many members would ask.
-      const waits = doubt.known !== undefined || this.#roundTrip.suppresses
+      const waits = doubt.known !== undefined || this.#timing.suppresses
       doubt.known = known
       doubt.sinceMs = nowMs
       doubt.dueAtMs = nowMs + (waits ? tripMs : 0)

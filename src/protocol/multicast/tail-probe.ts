@@ -3,7 +3,7 @@ import { STATUS_MS } from '../../wire/timing.js'
 /** Delay of the first probe while the window is open. Each probe wakes every receiver. */
 export const FIRST_PROBE_MS = 10
 /** Under steady traffic the next packet reveals a loss, so the probe waits for it, up to this time. */
-export const FEED_PROBE_MS_MAX = 50
+const FEED_PROBE_MS_MAX = 50
 /** That wait, as a multiple of the recent interval between packets. */
 const FEED_INTERVALS = 1.5
 

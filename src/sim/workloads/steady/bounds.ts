@@ -1,6 +1,5 @@
 // docs/internals/delays.md derives these bounds.
 
-import { FEED_PROBE_MS_MAX, FIRST_PROBE_MS } from '../../../protocol/multicast/tail-probe.js'
 import { STATUS_MS } from '../../../wire/timing.js'
 import type { Setback, SteadyCall, SteadySite } from './history.js'
 
@@ -15,6 +14,9 @@ const ROUND_TRIPS = 3
 const DELAYS_MS = 8
 /** A simulated disk syncs within 10 ms, and a write waits for up to five syncs if the log begins a new file. */
 const DISK_MS = 50
+/** When the first tail probe leaves. */
+const PROBE_MS_MIN = 10
+const PROBE_MS_MAX = 50
 /** A timeout is three round trips. The wait before a NACK adds two, and the repair one. */
 const REPAIR_ROUND_TRIPS = 6
 const TICK_MS = 1
@@ -43,13 +45,13 @@ function losslessMs(call: SteadyCall, site: SteadySite): number {
 /** When a lone call that began at `startMs` must have finished. A setback after that time is no excuse. */
 export function deadlineOf(call: SteadyCall, startMs: number, setbacks: readonly Setback[], site: SteadySite): number {
   const workMs = losslessMs(call, site)
-  const repairMs = FEED_PROBE_MS_MAX + REPAIR_ROUND_TRIPS * Math.max(TICK_MS, site.roundTripMs)
+  const repairMs = PROBE_MS_MAX + REPAIR_ROUND_TRIPS * Math.max(TICK_MS, site.roundTripMs)
   const isPlain = call.kind === 'send' && !call.safe && site.disks === 0
   let deadlineMs = startMs + workMs
   for (const [i, { atMs, untilMs }] of setbacks.entries()) {
     if (atMs > deadlineMs) break
     // Nobody awaits a plain message. If its tail probe is lost too, the next heartbeat reveals it.
-    const needsHeartbeat = isPlain && i > 0 && atMs >= startMs + FIRST_PROBE_MS
+    const needsHeartbeat = isPlain && i > 0 && atMs >= startMs + PROBE_MS_MIN
     const backoffMs = needsHeartbeat ? STATUS_MS : Math.min(2 * (untilMs - startMs), STATUS_MS)
     deadlineMs = Math.max(deadlineMs, untilMs + backoffMs + repairMs + workMs)
   }
