@@ -359,8 +359,10 @@ describe('a retained value', () => {
     const { groups, buses } = await busesOf('abc', { ...QUIET, log: { dir: 'log' } })
     const log = read(buses[0].subscribe('x'))
     await sim.until(buses[2].publish('x', 1, RETAIN))
+    await sim.run(20)
+    const { packets } = sim.traffic
     const sent = buses[2].publish('x', 2, { retain: true, safe: false })
-    await sim.run(0.01)
+    await sim.runUntil(() => sim.traffic.packets > packets)
     const heal = sim.partition(['c'])
     await sim.runUntil(() => groups[0].view.members.length === 2)
     heal()
