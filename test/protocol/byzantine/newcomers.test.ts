@@ -40,6 +40,8 @@ describe.each([
     ['a group that grows', 'abcd', 'e', SEVEN],
     ['a group that replaces a key while a member is down', 'abd', 'd', NEW_D],
   ])('%s', async (_, names, newcomer, list) => {
+    // The replaced member leaves while its loop still awaits a send.
+    if (list === NEW_D) allowWarnings('TUTTI_MESSAGES_DROPPED')
     const world = new ByzantineWorld(setup)
     const apps = await world.startAll(names, UNREAD)
     for (const app of apps) answerOrders(app).catch(() => {})
