@@ -524,12 +524,14 @@ export class SendStream {
 
   /**
    * Closes the open packet before another one. Padding it lets the train continue, which saves a system call. That pays
-   * within one host, or if it adds little, unless bandwidth is the bottleneck. Otherwise the packet ends its train.
+   * within one host, at full speed, or if it adds little, unless bandwidth is the bottleneck. Otherwise the packet ends
+   * its train.
    */
   #fill(): void {
-    const { isBandwidthLimited, isLocal } = this.throttle
+    const { isBandwidthLimited, isLocal, congestion } = this.throttle
+    const isAtFullSpeed = congestion?.isAppLimited === false
     const addsLittle = this.#packer.room * LONG_TRAIN_PACKETS <= this.trainPackets * this.#packetBytes
-    const pads = !isBandwidthLimited && (isLocal || addsLittle)
+    const pads = !isBandwidthLimited && (isLocal || isAtFullSpeed || addsLittle)
     if (pads) this.#packer.pad()
     this.#close()
     if (!pads) this.emit()

@@ -177,3 +177,12 @@ test("between hosts, the sequencer's lone write is as short as that of another m
   }
   expect(bytes[0]).toBe(bytes[1])
 })
+
+test('a sender at full speed still pads, so that changes of order do not end its trains', async () => {
+  const { sim, groups, census } = await lan(2)
+  const data = new Uint8Array(100)
+  for (let i = 0; i < 2_000; i++) groups[0].send(data, { order: i % 2 === 0 ? 'fifo' : 'causal' })
+  await sim.run(100)
+  const { bytes, packets } = census.take().data
+  expect(bytes / packets).toBeGreaterThan(1_000)
+})

@@ -32,4 +32,5 @@ export const delayMutants = [
   mutant('ignores the copies of the first window', 'congestion/path.ts', ' / copies', ''),
   mutant('ignores the round trip for the first window', 'congestion/path.ts', '!this.isMeasured &&', 'false &&'),
   mutant('pads a short train', 'view/send-stream.ts', '(isLocal ||', '(true ||'),
+  mutant('ends short trains at full speed', 'view/send-stream.ts', '|| isAtFullSpeed ||', '||'),
 ]
