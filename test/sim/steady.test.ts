@@ -12,6 +12,8 @@ describe('the checkers', () => {
   const write = { kind: 'write', host: 'a', bytes: 100 }
   const large = { ...write, bytes: 60_000 }
   const plain = { ...write, kind: 'send', order: 'fifo', safe: false }
+  const afterDrop = { calls: [{ ...plain, order: 'causal', safe: true }], finishedAtMs: 60, lastDropMs: -249 }
+  const followers = { site: { ...site, hasFollowers: true } }
   const dropAt = atMs => ({ atMs, untilMs: atMs })
   const sent = (kind, bytes) => ({ [kind]: { packets: 1, bytes } })
   const broken = (step, history = {}) => {
@@ -25,6 +27,7 @@ describe('the checkers', () => {
     ['a repair that is lost too', { finishedAtMs: 120, setbacks: [dropAt(1), dropAt(20)] }],
     ['a heartbeat after a lost probe', { calls: [plain], finishedAtMs: 300, setbacks: [dropAt(0), dropAt(10)] }],
     ['a pause', { finishedAtMs: 100, setbacks: [{ atMs: 0, untilMs: 80 }] }],
+    ['the repair of an earlier report', afterDrop, followers],
     ['a slow burst', { calls: [write, write], finishedAtMs: 500 }],
     ['heartbeats', { packets: sent('heartbeat', 100_000) }],
     ['repairs after a loss', { isCalm: false, packets: sent('repair', 100_000) }],
@@ -42,6 +45,10 @@ describe('the checkers', () => {
     ['a write that waits for a heartbeat', 'explained-delay', { finishedAtMs: 100, setbacks: [dropAt(0), dropAt(10)] }],
     ['a missing probe', 'explained-delay', { calls: [plain], finishedAtMs: 100, setbacks: [dropAt(0), dropAt(9)] }],
     ['an idle heartbeat', 'explained-delay', { calls: [plain], finishedAtMs: 330, setbacks: [dropAt(0), dropAt(10)] }],
+    ['a slow repair of an earlier report', 'explained-delay', { ...afterDrop, finishedAtMs: 68 }, followers],
+    ['a wait for a loss that heartbeats repair', 'explained-delay', { ...afterDrop, lastDropMs: -250 }, followers],
+    ['a write that waits for an earlier loss', 'explained-delay', { ...afterDrop, calls: [write] }, followers],
+    ['a wait for an earlier loss without followers', 'explained-delay', afterDrop],
     ['needless repairs', 'explained-bytes', { calls: [large], packets: sent('repair', 210_000) }],
     ['costly small calls', 'explained-bytes', { packets: sent('report', 5_300) }],
   ])('catch %s', (_, checker, step, history) => {

@@ -1,7 +1,7 @@
 // docs/internals/delays.md derives these bounds.
 
 import { STATUS_MS } from '../../../wire/timing.js'
-import type { Setback, SteadyCall, SteadySite } from './history.js'
+import type { SteadyCall, SteadySite, Step } from './history.js'
 
 /** What a packet carries at least, and what its headers and its seal add at most. */
 const PAYLOAD_BYTES = 1_300
@@ -42,12 +42,14 @@ function losslessMs(call: SteadyCall, site: SteadySite): number {
   )
 }
 
-/** When a lone call that began at `startMs` must have finished. A setback after that time is no excuse. */
-export function deadlineOf(call: SteadyCall, startMs: number, setbacks: readonly Setback[], site: SteadySite): number {
+/** When the lone call of a step must have finished. A setback after that time is no excuse. */
+export function deadlineOf({ calls: [call], atMs: startMs, setbacks, lastDropMs }: Step, site: SteadySite): number {
   const workMs = losslessMs(call, site)
   const repairMs = PROBE_MS_MAX + REPAIR_ROUND_TRIPS * Math.max(TICK_MS, site.roundTripMs)
   const isPlain = call.kind === 'send' && !call.safe && site.disks === 0
-  let deadlineMs = startMs + workMs
+  // It waits until its predecessors are stable. With followers, the reports on those are not repeated for it.
+  const awaitsEarlierReports = site.hasFollowers && call.kind === 'send' && call.safe && call.order === 'causal'
+  let deadlineMs = startMs + workMs + (awaitsEarlierReports && startMs - lastDropMs < STATUS_MS ? repairMs : 0)
   for (const [i, { atMs, untilMs }] of setbacks.entries()) {
     if (atMs > deadlineMs) break
     // Nobody awaits a plain message. If its tail probe is lost too, the next heartbeat reveals it.

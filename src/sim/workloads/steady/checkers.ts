@@ -19,9 +19,9 @@ export const STEADY_CHECKERS: WorkloadCheckers<SteadyHistory> = {
   /** A lone call takes no longer than the network, the timers and its setbacks explain. */
   *'explained-delay'({ site, steps }) {
     for (const step of steps) {
-      const { calls, atMs, finishedAtMs, setbacks } = step
+      const { calls, atMs, finishedAtMs } = step
       if (calls.length > 1 || finishedAtMs === undefined) continue
-      const deadlineMs = deadlineOf(calls[0], atMs, setbacks, site)
+      const deadlineMs = deadlineOf(step, site)
       if (finishedAtMs <= deadlineMs) continue
       const times = `${Math.ceil(finishedAtMs - atMs)} ms, of which the network explains ${Math.floor(deadlineMs - atMs)}`
       yield { process: calls[0].host, what: `made ${describeCalls(calls)} ${at(step)}, which took ${times}` }

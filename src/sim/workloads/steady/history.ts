@@ -22,6 +22,8 @@ export interface Step {
   readonly finishedAtMs: number | undefined
   /** In the order of their beginnings. */
   readonly setbacks: readonly Setback[]
+  /** By when the network had dropped its last packet before this step. */
+  readonly lastDropMs: number
   /** Whether the run has injected neither loss nor pauses so far. */
   readonly isCalm: boolean
   /** What has left the hosts until the end of the silence. */
@@ -32,6 +34,7 @@ export interface Step {
 export interface SteadySite {
   readonly members: number
   readonly hasPeers: boolean
+  readonly hasFollowers: boolean
   /** The number of voters with a log. */
   readonly disks: number
   /** The longest round trip between two members, with the queue of any competing flow. */

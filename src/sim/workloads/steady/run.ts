@@ -46,6 +46,8 @@ class SteadyRun {
   #effects = 0
   /** How many calls have not resolved. */
   #open = 0
+  /** How many packets the network has dropped, and when the last of them was noticed. */
+  #drops = { count: 0, atMs: Number.NEGATIVE_INFINITY }
 
   constructor(seed: number, options: SteadyOptions) {
     this.#random = new SeededRandom(seed).fork().fork()
@@ -186,16 +188,16 @@ class SteadyRun {
     const { sim, timeline, applications } = this.#cluster
     const atMs = sim.nowMs
     const { host } = calls[0]
+    this.#pollDrops()
+    const lastDropMs = this.#drops.atMs
     timeline.count(host, calls.length === 1 ? 'lone calls' : 'bursts', `begin: ${describeCalls(calls)}`)
     for (const call of calls) this.#make(call)
     const setbacks = this.#trouble === 'pauses' ? [this.#pause()] : []
     const resumeMs = setbacks[0]?.untilMs ?? atMs
 
     const isFinished = (): boolean => this.#open === 0 && applications.every(({ effects }) => effects === this.#effects)
-    let { packetsLost } = sim.traffic
     await sim.runUntil(() => {
-      if (sim.traffic.packetsLost > packetsLost) setbacks.push({ atMs: sim.nowMs, untilMs: sim.nowMs })
-      packetsLost = sim.traffic.packetsLost
+      if (this.#pollDrops()) setbacks.push({ atMs: sim.nowMs, untilMs: sim.nowMs })
       return isFinished() || sim.nowMs > atMs + STEP_MS_MAX
     })
     const finishedAtMs = isFinished() ? sim.nowMs : undefined
@@ -205,7 +207,15 @@ class SteadyRun {
     const isCalm = this.#trouble === 'none'
     const silenceMs = isCalm ? 60 : this.#random.pick([0, 1, 5, 20, 100])
     await sim.run(Math.max(0, resumeMs - sim.nowMs) + silenceMs)
-    this.#steps.push({ calls, atMs, finishedAtMs, setbacks, isCalm, packets: this.#census.take() })
+    this.#steps.push({ calls, atMs, finishedAtMs, setbacks, lastDropMs, isCalm, packets: this.#census.take() })
+  }
+
+  /** Returns whether the network has dropped a packet since the last call. */
+  #pollDrops(): boolean {
+    const { traffic, nowMs } = this.#cluster.sim
+    if (traffic.packetsLost === this.#drops.count) return false
+    this.#drops = { count: traffic.packetsLost, atMs: nowMs }
+    return true
   }
 
   /** Pauses a member, unless it is paused already. */
