@@ -32,7 +32,7 @@ export const CHANNEL = 8
 export const REPORT_REQUEST = 16
 /** DATA and TELL, with the feature CONGESTION: each receiver reports when this packet arrives, even behind a gap. */
 export const ARRIVAL_REQUEST = 32
-/** DATA, with the same feature: the packet is part of a transfer that fills a link, so answers to it may be batched. */
+/** DATA, with the same feature: the packet is part of a larger transfer, so answers to it may be batched. */
 export const BULK = 64
 /** DATA, with the feature FEW_REPORTS: its ARRIVAL_REQUEST is for all receivers, and not only the limiting ones. */
 export const POLL = 128

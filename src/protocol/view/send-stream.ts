@@ -516,8 +516,9 @@ export class SendStream {
   /** Packs a message from byte `at` on, until the window closes. Returns the first byte that is left. */
   #pack(data: Uint8Array, messageClass: number, lane: Lane, at: number): number {
     while (at < data.length && this.#makeRoom(messageClass, lane)) {
+      const isContinued = at > 0
       at += this.#packer.write(data, at)
-      if (this.#packer.room < PREFIX_BYTES) this.#close()
+      if (this.#packer.room < PREFIX_BYTES) this.#close(isContinued && at < data.length)
     }
     return at
   }
@@ -537,16 +538,19 @@ export class SendStream {
     if (!pads) this.emit()
   }
 
-  #close(): void {
+  /** @param isWithinMessage  the packet neither begins nor ends a message, so no delivery waits for a report on it */
+  #close(isWithinMessage = false): void {
     invariant(!this.isWedged, 'a wedged stream sends no new packet')
     const packer = this.#packer
     const at = packer.packetAt
-    if (this.share?.pollReportRequest()) packer.addFlags(REPORT_REQUEST)
     const { window, throttle } = this
+    let requests = this.share?.pollReportRequest() ? REPORT_REQUEST : 0
     const counted = orderOfClass(this.#class) === ORDER_RUNS ? 0 : packer.countedBytes
     if (counted > 0 && throttle.onPacketClosed(counted))
-      packer.addFlags(ARRIVAL_REQUEST | (throttle.congestion!.limiting?.decidePoll() ? POLL : 0))
-    if (counted === this.#packetBytes && throttle.isLinkLimited) packer.addFlags(BULK)
+      requests |= ARRIVAL_REQUEST | (throttle.congestion!.limiting?.decidePoll() ? POLL : 0)
+    // A request means that the window needs reports, and a safe packet leaves the window only once it is stable.
+    const mayWait = isWithinMessage && requests === 0 && throttle.congestion !== null
+    packer.addFlags(requests | (mayWait || (counted === this.#packetBytes && throttle.isLinkLimited) ? BULK : 0))
     if (packer.exceedsStride) this.emit()
     packer.close()
     window.push(packer.slab, at, counted)

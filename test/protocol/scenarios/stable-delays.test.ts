@@ -186,3 +186,12 @@ test('a sender at full speed still pads, so that changes of order do not end its
   const { bytes, packets } = census.take().data
   expect(bytes / packets).toBeGreaterThan(1_000)
 })
+
+test('a large safe message whose packets arrive one by one causes few reports, and the last one at once', async () => {
+  const { sim, groups, census, timed } = await lan(5, {}, { path: 'datagrams' })
+  sim.shape({ bytesPerMs: 125_000 })
+  const delivered = Promise.all(groups.map(nextMessage))
+  void groups[1].send(new Uint8Array(59_000), { safe: true })
+  expect(await timed(delivered)).toBeLessThan(1.5)
+  expect(census.take().ack.packets).toBeLessThan(30)
+})

@@ -32,5 +32,7 @@ export const delayMutants = [
   mutant('ignores the copies of the first window', 'congestion/path.ts', ' / copies', ''),
   mutant('ignores the round trip for the first window', 'congestion/path.ts', '!this.isMeasured &&', 'false &&'),
   mutant('pads a short train', 'view/send-stream.ts', '(isLocal ||', '(true ||'),
+  mutant('reports on every part of a message', 'view/send-stream.ts', 'isContinued && at < data.length', 'false'),
+  mutant('delays the report on the last part', 'view/send-stream.ts', 'isContinued && at < data.length', 'isContinued'),
   mutant('ends short trains at full speed', 'view/send-stream.ts', '|| isAtFullSpeed ||', '||'),
 ]
