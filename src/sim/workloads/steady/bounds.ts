@@ -42,14 +42,18 @@ function losslessMs(call: SteadyCall, site: SteadySite): number {
   )
 }
 
+/** Whether the call waits until earlier messages of other members are stable. */
+const awaitsPredecessors = (call: SteadyCall): boolean =>
+  call.kind === 'write' || (call.kind === 'send' && call.safe && call.order !== 'fifo')
+
 /** When the lone call of a step must have finished. A setback after that time is no excuse. */
 export function deadlineOf({ calls: [call], atMs: startMs, setbacks, lastDropMs }: Step, site: SteadySite): number {
   const workMs = losslessMs(call, site)
   const repairMs = PROBE_MS_MAX + REPAIR_ROUND_TRIPS * Math.max(TICK_MS, site.roundTripMs)
   const isPlain = call.kind === 'send' && !call.safe && site.disks === 0
-  // It waits until its predecessors are stable. With followers, the reports on those are not repeated for it.
-  const awaitsEarlierReports = site.hasFollowers && call.kind === 'send' && call.safe && call.order === 'causal'
-  let deadlineMs = startMs + workMs + (awaitsEarlierReports && startMs - lastDropMs < STATUS_MS ? repairMs : 0)
+  // With followers, a new packet causes no new reports on earlier ones, so it cannot replace a lost report.
+  const inheritsLoss = site.hasFollowers && awaitsPredecessors(call) && startMs - lastDropMs < STATUS_MS
+  let deadlineMs = startMs + workMs + (inheritsLoss ? repairMs : 0)
   for (const [i, { atMs, untilMs }] of setbacks.entries()) {
     if (atMs > deadlineMs) break
     // Nobody awaits a plain message. If its tail probe is lost too, the next heartbeat reveals it.
