@@ -100,8 +100,10 @@ function optionsOf(scenario: LinkScenario, rank: number): JoinOptions & { name: 
   // In the simulator, any text stands for a pair of keys.
   const keys = { key: names[rank], members: Object.fromEntries(names.map(name => [name, name])) }
   const byzantine = scenario.mode === 'byzantine' ? keys : undefined
+  // The simulated network finds the members itself, so any address will do. Release 0.1 demands a port.
+  const peers = scenario.hasPeers ? ['10.0.0.1:7470'] : undefined
   // A release refuses the options that it does not know, even if they are undefined.
-  const given = Object.entries({ ...joinOptionsOf(scenario, rank), byzantine, logger: QUIET })
+  const given = Object.entries({ ...joinOptionsOf(scenario, rank), byzantine, peers, logger: QUIET })
   return { ...Object.fromEntries(given.filter(([, value]) => value !== undefined)), name: names[rank] }
 }
 
