@@ -3,7 +3,8 @@ import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { PacketCensus } from '../../../src/sim/packet-census.js'
 import { ControlReader } from '../../../src/wire/control-codec.js'
-import { CONTROL, kindOf } from '../../../src/wire/header.js'
+import { CONTROL, HEADER_BYTES, kindOf } from '../../../src/wire/header.js'
+import { PREFIX_BYTES } from '../../../src/wire/packer.js'
 
 const PEERS = { peers: ['10.0.0.1'] }
 const SAFE_TOTAL = { order: 'total', safe: true }
@@ -194,4 +195,11 @@ test('a large safe message whose packets arrive one by one causes few reports, a
   void groups[1].send(new Uint8Array(59_000), { safe: true })
   expect(await timed(delivered)).toBeLessThan(1.5)
   expect(census.take().ack.packets).toBeLessThan(30)
+})
+
+test('a safe message that fills its last packet is reported at once too', async () => {
+  const { groups, timed } = await lan(5)
+  const delivered = Promise.all(groups.map(nextMessage))
+  void groups[1].send(new Uint8Array(3 * (1_400 - HEADER_BYTES) - PREFIX_BYTES), { safe: true })
+  expect(await timed(delivered)).toBeLessThan(1)
 })
