@@ -1,5 +1,14 @@
 import type { Endpoint } from '../base/types.js'
 
+/** The endpoint in these fields of a frame. Undefined if they are missing or out of range. */
+export const endpointIn = ({
+  address,
+  port,
+}: {
+  readonly address?: string | null
+  readonly port?: number | null
+}): Endpoint | undefined => (address && port && port <= 0xffff ? { address, port } : undefined)
+
 export function isSame(a: Endpoint, b: Endpoint): boolean {
   // The zone of a link-local address (`%eth0`) means something on its own host only.
   return a.port === b.port && (a.address === b.address || hostOf(a.address) === hostOf(b.address))

@@ -153,6 +153,9 @@ export const REQUEST_CANCELS = 2 ** 36
 /** Members ask an origin for its last packet number, and ask again for a stable number (protocol/view). */
 export const QUERIES = 2 ** 37
 
+/** The coordinator tells a joiner the endpoints of the members that it has yet to reach (protocol/membership). */
+export const WAIT_ENDPOINTS = 2 ** 38
+
 /** The fields in which profiles and views carry a set of features. */
 interface FeatureWords {
   readonly features?: number | null | undefined
@@ -218,4 +221,5 @@ export const FEATURES = unionOf(
   TAIL_EPOCHS,
   REQUEST_CANCELS,
   QUERIES,
+  WAIT_ENDPOINTS,
 )

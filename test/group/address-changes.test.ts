@@ -150,16 +150,24 @@ test('an outsider that repeats the announcement of a move does not take the plac
   await untilViewsHaveEndpoints(world)
 })
 
-test('a member that was excluded for a broken link returns after the other end has moved', {
-  tags: 'slow',
-}, async () => {
-  const world = await started('abcd')
-  world.impair({ loss: 1 }, { from: 'b', to: 'd' })
-  world.impair({ loss: 1 }, { from: 'd', to: 'b' })
-  await world.runUntil(() => world.groups.a.view.members.length === 3)
-  world.move('b')
-  await world.run(2_000)
-  world.heal()
-  await world.untilOne(...'abcd')
-  expect(world.groups.d.stats().exclusions).toBe(1)
-})
+test.each([
+  ['to an address that it lists', true],
+  ['to an address that its `peers` lack', false],
+])(
+  'a member that was excluded for a broken link returns after the other end has moved %s',
+  { tags: 'slow' },
+  async (_, isListed) => {
+    const world = await started('abcd')
+    world.impair({ loss: 1 }, { from: 'b', to: 'd' })
+    world.impair({ loss: 1 }, { from: 'd', to: 'b' })
+    await world.runUntil(() => world.groups.a.view.members.length === 3)
+    world.move('b')
+    await world.run(2_000)
+    world.heal()
+    if (!isListed) world.cut('d', 'b', { multicastOnly: true })
+    await world.runUntil(() => world.groups.a.view.members.length === 4, 2_000)
+    world.heal()
+    await world.untilOne(...'abcd')
+    expect(world.groups.d.stats().exclusions).toBe(1)
+  },
+)

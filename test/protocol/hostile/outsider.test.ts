@@ -122,3 +122,32 @@ test('an outsider that alone receives a joiner does not take its place', () => {
   net.loses = () => false
   net.until(() => a.view === 'a b c d')
 })
+
+test('a forged wait diverts few requests of an excluded member, and only for a while', { tags: 'slow' }, () => {
+  const net = new Harness({ config: { group: GROUP } })
+  const [a, , c, d] = net.group('a', 'b', 'c', 'd')
+  const isBroken = ({ from, to }) => ['bd', 'db'].includes(from + to)
+  net.loses = isBroken
+  net.until(() => a.view === 'a b c')
+  net.run(3_000)
+  // No true answer replaces the forged one. The harness finds the receiver of a datagram by its port.
+  net.loses = packet => isBroken(packet) || packet.is === 'wait'
+  net.run(10)
+  const victim = { ...c.engine.self.endpoint, address: OUTSIDER.address }
+  const endpoints = [{}, { address: 'x', port: 70_000 }, ...Array(20).fill(victim)]
+  const incarnation = Buffer.from(d.engine.self.incarnation, 'hex')
+  arrive(d, control(GROUP, { wait: { incarnation, reason: 'unreached', members: ['b'], endpoints } }))
+  const requestsAfter = (ms: number) => {
+    net.sent.length = 0
+    net.run(ms)
+    const requests = net.sent.filter(({ is, from, to }) => is === 'join' && from === 'd' && to === 'c')
+    const diverted = requests.filter(({ isMulticast }) => !isMulticast).length
+    return { diverted, repetitions: requests.length - diverted }
+  }
+  const { diverted, repetitions } = requestsAfter(2_001)
+  expect(diverted).toBe(repetitions)
+  expect(diverted).toBeGreaterThan(0)
+  expect(requestsAfter(2_000).diverted).toBe(0)
+  net.loses = () => false
+  net.until(() => a.view === 'a b c d')
+})

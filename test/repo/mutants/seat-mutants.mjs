@@ -160,4 +160,11 @@ export const seatMutants = [
     'unreached.length > 0',
     LINKS,
   ),
+  mutant(
+    'a joiner tests a broken link only at the old endpoint',
+    'protocol/membership/discovery/discovery.ts',
+    'moved.slice(0, known.length)',
+    '[]',
+    'group/address-changes',
+  ),
 ]

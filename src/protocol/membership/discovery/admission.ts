@@ -3,7 +3,7 @@ import { evictOldest, Recent } from '../../../base/recent.js'
 import type { Endpoint } from '../../../base/types.js'
 import { fromHex, toHex } from '../../../wire/bytes.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
-import { isSame } from '../../../wire/endpoints.js'
+import { endpointIn, isSame } from '../../../wire/endpoints.js'
 import {
   COMPACT_QUEUES,
   commonFeatures,
@@ -13,6 +13,7 @@ import {
   MAP_ENTRIES,
   MESSAGE_WAITS,
   unionOf,
+  WAIT_ENDPOINTS,
 } from '../../../wire/features.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { HEADER_BYTES } from '../../../wire/header.js'
@@ -173,13 +174,7 @@ export class Admission {
     if (mismatch !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', mismatch)
     if (wouldSkip === undefined) return this.#sendWait(incarnation, from, 'view-change', [])
     // A group that lacks voters admits the joiner despite its broken link: occasional stalls are the lesser evil.
-    if (unreached.length > 0 && !lacksVoters(view))
-      return this.#sendWait(
-        incarnation,
-        from,
-        UNREACHED,
-        unreached.map(({ name }) => name),
-      )
+    if (unreached.length > 0 && !lacksVoters(view)) return this.#sendUnreached(incarnation, from, profile, unreached)
     if (isProvisional(installed) && isClient(claimed, profile, view)) {
       if (lineage !== null) evictOldest(this.formerMembers.add(incarnation), MEMBERS_MAX)
       return this.#sendWait(incarnation, from, 'members', [])
@@ -230,8 +225,8 @@ export class Admission {
   }
 
   /** A joiner answered an invitation. */
-  onWilling({ nonce, address, port }: tutti.Willing.$Properties, installed: InstalledView, nowMs: number): void {
-    const invitedFrom = this.#options.hasPeers && address && port && port <= 0xffff ? { address, port } : undefined
+  onWilling({ nonce, ...endpoint }: tutti.Willing.$Properties, installed: InstalledView, nowMs: number): void {
+    const invitedFrom = this.#options.hasPeers ? endpointIn(endpoint) : undefined
     if (this.invitations.accept(nonce ?? 0, installed.view.members, nowMs, invitedFrom)) installed.onJoinerReady(nowMs)
   }
 
@@ -267,6 +262,13 @@ export class Admission {
     const silent = outage?.silent.map(name => named.indexOf(name)).filter(at => at >= 0)
     const wait = { incarnation: fromHex(incarnation), reason, members: named, needed: outage?.needed, silent }
     this.#send(to, 0, 0, { wait })
+  }
+
+  /** Tells a joiner whose answers it still needs. Those members may have moved since the joiner's last view. */
+  #sendUnreached(incarnation: string, to: Endpoint, joiner: Profile, unreached: readonly Peer[]): void {
+    const members = fitting(unreached.map(({ name }) => name))
+    const endpoints = hasFeature(joiner, WAIT_ENDPOINTS) ? unreached.map(({ endpoint }) => endpoint) : undefined
+    this.#send(to, 0, 0, { wait: { incarnation: fromHex(incarnation), reason: UNREACHED, members, endpoints } })
   }
 
   #refuseName(name: string, member: Peer, incarnation: string, to: Endpoint): void {

@@ -3,7 +3,7 @@ import type { Endpoint, Member } from '../../../base/types.js'
 import { fromHex, toHex } from '../../../wire/bytes.js'
 import { hash32 } from '../../../wire/checksum.js'
 import type { ControlBody } from '../../../wire/control-codec.js'
-import { keyOf, textOf } from '../../../wire/endpoints.js'
+import { endpointIn, keyOf, textOf } from '../../../wire/endpoints.js'
 import { hasFeature, MINORITIES, REFORMS, SHARED_STATE, STORAGE, WEIGHT } from '../../../wire/features.js'
 import { tutti } from '../../../wire/generated/control.js'
 import { MEMBERS_MAX } from '../../../wire/limits.js'
@@ -103,10 +103,11 @@ export class Beacons {
   }
 
   /** Another member refers an outsider to this one. Returns false if the frame is malformed. */
-  onRefer({ address, port }: tutti.Refer.$Properties, installed: InstalledView, nowMs: number): boolean {
-    if (!address || !port || port > 0xffff) return false
+  onRefer(refer: tutti.Refer.$Properties, installed: InstalledView, nowMs: number): boolean {
+    const outsider = endpointIn(refer)
+    if (outsider === undefined) return false
     // Two members that disagree about the coordinator must not pass a referral back and forth.
-    if (installed.isCoordinator(nowMs)) this.onJoin({ address, port }, nowMs)
+    if (installed.isCoordinator(nowMs)) this.onJoin(outsider, nowMs)
     return true
   }
 

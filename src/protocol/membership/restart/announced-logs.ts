@@ -1,5 +1,6 @@
 import type { Endpoint } from '../../../base/types.js'
 import { toHex } from '../../../wire/bytes.js'
+import { endpointIn } from '../../../wire/endpoints.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { MEMBERS_MAX } from '../../../wire/limits.js'
 import { decodeProfile } from '../../../wire/profile.js'
@@ -51,6 +52,6 @@ export function announcedLogOf(message: tutti.Revive.$Properties, from: Endpoint
     seat: isValid ? profile.seat : undefined,
     peer: isValid ? { ...claimed, endpoint: { address: from.address, port: from.port } } : undefined,
     profile,
-    askedFrom: address && port && port <= 0xffff ? { address, port } : undefined,
+    askedFrom: endpointIn({ address, port }),
   }
 }
