@@ -167,4 +167,11 @@ export const seatMutants = [
     '[]',
     'group/address-changes',
   ),
+  mutant(
+    'a full group refuses a member that has restarted',
+    'protocol/membership/discovery/admission.ts',
+    ' || replacedRank >= 0',
+    '',
+    'group/full-group',
+  ),
 ]

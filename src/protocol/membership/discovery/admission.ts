@@ -170,7 +170,8 @@ export class Admission {
     const lineage = join.lineage?.length === 8 ? toHex(join.lineage) : null
     const missing = missingFeature(view, { profile, lineage })
     if (missing !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_VERSION', missing)
-    const mismatch = mismatchOf(claimed, view) ?? excessOfMeta(claimed, profile, view)
+    const mismatch =
+      mismatchOf(claimed, view) ?? excessOfMembers(view, sameNameRank) ?? excessOfMeta(claimed, profile, view)
     if (mismatch !== null) return this.#refuse(incarnation, from, 'ERR_TUTTI_OPTION', mismatch)
     if (wouldSkip === undefined) return this.#sendWait(incarnation, from, 'view-change', [])
     // A group that lacks voters admits the joiner despite its broken link: occasional stalls are the lesser evil.
@@ -316,6 +317,12 @@ function mismatchOf({ hasLog, state, role }: Peer, { logged }: AgreedView): stri
   if (logged && !hasLog && (state !== 'none' || role === 'witness'))
     return 'the members of the group keep logs: pass the option `log` too (--log DIR)'
   return null
+}
+
+/** Why the view has no room for a joiner, or null. @param replacedRank  of the member whose place it takes, or -1 */
+function excessOfMembers({ members }: AgreedView, replacedRank: number): string | null {
+  if (members.length < MEMBERS_MAX || replacedRank >= 0) return null
+  return `the group is full: it has ${MEMBERS_MAX} members, which is the limit. Stop a member, or split the group`
 }
 
 /** Why the view has no room for the metadata of a joiner, or null. */
