@@ -1,5 +1,6 @@
 import { Command } from 'commander'
 import { type Group, type JoinOptions, join, type Waiting } from 'tutti'
+import { causeText } from '../base/view-cause.js'
 import { FAILED } from './exit.js'
 import { addMemberOptions, joinOptionsOf, type MemberFlags } from './member-options.js'
 import { onOutputError } from './output.js'
@@ -51,7 +52,11 @@ export async function runWitness(
   onJoining?.(joining)
   const group = await joining.catch(error => (stop.signal.aborted ? undefined : Promise.reject(error)))
   if (group === undefined) return
-  group.on('view', ({ id, members }) => print(`view ${id}: ${members.map(member => member.name).join(', ')}`))
+  group.on('view', ({ id, members }, { departures }) => {
+    print(`view ${id}: ${members.map(member => member.name).join(', ')}`)
+    const left = departures.map(({ member: { name }, reason }) => ({ name, change: reason }))
+    if (left.length > 0) print(`  because ${causeText({ start: null, members: left, omitted: 0 })}`)
+  })
   group.on('excluded', (_incarnation, reason) => print(`excluded (${reason}), rejoining`))
   group.on('error', ({ message, code }) => process.stderr.write(`tutti: ${printable(message)} (${code})\n`))
   // A witness has no state of its own that old messages could spoil.

@@ -127,7 +127,9 @@ export class Diagnostics implements Reporter {
     viewChannel.publish({ group: this.#group, view, change })
     const { address, port } = this.#group.self.endpoint
     const names = view.members.map(({ name }) => name)
-    this.#options.logger?.info({ view: view.id, members: names.length, names, endpoint: `${address} ${port}` }, 'view')
+    const left = change.departures.map(({ member: { name }, reason }) => ({ name, reason }))
+    const fields = { view: view.id, members: names.length, names, left, endpoint: `${address} ${port}` }
+    this.#options.logger?.info(fields, 'view')
   }
 
   /** Reports an event of the engine. */

@@ -19,6 +19,22 @@ test("a console logs views and waits, and another member's name stays text", asy
   expect(text).not.toContain('\x1b')
 })
 
+test('a logged view says who has left, and why', async () => {
+  const logger = { info: vi.fn(), warn: vi.fn() }
+  const sim = new Simulation()
+  await sim.join('orders', { name: 'a', logger })
+  const b = await sim.join('orders', { name: 'b' })
+  await sim.join('orders', { name: 'c' })
+  await sim.until(b.leave())
+  sim.crash('c')
+  await sim.run(2_000)
+  const views = logger.info.mock.calls.filter(([, text]) => text === 'view').map(([fields]) => fields)
+  expect(views.flatMap(({ left }) => left)).toEqual([
+    { name: 'b', reason: 'graceful' },
+    { name: 'c', reason: 'excluded' },
+  ])
+})
+
 /** The members by which a logger of winston differs from others. Its methods take the message first. */
 const winstonLike = () => ({ transports: [], log: vi.fn(), info: vi.fn(), warn: vi.fn() })
 

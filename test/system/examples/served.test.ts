@@ -74,6 +74,7 @@ test("the guide's orders outlive the application and all servers", { tags: 'slow
   expectShown('docs/operations/production.md', 'orders', number + (await (await fetch(first.url)).text()))
   await first.child.kill('SIGTERM')
   expect(await servers[0].child.kill('SIGTERM')).toBe(0)
+  await servers[1].child.shows(/^view \d+: [bc], [bc]\n {2}because a left gracefully$/m)
   await Promise.all(servers.map(({ child }) => child.kill()))
 
   await Promise.all(['a', 'c'].map(serve))
