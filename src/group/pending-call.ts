@@ -177,12 +177,17 @@ function withoutSeat({ view, self }: MemberEngine): Pending | null {
       remedy: `${problem}. Start the other servers, or lower \`servers\`. ${IF_RUNNING}`,
     }
   }
+  const advice = 'That is normal while servers are starting. If it lasts, check'
+  if (view.members[rank].state === 'awaited') {
+    const remedy = `this server has not stored the group's log yet. ${advice} the disk and the network of this host`
+    return { call: 'join', reason: 'view-change', members: [], remedy }
+  }
   const members = view.members
     .filter(peer => peer.state === 'awaited' && (view.seats === undefined || holdsSeat(view, peer)))
     .map(({ name }) => name)
   const remedy =
     `this server is waiting for ${listed(members) || 'a quorum of the servers'} to receive the log. ` +
-    'That is normal while servers are starting. If it lasts, check the disks there'
+    `${advice} the disks there`
   return { call: 'join', reason: 'view-change', members, remedy }
 }
 
@@ -244,7 +249,8 @@ function remedyFor(
     case 'no-quorum':
       return (
         `the group has lost its quorum, because ${clause(members, 'is', 'are')} missing. Start or reconnect the ` +
-        'missing members. If they are gone for good, call reform() at a member that is still running'
+        'missing members. If they are gone for good, run `tutti reform`, or call reform() at a member that is still ' +
+        'running'
       )
     case 'window':
       return (

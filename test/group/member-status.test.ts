@@ -84,7 +84,7 @@ describe('a call that does not finish for two seconds', () => {
         call: 'join',
         reason: 'no-quorum',
         members: ['a', 'b'],
-        remedy: expect.stringMatching(/a and b are missing.*reform\(\)/),
+        remedy: expect.stringMatching(/a and b are missing.*`tutti reform`.*reform\(\)/),
       },
     ])
   })

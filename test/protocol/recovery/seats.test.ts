@@ -27,6 +27,8 @@ describe('the first founding', () => {
     }
     await world.runUntil(() => world.waits.a?.reason === 'view-change', 10_000)
     expect(world.waits.a.remedy).toContain('waiting for b and c to receive the log')
+    await world.runUntil(() => world.waits.b?.reason === 'view-change', 10_000)
+    expect(world.waits.b).toMatchObject({ members: [], remedy: expect.stringContaining('this server has not stored') })
     for (const name of 'bc') world.disk(name, 'log').delayMs = 0
     await Promise.all(joins)
   })

@@ -210,12 +210,31 @@ describe('if the dead voters may have gone on', () => {
       await shop.run(3_000)
       expect(shop.waits.a).toMatchObject({ reason: 'no-quorum', members: [...'bcde'] })
       expect(shop.waits.a.remedy).toContain(`Once ${needed} members are running, the group continues`)
+      expect(shop.waits.a.remedy).toContain('run `tutti reform`')
       expect(shop.waits.b.remedy).toBe(shop.waits.a.remedy)
       await shop.open(returning[0])
       await shop.untilStocked(`${returning}bcde`)
       expect(shop.reportedLosses).toEqual(['a'])
     },
   )
+
+  test('a client whose servers have exited on its own host is told only to start them', async () => {
+    const shop = new Shop({}, { servers: 3 })
+    const { open } = SimNetwork.prototype
+    const oneHost = vi.spyOn(SimNetwork.prototype, 'open').mockImplementation(function (process, address) {
+      if (process.name !== 'a') this.shareAddress(process.name, 'a')
+      return open.call(this, process, address)
+    })
+    onTestFinished(() => oneHost.mockRestore())
+    await shop.open('abc')
+    await shop.open('x', { voter: false })
+    for (const name of 'abc') shop.crash(name)
+    const writing = shop.maps.x.set('pears', 4).catch(() => {})
+    await shop.run(4_000)
+    expect(shop.waits.x.remedy).toMatch(/have exited, so start them again$/)
+    await shop.open('ab')
+    await shop.until(writing)
+  })
 
   test('the group waits for a silent host, and names it', { tags: 'slow' }, async () => {
     const shop = await stocked('abc', { servers: 3 })

@@ -261,11 +261,14 @@ export interface Outage {
 /** @param missing  names of all missing voters */
 export function outageRemedy(missing: readonly string[], { silent, needed }: Outage): string {
   const problem = `the group has lost its quorum, because ${clause(missing, 'is', 'are')} missing`
-  const reform = 'call reform() at a member that is still running'
+  const reform = 'run `tutti reform`, or call reform() at a member that is still running'
+  const exited = `${problem}. The missing processes have exited, so start them again`
+  // If one process is enough, a survivor that could re-form the group continues by itself.
+  if (silent.length === 0 && needed === 1) return exited
   if (silent.length === 0)
     return (
-      `${problem}. The missing processes have exited, so start them again. Once ${needed} members are running, the ` +
-      `group continues with the data of the most up-to-date survivor. To continue without them, ${reform}`
+      `${exited}. Once ${needed} members are running, the group continues with the data of the most up-to-date ` +
+      `survivor. To continue without them, ${reform}`
     )
   const hosts = silent.length === 1 ? 'that host' : 'those hosts'
   return (
