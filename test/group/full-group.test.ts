@@ -64,7 +64,7 @@ describe.each([
 
   test('admits a member that has restarted', async () => {
     const { sim, start } = await started('d')
-    sim.crash('c', { isSilent: true })
-    expect((await start('c', server)).view.members).toHaveLength(4)
+    sim.crash('d', { isSilent: true })
+    expect((await start('d')).view.members).toHaveLength(4)
   })
 })
