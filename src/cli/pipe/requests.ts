@@ -1,15 +1,15 @@
-import { TopicBus, type TopicRequest } from 'tutti/bus'
+import type { TopicBus, TopicRequest } from 'tutti/bus'
 import { onAbort } from '../../base/async.js'
 import { asMs } from '../../base/input/quantities.js'
 import { plain, toJson } from '../values.js'
+import { type BusFlags, openBus } from './bus.js'
 import type { CommandOutcome, Fields, Pipe, PipeExtension } from './extension.js'
 import { badCommand, dataField, dataOf, stringOf } from './fields.js'
 import { Prompts, type Question } from './prompts.js'
 import { withTimeout } from './timeout.js'
 
-interface RequestFlags {
+interface RequestFlags extends BusFlags {
   readonly reply?: boolean
-  readonly bus?: string
 }
 
 /** Flow control does not slow requests down, so they fail while the program has this much output to read. */
@@ -47,7 +47,7 @@ export const requestsExtension: PipeExtension<RequestFlags> = {
     }
     let opened: TopicBus | undefined
     const bus = (): TopicBus => {
-      opened ??= new TopicBus(pipe.group, flags.bus)
+      opened ??= openBus(pipe.group, flags)
       return opened
     }
     const patterns = new Set<string>()

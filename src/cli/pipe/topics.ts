@@ -1,16 +1,13 @@
 import { TuttiError } from 'tutti'
-import { type PublishOptions, type SubscribeOptions, type Subscription, TopicBus } from 'tutti/bus'
+import type { PublishOptions, SubscribeOptions, Subscription, TopicBus } from 'tutti/bus'
 import { plain } from '../values.js'
+import { addBusOptions, type BusFlags, openBus } from './bus.js'
 import type { Pipe, PipeExtension } from './extension.js'
 import { badCommand, stringOf } from './fields.js'
 import { withTimeout } from './timeout.js'
 
-interface TopicFlags {
-  readonly bus?: string
-}
-
 /** `publish` and `subscribe`, with the members that use `tutti/bus`. */
-export const topicsExtension: PipeExtension<TopicFlags> = {
+export const topicsExtension: PipeExtension<BusFlags> = {
   ops: {
     publish: ['topic', 'data', 'retain', 'order', 'safe', 'timeoutMs'],
     clear: ['topic', 'timeoutMs'],
@@ -18,16 +15,14 @@ export const topicsExtension: PipeExtension<TopicFlags> = {
     unsubscribe: ['pattern'],
   },
 
-  addOptions(command) {
-    command.option('--bus <name>', 'name of the bus for topics and their requests (default: bus)')
-  },
+  addOptions: addBusOptions,
 
   open(pipe, flags) {
     const subscriptions = new Map<unknown, { readonly subscription: Subscription; readonly forwarded: Promise<void> }>()
     let opened: TopicBus | undefined
     // The bus opens on first use, so that a program without topics gets no 'missed' event.
     const bus = (): TopicBus => {
-      opened ??= new TopicBus(pipe.group, flags.bus).on('missed', () => pipe.eventNow('missed'))
+      opened ??= openBus(pipe.group, flags).on('missed', () => pipe.eventNow('missed'))
       return opened
     }
     // The API checks the values.
