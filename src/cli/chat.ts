@@ -19,12 +19,13 @@ import { listed } from '../base/prose.js'
 import { watchForStall } from '../integrations/stall.js'
 import { ChatAbsences, type MissedLines } from './chat-absences.js'
 import { ChatPrompt } from './chat-prompt.js'
-import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags } from './member-options.js'
+import { type ClientFlags, clientOption, joinOptionsWithClient } from './client-option.js'
+import { addMemberOptions, faultsOption } from './member-options.js'
 import { endProcess, onOutputError } from './output.js'
 import { sendStallMsOf } from './send-stall.js'
 import { NAME_STYLES, printable, type Style, styler } from './terminal.js'
 
-interface ChatFlags extends MemberFlags {
+interface ChatFlags extends ClientFlags {
   readonly order?: Order
   readonly partition?: 'majority' | 'continue'
   readonly faults?: string
@@ -48,6 +49,7 @@ const HELP = [
 ]
 
 const REFORM = 'If they are gone, type /reform.'
+const AWAIT_SERVERS = 'The chat continues when its servers are back.'
 const CONTINUE = 'A chat that is started with --partition continue needs no /reform.'
 
 const DEPARTURES: Readonly<Record<DepartureReason, string>> = {
@@ -82,6 +84,7 @@ Type a line and press Enter, or type a command:
 ${HELP.map(line => `  ${line}`).join('\n')}`,
     )
   addMemberOptions(command)
+    .addOption(clientOption())
     .option('--order <order>', 'order of the lines that this member sends: fifo (the default), causal or total')
     .option('--partition <choice>', 'which sides of a partition continue: majority (the default) or continue')
     .addOption(faultsOption())
@@ -106,7 +109,7 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
       if (process.stdout.isTTY)
         process.stdout.write(`${style('dim', `joining ${printable(groupName)} ... (/help lists the commands)`)}\n`)
       group = await join(groupName, {
-        ...joinOptionsOf(flags),
+        ...joinOptionsWithClient(flags),
         order,
         partition,
         faults,
@@ -170,14 +173,15 @@ class Chat {
   #sentLines = 0
   #sendWatch: NodeJS.Timeout | undefined
   readonly #absences: ChatAbsences
-  /** What to do while the others are missing. */
+  /** What to do while the others are missing. A client can only wait. */
   readonly #withoutQuorum: string
   /** In total order, the user's own lines appear at their place in that order, so that all screens match. */
   readonly #showsOwnLines: boolean
 
-  constructor(group: Group, output: PassThrough, stop: AbortController, { order, partition }: ChatFlags) {
+  constructor(group: Group, output: PassThrough, stop: AbortController, { order, partition, client }: ChatFlags) {
     this.#absences = new ChatAbsences(group)
-    this.#withoutQuorum = partition === 'continue' ? REFORM : `${REFORM} ${CONTINUE}`
+    const advice = partition === 'continue' ? REFORM : `${REFORM} ${CONTINUE}`
+    this.#withoutQuorum = client ? AWAIT_SERVERS : advice
     this.#showsOwnLines = !IS_TERMINAL || order === 'total'
     this.#group = group
     this.#output = output

@@ -31,7 +31,7 @@ export function serveCommand(): Command {
   const name = new Option('--name <name>', "this server's name, unique in the group")
   const confirm = new Option('--confirm <members>', 'which members a write waits for').choices(['all', 'majority'])
   const command = new Command('serve')
-    .description('run a server for applications that join with voter: false')
+    .description('run a server for clients, which join with voter: false or --client')
     .argument('<group>', 'name of the group')
     .addOption(name.default(hostname(), 'the host name'))
     .option('--log <dir>', 'directory of the message log (default: data/NAME)')

@@ -1,13 +1,14 @@
 import { hostname } from 'node:os'
 import { Command } from 'commander'
 import { type Group, join, TuttiError } from 'tutti'
-import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
+import { addMemberOptions, faultsOption, wholeNumber } from '../member-options.js'
 import { onOutputError } from '../output.js'
 import { printable, styler } from '../terminal.js'
 import { Board, NAME_CHARS_MAX } from './board.js'
 import { DrawSite } from './site.js'
 
-interface DrawFlags extends MemberFlags {
+interface DrawFlags extends ClientFlags {
   readonly listen: string
   readonly httpPort?: number
   readonly faults?: string
@@ -34,6 +35,7 @@ lives as long as one member runs. With --listen 0.0.0.0, phones can open the
 page too. There is no password: everyone who can reach the page can draw.`,
     )
   return addMemberOptions(command)
+    .addOption(clientOption())
     .option('--listen <address>', 'local address to serve the page on', '127.0.0.1')
     .option('--http-port <port>', `port of the page (default: ${HTTP_PORT}, or a free one)`, wholeNumber)
     .addOption(faultsOption())
@@ -53,8 +55,9 @@ async function draw(groupName: string, flags: DrawFlags): Promise<void> {
   let group: Group
   try {
     // A whiteboard is of use to each side of a network partition, and `Board` merges the drawings later.
-    const options = { ...joinOptionsOf(flags), faults, partition: 'continue', signal: stop.signal, waiting } as const
-    group = await join(groupName, options)
+    // Only the member that creates the group can choose that.
+    const partition = flags.client ? undefined : 'continue'
+    group = await join(groupName, { ...joinOptionsWithClient(flags), faults, partition, signal: stop.signal, waiting })
   } catch (error) {
     if (stop.signal.aborted) return
     throw error

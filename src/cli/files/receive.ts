@@ -1,8 +1,9 @@
 import { Command } from 'commander'
 import { type JoinOptions, join, TuttiError } from 'tutti'
+import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
 import { FAILED } from '../exit.js'
 import { interruption } from '../interruption.js'
-import { addMemberOptions, joinOptionsOf, type MemberFlags, positiveNumber, wholeNumber } from '../member-options.js'
+import { addMemberOptions, positiveNumber, wholeNumber } from '../member-options.js'
 import { DiskWatchdog } from './disk-watchdog.js'
 import { FileCount } from './file-count.js'
 import { type Ending, FileReceiver } from './file-receiver.js'
@@ -10,7 +11,7 @@ import { FileStore } from './file-store.js'
 import { TransferProgress } from './progress.js'
 import { RECEIVER, TIMEOUT_SECONDS } from './roles.js'
 
-interface ReceiveFlags extends MemberFlags {
+interface ReceiveFlags extends ClientFlags {
   readonly overwrite?: boolean
   readonly count?: number
   readonly timeout: number
@@ -41,11 +42,11 @@ Example:
 
 Without a secret, anybody on the network can send files.`,
     )
-  return addMemberOptions(command).action(runReceive)
+  return addMemberOptions(command).addOption(clientOption()).action(runReceive)
 }
 
-async function runReceive(name: string, dir: string, flags: ReceiveFlags): Promise<void> {
-  const { partition, failureTimeoutMs, overwrite = false } = flags
+async function runReceive(name: string, dir: string, flags: ReceiveFlags, command: Command): Promise<void> {
+  const { overwrite = false } = flags
   if (flags.count === 0) throw new TuttiError('ERR_TUTTI_OPTION', '--count must be at least 1')
   const count = flags.count === undefined ? undefined : new FileCount(flags.count)
   const disk = new DiskWatchdog()
@@ -53,10 +54,13 @@ async function runReceive(name: string, dir: string, flags: ReceiveFlags): Promi
   const progress = new TransferProgress()
   const interrupted = interruption()
   const receiving = { store, progress, count, timeoutMs: 1_000 * flags.timeout, incarnations: [] }
+  // The defaults are for a group that this member creates. A client would warn that they have no effect.
+  const isStated = (key: keyof ReceiveFlags): boolean =>
+    !flags.client || command.getOptionValueSource(key) !== 'default'
   const options: JoinOptions = {
-    ...joinOptionsOf(flags),
-    partition,
-    failureTimeoutMs,
+    ...joinOptionsWithClient(flags),
+    partition: isStated('partition') ? flags.partition : undefined,
+    failureTimeoutMs: isStated('failureTimeoutMs') ? flags.failureTimeoutMs : undefined,
     meta: RECEIVER,
     receive: false,
     signal: interrupted,

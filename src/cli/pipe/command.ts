@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
-import { Command, InvalidArgumentError } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import pino from 'pino'
 import { type JoinOptions, type LogOptions, type Order, TuttiError } from 'tutti'
 import { warnOfAmbiguity } from '../../base/input/warnings.js'
+import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
 import { wrapped } from '../columns.js'
 import { FAILED, report } from '../exit.js'
 import { parseJson } from '../json.js'
-import { addMemberOptions, faultsOption, joinOptionsOf, type MemberFlags, wholeNumber } from '../member-options.js'
+import { addMemberOptions, faultsOption, wholeNumber } from '../member-options.js'
 import { onOutputError } from '../output.js'
 import { OPS } from './command-fields.js'
 import { EventOutput } from './event-output.js'
@@ -14,7 +15,8 @@ import { EXTENSIONS } from './extensions.js'
 import { PipeMember } from './member.js'
 import { PipeState } from './state.js'
 
-interface PipeFlags extends MemberFlags {
+interface PipeFlags extends ClientFlags {
+  readonly receive: boolean
   readonly meta?: object
   readonly order?: Order
   readonly expect?: number
@@ -26,6 +28,7 @@ interface PipeFlags extends MemberFlags {
   readonly sync?: string
   readonly logTimeoutMs?: number
   readonly state?: boolean
+  readonly key?: string
 }
 
 /** How long the process waits for a reader that reads nothing, after this member has left. */
@@ -38,14 +41,21 @@ export function pipeCommand(): Command {
     .addHelpText(
       'after',
       `
-Example:
+Examples:
   echo '{"op":"send","data":"hello","id":"1"}' | tutti pipe orders --name alice
+  tutti pipe orders --client --map orders --peers 10.0.0.1,10.0.0.2,10.0.0.3
 
 ${wrapped(`Commands: ${[...OPS].join(', ')}.`).join('\n')}
 The member also leaves at the end of its standard input, unless --stay is given.
 docs/reference/pipe.md describes every field.`,
     )
   addMemberOptions(command)
+    .addOption(clientOption().conflicts(['log', 'key']))
+    .addOption(
+      new Option('--no-receive', 'discard messages to the group, so that they never wait for the program').conflicts(
+        'state',
+      ),
+    )
     .option('--meta <json>', 'metadata that all members see in their views, such as {"port":3000}', json)
     .option('--order <order>', 'default order of messages: fifo (the default), causal or total')
     .option('--expect <n>', 'delay the first view until the group has n members', wholeNumber)
@@ -116,13 +126,26 @@ function unwritten(error: NodeJS.ErrnoException): TuttiError {
 }
 
 function pipeOptionsOf(flags: PipeFlags): JoinOptions {
-  const { meta, order, expect, partition, faults, seed, log: dir, sync, logTimeoutMs: timeoutMs } = flags
+  const { receive, meta, order, expect, partition, faults, seed, log: dir, sync, logTimeoutMs: timeoutMs } = flags
   if (sync !== undefined && dir === undefined) throw new TuttiError('ERR_TUTTI_OPTION', '--sync needs --log')
   if (timeoutMs !== undefined && dir === undefined)
     throw new TuttiError('ERR_TUTTI_OPTION', '--log-timeout-ms needs --log')
+  if (!receive && dir !== undefined && flags.key === undefined)
+    throw new TuttiError('ERR_TUTTI_OPTION', '--no-receive cannot be used with --log, which keeps every message')
   // `join` checks the values.
   const log = dir === undefined ? undefined : ({ dir, sync, timeoutMs } as LogOptions)
   const logger = pino({ level: 'warn' }, pino.destination({ fd: 2, sync: true }))
-  const options = { ...joinOptionsOf(flags), meta, order, expect, partition, faults, seed, log, logger }
+  const options = {
+    ...joinOptionsWithClient(flags),
+    receive,
+    meta,
+    order,
+    expect,
+    partition,
+    faults,
+    seed,
+    log,
+    logger,
+  }
   return Object.assign(options, ...EXTENSIONS.map(extension => extension.joinOptions?.(flags)))
 }
