@@ -4,7 +4,7 @@ import { TopicBus } from 'tutti/bus'
 import { atLeast } from '../member-options.js'
 
 /** The command-line options of the bus, which topics and requests share. */
-export interface BusFlags {
+export interface PipeBusFlags {
   readonly bus?: string
   readonly queue?: boolean
   readonly openRequestsMax?: number
@@ -21,5 +21,5 @@ export function addBusOptions(command: Command): void {
     )
 }
 
-export const openBus = (group: Group, { bus, queue, openRequestsMax }: BusFlags): TopicBus =>
+export const openBus = (group: Group, { bus, queue, openRequestsMax }: PipeBusFlags): TopicBus =>
   new TopicBus(group, bus, { queue, openRequestsMax })

@@ -2,13 +2,13 @@ import type { TopicBus, TopicRequest } from 'tutti/bus'
 import { onAbort } from '../../base/async.js'
 import { asMs } from '../../base/input/quantities.js'
 import { plain, toJson } from '../values.js'
-import { type BusFlags, openBus } from './bus.js'
+import { openBus, type PipeBusFlags } from './bus.js'
 import type { CommandOutcome, Fields, Pipe, PipeExtension } from './extension.js'
 import { badCommand, dataField, dataOf, stringOf } from './fields.js'
 import { Prompts, type Question } from './prompts.js'
 import { withTimeout } from './timeout.js'
 
-interface RequestFlags extends BusFlags {
+interface RequestFlags extends PipeBusFlags {
   readonly reply?: boolean
 }
 

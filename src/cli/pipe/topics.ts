@@ -1,13 +1,13 @@
 import { TuttiError } from 'tutti'
 import type { PublishOptions, SubscribeOptions, Subscription, TopicBus } from 'tutti/bus'
 import { plain } from '../values.js'
-import { addBusOptions, type BusFlags, openBus } from './bus.js'
+import { addBusOptions, openBus, type PipeBusFlags } from './bus.js'
 import type { Pipe, PipeExtension } from './extension.js'
 import { badCommand, stringOf } from './fields.js'
 import { withTimeout } from './timeout.js'
 
 /** `publish` and `subscribe`, with the members that use `tutti/bus`. */
-export const topicsExtension: PipeExtension<BusFlags> = {
+export const topicsExtension: PipeExtension<PipeBusFlags> = {
   ops: {
     publish: ['topic', 'data', 'retain', 'order', 'safe', 'timeoutMs'],
     clear: ['topic', 'timeoutMs'],
