@@ -1,21 +1,37 @@
 import { TuttiError } from 'tutti'
 import { parseJson } from '../json.js'
+import { syntaxErrorIn } from './json-syntax.js'
 
 export const DATA_HELP = 'JSON, or any other text as a string; - reads it from standard input'
 
 const INPUT_BYTES_MAX = 64 * 1_048_576
-const BROKEN_OBJECT = `the data begins with { but is not valid JSON. In the shell, quote it as in '{"cents":30}'`
 const AS_FILE = 'To send a file, use `tutti send`'
+const ARGUMENT_ADVICE =
+  `In the shell, put JSON in single quotes, as in '{"cents":30}'. ` +
+  `To send the data as text, write it as a JSON string, as in '"[[text]]"'`
+const INPUT_ADVICE = 'To send the data as text, write it as a JSON string, as `jq -Rs .` does'
+/** An object, or an array that begins with an object, an array or a string. Text such as `[INFO] ready` is neither. */
+const JSON_BEGIN = /^\s*(?:\{|\[\s*[{["])/
 
-/** The value that an argument stands for. @throws TuttiError if it is a broken object, or if the input is not text */
+/** The value that an argument stands for. @throws TuttiError if it is broken JSON, or if the input is not text */
 export async function dataOf(argument: string): Promise<unknown> {
-  const text = argument === '-' ? textOf(await readInput()) : argument
-  try {
-    return parseJson(text)
-  } catch {
-    if (text.trimStart().startsWith('{')) throw new TuttiError('ERR_TUTTI_OPTION', BROKEN_OBJECT)
-    return text
-  }
+  const isInput = argument === '-'
+  const text = isInput ? textOf(await readInput()) : argument
+  // `"$(cat FILE)"` keeps the file's byte order mark.
+  const json = text.replace(/^\ufeff/, '')
+  const offset = syntaxErrorIn(json)
+  if (offset === undefined) return parseJson(json)
+  const isCutArray = offset === json.length && json.trimStart().startsWith('[')
+  if (!isCutArray && !JSON_BEGIN.test(json)) return text
+  const problem = `the data begins like JSON, but is not valid: ${mistakeAt(json, offset)}`
+  throw new TuttiError('ERR_TUTTI_OPTION', `${problem}. ${isInput ? INPUT_ADVICE : ARGUMENT_ADVICE}`)
+}
+
+function mistakeAt(json: string, offset: number): string {
+  const lines = json.slice(0, offset).split('\n')
+  const position = `at line ${lines.length}, column ${lines.at(-1)!.length + 1}`
+  if (offset === json.length) return `it ends too early, ${position}`
+  return `unexpected ${JSON.stringify(String.fromCodePoint(json.codePointAt(offset)!))} ${position}`
 }
 
 async function readInput(): Promise<Buffer> {
