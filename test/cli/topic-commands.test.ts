@@ -1,5 +1,6 @@
 // @module-tag slow
 
+import { once } from 'node:events'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
@@ -54,10 +55,19 @@ test('tutti request prints the reply, or fails with one line', async () => {
   expect(await tutti('request', ['price.pear', '2'])).toEqual({ code: 0, stdout: '{"cents":60}\n', stderr: '' })
   for (const [args, code, text] of [
     [['price.fig'], 1, 'sold out.*ERR_TUTTI_ANSWER'],
-    [['price.kiwi', '--timeout', '3'], 1, 'ERR_TUTTI_NO_LISTENER'],
     [['price.*'], 2, 'wildcard'],
   ])
     expect(await tutti('request', args)).toEqual({ code, stdout: '', stderr: expect.stringMatching(text) })
+})
+
+test('tutti request reports the timeout that was given, although the join has used a part of it', async () => {
+  const { bus, tutti } = await shop()
+  bus.respond('price.fig', async (_, { signal }) => void (await once(signal, 'abort')))
+  const ended = await Promise.all(['price.kiwi', 'price.fig'].map(topic => tutti('request', [topic, '--timeout', '4'])))
+  expect(ended).toEqual([
+    { code: 1, stdout: '', stderr: expect.stringMatching(/has appeared within 4 s\. .*\(ERR_TUTTI_NO_LISTENER\)\n$/) },
+    { code: 1, stdout: '', stderr: expect.stringMatching(/no reply from a within 4 s \(ERR_TUTTI_TIMEOUT\)\n$/) },
+  ])
 })
 
 test('tutti pub fails if no group is running, and creates none', async () => {

@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { TuttiError } from 'tutti'
 import { checkRequestTopic } from '../../integrations/bus/patterns.js'
 import { positiveNumber } from '../member-options.js'
 import { print } from '../terminal.js'
@@ -32,7 +33,16 @@ async function request(group: string, topic: string, text: string | undefined, f
   checkRequestTopic(topic)
   const data = text === undefined ? undefined : await dataOf(text)
   const reply = await withBus(group, flags, flags.timeout * 1_000, ({ bus, stopped, leftMs }) =>
-    bus.request(topic, data, { timeoutMs: leftMs, signal: stopped }),
+    bus.request(topic, data, { timeoutMs: leftMs, signal: stopped }).catch(error => {
+      throw namingTimeout(error, leftMs, flags.timeout)
+    }),
   )
   print([toJson(reply ?? null)])
+}
+
+/** The bus knows only the time that the join has left, and calls it `timeoutMs`. The user has given `--timeout`. */
+function namingTimeout(error: TuttiError, leftMs: number, seconds: number): TuttiError {
+  if (error.code !== 'ERR_TUTTI_TIMEOUT' && error.code !== 'ERR_TUTTI_NO_LISTENER') return error
+  const message = error.message.replace(`within ${leftMs} ms`, `within ${seconds} s`).replace(' (timeoutMs)', '')
+  return new TuttiError(error.code, message)
 }
