@@ -1,4 +1,5 @@
-import { type Group, join } from 'tutti'
+import type { Group } from 'tutti'
+import { joinOthers } from './joining.js'
 import type { FailoverReport, FailoverSettings } from './settings.js'
 
 /** Time between two messages of a member. */
@@ -18,7 +19,7 @@ async function main({ group: groupName, ...options }: FailoverSettings): Promise
   let gapMs = 0
   const report = (message: FailoverReport) => process.send!(message)
   const begin = async () => {
-    const group = await join(groupName, options)
+    const group = await joinOthers(groupName, options)
     group.on('view', ({ id, members }) => {
       const names = members.map(({ name }) => name)
       report({ kind: 'view', atMs: nowMs(), id, names, areAllVoters: members.every(({ voter }) => voter) })

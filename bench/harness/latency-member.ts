@@ -1,4 +1,5 @@
-import { type Group, join } from 'tutti'
+import type { Group } from 'tutti'
+import { joinOthers } from './joining.js'
 import { type LatencyCommand, type LatencyReply, programOf, type RunSettings } from './settings.js'
 
 const PROBE_BYTES = 100
@@ -15,7 +16,7 @@ const TICK_MS = 1
 async function main(settings: RunSettings & { readonly rank: number }): Promise<void> {
   process.on('disconnect', () => process.exit())
   const { members, order, safe, rank, port } = settings
-  const group = await join(settings.group, {
+  const group = await joinOthers(settings.group, {
     name: `member-${rank}`,
     interface: settings.interface,
     expect: members,

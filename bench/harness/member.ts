@@ -1,11 +1,12 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { getHeapSpaceStatistics } from 'node:v8'
-import { type Group, type JoinOptions, join, openGroup } from 'tutti'
+import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { openMovingNetwork } from '../../src/node/network/moving-network.js'
 import { NodeClock } from '../../src/node/process/node-clock.js'
 import { NodeRandom } from '../../src/node/process/node-random.js'
 import { loadNative } from '../../src/node/sockets/native-socket.js'
 import { checkOptions } from '../../src/runtime/options.js'
+import { joinOthers } from './joining.js'
 import { type Program, programOf, type RunSettings, type Sample } from './settings.js'
 
 type Read = (bytes: Uint8Array, offset: number, length: number) => void
@@ -72,9 +73,10 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
 
 /** `join` always requests a large buffer, so a smaller one needs explicit ports. */
 async function open({ group, receiveBufferBytes }: RunSettings, options: JoinOptions): Promise<Group> {
-  if (receiveBufferBytes === undefined) return join(group, options)
+  if (receiveBufferBytes === undefined) return joinOthers(group, options)
   const network = await openMovingNetwork({ ...checkOptions(group, options), receiveBufferBytes })
-  return openGroup(group, options, { network, clock: new NodeClock(), random: new NodeRandom() })
+  const ports = { network, clock: new NodeClock(), random: new NodeRandom() }
+  return joinOthers(group, options, (name, all) => openGroup(name, all, ports))
 }
 
 function refuseAddon(): never {

@@ -1,8 +1,8 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { type Protocol, transactions } from 'tutti/transactions'
+import { joinOthers } from './joining.js'
 
 export interface TransactionSettings {
   readonly group: string
@@ -32,7 +32,7 @@ async function main({ group: groupName, port, name, names, protocols }: Transact
   setFlagsFromString('--expose-gc')
   const collectGarbage: () => void = runInNewContext('gc')
   process.on('disconnect', () => process.exit())
-  const group = await join(groupName, {
+  const group = await joinOthers(groupName, {
     name,
     port,
     interface: '127.0.0.1',
