@@ -49,7 +49,7 @@ export function logCommand(): Command {
 Only --adopt and --reform change DIR, and only while no member uses the log.
 
 Examples:
-  tutti log ./orders-a                            views, messages and sizes
+  tutti log ./orders-a                            format, views and messages
   tutti log ./orders-a --salvage ./orders-saved   save a damaged log
   tutti log ./orders-a --reform                   continue without a lost quorum
 
@@ -109,7 +109,7 @@ function verdictOf({ fault, gap, checkpoints, isSalvaged, isByzantine }: LogSumm
 }
 
 function listing(
-  { group, last, index, segments, checkpoints, views, fault, records, removals }: LogSummary,
+  { group, format, last, index, segments, checkpoints, views, fault, records, removals }: LogSummary,
   dir: string,
 ): string[] {
   const style = styler(process.stdout)
@@ -121,6 +121,7 @@ function listing(
     records.byzantine
       ? 'the messages of a Byzantine group are not listed'
       : `index of the last message: ${thousands(index)}`,
+    `format of the log: ${format ?? 'unknown'}`,
   ]
   if (fault?.isTorn) lines.push(`${fault.bytes} bytes at the end are incomplete, and the next start removes them`)
   for (const view of views) lines.push('', ...viewText(view))

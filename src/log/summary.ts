@@ -11,7 +11,8 @@ import { messagesHead } from './messages-record.js'
 import { lastIndexIn, PersistentState } from './persistent-state.js'
 import { decodeRecord, type RecordType, typeOf } from './record.js'
 import { type RemovalSummary, summarizeRemovals } from './removed-messages.js'
-import { type LogFault, numbered, scanLog } from './scan.js'
+import { type LogFault, type LogScan, numbered, scanLog } from './scan.js'
+import { decodeFileHeader, FILE_HEADER_BYTES, fileName } from './segment.js'
 
 /** The messages of one sender in one view. */
 export interface SenderSummary {
@@ -42,6 +43,8 @@ interface CheckpointSummary {
 export interface LogSummary {
   /** Undefined if no file has a readable header. */
   readonly group: string | undefined
+  /** A release that does not know this format refuses the log. Undefined if no file has a readable header. */
+  readonly format: number | undefined
   readonly last: number
   /** Index of the last message, even if a checkpoint has replaced it. */
   readonly index: number
@@ -93,6 +96,7 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
   const removals = await summarizeRemovals(disk)
   return {
     group: header?.group,
+    format: await formatOf(disk, scan),
     last,
     index,
     isSalvaged,
@@ -105,6 +109,17 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
     gap,
     removals,
   }
+}
+
+/** A checkpoint can have a newer format than the last segment, which changes only with the next record. */
+async function formatOf(disk: Disk, { header, checkpoints }: LogScan): Promise<number | undefined> {
+  const newest = checkpoints.at(-1)
+  if (newest === undefined) return header?.version
+  // The summary reports an unreadable checkpoint as damaged.
+  const checkpoint = await disk
+    .read(fileName('checkpoint', newest), 0, FILE_HEADER_BYTES)
+    .then(decodeFileHeader, () => undefined)
+  return checkpoint === undefined ? header?.version : Math.max(checkpoint.version, header?.version ?? 0)
 }
 
 async function gapIn(log: LogReader, persisted: PersistentState): Promise<LogSummary['gap']> {

@@ -48,6 +48,19 @@ async function write(): Promise<void> {
 }
 
 describe('tutti log', () => {
+  it.each(['segment', 'checkpoint'])('gives the format of the newest %s if that is the highest', async newest => {
+    await write()
+    expect((await inspectLog(host.dir)).format).toBe(1)
+    const log = await host.open()
+    const progress = new Progress()
+    log.start(progress)
+    log.raiseVersion(6)
+    if (newest === 'segment') log.append([messagesOf(0, 1, 100)], true)
+    else await log.save(5, Readable.from([tutti.CheckpointHeader.encode({ index: 13 }).finish()]))
+    await log.close()
+    expect((await inspectLog(host.dir)).format).toBe(6)
+  })
+
   it('lists views, messages by sender, checkpoints and sizes', { tags: 'slow' }, async () => {
     await write()
     const { views, checkpoints, last, group, records, fault } = await inspectLog(host.dir)
