@@ -32,17 +32,20 @@ export async function salvage(from: Disk, to: Disk, timer: StartTimer): Promise<
   const entries = await from.list()
   const segments = numbered(entries, 'segment')
   const all = [...segments, ...numbered(entries, 'checkpoint')]
-  const headers = await Promise.all(
+  const decoded = await Promise.all(
     all.map(async ({ name }) => decodeFileHeader(await from.read(name, 0, FILE_HEADER_BYTES))),
   )
-  const identity = headers.find(header => header !== undefined)
-  if (identity === undefined) {
+  const headers = decoded.filter(header => header !== undefined)
+  if (headers.length === 0) {
     throw new TuttiError(
       'ERR_TUTTI_LOG_CORRUPT',
       `No file in ${from.path} has a readable header, so nothing can be saved.`,
     )
   }
-  const { group, salt } = identity
+  const { group, salt } = headers[0]
+  // The copy has the records of all files, so a release that refuses one of the files must refuse the copy.
+  const version = Math.max(...headers.filter(header => header.salt === salt).map(header => header.version))
+  const identity = { group, salt, version }
   const checkpoints: number[] = []
   for (const { first } of numbered(entries, 'checkpoint')) {
     if (await copyCheckpoint(from, to, identity, first)) checkpoints.push(first)
