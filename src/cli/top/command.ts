@@ -35,6 +35,9 @@ export function topCommand(): Command {
 The command does not join the group. On a terminal it runs until Ctrl-C;
 otherwise it prints the state once. The exit code is 1 if no member answers.
 
+"leader" marks group.leader, not the leader of a job.
+\`tutti state\` lists the leaders of jobs.
+
 Example:
   tutti top orders`,
     )

@@ -178,7 +178,12 @@ export const METRICS: readonly Metric[] = [
     const { servers } = group.internals.ownReport
     return servers && Math.max(0, servers.expected - servers.present)
   }),
-  gauge('is_leader', 'sum', '1 at the leader', ({ leader, self }) => leader?.incarnation === self.incarnation),
+  gauge(
+    'is_leader',
+    'sum',
+    '1 at `group.leader`. It does not show the leader of a job',
+    ({ leader, self }) => leader?.incarnation === self.incarnation,
+  ),
   gauge('blocked', 'max', '1 if messages have waited for more than half a second', group => !!blocks.get(group)?.size),
   gauge(
     'send_bytes_per_second',
