@@ -7,9 +7,14 @@ const LATE =
   `a process of the benchmark has waited more than ${LATE_MS / 1_000} s for the others. ` +
   'Either the machine is overloaded, or the processes cannot reach each other. Check the firewall with `tutti probe`'
 
+/** Why `join` waits while other processes are still starting, or get no CPU. */
+const STARTING: readonly Waiting['reason'][] = ['members', 'search', 'answers', 'unanswered', 'view-change']
+const OPTION = /`\w+[`:]/
+const COMMAND = /`tutti /
+
 /**
- * Joins the group of a run. While members are missing, `join` advises to lower `expect` or `servers`, which the user of
- * a benchmark cannot do. So that wait gets a later warning of its own. Every other wait warns as usual.
+ * Joins the group of a run. The usual warnings advise to change options such as `expect`, which the user of a benchmark
+ * cannot do. So a slow start gets a later warning of its own, and the other warnings lose that advice.
  */
 export async function joinOthers(
   name: string,
@@ -17,14 +22,23 @@ export async function joinOthers(
   open: (name: string, options: JoinOptions) => Promise<Group> = join,
 ): Promise<Group> {
   let timer: NodeJS.Timeout | undefined
+  let hasJoined = false
   const warn = (text: string): void => emitWarning('TUTTI_WAITING', `group ${name}: ${text}`)
   const waiting = ({ call, reason, remedy }: Waiting): void => {
-    if (call === 'join' && reason === 'members') timer ??= setTimeout(warn, LATE_MS, LATE)
-    else warn(`${call} waits: ${remedy}`)
+    if (!hasJoined && call === 'join' && STARTING.includes(reason)) timer ??= setTimeout(warn, LATE_MS, LATE)
+    else warn(`${call} waits: ${withoutOptions(remedy)}`)
   }
   try {
     return await open(name, { ...options, waiting })
   } finally {
+    hasJoined = true
     clearTimeout(timer)
   }
 }
+
+/** The first sentence always stays, because it gives the cause. */
+const withoutOptions = (remedy: string): string =>
+  remedy
+    .split('. ')
+    .filter((sentence, i) => i === 0 || COMMAND.test(sentence) || !OPTION.test(sentence))
+    .join('. ')

@@ -27,14 +27,22 @@ test.concurrent.for([
   expect(first).toContain('a process of the benchmark has waited more than 10 s for the others')
 })
 
-test('a member of a benchmark still warns of every other wait', async () => {
+test('a member of a benchmark warns of other waits at once, without advice on options', async () => {
   await joinOthers('bench', {}, async (_, { waiting }) => {
     waiting({ call: 'join', reason: 'members', members: [], remedy: 'lower `expect`' })
-    waiting({ call: 'join', reason: 'multicast', members: [], remedy: 'no multicast' })
+    waiting({ call: 'join', reason: 'unanswered', members: [], remedy: 'b has not answered' })
+    waiting({ call: 'send', reason: 'unanswered', members: [], remedy: 'b is silent. Lower `failureTimeoutMs`' })
+    waiting({
+      call: 'join',
+      reason: 'multicast',
+      members: [],
+      remedy: 'no multicast. Run `tutti probe`, or use `peers`',
+    })
     waiting({ call: 'send', reason: 'log', members: [], remedy: 'the disk is full' })
   })
   expect(await warningsOf('TUTTI_WAITING')).toEqual([
-    expect.stringContaining('join waits: no multicast'),
+    expect.stringMatching(/send waits: b is silent$/),
+    expect.stringContaining('join waits: no multicast. Run `tutti probe`'),
     expect.stringContaining('send waits: the disk is full'),
   ])
 })
