@@ -168,7 +168,7 @@ describe('a member without a log in a group with logs', () => {
     world.cutPower('a', 'b', 'c')
     void world.spawn('guest', { ...GUEST, ...options }).catch(() => {})
     await world.run(1_000)
-    await expect(world.spawn(name)).rejects.toThrow('the members of the group keep no logs')
+    await expect(world.spawn(name)).rejects.toThrow(/the members of the group keep no logs.*--client/)
   })
 
   test('sends messages for the log also while it is excluded', { tags: 'slow' }, async () => {

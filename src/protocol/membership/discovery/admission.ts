@@ -311,7 +311,10 @@ function isMissingServer({ hasLog }: Peer, { role }: Profile, view: AgreedView):
 /** Why the options of a joiner do not fit a group with or without logs, or null. */
 function mismatchOf({ hasLog, state, role }: Peer, { logged }: AgreedView): string | null {
   if (hasLog && !logged)
-    return 'the members of the group keep no logs: leave out the option `log`, or start them after this one'
+    return (
+      'the members of the group keep no logs: restart them as clients (`voter: false` or --client), ' +
+      'or leave out the option `log`'
+    )
   if (logged && !hasLog && state !== 'none' && role === 'non-voter')
     return 'the members of the group keep logs, so a client without the option `log` cannot have `state`: use a map'
   if (logged && !hasLog && (state !== 'none' || role === 'witness'))
