@@ -5,6 +5,7 @@ import { Server } from 'node:net'
 import os from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { NoLink } from '../../src/node/addresses/interface-choice.js'
 import { chooseInterface, scoped } from '../../src/node/addresses/interfaces.js'
 import { isTaken } from '../../src/node/addresses/port-range.js'
 import { POOL_CALLS } from '../../src/node/files/file-calls.js'
@@ -158,6 +159,14 @@ test.each([
   pretend(system)
   const opening = { at: { ...loopback, address: '127.0.0.2' }, group: '239.1.2.3', port: 7475 }
   expect(explain(failure(code), opening).message).toContain(remedy)
+})
+
+test('an IPv6 address that cannot be bound is awaited, and an IPv4 address is not', () => {
+  const errorOf = (family: 4 | 6, address: string) =>
+    explain(failure('EADDRNOTAVAIL'), { at: { ...loopback, family, address }, group: undefined, port: 7475 })
+  const errors = [errorOf(6, 'fd00::1'), errorOf(4, '10.0.0.1')]
+  expect(errors.map(error => error instanceof NoLink)).toEqual([true, false])
+  expect(errors.join()).not.toContain('undefined')
 })
 
 test('on macOS, a failed send names the permission', () => {

@@ -1,4 +1,5 @@
 // Which address of its host a port uses: docs/internals/network.md, "Choosing an address".
+import { setTimeout as sleep } from 'node:timers/promises'
 import { TuttiError } from '../../base/errors.js'
 import type { Endpoint } from '../../base/types.js'
 import { remedies } from '../network/remedies.js'
@@ -19,20 +20,47 @@ import {
   isOnNetwork,
   isSameAddress,
   sourceFor,
+  stateOf,
+  withoutDuplicates,
 } from './interfaces.js'
 
 /** The routes to this many peers are looked up. */
 const ROUTES_MAX = 32
+/** By default, Linux checks an address within two seconds. */
+const CHECK_MS_MAX = 10_000
+/** Interval at which a port without a link looks for it. */
+export const LINK_POLL_MS = 50
 
 /** The port has no usable address now, but may get one without a change of its options. */
 export class NoLink extends TuttiError {
-  constructor(problem: string) {
-    super('ERR_TUTTI_INTERFACE', problem)
+  constructor(problem: string, options?: { cause?: unknown }) {
+    super('ERR_TUTTI_INTERFACE', problem, options)
   }
 }
 
 export const linkProblemOf = (name: string): string =>
   `the link of ${name} is down or has lost its address: check the cable or the Wi-Fi, the switch and DHCP`
+
+/** Why the host cannot use an address that it lists; undefined if no reason is known. */
+export function addressProblemOf(at: InterfaceAddress): string | undefined {
+  switch (stateOf(at)) {
+    case 'tentative':
+      return `Linux is still checking that the address ${at.address} of ${at.name} is unique`
+    case 'duplicate':
+      return (
+        `another host has the address ${at.address}, so ${at.name} cannot use it (dadfailed): ` +
+        `remove it from ${at.name}, and add a unique address`
+      )
+    case 'usable':
+      return undefined
+  }
+}
+
+/** Waits for Linux to check a new address. It is for probes and observers, which do not wait for a link. */
+export async function awaitCheck(at: InterfaceAddress): Promise<void> {
+  for (let waitedMs = 0; waitedMs < CHECK_MS_MAX && stateOf(at) === 'tentative'; waitedMs += LINK_POLL_MS)
+    await sleep(LINK_POLL_MS)
+}
 
 /**
  * The address that a port should use now.
@@ -77,7 +105,15 @@ async function towards(peers: readonly Endpoint[]): Promise<InterfaceAddress> {
     at => hosts.some((host, i) => leadsTo(at, host, i)) || (deviceOf(at) === routed && sources.includes(at.address)),
   )
   const chosen = usable.find(at => deviceOf(at) === routed) ?? usable[0]
-  if (chosen !== undefined) return chosen
+  // Linux sends from a link-local address while it cannot use the proper one, and no router forwards such packets.
+  const isMakeshift = chosen === undefined || (isLinkLocal(chosen) && !hosts.some(host => isOnNetwork(host, chosen)))
+  const isAwaited = (at: InterfaceAddress): boolean =>
+    (at.name === (chosen?.name ?? routed) || hosts.some(host => isOnNetwork(host, at))) &&
+    at.family === familyOf(hosts[0]) &&
+    !isLinkLocal(at) &&
+    stateOf(at) !== 'usable'
+  const best = (isMakeshift ? interfaceAddresses().find(isAwaited) : undefined) ?? chosen
+  if (best !== undefined) return best
   throw new NoLink(
     `no link of this host reaches the peers: check the cable or the Wi-Fi, the switch, DHCP and ${remedies().showRoutes}`,
   )
@@ -86,7 +122,8 @@ async function towards(peers: readonly Endpoint[]): Promise<InterfaceAddress> {
 /** The address that is most likely to reach the hosts that `home` has reached. */
 async function nearest(home: InterfaceAddress): Promise<InterfaceAddress> {
   const routed = await defaultRouteInterface(home.family)
-  const usable = interfaceAddresses().filter(at => at.family === home.family && (isLinkLocal(home) || !isLinkLocal(at)))
+  const ofFamily = withoutDuplicates(interfaceAddresses().filter(at => at.family === home.family))
+  const usable = ofFamily.filter(at => isLinkLocal(home) || !isLinkLocal(at))
   const chosen =
     usable.find(at => isSameAddress(at, home)) ??
     usable.find(at => isOnNetwork(at.address, home)) ??

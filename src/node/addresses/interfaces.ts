@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { BlockList, isIP, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { attempt, TuttiError } from '../../base/errors.js'
+import { type AddressState, readIPv6Table } from './ipv6-table.js'
 
 export type Family = 4 | 6
 
@@ -58,10 +59,28 @@ export const isHostOnly = ({ loopback, name }: InterfaceAddress): boolean => loo
 /** Whether this host has an interface with that name or address, but its link is down or it awaits an address. */
 export async function isDown(wanted: string, family: Family): Promise<boolean> {
   const listed = interfaceAddresses().filter(({ name, address }) => name === wanted || address === hostOf(wanted))
-  if (isIP(wanted)) return listed.length === 0 && !isLoopback(wanted) && (await sourceFor(wanted)) === hostOf(wanted)
+  if (isIP(wanted)) return listed.length === 0 && !isLoopback(wanted) && (await isOwn(hostOf(wanted)))
   if (listed.some(at => at.family === family || !isLinkLocal(at))) return false
   const devices = attempt(() => readFileSync('/proc/net/dev', 'utf8').split('\n')) ?? []
   return devices.some(line => line.trimStart().startsWith(`${wanted}:`))
+}
+
+/** Linux has no route to its own IPv6 address before it has checked the address, and that check needs a carrier. */
+const isOwn = async (address: string): Promise<boolean> =>
+  readIPv6Table().some(entry => canonical(entry.address) === address) || (await sourceFor(address)) === address
+
+/** Node also lists the IPv6 addresses that Linux is still checking, and those that another host has. */
+export function stateOf({ family, name, address }: InterfaceAddress): AddressState {
+  const entries = family === 6 ? readIPv6Table() : []
+  return entries.find(entry => entry.name === name && canonical(entry.address) === address)?.state ?? 'usable'
+}
+
+/** Omits a duplicate address if its interface has a substitute. Otherwise it stays, so that the member reports it. */
+export function withoutDuplicates(addresses: readonly InterfaceAddress[]): InterfaceAddress[] {
+  const unique = addresses.filter(at => stateOf(at) !== 'duplicate')
+  return addresses.filter(
+    at => unique.includes(at) || !unique.some(each => each.name === at.name && !isLinkLocal(each)),
+  )
 }
 
 /** The name of the device. Linux lists an address with a label, such as eth0:1, as an interface of its own. */
@@ -95,7 +114,7 @@ export async function chooseInterface(
   const usable = all.filter(each => each.family === family)
   if (wanted === undefined) {
     const name = await defaultRouteInterface(family)
-    const suitable = usable.filter(each => each.isMulticast || !needsMulticast)
+    const suitable = withoutDuplicates(usable).filter(each => each.isMulticast || !needsMulticast)
     // An IPv6 interface has a link-local address too, which is valid on one link only.
     const rankOf = (at: InterfaceAddress): number => 2 * Number(isHostOnly(at)) + Number(isLinkLocal(at))
     const byReach = suitable.sort((a, b) => rankOf(a) - rankOf(b))
@@ -109,7 +128,8 @@ export async function chooseInterface(
     )
   }
   const plain = wanted.replace(/%.*$/, '')
-  const chosen = usable.find(each => each.name === wanted || each.address === plain)
+  const chosen =
+    withoutDuplicates(usable).find(each => each.name === wanted) ?? usable.find(each => each.address === plain)
   if (chosen) return chosen
   // The system lists only 127.0.0.1, but except on macOS all of 127.0.0.0/8 belongs to this host. So several members
   // can share a port.
@@ -204,11 +224,5 @@ function listing(all: InterfaceAddress[]): string {
 
 /** The interface's index. Node reports it only for link-local addresses. */
 function indexOf(name: string): number {
-  try {
-    const rows = readFileSync('/proc/net/if_inet6', 'utf8').split('\n')
-    const row = rows.map(line => line.trim().split(/\s+/)).find(columns => columns[5] === name)
-    return row ? Number.parseInt(row[1], 16) : 0
-  } catch {
-    return 0
-  }
+  return readIPv6Table().find(entry => entry.name === name)?.index ?? 0
 }

@@ -6,7 +6,7 @@ import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
-import { addressFor, linkProblemOf, NoLink } from '../addresses/interface-choice.js'
+import { addressFor, addressProblemOf, LINK_POLL_MS, linkProblemOf, NoLink } from '../addresses/interface-choice.js'
 import {
   deviceOf,
   hostOf,
@@ -17,13 +17,12 @@ import {
   isLoopback,
   isOnNetwork,
   isSameAddress,
+  stateOf,
 } from '../addresses/interfaces.js'
 import { PeerResolver, type PeerResolverOptions, REPORT_MS } from '../addresses/peer-resolver.js'
 import { everySecond } from '../process/every-second.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from './udp-network.js'
 
-/** Interval at which a port without a link looks for it. */
-const LINK_POLL_MS = 50
 /**
  * Longest random wait before a port moves. Two members that hear each other on different interfaces must not change
  * places.
@@ -42,9 +41,9 @@ const FAILED_LOOKS = 5
 const RESUBSCRIBE_SECONDS = 4
 
 export interface MovingNetworkOptions extends Omit<UdpNetworkOptions, 'peers'>, Partial<PeerResolverOptions> {
-  /** Called once if the port has to wait long for a link before it opens. If it throws, opening fails. */
+  /** Called once for each reason why the port has to wait long before it opens. If it throws, opening fails. */
   readonly onLinkAwaited?: (problem: string) => void
-  /** Called when the open port loses its link, and with undefined when it has one again. */
+  /** Called when the open port loses its link or meets a duplicate address, and with undefined when it has a link. */
   readonly onLinkChanged?: (problem: string | undefined) => void
 }
 
@@ -64,12 +63,16 @@ export async function openMovingNetwork(options: MovingNetworkOptions): Promise<
 }
 
 async function openOnceLinked(options: MovingNetworkOptions, peers?: readonly Endpoint[]): Promise<UdpNetwork> {
+  let reported: string | undefined
   for (let waitedMs = 0; ; waitedMs += LINK_POLL_MS) {
     try {
       return await openUdpNetwork({ ...options, peers })
     } catch (error) {
       if (!(error instanceof NoLink) || options.isObserver) throw error
-      if (waitedMs === REPORT_MS) options.onLinkAwaited?.(error.message)
+      if (waitedMs >= REPORT_MS && error.message !== reported) {
+        reported = error.message
+        options.onLinkAwaited?.(reported)
+      }
     }
     await sleep(LINK_POLL_MS)
     throwIfAborted(options.signal)
@@ -102,6 +105,8 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   #next: { readonly at: InterfaceAddress; readonly atMs: number } | null = null
   /** The last loss of the link. It has no end while it lasts. */
   #outage: { readonly problem: string; endedAtMs?: number } | undefined
+  /** The report of the duplicate address that the port would like to use. */
+  #duplicate: string | undefined
   #linkPoll: NodeJS.Timeout | undefined
   #looking: Promise<void> | undefined
   #failedLooks = 0
@@ -235,7 +240,9 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   /** Returns the port's interface as it is now, or null if its link or address is gone, and reports a change. */
   #checkLink(): InterfaceAddress | null {
     const { at } = this.inner
-    const current = at.loopback ? at : interfaceAddresses().find(each => isSameAddress(each, at))
+    const current = at.loopback
+      ? at
+      : interfaceAddresses().find(each => isSameAddress(each, at) && stateOf(each) === 'usable')
     const wasDown = this.#outage !== undefined && this.#outage.endedAtMs === undefined
     if (current === undefined && !wasDown) {
       this.#outage = { problem: linkProblemOf(at.name) }
@@ -280,7 +287,17 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     }
     if (!this.#mayBeMisplaced(isUp, quietLooks > 0)) return
     const best = await addressFor(this.#udpOptions, this.#home)
-    if (best.family === at.family && !isSameAddress(best, at)) await this.#moveTo(best)
+    if (best.family !== at.family) return
+    this.#reportDuplicate(best)
+    if (!isSameAddress(best, at)) await this.#moveTo(best)
+  }
+
+  /** Unlike a link that is down, a duplicate address never recovers by itself. */
+  #reportDuplicate(at: InterfaceAddress): void {
+    const problem = stateOf(at) === 'duplicate' ? addressProblemOf(at) : undefined
+    const isNew = problem !== undefined && problem !== this.#duplicate
+    this.#duplicate = problem
+    if (isNew) this.#options.onLinkChanged?.(problem)
   }
 
   /** Whether to choose the address again. @param isQuiet  no other host has been heard for a second */

@@ -8,6 +8,7 @@ import { readAddress } from '../../base/input/addresses.js'
 import { asMs, asNumber } from '../../base/input/quantities.js'
 import type { Endpoint } from '../../base/types.js'
 import { unknownOption } from '../../base/unknown-options.js'
+import { awaitCheck } from '../addresses/interface-choice.js'
 import {
   chooseInterface,
   defaultRouteInterface,
@@ -16,6 +17,7 @@ import {
   type InterfaceAddress,
   interfaceAddresses,
   isSameAddress,
+  withoutDuplicates,
 } from '../addresses/interfaces.js'
 import { RUNTIME } from '../process/runtime.js'
 import { loadNative } from '../sockets/native-socket.js'
@@ -138,7 +140,7 @@ function addressesOf({ interfaces, address }: ProbeOptions): InterfaceAddress[] 
   const all = interfaceAddresses().filter(each => each.family === family)
   if (!interfaces) return all
   return interfaces.map(wanted => {
-    const found = all.find(each => each.name === wanted || each.address === wanted)
+    const found = withoutDuplicates(all).find(each => each.name === wanted) ?? all.find(each => each.address === wanted)
     // An unknown interface is not an exception: the report has the reason.
     return (
       found ?? {
@@ -169,6 +171,7 @@ async function probeInterface(
     isChosen: await isChosen(at),
     groForwarding: at.loopback ? 'unknown' : await groForwarding(at.name),
   } as const
+  await awaitCheck(at)
   const ports: UdpNetwork[] = []
   try {
     // Two ports, because a port does not receive its own multicasts.

@@ -5,7 +5,7 @@ import type { Slab } from '../../base/slab.js'
 import type { Endpoint, ReadPath } from '../../base/types.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../../wire/limits.js'
 import { isSearch } from '../../wire/sealed.js'
-import { addressFor } from '../addresses/interface-choice.js'
+import { addressFor, awaitCheck } from '../addresses/interface-choice.js'
 import { canonical, familyOf, hostOf, type InterfaceAddress, scoped } from '../addresses/interfaces.js'
 import { readMtu } from '../addresses/mtu.js'
 import { PacketSize } from '../addresses/packet-size.js'
@@ -56,6 +56,7 @@ export async function openUdpNetwork(
   const { peers } = options
   const group = peers ? undefined : options.address
   const at = place?.at ?? (await addressFor(options))
+  if (options.isObserver && place === undefined) await awaitCheck(at)
   const opened: UdpSocket[] = []
   try {
     const libc = await loadNative()

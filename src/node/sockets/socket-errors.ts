@@ -1,4 +1,5 @@
 import { type ErrorCode, TuttiError } from '../../base/errors.js'
+import { addressProblemOf, NoLink } from '../addresses/interface-choice.js'
 import type { InterfaceAddress } from '../addresses/interfaces.js'
 import { remedies } from '../network/remedies.js'
 
@@ -12,7 +13,13 @@ export interface Opening {
 /** Turns the system's error into a TuttiError that names the remedy. */
 export function explain(cause: unknown, { at, group, port }: Opening): TuttiError {
   if (cause instanceof TuttiError) return cause
-  const [code, sentence] = sentenceFor((cause as NodeJS.ErrnoException).code ?? '', at, group, port)
+  const systemCode = (cause as NodeJS.ErrnoException).code ?? ''
+  // The host has listed the address, and an IPv6 address is listed before it can be bound.
+  if (systemCode === 'EADDRNOTAVAIL' && at.family === 6) {
+    const problem = `${at.name} cannot use its address ${at.address} yet: check ${remedies().showInterface(at.name)}`
+    return new NoLink(addressProblemOf(at) ?? problem, { cause })
+  }
+  const [code, sentence] = sentenceFor(systemCode, at, group, port)
   return new TuttiError(code, sentence ?? `The socket could not be opened: ${(cause as Error).message}.`, { cause })
 }
 
@@ -37,7 +44,7 @@ function sentenceFor(
         ]
       return [
         'ERR_TUTTI_INTERFACE',
-        `Interface ${at.name} no longer has the address ${at.address}, or cannot join ${group}: check ${remedies().showInterface(at.name)}.`,
+        `Interface ${at.name} no longer has the address ${at.address}${group ? `, or cannot join ${group}` : ''}: check ${remedies().showInterface(at.name)}.`,
       ]
     case 'ENETUNREACH':
     case 'EHOSTUNREACH':

@@ -1,0 +1,150 @@
+// @module-tag slow
+
+// Hosts on a LAN that has only IPv6.
+import { setTimeout as delay } from 'node:timers/promises'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { whyNoNamespaces } from '../../../bench/harness/namespaces/availability.js'
+import { Lan } from '../../../bench/harness/namespaces/lan.js'
+import type { Namespace } from '../../../bench/harness/namespaces/namespace.js'
+import { address6Of } from '../../../src/runtime/options.js'
+import { member, start, TUTTI } from './process.js'
+
+const isPossible = whyNoNamespaces() === undefined
+const PEERS = ['[fd77::1]', '[fd77::2]']
+const address = address6Of('shop')
+const CHECKING = /join waits: .*still checking that the address fd77::2/
+const DUPLICATE = /another host has the address fd77::2/
+
+/** The first host has the address fd77::1. The second one has only its link-local address. */
+async function twoHosts(): Promise<{ lan: Lan; first: Namespace; second: Namespace }> {
+  const lan = Lan.of(2)
+  onTestFinished(() => lan.remove())
+  const [first, second] = lan.hosts
+  for (const host of lan.hosts) host.sh('ip -4 address flush dev eth0')
+  first.sh('ip address add fd77::1/64 dev eth0 nodad')
+  for (const host of lan.hosts) await expect.poll(() => host.sh('ip -6 address show eth0 -tentative')).toMatch('fe80')
+  return { lan, first, second }
+}
+
+/** Adds the address fd77::2, which Linux then checks for about this long. */
+const addChecked = (host: Namespace, seconds = 100): string =>
+  host.sh(`sysctl -qw net.ipv6.conf.eth0.dad_transmits=${seconds}`, 'ip address add fd77::2/64 dev eth0')
+
+/** Lets Linux send the remaining questions of its check in quick succession. */
+const hurryCheck = (host: Namespace): string => host.sh('sysctl -qw net.ipv6.neigh.eth0.retrans_time_ms=10')
+
+const takeAddress = (lan: Lan): string => lan.switch.sh('ip address add fd77::2/64 dev br0 nodad')
+
+async function addDuplicate(lan: Lan, host: Namespace): Promise<void> {
+  takeAddress(lan)
+  addChecked(host)
+  await expect.poll(() => host.sh('ip -6 address show eth0')).toMatch('dadfailed')
+}
+
+describe.runIf(isPossible)('an address that Linux checks for duplicates (root)', () => {
+  test.each([
+    ['multicast', {}],
+    ['peers', { peers: PEERS }],
+    ['the name of an interface', { interface: 'eth0' }],
+    ['the address of an interface', { interface: 'fd77::2' }],
+  ])('is awaited by a member with %s', async (_, options) => {
+    const { first, second } = await twoHosts()
+    start(first, member('peers' in options ? options : {}))
+    addChecked(second)
+    const { output } = start(second, member(options))
+    await expect.poll(output).toMatch(CHECKING)
+    hurryCheck(second)
+    await expect.poll(output).toMatch('view of 2')
+  })
+
+  test('is awaited by a member that its peers do not list, in place of the link-local address', async () => {
+    const { second } = await twoHosts()
+    addChecked(second)
+    const { output } = start(second, member({ peers: [PEERS[0]] }))
+    await expect.poll(output).toMatch(CHECKING)
+    hurryCheck(second)
+    await expect.poll(output).toMatch('view of 1')
+    expect(second.sh('ss -Huan')).toContain('[fd77::2]:7475')
+  })
+
+  test('is awaited while the link is down, unlike an address that the host lacks', async () => {
+    const { lan, second } = await twoHosts()
+    lan.switch.sh('ip link set p2 down')
+    await expect.poll(() => second.sh('ip link show eth0')).toMatch('state DOWN')
+    second.sh('ip link set eth0 down', 'ip link set eth0 up')
+    addChecked(second, 1)
+    const [own, foreign] = ['fd77::2', 'fd77::9'].map(at => start(second, member({ address, interface: at })))
+    expect(await foreign.code).toBe(1)
+    expect(foreign.output()).toContain('No network interface has the name or address "fd77::9"')
+    await expect.poll(own.output).toMatch('join waits')
+    lan.switch.sh('ip link set p2 up')
+    await expect.poll(own.output).toMatch('view of 1')
+  })
+
+  test('is awaited by tutti probe and tutti top', async () => {
+    const { first, second } = await twoHosts()
+    await expect.poll(start(first, member()).output).toMatch('view of 1')
+    addChecked(second, 6)
+    const probe = start(second, [...TUTTI, 'probe', '--interface', 'eth0', '--port', '7600', '--seconds', '0.5'])
+    const top = start(second, [...TUTTI, 'top', 'shop'])
+    expect([await probe.code, await top.code], probe.output() + top.output()).toEqual([0, 0])
+  })
+
+  test('is named when its check fails late, and the member joins once that is corrected', async () => {
+    const { lan, second } = await twoHosts()
+    addChecked(second)
+    const { output } = start(second, member({ peers: PEERS }))
+    await expect.poll(output).toMatch(CHECKING)
+    takeAddress(lan)
+    await expect.poll(output).toMatch(DUPLICATE)
+    lan.switch.sh('ip address del fd77::2/64 dev br0')
+    second.sh('ip address del fd77::2/64 dev eth0')
+    addChecked(second, 1)
+    await expect.poll(output).toMatch('view of 1')
+  })
+
+  test('is named by the commands if it is a duplicate', async () => {
+    const { lan, second } = await twoHosts()
+    await addDuplicate(lan, second)
+    for (const command of [
+      ['probe', '--interface', 'eth0'],
+      ['top', 'shop'],
+      ['top', 'shop', '--peers', PEERS[0]],
+    ]) {
+      const { code, output } = start(second, [...TUTTI, ...command])
+      expect(await code).toBe(1)
+      expect(output()).toMatch(DUPLICATE)
+    }
+  })
+
+  test('is passed over if it is a duplicate, and the interface has another one', async () => {
+    const { lan, second } = await twoHosts()
+    second.sh('ip address add fd77::3/64 dev eth0 nodad')
+    await addDuplicate(lan, second)
+    for (const options of [{}, { interface: 'eth0' }])
+      await expect.poll(start(second, member(options)).output).toMatch('view of')
+  })
+
+  test('replaces the address of a running member, without an error', async () => {
+    const { first, second } = await twoHosts()
+    second.sh('ip address add fd77::3/64 dev eth0 nodad')
+    const [, moving] = [first, second].map(host => start(host, member()))
+    await expect.poll(moving.output).toMatch('view of 2')
+    second.sh('ip address del fd77::3/64 dev eth0')
+    addChecked(second, 7)
+    await expect.poll(() => second.sh('ss -Huan'), { interval: 200 }).toContain('[fd77::2]:7475')
+    expect(moving.output()).not.toMatch('ERR_TUTTI_INTERFACE')
+  })
+
+  test.each(['fd77::3', 'fd77::2'])('is named once if it is a duplicate, and replaces %s of a member', async old => {
+    const { lan, second } = await twoHosts()
+    second.sh(`ip address add ${old}/64 dev eth0 nodad`)
+    const { output } = start(second, member({ interface: 'eth0' }))
+    await expect.poll(output).toMatch('view of 1')
+    takeAddress(lan)
+    second.sh(`printf 'address del ${old}/64 dev eth0\\naddress add fd77::2/64 dev eth0\\n' | ip -batch -`)
+    await expect.poll(output).toMatch(DUPLICATE)
+    await delay(2_500)
+    expect(output().split(DUPLICATE)).toHaveLength(2)
+  })
+})
