@@ -14,7 +14,7 @@ import { loadCipher } from './node/crypto/native-cipher.js'
 import { openSignatures } from './node/crypto/signatures.js'
 import { openFileLog, timer } from './node/files/file-log.js'
 import { FaultyNetwork, parseFaults } from './node/network/faulty-network.js'
-import { openMovingNetwork } from './node/network/moving-network.js'
+import { type MovingNetworkOptions, openMovingNetwork } from './node/network/moving-network.js'
 import { exitOnFailure } from './node/process/exit-on-failure.js'
 import { checkSignals, leaveOn } from './node/process/leave-on.js'
 import { NodeClock } from './node/process/node-clock.js'
@@ -52,7 +52,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
       visit: records => visited.takeAll(records),
     })
   const log = opening && (await awaitLog(opening, checked, timer))
-  const network = await openNetwork(checked, random).catch(async error => {
+  const network = await openNetwork(checked, random, ipv6Warning(options, checked)).catch(async error => {
     await log?.close()
     throw error
   })
@@ -90,6 +90,7 @@ export async function openObserver(group: string, options: ObserverOptions = {})
     onDelayed: remedy => warn(checked, 'TUTTI_PEERS', remedy),
     onUnresolved: problem => warn(checked, 'TUTTI_PEERS', problem),
     onLinkChanged: problem => problem && warn(checked, 'TUTTI_LINK', problem),
+    onIPv6Only: ipv6Warning(options, checked),
   })
   return new Observer(
     group,
@@ -114,12 +115,26 @@ function warnOfEmptyPeers(options: CheckedOptions): void {
   warn(options, 'TUTTI_PEERS', `${problem}. List the hosts of the members, or omit peers to use multicast`)
 }
 
+/** Undefined if the application has chosen the IP version itself. */
+function ipv6Warning(given: ObserverOptions, options: CheckedOptions): MovingNetworkOptions['onIPv6Only'] {
+  if (given.address !== undefined) return undefined
+  const remedy =
+    `Set the option address (--address) to '${address6Of(options.group)}' at every member, ` +
+    `or to '${options.address}' to stay with IPv4`
+  return name =>
+    warn(options, 'TUTTI_IP_VERSION', `this process uses IPv4, but ${name} reaches other hosts only by IPv6. ${remedy}`)
+}
+
 /** Containers share host names and process ids, and worker threads the process id. */
 const defaultName = (): string => `${hostname()}-${randomBytes(3).toString('hex')}`
 
 const defaultAddress = (group: string): string => (familyOfHost() === 6 ? address6Of(group) : addressOf(group))
 
-async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise<NetworkPort> {
+async function openNetwork(
+  options: CheckedOptions,
+  random: NodeRandom,
+  onIPv6Only: MovingNetworkOptions['onIPv6Only'],
+): Promise<NetworkPort> {
   const { logger, seed } = options
   const faults = options.faults === undefined ? undefined : parseFaults(options.faults)
   const network = await openMovingNetwork({
@@ -131,6 +146,7 @@ async function openNetwork(options: CheckedOptions, random: NodeRandom): Promise
     onUnresolved: problem => warn(options, 'TUTTI_PEERS', problem),
     onLinkAwaited: problem => waitingToJoin(options, 'network', problem),
     onLinkChanged: problem => (problem ? warn(options, 'TUTTI_LINK', problem) : logger?.info('the link is up again')),
+    onIPv6Only,
   })
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())
 }

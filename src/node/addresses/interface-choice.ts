@@ -76,7 +76,14 @@ export async function addressFor(options: UdpNetworkOptions, home?: InterfaceAdd
   if (named !== undefined) return chooseInterface(named, family)
   const remote = peers?.filter(({ address }) => !isLoopback(address)) ?? []
   if (remote.length > 0) return towards(remote)
-  return home === undefined ? chooseInterface(undefined, family, peers === undefined) : nearest(home)
+  if (home !== undefined) return nearest(home)
+  const chosen = await chooseInterface(undefined, family, peers === undefined)
+  // Linux has no IPv6 multicast on loopback, so a member cannot begin there.
+  if (process.platform === 'linux' && chosen.loopback && family === 6 && peers === undefined)
+    throw new NoLink(
+      'no link of this host has IPv6: check the cable or the Wi-Fi, or use an IPv4 `address` within one host',
+    )
+  return chosen
 }
 
 /**

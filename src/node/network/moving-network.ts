@@ -14,11 +14,13 @@ import {
   interfaceAddresses,
   interfaceTo,
   isHostOnly,
+  isLinkLocal,
   isLoopback,
   isOnNetwork,
   isSameAddress,
   stateOf,
 } from '../addresses/interfaces.js'
+import { IPv6Watch } from '../addresses/ipv6-watch.js'
 import { PeerResolver, type PeerResolverOptions, REPORT_MS } from '../addresses/peer-resolver.js'
 import { everySecond } from '../process/every-second.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from './udp-network.js'
@@ -45,6 +47,8 @@ export interface MovingNetworkOptions extends Omit<UdpNetworkOptions, 'peers'>, 
   readonly onLinkAwaited?: (problem: string) => void
   /** Called when the open port loses its link or meets a duplicate address, and with undefined when it has a link. */
   readonly onLinkChanged?: (problem: string | undefined) => void
+  /** Called once if the port multicasts by IPv4, although the named interface reaches other hosts only by IPv6. */
+  readonly onIPv6Only?: (name: string) => void
 }
 
 /**
@@ -89,6 +93,7 @@ type PeerLocation = 'nowhere' | 'on this host' | 'on other hosts'
 class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   readonly #options: MovingNetworkOptions
   readonly #resolver: PeerResolver | undefined
+  readonly #ipv6Watch: IPv6Watch | undefined
   #handler: NetworkHandler | undefined
   #stopLooking: (() => void) | undefined
   /** The arguments of `reach` for the last view, and whether the member still has it. */
@@ -119,6 +124,8 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     super(current)
     this.#options = options
     this.#resolver = resolver
+    if (options.onIPv6Only && resolver === undefined && current.at.family === 4)
+      this.#ipv6Watch = new IPv6Watch(options.interface, options.onIPv6Only)
   }
 
   override get linkProblem(): string | undefined {
@@ -129,6 +136,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   start(handler: NetworkHandler): void {
     this.#handler = handler
     this.#startCurrent(handler)
+    attempt(() => this.#ipv6Watch?.tick())
     this.#stopLooking = everySecond(second => {
       this.#looking ??= this.#tryLook(second).finally(() => {
         this.#looking = undefined
@@ -269,6 +277,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   }
 
   async #look(second: number): Promise<void> {
+    this.#ipv6Watch?.tick()
     this.#interfaces.clear()
     const quietLooks = this.#quietLooks++
     const { at, isBroken } = this.inner
@@ -306,7 +315,9 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     // While the names of other hosts are unknown, the remaining peers would lead to loopback.
     if (this.#resolver?.endpoints.every(({ address }) => isLoopback(address))) return !isUp && this.#home === undefined
     const knowsHosts = this.#resolver !== undefined || this.#home !== undefined
-    return !isUp || (knowsHosts ? isQuiet : isHostOnly(this.inner.at))
+    const { at } = this.inner
+    // Every link has a link-local IPv6 address before it has any other, even the link to a container.
+    return !isUp || (knowsHosts ? isQuiet : isHostOnly(at) || (at.family === 6 && isLinkLocal(at)))
   }
 
   async #moveTo(at: InterfaceAddress): Promise<void> {

@@ -19,6 +19,7 @@ import {
   isSameAddress,
   withoutDuplicates,
 } from '../addresses/interfaces.js'
+import { ipv6OnlyInterface } from '../addresses/ipv6-watch.js'
 import { RUNTIME } from '../process/runtime.js'
 import { loadNative } from '../sockets/native-socket.js'
 import { CAN_SIZE_BUFFERS } from '../sockets/udp-socket.js'
@@ -283,6 +284,12 @@ function adviceFor(
   if (!seen.multicast) {
     advice.push(
       `Multicast packets do not arrive on ${at.name}: ${remedies().allowTraffic}, check ${remedies().showInterface(at.name)}, or use \`peers\`.`,
+    )
+  }
+  const ipv6Only = seen.isChosen && at.family === 4 && options.address === undefined && ipv6OnlyInterface()
+  if (ipv6Only) {
+    advice.push(
+      `${ipv6Only} reaches other hosts only by IPv6: probe with the address ${GROUP6}, and give the members an IPv6 \`address\`.`,
     )
   }
   const port = options.port ?? PORT

@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { whyNoNamespaces } from '../../../bench/harness/namespaces/availability.js'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import type { Namespace } from '../../../bench/harness/namespaces/namespace.js'
-import { address6Of } from '../../../src/runtime/options.js'
+import { address6Of, addressOf } from '../../../src/runtime/options.js'
 import { member, start, TUTTI } from './process.js'
 
 const isPossible = whyNoNamespaces() === undefined
@@ -146,5 +146,76 @@ describe.runIf(isPossible)('an address that Linux checks for duplicates (root)',
     await expect.poll(output).toMatch(DUPLICATE)
     await delay(2_500)
     expect(output().split(DUPLICATE)).toHaveLength(2)
+  })
+})
+
+describe.runIf(isPossible)('a member that has chosen IPv4 (root)', () => {
+  const ADDRESS = 'ip address add fd77::2/64 dev eth0 nodad'
+  const LINK_LOCAL = 'ip address add 169.254.7.7/16 dev eth0'
+  const DOCKER = [
+    'ip link add docker0 up type bridge',
+    'ip link add veth0 up master docker0 type veth peer veth1',
+    'ip link set veth1 up',
+    'ip address add 172.17.0.1/16 dev docker0',
+    'until ip link show docker0 | grep -q "state UP"; do sleep 0.1; done',
+  ]
+  const WARNING = new RegExp(`TUTTI_IP_VERSION.*eth0.*'${address}'`)
+
+  test.each([
+    ['docker0', DOCKER, {}],
+    ['a link-local IPv4 address', [LINK_LOCAL], {}],
+    ['a link-local IPv4 address on its interface', [LINK_LOCAL], { interface: 'eth0' }],
+  ])('because of %s names the address with which it meets the others', async (_, commands, options) => {
+    const { first, second } = await twoHosts()
+    second.sh(ADDRESS, ...commands)
+    start(first, member())
+    await expect.poll(start(second, member(options)).output).toMatch(WARNING)
+    await expect.poll(start(second, member({ ...options, address })).output).toMatch('view of 2')
+  })
+
+  test('warns once its host gets an IPv6 address, and with that advice meets the others', async () => {
+    const { first, second } = await twoHosts()
+    const other = start(first, member())
+    second.sh('ip link set eth0 down')
+    const [plain, advised] = [{}, { address }].map(options => start(second, member(options)))
+    await expect.poll(plain.output).toMatch('view of 1')
+    await expect.poll(advised.output).toMatch('join waits')
+    second.sh('ip link set eth0 up')
+    await expect.poll(() => second.sh('ss -Huan'), { interval: 200 }).toContain('[fe80:')
+    second.sh(ADDRESS)
+    await expect.poll(advised.output).toMatch('view of 2')
+    await expect.poll(plain.output).toMatch(WARNING)
+    expect(other.output()).toMatch(/view of 2\n$/)
+  })
+
+  test('follows the advice, and leaves the link of a container once its host has an address', async () => {
+    const { second } = await twoHosts()
+    second.sh('ip link set eth0 down', ...DOCKER)
+    await expect.poll(start(second, member({ address })).output).toMatch('view of 1')
+    second.sh('ip link set eth0 up', ADDRESS)
+    await expect.poll(() => second.sh('ss -Huan'), { interval: 200 }).toContain('[fd77::2]:7475')
+  })
+
+  test('is pointed out by tutti probe and tutti top', async () => {
+    const { second } = await twoHosts()
+    second.sh(ADDRESS, ...DOCKER)
+    const probe = start(second, [...TUTTI, 'probe', '--seconds', '0.3'])
+    await expect.poll(probe.output).toMatch(/fix: .*eth0.*ff15::5454/)
+    await expect.poll(start(second, [...TUTTI, 'top', 'shop']).output).toMatch(WARNING)
+  })
+
+  test.each([
+    ['both IP versions', [ADDRESS, 'ip address add 10.77.0.2/24 dev eth0'], {}],
+    ['only IPv4', ['ip address add 10.77.0.2/24 dev eth0'], {}],
+    ['no network', [], {}],
+    ['the option address', [ADDRESS], { address: addressOf('shop') }],
+    ['the bridge as its interface', [ADDRESS], { interface: 'docker0' }],
+    ['peers', [ADDRESS], { peers: ['172.17.0.1'] }],
+  ])('does not warn with %s', async (_, commands, options) => {
+    const { second } = await twoHosts()
+    second.sh(...commands, ...DOCKER)
+    const { output } = start(second, member(options))
+    await expect.poll(output).toMatch('view of 1')
+    expect(output()).not.toMatch('TUTTI_IP_VERSION')
   })
 })
