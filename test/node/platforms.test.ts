@@ -89,6 +89,14 @@ test('a port outlives failures to list the interfaces, and reports a lasting one
   expect(failed).toHaveBeenCalledExactlyOnceWith(failure('EMFILE'))
 })
 
+test('a sandbox without netlink is named', async () => {
+  pretend('linux')
+  listInterfaces({}).mockImplementation(() => {
+    throw Object.assign(failure('ERR_SYSTEM_ERROR'), { errno: os.constants.errno.EAFNOSUPPORT })
+  })
+  await expect(chooseInterface(undefined, 4)).rejects.toThrow('add AF_NETLINK')
+})
+
 async function openPort(options = {}) {
   const port = await openMovingNetwork({ interface: '127.0.0.1', port: freePort(), peers: [], ...options })
   onTestFinished(() => port.close())

@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { BlockList, isIP, isIPv6 } from 'node:net'
-import { networkInterfaces } from 'node:os'
+import { constants, networkInterfaces } from 'node:os'
 import { attempt, TuttiError } from '../../base/errors.js'
 import { type AddressState, readIPv6Table } from './ipv6-table.js'
 
@@ -27,7 +27,7 @@ const GUEST_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lx[cd]br|incusb
 
 /** The addresses of this host, in the system's order. libuv omits the interfaces that have no carrier. */
 export function interfaceAddresses(): InterfaceAddress[] {
-  return Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
+  return Object.entries(listInterfaces()).flatMap(([name, addresses = []]) =>
     addresses.map(each => ({
       name,
       family: each.family === 'IPv6' ? (6 as const) : (4 as const),
@@ -38,6 +38,22 @@ export function interfaceAddresses(): InterfaceAddress[] {
       network: each.cidr ?? each.address,
     })),
   )
+}
+
+function listInterfaces(): ReturnType<typeof networkInterfaces> {
+  try {
+    return networkInterfaces()
+  } catch (cause) {
+    // Node reports this number without its name, and with either sign.
+    const errno = Math.abs((cause as NodeJS.ErrnoException).errno ?? 0)
+    if (process.platform !== 'linux' || errno !== constants.errno.EAFNOSUPPORT) throw cause
+    throw new TuttiError(
+      'ERR_TUTTI_NETWORK',
+      'This process may not list the network interfaces: add AF_NETLINK to `RestrictAddressFamilies` in its systemd ' +
+        'unit, or allow netlink sockets in its sandbox.',
+      { cause },
+    )
+  }
 }
 
 /** The interface whose network contains `address`; undefined if there is none. */
