@@ -289,7 +289,8 @@ function adviceFor(
   const ipv6Only = seen.isChosen && at.family === 4 && options.address === undefined && ipv6OnlyInterface()
   if (ipv6Only) {
     advice.push(
-      `${ipv6Only} reaches other hosts only by IPv6: probe with the address ${GROUP6}, and give the members an IPv6 \`address\`.`,
+      `${ipv6Only} reaches other hosts only by IPv6: probe with the address ${GROUP6}, ` +
+        'and give the members an IPv6 `address`.',
     )
   }
   const port = options.port ?? PORT

@@ -44,7 +44,8 @@ function sentenceFor(
         ]
       return [
         'ERR_TUTTI_INTERFACE',
-        `Interface ${at.name} no longer has the address ${at.address}${group ? `, or cannot join ${group}` : ''}: check ${remedies().showInterface(at.name)}.`,
+        `Interface ${at.name} no longer has the address ${at.address}${group ? `, or cannot join ${group}` : ''}: ` +
+          `check ${remedies().showInterface(at.name)}.`,
       ]
     case 'ENETUNREACH':
     case 'EHOSTUNREACH':
