@@ -3,6 +3,7 @@ import { element, render } from './dom.js'
 
 /** The layers from the bottom up, grouped into clipping windows. The second window ends at the present. */
 const WINDOWS = [['ground'], ['bands', 'wires'], ['symbols', 'labels', 'flying']]
+const NO_FACTS = [{ label: 'Nothing', value: 'Its process is not running.' }]
 
 /** Keeps the children of a group equal to a list of shapes, and touches only those that differ. */
 class Layer {
@@ -50,6 +51,25 @@ class Row {
   }
 }
 
+/**
+ * Tells the style sheet how tall a box gets with the tallest of its contents.
+ * @template T
+ * @param {HTMLElement} box
+ * @param {T[]} contents
+ * @param {(content: T) => void} show  puts one of the contents into the box
+ */
+function reserveHeight(box, contents, show) {
+  box.style.removeProperty('--tallest')
+  // Each measurement costs a layout, and most contents occur many times.
+  const distinct = new Map(contents.map(content => [JSON.stringify(content), content]))
+  let tallest = 0
+  for (const content of distinct.values()) {
+    show(content)
+    tallest = Math.max(tallest, box.getBoundingClientRect().height)
+  }
+  box.style.setProperty('--tallest', `${tallest}px`)
+}
+
 /** One run on the page: its title, its counters, its diagram, and what one member knows. */
 export class RunPanel {
   node
@@ -57,6 +77,7 @@ export class RunPanel {
   #data
   #score
   #counters = element('ul', { className: 'counters' })
+  #summary
   #rows
   #focus
   #known
@@ -71,13 +92,24 @@ export class RunPanel {
     this.#focus = focus
     this.#data = data
     this.#rows = [new Row(data.title)]
-    const summary = element('div', { className: 'summary' }, element('h2', {}, data.title), this.#counters)
+    this.#summary = element('div', { className: 'summary' }, element('h2', {}, data.title), this.#counters)
     const title = element('label', {}, 'What ', this.#members, ' knows')
     const knowledge = element('div', { className: 'knowledge' }, title, this.#facts)
-    this.node = element('section', { className: 'panel' }, summary, this.#rows[0].node, knowledge)
+    this.node = element('section', { className: 'panel' }, this.#summary, this.#rows[0].node, knowledge)
     this.#members.addEventListener('change', () => select(this.#members.value))
     this.node.addEventListener('click', ({ target }) => target.matches('.name') && select(target.textContent))
+    this.#listMembers()
     this.#showScore(0)
+  }
+
+  /** Makes room for all counters and facts of the run, so that none is cut off and the diagram keeps still. */
+  reserve() {
+    const { marks } = this.#data
+    const counters = marks.filter(({ kind }) => kind === 'score').map(mark => mark.counters)
+    const facts = marks.filter(({ kind }) => kind === 'knowledge').map(mark => this.#factsOf(mark))
+    reserveHeight(this.#summary, counters, each => this.#listCounters(each))
+    reserveHeight(this.#facts, [NO_FACTS, ...facts], each => this.#listFacts(each))
+    this.#score = this.#known = null
   }
 
   /** Returns the size that is available to a row. */
@@ -95,7 +127,7 @@ export class RunPanel {
       this.#rows.at(-2).node.after(this.#rows.at(-1).node)
     }
     for (const row of this.#rows) row.use(sheet)
-    for (const lane of lanesOf(this.#data.marks).slice(this.#members.length)) this.#members.add(new Option(lane, lane))
+    this.#listMembers()
     this.#known = null
   }
 
@@ -103,6 +135,10 @@ export class RunPanel {
     for (const [i, row] of this.#rows.entries()) row.show(this.sheet.frame(nowMs, i))
     this.#showScore(nowMs)
     this.#showKnowledge(nowMs, selected)
+  }
+
+  #listMembers() {
+    for (const lane of lanesOf(this.#data.marks).slice(this.#members.length)) this.#members.add(new Option(lane, lane))
   }
 
   #showKnowledge(nowMs, selected) {
@@ -114,10 +150,20 @@ export class RunPanel {
     if (this.#members.value !== selected) this.#members.value = selected
     for (const name of this.node.querySelectorAll('.name'))
       name.classList.toggle('selected', name.textContent === selected)
-    const facts = known?.facts.length > 0 ? known.facts : [{ label: 'Nothing', value: 'Its process is not running.' }]
-    const items = facts
-      .filter(({ topic }) => topic === undefined || this.#focus.includes(topic))
-      .map(({ label, value }) => element('div', {}, element('dt', {}, label), element('dd', {}, value || '–')))
+    this.#listFacts(this.#factsOf(known))
+  }
+
+  /** @param {{ facts: { topic?: string, label: string, value: string }[] } | undefined} known */
+  #factsOf(known) {
+    const facts = known?.facts.length > 0 ? known.facts : NO_FACTS
+    return facts.filter(({ topic }) => topic === undefined || this.#focus.includes(topic))
+  }
+
+  /** @param {{ label: string, value: string }[]} facts */
+  #listFacts(facts) {
+    const items = facts.map(({ label, value }) =>
+      element('div', {}, element('dt', {}, label), element('dd', {}, value || '–')),
+    )
     this.#facts.replaceChildren(...items)
   }
 
@@ -125,7 +171,12 @@ export class RunPanel {
     const score = this.#data.marks.findLast(({ kind, atMs }) => kind === 'score' && atMs <= nowMs)
     if (score === this.#score) return
     this.#score = score
-    const items = score.counters.map(({ label, value }) => element('li', {}, `${label} `, element('b', {}, value)))
+    this.#listCounters(score.counters)
+  }
+
+  /** @param {{ label: string, value: string }[]} counters */
+  #listCounters(counters) {
+    const items = counters.map(({ label, value }) => element('li', {}, `${label} `, element('b', {}, value)))
     this.#counters.replaceChildren(...items)
   }
 }

@@ -54,13 +54,14 @@ export class RunPlayer {
   lay() {
     const { axis, panels, from } = this.run
     const em = Number.parseFloat(getComputedStyle(document.documentElement).fontSize)
+    const isSmall = matchMedia(SMALL_SCREEN).matches
+    if (!isSmall && !this.isEndless) for (const panel of this.#panels) panel.reserve()
+    // The style sheet gives all diagrams the same size.
     const [size] = this.#panels.map(panel => panel.measure())
     const options = { ...size, ...this.#caption, em, axis, showsAll: byId('status').checked }
     const marks = panels.map(panel => panel.marks)
     const { alone, compared } = CHAPTER_SCALE_MIN
-    const scaleMin = matchMedia(SMALL_SCREEN).matches
-      ? (panels.length === 1 || options.hasOwnAxes ? alone : compared) * em
-      : 0
+    const scaleMin = isSmall ? (panels.length === 1 || options.hasOwnAxes ? alone : compared) * em : 0
     const sheets = this.isEndless
       ? [new Sheet(marks[0], options, Math.min(PLAYGROUND_SCALE * em, size.width / PLAYGROUND_MS_MIN), from)]
       : options.hasOwnAxes
