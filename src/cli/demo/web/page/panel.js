@@ -60,13 +60,18 @@ class Row {
  */
 function reserveHeight(box, contents, show) {
   box.style.removeProperty('--tallest')
-  // Each measurement costs a layout, and most contents occur many times.
+  const { width } = box.getBoundingClientRect()
   const distinct = new Map(contents.map(content => [JSON.stringify(content), content]))
-  let tallest = 0
-  for (const content of distinct.values()) {
+  // Copies are measured together, because a layout for each content would stall the page.
+  const copies = [...distinct.values()].map(content => {
     show(content)
-    tallest = Math.max(tallest, box.getBoundingClientRect().height)
-  }
+    const copy = box.cloneNode(true)
+    Object.assign(copy.style, { position: 'absolute', top: 0, width: `${width}px` })
+    return copy
+  })
+  box.after(...copies)
+  const tallest = Math.max(...copies.map(copy => copy.getBoundingClientRect().height))
+  for (const copy of copies) copy.remove()
   box.style.setProperty('--tallest', `${tallest}px`)
 }
 
