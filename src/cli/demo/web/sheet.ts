@@ -29,6 +29,11 @@ const PACKET_MS_MAX = 50
 /** In em: the largest distance between two lanes, and how much of a row the next one repeats. */
 const GAP_MAX = 9
 const OVERLAP = 3
+/** In em: the room above and below the lanes, and the part of it that the labels of the first lane need. */
+const MARGIN = 3.1
+const LABEL_MARGIN = 1.8
+/** In em: lanes that are closer than this leave too little room for the labels between them. */
+const GAP_CROWDED = 2.5
 
 /** A space-time diagram: a lane for each member, and time from left to right. */
 export class Sheet {
@@ -71,7 +76,11 @@ export class Sheet {
     const { height, em, axis } = options
     const lanes = lanesOf(marks)
     // Above the lanes are the names of views, and below them the times.
-    const [top, bottom] = [3.1 * em, 3.1 * em]
+    const bottom = MARGIN * em
+    // Crowded lanes take the room of these names, if the run has no view to name.
+    const mayHaveViews = axis.length === Infinity || marks.some(({ kind }) => kind === 'view')
+    const spare = height - bottom - GAP_CROWDED * em * (lanes.length - 1)
+    const top = mayHaveViews ? MARGIN * em : Math.max(LABEL_MARGIN * em, Math.min(MARGIN * em, spare))
     const gap = Math.min(GAP_MAX * em, (height - top - bottom) / Math.max(1, lanes.length - 1))
     const firstY = top + (height - top - bottom - gap * (lanes.length - 1)) / 2
     const size = Math.min(em, gap * 0.68)
@@ -159,10 +168,12 @@ export class Sheet {
     const [y, size] = [this.#rulerY, Math.max(10, em * 0.7)]
     const shapes: SvgShape[] = []
     const taken: number[] = []
+    const drawn: number[] = []
     for (const { fromMs, toMs } of axis.folds) {
       const [x, width] = [xOf(fromMs), xOf(toMs) - xOf(fromMs)]
       taken.push(x + width / 2)
       if (x > nowX) continue
+      drawn.push(x + width / 2)
       const box = { x: round(x + width * 0.15), y: 1.5 * em, width: round(width * 0.7), height: round(y - 2.1 * em) }
       shapes.push(shape('rect', { class: 'fold', ...box, rx: 4 }))
       shapes.push(text('time pause', { x: x + width / 2, y }, size, `+${duration(toMs - fromMs)}`))
@@ -174,7 +185,10 @@ export class Sheet {
     for (let ms = Math.ceil(timeAt(leftX) / stepMs) * stepMs; ms <= lastMs; ms += stepMs) {
       const x = xOf(ms)
       if (x < leftX + size || axis.folds.some(({ fromMs, toMs }) => fromMs < ms && ms < toMs)) continue
-      if (taken.some(other => Math.abs(other - x) < room - 0.01)) continue
+      // Folds can crowd out all other times. So the short "0 ms" gives way only to a drawn label that it would touch.
+      const isCrowded =
+        ms === 0 ? drawn.some(other => other - x < 4 * size) : taken.some(other => Math.abs(other - x) < room - 0.01)
+      if (isCrowded) continue
       taken.push(x)
       shapes.push(line('tick', { x, y: 1.5 * em }, { x, y: y - size }), text('time', { x, y }, size, duration(ms)))
     }
