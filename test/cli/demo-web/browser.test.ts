@@ -9,6 +9,7 @@ import { append, countersOf, type Facts, noFacts, observe, observePlayground } f
 import { SOAK } from '../../tier.js'
 
 const PHONE = { viewport: { width: 390, height: 844 } }
+const PROJECTOR = { viewport: { width: 1_024, height: 768 } }
 const MIB = 2 ** 20
 
 /** Reads the facts from the shapes on the page. */
@@ -30,6 +31,38 @@ async function drawnIn(panel: Locator): Promise<Facts> {
     if (names.includes('view')) append(facts.views, lane, label)
   }
   return facts
+}
+
+/** Returns what an audience would miss in the panels, after the page has drawn the last change. */
+function flawsOf(page: Page): Promise<string[]> {
+  return page.evaluate(async () => {
+    await new Promise(resolve => requestAnimationFrame(resolve))
+    const isInside = (node: Element, frame: Element): boolean => {
+      const [inner, outer] = [node.getBoundingClientRect(), frame.getBoundingClientRect()]
+      const margins = [
+        inner.top - outer.top,
+        outer.bottom - inner.bottom,
+        inner.left - outer.left,
+        outer.right - inner.right,
+      ]
+      return inner.height > 0 && Math.min(...margins) > -1
+    }
+    return [...document.querySelectorAll('.panel')].flatMap(panel => {
+      const all = (selector: string): Element[] => [...panel.querySelectorAll(selector)]
+      const [[title], [facts], [diagram]] = ['h2', 'dl', '.diagram'].map(all)
+      const cut = [
+        ...all('h2, .counters li').filter(node => !isInside(node, panel)),
+        ...all('dt, dd').filter(node => !isInside(node, facts) || !isInside(node, panel)),
+        ...all('.name').filter(node => !isInside(node, diagram)),
+      ]
+      return [
+        ...cut.map(node => `“${node.textContent}” is cut off`),
+        ...(all('dd').length > 0 ? [] : ['no facts']),
+        ...(all('.time').some(node => isInside(node, diagram)) ? [] : ['no time axis']),
+        ...(isInside(panel, document.documentElement) ? [] : ['outside of the page']),
+      ].map(flaw => `${title.textContent}: ${flaw}`)
+    })
+  })
 }
 
 async function clockMs(page: Page): Promise<number> {
@@ -171,6 +204,28 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(PHONE.viewport.width)
     const last = await page.locator('.panel .diagram').last().locator('.replay').last().boundingBox()
     expect(last!.x + last!.width).toBeLessThan(PHONE.viewport.width)
+  })
+
+  test.each(CHAPTERS)('a projector shows all facts and each time axis of the chapter $name', async ({ name }) => {
+    // The server already has the run of this seed, from the first test.
+    const page = await open(`chapter=${name}&seed=42`, { ...PROJECTOR, reducedMotion: 'reduce' })
+    const boxes = () =>
+      page.locator('.panel .diagram').evaluateAll(nodes => nodes.map(node => node.getBoundingClientRect().toJSON()))
+    const atEnd = await boxes()
+    expect(atEnd).not.toEqual([])
+    for (const position of ['0', '500', '900', '1000']) {
+      await page.locator('#position').fill(position)
+      expect(await flawsOf(page)).toEqual([])
+      expect(await boxes()).toEqual(atEnd)
+    }
+    // A browser window on that projector. The page redraws some frames after the change.
+    await page.setViewportSize({ width: 1_024, height: 650 })
+    await expect.poll(() => flawsOf(page)).toEqual([])
+  })
+
+  test('a projector shows the facts and the time axis of the playground', async () => {
+    const page = await open('chapter=playground', PROJECTOR)
+    await expect.poll(() => flawsOf(page)).toEqual([])
   })
 
   test('the audience interferes, a name stays text, and the URL replays the run', async () => {
