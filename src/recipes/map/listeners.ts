@@ -42,7 +42,11 @@ export class MapListeners<V> {
 
   /** The events of one write are emitted in one turn. */
   onChange(effects: readonly MapEffect[], from: Member): void {
-    if (this.#map.listenerCount('change') === 0) return
+    if (this.#map.listenerCount('change') > 0) this.#emitChanges(effects, from)
+  }
+
+  /** A method of its own, because V8 allocates for these closures as soon as their method is called. */
+  #emitChanges(effects: readonly MapEffect[], from: Member): void {
     const emit = ({ key, entry }: MapEffect): void =>
       this.#emitNow('change', key, entry && this.#group.internals.memory.cache.read<V>(entry), from)
     if (effects[0]?.cause === 'expired') this.#queue.add(visiting(effects, emit), effects.length)

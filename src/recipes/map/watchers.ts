@@ -70,6 +70,11 @@ export class MapWatchers {
   onChange(effects: readonly MapEffect[]): void {
     if (!this.#noteChange() || effects.length === 0) return
     if (effects.length === 1 && this.#pushAtOnce(effects[0])) return
+    this.#enqueue(effects)
+  }
+
+  /** A method of its own, because V8 allocates for the closure as soon as its method is called. */
+  #enqueue(effects: readonly MapEffect[]): void {
     const undividedMax = effects[0].cause === 'write' ? effects.length : UNDIVIDED_MAX
     this.#queue.add(
       distribute(this.#index, found => visiting(effects, found), undividedMax),

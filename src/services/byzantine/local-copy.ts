@@ -165,7 +165,7 @@ export class LocalCopy {
       const next = this.#machine.apply(this.#state, change, origin)
       if (next !== undefined) this.#state = next
       if (caller !== undefined) caller.result = custom && decodeResult(custom.result)
-      if (isLive) this.#emit(() => this.replica.emit('change', change, { ...origin, from }))
+      if (isLive) this.#emit(() => this.replica.onChange(change, { ...origin, from }))
     } catch (error) {
       if (caller !== undefined) caller.result = failedResult(error)
       if (this.#reported.has(from.incarnation)) return

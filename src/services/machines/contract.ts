@@ -85,6 +85,8 @@ export interface ReplicaOptions<State, Change, Origin = ChangeOrigin> {
   compactSnapshot?(state: State): Iterable<Uint8Array> | undefined
   /** @internal Default: `unpackState`. */
   decodeChange?(bytes: Uint8Array): Change
+  /** @internal Nothing reads `origin.token`, so it may be 0n. That saves a BigInt for each change. */
+  ignoresTokens?: true
   /** @internal The state keeps its size. Its `decoder` then takes an outdated copy, and shares what has not changed. */
   sizeOf?(state: State): StateSize
   /** @internal These take the place of `apply` and `decoder` for what is read from the log. */

@@ -134,7 +134,7 @@ export class OpenState implements CopyListener {
 
   onChange(change: unknown, origin: ChangeOrigin): void {
     if (!hasFeature(this.#registry.position.view, MACHINES)) this.#reportOlderHolders()
-    this.#emit(replica => replica.emit('change', change, origin))
+    this.#emit(replica => replica.onChange(change, origin))
     this.#expiry?.review()
   }
 

@@ -17,7 +17,7 @@ const REPLICA_OPTIONS = new Set([
   'resultsMax',
   'signal',
 ])
-const CHANGE_OPTIONS = new Set(['id', 'safe', 'signal', 'conditional'])
+export const CHANGE_OPTIONS = new Set(['id', 'safe', 'signal', 'conditional'])
 /** The index of the results doubles in a single turn. */
 const RESULTS_LIMIT = 2_000_000
 
@@ -42,7 +42,6 @@ export function warnOfUnknownReplicaOptions(name: string, options: unknown): voi
   if (!isOwn) warnOfUnknownOptions('group.replicate', options, REPLICA_OPTIONS)
 }
 
-export function warnOfUnknownChangeOptions(name: string, options: unknown): void {
-  if ((builtInMachine(name) ?? adapterFactoryOf(name)) === undefined)
-    warnOfUnknownOptions('replica.send', options, CHANGE_OPTIONS)
-}
+/** Whether the application sends the changes of this state itself, and not through a recipe or an integration. */
+export const takesUserOptions = (name: string): boolean =>
+  (builtInMachine(name) ?? adapterFactoryOf(name)) === undefined

@@ -1,9 +1,10 @@
 import { EventEmitter } from 'node:events'
 import type { TuttiError } from '../../base/errors.js'
 import { notConstructible } from '../../base/errors.js'
+import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { AnyResult, ChangeOrigin, Machine } from '../machines/contract.js'
 import type { ChangeOptions } from './change-options.js'
-import { warnOfUnknownChangeOptions } from './option-checks.js'
+import { CHANGE_OPTIONS, takesUserOptions } from './option-checks.js'
 import type { SnapshotDialect } from './snapshots/snapshot.js'
 
 interface ReplicaEvents<State, Change> {
@@ -42,6 +43,7 @@ export interface ReplicaBackend<State, Change> {
 export class Replica<State, Change, Result = AnyResult> extends EventEmitter<ReplicaEvents<State, Change>> {
   readonly name: string
   readonly #backend: ReplicaBackend<State, Change>
+  readonly #takesUserOptions: boolean
 
   /** @internal */
   constructor(name: string, backend: ReplicaBackend<State, Change>) {
@@ -49,6 +51,7 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
     super()
     this.name = name
     this.#backend = backend
+    this.#takesUserOptions = takesUserOptions(name)
   }
 
   /** This member's state, which may be a few milliseconds old. Do not change it. */
@@ -71,6 +74,11 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
     return this.#backend.inspect()
   }
 
+  /** @internal A change has been applied. A map replaces this method, which saves it an event for each write. */
+  onChange(change: Change, origin: ChangeOrigin): void {
+    this.emit('change', change, origin)
+  }
+
   /**
    * Changes the state at every member. Resolves with the value that `apply` has passed to `reply`, when this member has
    * applied the change and every member (with `confirm: 'majority'`, a majority of the servers) has received it. With
@@ -80,7 +88,7 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
   send(change: Change, options?: ChangeOptions): Promise<Result>
   send(change: Change, options: ChangeOptions = {}): Promise<unknown> {
     try {
-      warnOfUnknownChangeOptions(this.name, options)
+      if (this.#takesUserOptions) warnOfUnknownOptions('replica.send', options, CHANGE_OPTIONS)
       return this.#backend.send(change, options)
     } catch (error) {
       return Promise.reject(error)

@@ -81,7 +81,7 @@ export const silenceMutants = [
   [
     'a safe message leaves earlier changes unstable',
     'src/services/replica/manager.ts',
-    'if (message.safe === true) this.#tails.onStable()',
+    'if (safe === true) this.#tails.onStable()',
     '',
     STATE,
   ],
