@@ -4,9 +4,8 @@ import { median } from '../../build/bench/harness/figures.js'
 // biome-ignore format: one figure a line
 const HEADLINE = [
   ['Messages/s at each of four members that all send (1 kB each), FIFO order', 'throughput', 'messagesPerSecond', /^FIFO, 1,000 B$/],
-  ['The same in total order', 'throughput', 'messagesPerSecond', /^total, 1,000 B$/],
-  ['FIFO order, with a `batch` listener and large packets on one host', 'throughput', 'messagesPerSecond', /packetBytes/],
-  ['FIFO order, with strings of 100 B', 'throughput', 'messagesPerSecond', /^FIFO, strings/],
+  ['The same with a `batch` listener and large packets on one host', 'throughput', 'messagesPerSecond', /packetBytes/],
+  ['With strings of 100 B and a `message` listener', 'throughput', 'messagesPerSecond', /^FIFO, strings/],
   ['Messages/s at each of eight subscribers (1 kB each, 50 Mbit/s links)', 'fan-out', 'eight', /^tutti/, /^NATS/],
   ['Goodput at 1 % loss, % of a 100 Mbit/s link', 'links', 'loss1', /^tutti$/, /^TCP/],
   ['Receiving from a full 100 Mbit/s link: CPU, % of a core', 'wire', 'receiverPercent', /^tutti, 100 M/, /^TCP, 100 M/],

@@ -76,8 +76,8 @@ describe('the published figures', () => {
     expect(sectionTable('wire', undefined)).toBe('No results: run `npm run bench:docs -- wire`.\n')
   })
 
-  it('include the full rate in both orders in the README', () => {
-    expect(headlineTable(readResults())).toMatch(/FIFO order \| \d.*\n.*total order \| \d/)
+  it('include the full rate in the README, for only one order', () => {
+    expect(headlineTable(readResults()).match(/\w+ order \| \d/g)).toEqual([expect.stringMatching(/^FIFO/)])
   })
 
   it('name the conditions of each row in the README, if they differ', () => {
