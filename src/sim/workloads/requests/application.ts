@@ -162,7 +162,8 @@ export class RequestsApplication implements Application {
     const result = `${job.number} at ${id}`
     const throws = job.throws || isBroken || heeded?.aborted
     run.result = throws ? { thrown: result } : { reply: result }
-    if (throws) throw Object.assign(new Error('refused'), { code: result })
+    // The reply carries the stack. A real one has file paths, so the run would depend on where tutti is installed.
+    if (throws) throw Object.assign(new Error('refused'), { code: result, stack: 'Error: refused' })
     return result
   }
 
