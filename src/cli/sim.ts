@@ -13,6 +13,7 @@ import {
   FAULT_KINDS,
   type FaultKind,
   LARGE_GROUP_FAULT_KINDS,
+  type LastFaults,
   LINK_FAULT_KINDS,
   loadRelease,
   machinesWorkload,
@@ -84,6 +85,7 @@ interface SimFlags extends Omit<ScheduleOptions, 'release'> {
 }
 
 const VIOLATIONS_SHOWN = 10
+const PERIOD = /^(?:(\d+(?:\.\d+)?)(ms|s)?)?\.\.(?:(\d+(?:\.\d+)?)(ms|s)?)?$/
 const KINDS = [...FAULT_KINDS, ...LINK_FAULT_KINDS, ...LARGE_GROUP_FAULT_KINDS]
 
 export function simCommand(): Command {
@@ -129,7 +131,8 @@ export function simCommand(): Command {
     )
     .option('--seed <n>', 'seed of the first run (default: random; it is printed)', wholeNumber)
     .option('--seeds <n>', 'number of runs, with consecutive seeds from --seed on', atLeast(1), 1)
-    .option('--trace <file>', 'write the commands and events of all members in the last run to a file')
+    .option('--trace <file>', 'write the commands, events and faults of the last run to a file')
+    .option('--packets <from..to>', 'add the packets of these simulated milliseconds to the trace', periodOf)
     .option('--check <file>', 'only check a trace, written by --trace or recorded from the members of a `tutti pipe`')
     .option('--json', 'print one JSON object')
     .addHelpText(
@@ -151,6 +154,7 @@ Examples:
   tutti sim --workload requests --seeds 100    requests by topic
   tutti sim --workload backpressure            backlogs and slow readers
   tutti sim --workload steady --seeds 100      delays and bytes under mild loss
+  tutti sim --trace run.txt --packets 0..500   a trace with the first packets
   tutti sim --check trace.jsonl                check a recorded trace
 
 docs/reference/simulator.md describes the guarantees and the format of a trace.
@@ -182,13 +186,14 @@ async function simulate(flags: SimFlags): Promise<boolean> {
 }
 
 async function workloadOf(flags: SimFlags): Promise<Workload> {
-  const { workload, release, upgrade, twins } = flags
+  const { workload, release, upgrade, twins, packets } = flags
+  if (packets !== undefined && flags.trace === undefined) throw new Error('--packets needs --trace')
   if (release === undefined && !upgrade) throw new Error('--no-upgrade needs --release')
   for (const [flag, workloads] of Object.entries(WORKLOADS_OF_FLAG))
     if (flags[flag as keyof SimFlags] !== undefined && !workloads.includes(workload))
       throw new Error(`--${flag} needs --workload ${workloads.join(' or ')}`)
   const older = release === undefined ? undefined : await loadRelease(release)
-  return WORKLOAD_OF[workload]({ ...optionsOf(flags), release: older, upgrade, twins })
+  return WORKLOAD_OF[workload]({ ...optionsOf(flags), release: older, upgrade, twins, packets })
 }
 
 /** The command that repeats one run. */
@@ -203,6 +208,7 @@ function commandOf(seed: number, flags: SimFlags): string {
 
 async function judge(file: string, flags: SimFlags): Promise<boolean> {
   if (flags.workload !== 'messages') throw new TuttiError('ERR_TUTTI_OPTION', '--check needs --workload messages')
+  if (flags.packets !== undefined) throw new TuttiError('ERR_TUTTI_OPTION', '--packets needs a run, not --check')
   const trace = await refused(async () => parseTrace(await readFile(file, 'utf8')))
   const violations = checkTrace(trace)
   const processes = new Set(trace.map(line => line.process)).size
@@ -238,6 +244,7 @@ function resultOf(campaign: Verdicts, seed: number, flags: SimFlags): object {
   const failed = campaign.failed.map(run => ({
     seed: run.seed,
     violations: run.violations,
+    lastFaults: run.lastFaults,
     replay: commandOf(run.seed, flags),
   }))
   return { held: failed.length === 0, seed, hashes: campaign.hashes, figures: campaign.figures, failed }
@@ -252,7 +259,7 @@ function summary(campaign: Verdicts, { guarantees }: Workload, seed: number, fla
   for (const run of failed) {
     lines.push(
       style('red', `seed ${run.seed}: broken`),
-      ...verdict(guarantees, run.violations).map(line => `  ${line}`),
+      ...[...verdict(guarantees, run.violations), ...faultLines(run.lastFaults!)].map(line => `  ${line}`),
     )
     lines.push(`  replay: ${commandOf(run.seed, flags)}`, '')
   }
@@ -275,6 +282,27 @@ function verdict(guarantees: readonly string[], violations: readonly Violation[]
       ...(more > 0 ? [`  and ${more} more`] : []),
     ]
   })
+}
+
+function faultLines({ beforeMs, faults }: LastFaults): string[] {
+  const moment = beforeMs === undefined ? 'the end of the run' : `the first violation, at ${Math.round(beforeMs)} ms`
+  if (faults.length === 0) return [`no fault before ${moment}`]
+  const rows = faults.map(({ fault, atMs, untilMs }) => {
+    const until = untilMs === atMs ? '' : `..${untilMs === undefined ? '' : Math.round(untilMs)}`
+    return [`${Math.round(atMs)}${until}`, fault]
+  })
+  const width = Math.max(...rows.map(([period]) => period.length))
+  return [`last faults before ${moment}:`, ...rows.map(([period, fault]) => `  ${period.padEnd(width)}  ${fault}`)]
+}
+
+/** Reads `4000..4500`, also with units as in `4s..4.5s`. An end that is left out is that of the run. */
+function periodOf(text: string): [fromMs: number, toMs: number] {
+  const [isPeriod, from, fromUnit, to, toUnit] = PERIOD.exec(text.replaceAll(' ', '')) ?? []
+  if (!isPeriod) throw new InvalidArgumentError('It must be a period in milliseconds, such as 4000..4500.')
+  const msOf = (count: string, unit?: string): number => Number(count) * (unit === 's' ? 1_000 : 1)
+  const [fromMs, toMs] = [msOf(from ?? '0', fromUnit ?? toUnit), msOf(to ?? 'Infinity', toUnit ?? fromUnit)]
+  if (toMs < fromMs) throw new InvalidArgumentError('It must not end before it begins.')
+  return [fromMs, toMs]
 }
 
 function faultsOf(words: readonly string[]): number | FaultKind[] {

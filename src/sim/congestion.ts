@@ -90,18 +90,14 @@ export class Congester {
     return { congestions: this.#strikes, 'packets dropped at ports': this.#sim.traffic.portDrops }
   }
 
-  /**
-   * In a congested seed, replaces the last faults of the switch with one or two new ones, until `heal`.
-   * @param note  called with a description of each
-   */
-  strike(note: (text: string) => void = () => {}): void {
+  /** In a congested seed, replaces the last faults of the switch with one or two new ones, until `heal`. */
+  strike(): void {
     const random = this.#random
     if (random === undefined) return
     for (const end of this.#ends) end()
     this.#ends = Array.from({ length: 1 + random.below(2) }, () => {
       const congestion = congestionOf(random.pick(LINK_FAULT_KINDS), this.#hosts, random)
       this.#strikes++
-      note(`${congestion.kind} at ${congestion.host ?? 'all hosts'}: ${JSON.stringify(congestion.link)}`)
       return congest(this.#sim, congestion)
     })
   }

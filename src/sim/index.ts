@@ -3,6 +3,8 @@
  * that are simulated from a seed. Its checkers find violations in any trace, simulated or recorded.
  */
 
+export type { FaultSpan } from './account/fault-log.js'
+export type { LastFaults } from './account/last-faults.js'
 export { type Checker, checkers, checkTrace, type Violation } from './checkers/index.js'
 export type { ClusterOptions } from './cluster/options.js'
 export type { CutOptions, Impairment, Scope } from './conditions.js'

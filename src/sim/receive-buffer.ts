@@ -52,14 +52,16 @@ export class ReceiveBuffer {
     return this.#read === this.#packets.length
   }
 
-  put(packet: BufferedPacket, nowMs: number): void {
+  /** Returns false if the packet does not fit. */
+  put(packet: BufferedPacket, nowMs: number): boolean {
     if (this.#bytes + packet.length > this.#bytesMax) {
       this.dropped++
-      return
+      return false
     }
     this.#bytes += packet.length
     this.#packets.push(packet)
     this.#arrivedAtMs.push(nowMs)
+    return true
   }
 
   /**

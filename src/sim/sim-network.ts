@@ -1,5 +1,6 @@
 import type { NetworkHandler, NetworkPort } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
+import type { PacketFate, PacketLog, PacketSender } from './account/packet-log.js'
 import type { Conditions, PathFaults } from './conditions.js'
 import { SimEvent } from './event-heap.js'
 import type { PacketCensus } from './packet-census.js'
@@ -18,6 +19,7 @@ import { TcpFlow } from './switch/tcp-flow.js'
 const HELD_BACK_MS_MAX = 10
 /** Share of the corrupted packets that lose their end. The others have flipped bits. */
 const TRUNCATED = 0.2
+const OUTSIDER: PacketSender = { process: 'outsider', protocol: 'outsider' }
 
 export interface SimNetworkOptions {
   readonly latencyMs: readonly [min: number, max: number]
@@ -100,6 +102,7 @@ export class SimNetwork {
   onRejected: (from: SimNetworkPort, plain: Uint8Array) => void = () => {}
   wiretap: Wiretap | undefined
   census: PacketCensus | undefined
+  packetLog: PacketLog | undefined
   /** By the number of a port from which a member has moved: whether probes of it stay unanswered. */
   readonly #vacated = new Map<number, () => boolean>()
   #opened = 0
@@ -158,7 +161,7 @@ export class SimNetwork {
    * Opens a port for one process at one multicast address. A host keeps its address; a port gets a new number, unless
    * ports are reused.
    */
-  open(process: SimProcess, multicastAddress: string): SimNetworkPort {
+  open(process: SimProcess, multicastAddress: string, sender: PacketSender): SimNetworkPort {
     this.switchOn(process.name)
     let address = this.#hosts.get(process.name)
     if (address === undefined) {
@@ -174,7 +177,7 @@ export class SimNetwork {
       group = new Set()
       this.#groups.set(multicastAddress, group)
     }
-    const port = new SimNetworkPort(this, process, endpoint, group)
+    const port = new SimNetworkPort(this, process, sender, endpoint, group)
     group.add(port)
     this.#ports.set(endpoint.port, port)
     return port
@@ -199,9 +202,12 @@ export class SimNetwork {
   }
 
   /** Multicasts one packet from an outsider. */
-  intrude(from: Endpoint, bytes: Uint8Array): void {
+  intrude(from: Endpoint, packet: Uint8Array): void {
+    const bytes = packet.subarray()
+    const log = this.packetLog
+    log?.onSent(OUTSIDER, { bytes, plain: bytes, packetBytes: bytes.length, to: hostsOf([...this.#ports.values()]) })
     for (const { process } of this.#ports.values()) {
-      this.#world.at(this.#world.nowMs + 1, new ArrivalEvent(bytes, 0, bytes.length, from, true, process))
+      this.#world.at(this.#world.nowMs + 1, new ArrivalEvent(bytes, 0, bytes.length, from, true, process, log))
     }
   }
 
@@ -216,6 +222,7 @@ export class SimNetwork {
       this.conditions.way(from.process.name, host).isRejected
     ) {
       this.onRejected(from, from.cipher.plainOf(bytes))
+      this.#logProbe(from, host, bytes, 'refused by a firewall')
       return this.#world.at(
         this.#world.nowMs + this.options.latencyMs[0],
         new CallbackEvent(() => from.process.refuse(to)),
@@ -223,13 +230,28 @@ export class SimNetwork {
     }
     if (port !== undefined) return this.transmit(from, [port], false, bytes, 0, bytes.length, bytes.length)
     const { conditions, options } = this
-    if (host === undefined || this.#dead.has(host) || this.#vacated.get(to.port)?.()) return
+    if (host === undefined || this.#dead.has(host) || this.#vacated.get(to.port)?.())
+      return this.#logProbe(from, host ?? to.address, bytes, 'finds no process')
     const { name } = from.process
     const way = conditions.way(name, host)
-    if (way.isCut || conditions.way(host, name).isCut || this.#random.chance(way.loss)) return
+    if (way.isCut || conditions.way(host, name).isCut || this.#random.chance(way.loss))
+      return this.#logProbe(from, host, bytes, 'lost')
+    this.#logProbe(from, host, bytes, 'refused by the host')
     const [min, max] = options.latencyMs
     const backMs = 2 * this.#random.between(min, max) + this.#random.between(way.delayMinMs, way.delayMaxMs)
     this.#world.at(this.#world.nowMs + backMs, new CallbackEvent(() => from.process.refuse(to)))
+  }
+
+  /** Logs a probe that reaches no process, and so is not transmitted. */
+  #logProbe(from: SimNetworkPort, host: string, probe: Uint8Array, fate: PacketFate): void {
+    const bytes = probe.subarray()
+    this.packetLog?.onSent(from.sender, {
+      bytes,
+      plain: from.cipher.plainOf(bytes),
+      packetBytes: bytes.length,
+      to: [host],
+    })
+    this.packetLog?.onFate(bytes, host, fate)
   }
 
   /** Switches off the host of that name: it no longer refuses datagrams. */
@@ -283,6 +305,12 @@ export class SimNetwork {
     this.#digest.bytes(sent)
     const plain = from.cipher.plainOf(sent)
     this.onTransmit(from, sent, plain)
+    this.packetLog?.onSent(from.sender, {
+      bytes: sent,
+      plain,
+      packetBytes,
+      to: hostsOf([...to].filter(port => port !== from)),
+    })
     this.census?.add(
       from.endpoint,
       plain,
@@ -304,9 +332,10 @@ export class SimNetwork {
       if (isMissed || isCut || this.wiretap?.withholds(port.process.name)) {
         this.traffic.packetsLost += packets
         this.wiretap?.onMissed(port.process.name)
+        this.packetLog?.onFate(sent, port.process.name, isCut ? 'lost at a cut' : 'lost at an ambush')
         continue
       }
-      this.#travel(from, port, way, multicast, bytes, offset, length, packetBytes, leavesMs)
+      this.#travel(from, port, way, multicast, sent, packetBytes, leavesMs)
     }
   }
 
@@ -329,8 +358,10 @@ export class SimNetwork {
     const receivers: SimNetworkPort[] = []
     for (const port of to) {
       if (port === from) continue
-      if (isWatched && this.#random.chance(0.5)) this.traffic.packetsLost += Math.ceil(bytes.length / packetBytes)
-      else receivers.push(port)
+      if (isWatched && this.#random.chance(0.5)) {
+        this.traffic.packetsLost += Math.ceil(bytes.length / packetBytes)
+        this.packetLog?.onFate(bytes, port.process.name, 'lost at an ambush')
+      } else receivers.push(port)
     }
     if (!multicast || this.options.multicast !== false) this.#queue(from, receivers, multicast, bytes, packetBytes)
     else for (const port of receivers) this.#queue(from, [port], false, bytes, packetBytes)
@@ -356,6 +387,7 @@ export class SimNetwork {
       if (!this.#switch.send(name, { bytes: length + FRAMING_BYTES, leave })) {
         this.traffic.sendDrops++
         this.traffic.packetsLost++
+        for (const { process } of to) this.packetLog?.onFate(bytes, process.name, 'dropped by the send queue', offset)
       }
       offset += length
     } while (offset < bytes.length)
@@ -369,8 +401,15 @@ export class SimNetwork {
       this.#carry(from, to, way, multicast, bytes, offset, length, this.#world.nowMs + this.#travelMs(way))
     const isCut = multicast ? way.isMulticastCut : way.isUnicastCut
     const fate = isCut ? 'lost' : this.#switch.forward(name, { bytes: length + FRAMING_BYTES, leave }, multicast)
-    if (fate !== 'queued') this.traffic.packetsLost++
+    if (fate === 'queued') return
+    this.traffic.packetsLost++
     if (fate === 'dropped') this.traffic.portDrops++
+    this.packetLog?.onFate(
+      bytes,
+      name,
+      isCut ? 'lost at a cut' : fate === 'lost' ? fate : 'dropped by the switch',
+      offset,
+    )
   }
 
   #travelMs({ delayMinMs, delayMaxMs }: PathFaults): number {
@@ -384,17 +423,16 @@ export class SimNetwork {
     way: PathFaults,
     multicast: boolean,
     bytes: Uint8Array,
-    offset: number,
-    length: number,
     packetBytes: number,
     leavesMs: number,
   ): void {
     const { bytesPerMs } = this.options
+    const { length } = bytes
     const travelMs = this.#travelMs(way)
     let sentBytes = 0
     do {
       const packet = Math.min(packetBytes, length - sentBytes)
-      const at = offset + sentBytes
+      const at = sentBytes
       sentBytes += packet
       this.#carry(from.endpoint, to, way, multicast, bytes, at, packet, leavesMs + sentBytes / bytesPerMs + travelMs)
     } while (sentBytes < length)
@@ -415,6 +453,7 @@ export class SimNetwork {
     if (length > way.bytesMax || random.chance(way.loss)) {
       this.traffic.packetsLost++
       this.wiretap?.onCarried(to.process.name, offset, undefined)
+      this.packetLog?.onFate(bytes, to.process.name, length > way.bytesMax ? 'too large for the path' : 'lost', offset)
       return
     }
     // Packets of one sender stay in order, except reordered ones.
@@ -441,9 +480,11 @@ export class SimNetwork {
   ): void {
     this.#digest.number(atMs)
     const { process } = to
-    if (!corrupted) return this.#world.at(atMs, new ArrivalEvent(bytes, offset, length, from, multicast, process))
+    const log = this.packetLog
+    if (!corrupted) return this.#world.at(atMs, new ArrivalEvent(bytes, offset, length, from, multicast, process, log))
+    log?.onFate(bytes, process.name, 'corrupted', offset)
     const broken = this.#corrupt(bytes, offset, length)
-    this.#world.at(atMs, new ArrivalEvent(broken, 0, broken.length, from, multicast, process))
+    this.#world.at(atMs, new ArrivalEvent(broken, 0, broken.length, from, multicast, process, undefined))
   }
 
   #corrupt(bytes: Uint8Array, offset: number, length: number): Uint8Array {
@@ -456,6 +497,8 @@ export class SimNetwork {
   }
 }
 
+const hostsOf = (ports: readonly SimNetworkPort[]): string[] => ports.map(({ process }) => process.name)
+
 /** A packet on its way to a process. */
 class ArrivalEvent extends SimEvent implements BufferedPacket {
   readonly bytes: Uint8Array
@@ -464,8 +507,17 @@ class ArrivalEvent extends SimEvent implements BufferedPacket {
   readonly from: Endpoint
   readonly multicast: boolean
   readonly #to: SimProcess
+  readonly #log: PacketLog | undefined
 
-  constructor(bytes: Uint8Array, offset: number, length: number, from: Endpoint, multicast: boolean, to: SimProcess) {
+  constructor(
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    from: Endpoint,
+    multicast: boolean,
+    to: SimProcess,
+    log: PacketLog | undefined,
+  ) {
     super()
     this.bytes = bytes
     this.offset = offset
@@ -473,10 +525,12 @@ class ArrivalEvent extends SimEvent implements BufferedPacket {
     this.from = from
     this.multicast = multicast
     this.#to = to
+    this.#log = log
   }
 
   fire(): void {
-    this.#to.arrive(this)
+    const fate = this.#to.arrive(this)
+    this.#log?.onFate(this.bytes, this.#to.name, fate, this.offset)
   }
 }
 
@@ -487,6 +541,7 @@ export class SimNetworkPort implements NetworkPort {
   readonly receiveBufferBytes: number
   readonly path: 'trains' | 'datagrams'
   readonly process: SimProcess
+  readonly sender: PacketSender
   readonly cipher: SimCipher
   readonly group: Set<SimNetworkPort>
   /** When the interface has sent everything handed to it so far. */
@@ -496,9 +551,16 @@ export class SimNetworkPort implements NetworkPort {
   readonly #network: SimNetwork
   #isClosed = false
 
-  constructor(network: SimNetwork, process: SimProcess, endpoint: Endpoint, group: Set<SimNetworkPort>) {
+  constructor(
+    network: SimNetwork,
+    process: SimProcess,
+    sender: PacketSender,
+    endpoint: Endpoint,
+    group: Set<SimNetworkPort>,
+  ) {
     this.#network = network
     this.process = process
+    this.sender = sender
     this.cipher = new SimCipher(process.random)
     this.endpoint = endpoint
     this.group = group

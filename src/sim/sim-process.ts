@@ -1,6 +1,7 @@
 import { invariant } from '../base/errors.js'
 import type { NetworkHandler } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
+import type { PacketFate } from './account/packet-log.js'
 import type { SharedCores } from './cores.js'
 import { SimEvent } from './event-heap.js'
 import type { SeededRandom } from './random.js'
@@ -138,12 +139,12 @@ export class SimProcess implements ClockHost {
     this.reschedule()
   }
 
-  arrive(packet: BufferedPacket): void {
-    if (this.#stopped || this.#isDeaf) return
+  arrive(packet: BufferedPacket): PacketFate {
+    if (this.#stopped || this.#isDeaf) return 'finds no process'
     this.onArrival?.(packet)
-    if (packet.multicast) this.#multicasts.put(packet, this.nowMs)
-    else this.#unicasts.put(packet, this.nowMs)
+    const fits = (packet.multicast ? this.#multicasts : this.#unicasts).put(packet, this.nowMs)
     this.reschedule()
+    return fits ? 'arrives' : 'dropped by the full socket'
   }
 
   /** Called when the host of a probed endpoint reports that no process listens there. */

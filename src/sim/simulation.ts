@@ -7,6 +7,9 @@ import { openGroup, preloadByzantineMode } from '../group/open-group.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { addressOf, checkOptions } from '../runtime/options.js'
 import type { Replica } from '../services/replica/replica.js'
+import { FaultLog } from './account/fault-log.js'
+import { cutText, impairmentText, linkText, sidesText } from './account/fault-texts.js'
+import type { PacketLog } from './account/packet-log.js'
 import { AgreementTap, type Voters } from './agreement-tap.js'
 import { checkTrace, type Violation } from './checkers/index.js'
 import { checkCopies, type OpenedCopy } from './cluster/copies/checkers.js'
@@ -111,6 +114,8 @@ export class Simulation {
   readonly trace: TraceLine[] = []
   /** @internal */
   readonly auditor = new Auditor()
+  /** @internal Has the faults of the network, pauses and moves. Those of processes and disks are up to the caller. */
+  readonly faults: FaultLog = new FaultLog(this)
   readonly #signatures = new SimSignatures()
   readonly #world: SimWorld
   readonly #network: SimNetwork
@@ -237,10 +242,11 @@ export class Simulation {
     const onTurn = (): void => this.#turn(ordinal)
     const process = new SimProcess(name, this.#world, random, path, receiveBufferBytes, onTurn, this.#cores)
     process.clock.aheadMs = this.#aheadMs.get(name) ?? 0
-    const port = this.#network.open(process, addressOf(group))
-    const nth = 1 + this.#lives.filter(life => life.name === name).length
-    const recorder = new Recorder(`${name}#${nth}`, line => this.#record(line), this.#world, options)
-    const audit = signatures && this.auditor.add(`${name}#${nth}`, options.name, group, options.log !== undefined)
+    const id = `${name}#${1 + this.#lives.filter(life => life.name === name).length}`
+    const sender = { process: id, protocol: signatures ? 'byzantine' : 'group' } as const
+    const port = this.#network.open(process, addressOf(group), sender)
+    const recorder = new Recorder(id, line => this.#record(line), this.#world, options)
+    const audit = signatures && this.auditor.add(id, options.name, group, options.log !== undefined)
     const copies = new Map<string, OpenedCopy>()
     const life: Life = {
       name,
@@ -263,7 +269,7 @@ export class Simulation {
       opened.replicate = (state, machine) => {
         const opening = Reflect.apply(replicate, opened, [state, machine]) as Promise<Replica<never, never>>
         return opening.then(replica => {
-          copies.set(state, { process: `${name}#${nth}`, group, replica: replica as Replica<unknown, unknown> })
+          copies.set(state, { process: id, group, replica: replica as Replica<unknown, unknown> })
           return replica as never
         })
       }
@@ -347,13 +353,13 @@ export class Simulation {
   /** Impairs packets between some members, or between all. Returns a function that ends the impairment. */
   impair(impairment: Impairment, scope: Scope = {}): () => void {
     warnOfUnknownOptions('sim.impair', scope, SCOPE)
-    return this.#conditions.impair(impairment, scope)
+    return this.#noted(this.#conditions.impair(impairment, scope), impairmentText(impairment, scope))
   }
 
   /** Drops all packets from `from` to `to`, but none in the other direction. Returns a function that ends the cut. */
   cut(from: string, to: string, options: CutOptions = {}): () => void {
     warnOfUnknownOptions('sim.cut', options, CUT_OPTIONS)
-    return this.#conditions.cut(from, to, options)
+    return this.#noted(this.#conditions.cut(from, to, options), cutText(from, to, options))
   }
 
   /**
@@ -361,12 +367,12 @@ export class Simulation {
    * partition.
    */
   partition(...sides: readonly (readonly string[])[]): () => void {
-    return this.#conditions.partition(sides)
+    return this.#noted(this.#conditions.partition(sides), `partition ${sidesText(sides)}`)
   }
 
   /** @internal Like `partition`, by a firewall that answers each probe as if the process had ended. */
   reject(...sides: readonly (readonly string[])[]): () => void {
-    return this.#conditions.partition(sides, true)
+    return this.#noted(this.#conditions.partition(sides, true), `rejecting firewall ${sidesText(sides)}`)
   }
 
   /**
@@ -374,7 +380,7 @@ export class Simulation {
    * values. Returns a function that undoes the change.
    */
   shape(link: Link, hosts?: string | readonly string[]): () => void {
-    return this.#network.links.shape(link, hosts)
+    return this.#noted(this.#network.links.shape(link, hosts), linkText(link, hosts))
   }
 
   /**
@@ -383,7 +389,16 @@ export class Simulation {
    */
   compete(host: string): () => void {
     if (typeof host !== 'string') throw new TypeError(`compete needs the name of a member, not ${host}`)
-    return this.#network.compete(host)
+    return this.#noted(this.#network.compete(host), `TCP flow to ${host}`)
+  }
+
+  /** Notes a fault of the network, which lasts until `heal`, or until the returned function calls `end`. */
+  #noted(end: () => void, fault: string): () => void {
+    const noteEnd = this.faults.begin('network', fault)
+    return () => {
+      end()
+      noteEnd()
+    }
   }
 
   /**
@@ -391,6 +406,7 @@ export class Simulation {
    */
   heal(): void {
     this.#network.heal()
+    this.faults.end('network')
   }
 
   /**
@@ -433,17 +449,24 @@ export class Simulation {
     this.#network.wiretap = wiretap
   }
 
+  /** @internal Shows all later packets, and their fates, to `log`. */
+  logPackets(log: PacketLog): void {
+    this.#network.packetLog = log
+  }
+
   /**
    * Pauses a member's host for `ms`: it runs no timers and reads no sockets. Packets that do not fit into its socket
    * buffers are lost.
    */
   pause(name: string, ms: number): void {
     for (const life of this.#livesOf(name)) life.process.pause(this.nowMs + ms)
+    this.faults.begin(`process ${name}`, `pause of ${name}`, ms)
   }
 
   /** Suspends a member's host. This is like `pause`, but its monotonic clock stops too. */
   suspend(name: string, ms: number): void {
     for (const life of this.#livesOf(name)) life.process.suspend(ms)
+    this.faults.begin(`process ${name}`, `suspension of ${name}`, ms)
   }
 
   /** Simulates a change of address: each member on the host gets a new endpoint. */
@@ -452,6 +475,7 @@ export class Simulation {
       const { incarnation } = recorder
       this.#network.move(port, () => incarnation === undefined || recorder.incarnation === incarnation)
     }
+    this.faults.strike(`change of the address of ${name}`)
   }
 
   /**
@@ -460,6 +484,7 @@ export class Simulation {
    */
   intrude(): () => void {
     const outsider = new Outsider(this.#random.fork())
+    const noteEnd = this.faults.begin('workload', 'outsider that replays and forges packets')
     this.#outsider = outsider
     const send = (): void => {
       if (this.#outsider !== outsider) return
@@ -470,6 +495,7 @@ export class Simulation {
     send()
     return () => {
       if (this.#outsider === outsider) this.#outsider = undefined
+      noteEnd()
     }
   }
 
@@ -543,12 +569,16 @@ export class Simulation {
    */
   check(): Violation[] {
     const { healed } = this.#network
-    const trace = this.trace.filter(({ process }) => !this.auditor.lives.has(process))
     const correct = this.#lives.filter(
       ({ process, options }) => !process.stopped && !this.auditor.faulty.has(options.name),
     )
     const copies = correct.flatMap(life => [...life.copies.values()])
-    return [...checkTrace(trace, healed), ...this.auditor.check(healed), ...checkCopies(copies)]
+    return [...checkTrace(this.crashTolerantTrace, healed), ...this.auditor.check(healed), ...checkCopies(copies)]
+  }
+
+  /** @internal The trace without the members of Byzantine groups, which the `auditor` judges. */
+  get crashTolerantTrace(): TraceLine[] {
+    return this.trace.filter(({ process }) => !this.auditor.lives.has(process))
   }
 
   #livesOf(name: string): Life[] {

@@ -1,14 +1,21 @@
+import type { LastFaults } from './account/last-faults.js'
 import type { Violation } from './checkers/index.js'
 
+/** What explains a run to its reader. */
+export interface RunAccount {
+  /** Present if a built-in workload has found violations. */
+  readonly lastFaults?: LastFaults
+  /** Returns the run as lines of text, with the start and the end of each fault. */
+  lines(): string[]
+}
+
 /** The result of one seed. */
-export interface Verdict {
+export interface Verdict extends RunAccount {
   readonly seed: number
   readonly hash: string
   readonly violations: readonly Violation[]
   /** How often each situation occurred. */
   readonly figures: Readonly<Record<string, number>>
-  /** Returns the run as lines of text. */
-  lines(): string[]
 }
 
 /** An application, the faults that strike it, and the checkers that judge it. */
@@ -21,7 +28,7 @@ export interface Workload<Result extends Verdict = Verdict> {
 /** The results of many seeds. */
 export interface Verdicts {
   readonly hashes: readonly string[]
-  readonly failed: readonly Pick<Verdict, 'seed' | 'violations'>[]
+  readonly failed: readonly Pick<Verdict, 'seed' | 'violations' | 'lastFaults'>[]
   /** The counters, summed over all runs. */
   readonly figures: Readonly<Record<string, number>>
 }
@@ -40,7 +47,8 @@ export async function runWorkload<Result extends Verdict>(
     const verdict = await workload.run(seed)
     for (const [name, value] of Object.entries(verdict.figures)) figures[name] = (figures[name] ?? 0) + value
     hashes.push(verdict.hash)
-    if (verdict.violations.length > 0) failed.push({ seed, violations: verdict.violations })
+    const { violations, lastFaults } = verdict
+    if (violations.length > 0) failed.push({ seed, violations, ...(lastFaults && { lastFaults }) })
     report(verdict)
   }
   return { hashes, failed, figures }

@@ -52,7 +52,44 @@ it('finds no fault in the trace that it wrote, and one if a line is missing', { 
   await writeFile(file, lines.toSpliced(lost, 1).join('\n'))
   const broken = await sim('--check', file, '--json')
   expect(broken.code).toBe(1)
-  expect(JSON.parse(broken.stdout)).toMatchObject({ held: false, lines: lines.length - 1, processes: 3 })
+  expect(JSON.parse(broken.stdout)).toMatchObject({
+    held: false,
+    lines: lines.filter(line => !line.includes('"event":"fault"')).length - 1,
+    processes: 3,
+  })
+})
+
+it.each(['5000..7000', '5..7s', '5s .. 7000ms'])(
+  'writes the faults, and the packets of %s',
+  { tags: 'slow' },
+  async period => {
+    const file = join(folder, 'packets.jsonl')
+    const args = '--seed 7 --members 3 --seconds 15 --messages 20 --faults partition,pause'.split(' ')
+    await sim(...args, '--trace', file, '--packets', period)
+    const lines = (await readFile(file, 'utf8'))
+      .trim()
+      .split('\n')
+      .map(line => JSON.parse(line))
+    const faults = lines.filter(({ event }) => event === 'fault')
+    expect(faults.flatMap(({ begins }) => begins ?? [])).toEqual(['pause of b', 'partition a c | b'])
+    expect(faults.flatMap(({ ends }) => ends ?? [])).toEqual(['pause of b', 'partition a c | b'])
+    const seconds = lines.filter(({ event }) => event === 'packet').map(({ t }) => Math.floor(t / 1_000))
+    expect(new Set(seconds)).toEqual(new Set([5, 6]))
+    expect(await sim('--check', file)).toMatchObject({ code: 0 })
+  },
+)
+
+it('lists the last faults before a violation', { tags: 'slow' }, async () => {
+  const runOf = (seed: number, ...more: string[]) =>
+    sim('--workload', 'byzantine', '--twins', '2', '--seed', String(seed), ...more)
+  let seed = 0
+  let stdout = ''
+  while (!stdout.includes('total-order: broken') && ++seed < 20) ({ stdout } = await runOf(seed))
+  expect(stdout).toMatch(
+    /\n {2}last faults before the first violation, at \d+ ms:\n( {4}\d+(\.\.\d*)? +\w.*\n){1,10} {2}replay/,
+  )
+  const [{ lastFaults }] = JSON.parse((await runOf(seed, '--json')).stdout).failed
+  expect(stdout).toContain(`  ${lastFaults.faults.at(-1).fault}\n  replay`)
 })
 
 it('refuses a file that is not a trace, with a message and exit code 2', async () => {
@@ -75,6 +112,10 @@ it.each([
 
 it.each([
   ['--workload state --members 3', '--members needs --workload messages'],
+  ['--packets 1..2', '--packets needs --trace'],
+  ['--packets 1..2 --check x', '--packets needs a run'],
+  ['--packets 500 --trace x', 'a period in milliseconds, such as 4000..4500'],
+  ['--packets 5s..400ms --trace x', 'must not end before it begins'],
   ['--no-upgrade', '--no-upgrade needs --release'],
   ['--workload calls --twins 1', '--twins needs --workload byzantine'],
   ['--workload recovery --no-logs', 'cannot run without them'],

@@ -37,7 +37,7 @@ export class Bench {
   open(name: string, path: 'trains' | 'datagrams', address = '239.1.1.1'): SimNetworkPort {
     const { receiveBufferBytes } = this.network.options
     const process = new SimProcess(name, this.world, this.#random.fork(), path, receiveBufferBytes, () => {})
-    return this.network.open(process, address)
+    return this.network.open(process, address, { process: name, protocol: 'outsider' })
   }
 
   host(name: string, path: 'trains' | 'datagrams' = 'datagrams', address?: string): Host {

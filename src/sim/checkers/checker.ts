@@ -7,6 +7,8 @@ export interface Violation {
   readonly checker: string
   readonly process: string
   readonly what: string
+  /** The simulated time at which it showed. Absent if the checker does not know it, or judges the end of the run. */
+  readonly atMs?: number | undefined
 }
 
 export interface Checker {

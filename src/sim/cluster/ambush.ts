@@ -10,7 +10,12 @@ export type OrderStep = (typeof ORDER_STEPS)[number]
 
 /** Calls `kill` for the first member that takes the step. Returns a function that calls the ambush off. */
 export function ambush(sim: Simulation, step: AmbushStep | OrderStep, kill: (name: string) => void): () => void {
-  const end = sim.onStep(step, name => {
+  const noteEnd = sim.faults.begin('workload', `ambush at the step ${step}`)
+  const end = (): void => {
+    endWatch()
+    noteEnd()
+  }
+  const endWatch = sim.onStep(step, name => {
     end()
     // The sequencer delivers by its order runs in the same turn, and must be killed before that.
     if (step === 'ordered') kill(name)

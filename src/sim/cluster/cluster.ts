@@ -1,10 +1,13 @@
 import { lacks } from '../abilities.js'
+import { lastFaultsOf } from '../account/last-faults.js'
+import { PacketLog } from '../account/packet-log.js'
+import { traceLinesOf } from '../account/remark.js'
 import type { Violation } from '../checkers/index.js'
 import { Congester } from '../congestion.js'
 import { SeededRandom, shuffled } from '../random.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { type CrashOptions, Simulation, type SimulationOptions } from '../simulation.js'
-import type { Verdict } from '../workload.js'
+import type { RunAccount, Verdict } from '../workload.js'
 import { type Judgement, judge } from './checker.js'
 import { describe, type Observation, type Recorded } from './history.js'
 import { LOCK_CHECKERS, LockAuditor } from './lock-auditor.js'
@@ -81,6 +84,7 @@ export class SimCluster<App extends Application = Application> {
   /** The hosts that were removed, and may be added again. */
   readonly #removed = new Map<string, Host<App>>()
   readonly #congester: Congester
+  readonly #packets: PacketLog | undefined
   /** A separate generator, so that the draws of the workload do not depend on whether there is an older release. */
   readonly #upgrades: SeededRandom
   #oldStarts = 0
@@ -89,6 +93,8 @@ export class SimCluster<App extends Application = Application> {
     const { group, hosts, network } = plan
     this.sim = new Simulation({ ...network, seed })
     this.timeline = new Timeline(this.sim)
+    this.#packets = options.packets && new PacketLog(this.sim, options.packets)
+    if (this.#packets) this.sim.logPackets(this.#packets)
     this.locks = new LockAuditor(this.sim)
     this.losses = new LossAuditor(this.sim)
     this.usesMajority = options.confirm === 'majority'
@@ -166,8 +172,22 @@ export class SimCluster<App extends Application = Application> {
     const own = judgeOwn()
     const violations = [...timeline.errors.map(error => ({ checker, ...error })), ...own.violations, ...this.check()]
     const figures = { ...own.figures, ...timeline.figures, ...this.figures, ...own.exceptions }
+    const account = this.account(violations, 'timeline')
     this.crash(this.hosts)
-    return { seed: sim.seed, hash: sim.hash, violations, figures, lines: () => timeline.lines() }
+    return { seed: sim.seed, hash: sim.hash, violations, figures, ...account }
+  }
+
+  /**
+   * Explains the run up to now, so call it before the last processes are killed.
+   * @param form  whether the lines are those of the timeline, or a trace that `parseTrace` reads
+   */
+  account(violations: readonly Violation[], form: 'timeline' | 'trace'): RunAccount {
+    const { sim, timeline } = this
+    const remarks = [...sim.faults.remarks, ...(this.#packets?.remarks ?? [])]
+    const trace = [...sim.trace]
+    const lines = (): string[] => (form === 'trace' ? traceLinesOf(trace, remarks) : timeline.lines(remarks))
+    if (violations.length === 0) return { lines }
+    return { lines, lastFaults: lastFaultsOf(violations, sim.crashTolerantTrace, sim.faults.spans) }
   }
 
   /** Adds an observation to the timeline, and returns its entry for a history. */
@@ -264,23 +284,30 @@ export class SimCluster<App extends Application = Application> {
   pause(host: string, ms: number, how: 'pause' | 'suspend' = 'pause'): void {
     const process = this.process(host)
     if (!process?.isActive) return
-    this.note(`${host} ${how}s for ${ms} ms`)
     this.application(host)!.onPaused?.(ms)
     process.pause(ms, how)
   }
 
   /** Delays each sync of the disks of these hosts. Returns a function that ends this. */
   slowDisks(hosts: readonly string[], delayMs: number): () => void {
+    const fault = (host: string): string => `disk of ${host} takes ${delayMs} ms longer to sync`
+    const noteEnds = hosts.filter(host => this.logOf(host)).map(host => this.sim.faults.begin('workload', fault(host)))
+    this.#delaySyncs(hosts, delayMs)
+    return () => {
+      this.#delaySyncs(hosts, 0)
+      for (const noteEnd of noteEnds) noteEnd()
+    }
+  }
+
+  #delaySyncs(hosts: readonly string[], delayMs: number): void {
     for (const host of hosts) {
       const dir = this.logOf(host)
       if (dir !== undefined) this.sim.disk(host, dir).syncDelayMs = delayMs
     }
-    return () => void this.slowDisks(hosts, 0)
   }
 
   /** The host can send but not receive, until the cluster heals. */
   deafen(host: string): void {
-    this.note(`${host} receives nothing`)
     for (const other of this.hosts) if (other !== host) this.sim.cut(other, host)
   }
 
@@ -300,18 +327,16 @@ export class SimCluster<App extends Application = Application> {
 
   /** Separates these hosts from the others. Returns a function that ends the partition. */
   partition(side: readonly string[]): () => void {
-    this.note(`partition: ${side.join(' ')} | the others`)
     return this.sim.partition(side)
   }
 
   /** In a congested seed, replaces the last faults of the switch by one or two new ones, until `heal`. */
   congest(): void {
     this.hasCongestion = this.isCongested
-    this.#congester.strike(text => this.note(`FAULT ${text}`))
+    this.#congester.strike()
   }
 
   heal(): void {
-    this.note('the network heals')
     this.hasCongestion = false
     this.losses.sides = []
     this.sim.heal()

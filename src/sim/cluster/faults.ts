@@ -4,7 +4,7 @@ import { lacks } from '../abilities.js'
 import type { Damage } from '../damage.js'
 import { DAMAGES, damageFile, logFilesOf } from '../damage.js'
 import type { SeededRandom } from '../random.js'
-import type { SimDisk } from '../sim-disk.js'
+import type { Simulation } from '../simulation.js'
 import { AMBUSH_STEPS, ambush, ORDER_STEPS } from './ambush.js'
 import type { SimCluster } from './cluster.js'
 import { Drill } from './drill.js'
@@ -259,7 +259,6 @@ export class FaultInjector<Own extends string = never> {
     },
     'rejecting firewall': () => {
       const side = this.#cluster.some(this.#random)
-      this.#cluster.note(`rejecting firewall: ${side.join(' ')} | the others`)
       this.#cluster.sim.reject(side)
       this.#cluster.losses.sides = [true, false].map(isInside =>
         this.#cluster.processes.flatMap(({ host, id }) => (side.includes(host) === isInside ? id : [])),
@@ -290,14 +289,12 @@ export class FaultInjector<Own extends string = never> {
         const connect = this.#cluster.partition([host])
         await this.#plan.work(this.#durationMs / 2)
         connect()
-        this.#cluster.note('the partition ends')
         await this.#plan.work(this.#random.pick([5, 200, 700]))
       }
     },
     'long delay': async host => {
       const delayMs = this.#random.pick([100, 300, 1_000])
       const scope = this.#random.pick([{ from: host }, { to: host }, {}])
-      this.#cluster.note(`delay of ${delayMs} ms: ${JSON.stringify(scope)}`)
       const end = this.#cluster.sim.impair({ delayMs: [delayMs, 1.2 * delayMs] }, scope)
       await this.#last()
       end()
@@ -389,7 +386,6 @@ export class FaultInjector<Own extends string = never> {
   async ambush(host: string, kill: (victim: string) => void): Promise<void> {
     const isOfView = this.#random.chance(0.6)
     const step = isOfView ? this.#random.pick(AMBUSH_STEPS) : this.#random.pick(ORDER_STEPS)
-    this.#cluster.note(`an ambush waits for the step ${step}`)
     const end = ambush(this.#cluster.sim, step, kill)
     if (isOfView) this.#move(host)
     await this.#plan.work(MOVE_MS + this.#durationMs)
@@ -397,9 +393,7 @@ export class FaultInjector<Own extends string = never> {
   }
 
   #move(host: string): void {
-    if (!this.#cluster.process(host)?.isActive) return
-    this.#cluster.note(`${host} gets another address`)
-    this.#cluster.sim.move(host)
+    if (this.#cluster.process(host)?.isActive) this.#cluster.sim.move(host)
   }
 
   #pause(host: string, ms: number, how?: 'suspend'): Promise<void> {
@@ -431,7 +425,7 @@ export class FaultInjector<Own extends string = never> {
     cluster.crash([host])
     const disk = cluster.sim.disk(host, dir)
     const [file, damage] = [random.pick(logFilesOf(disk)), random.pick(Object.keys(DAMAGES) as Damage[])]
-    cluster.note(`${file} of ${host} is ${damage}`)
+    cluster.sim.faults.strike(`${file} of ${host} is ${damage}`)
     damageFile(disk, file, damage, random.fraction())
     cluster.start([host])
     await this.#last()
@@ -442,29 +436,33 @@ export class FaultInjector<Own extends string = never> {
     const dir = this.#cluster.logOf(host)
     // The simulation opens a log before it starts the member, which could not report a disk that is bad by then.
     if (dir === undefined || this.#cluster.process(host)?.group === undefined) return
-    const disk = this.#cluster.sim.disk(host, dir)
-    this.#cluster.note(`the disk of ${host} is ${state}`)
-    setDiskState(disk, state, this.#random)
+    const { sim } = this.#cluster
+    setDiskState(sim, host, dir, state, this.#random)
     // A member steps out after `log.timeoutMs`, which is 5 s.
     await this.#plan.work(state !== 'failing' && this.#random.chance(0.4) ? 7_000 : this.#durationMs)
-    setDiskState(disk, 'working', this.#random)
-    this.#cluster.note(`the disk of ${host} works`)
-    if (state === 'full') this.#diskRetriedAtMs = this.#cluster.sim.nowMs + DISK_RETRY_MS
+    setDiskState(sim, host, dir, 'working', this.#random)
+    if (state === 'full') this.#diskRetriedAtMs = sim.nowMs + DISK_RETRY_MS
   }
 }
 
 /** Cuts the path between two hosts, in one direction or in both, until the cluster heals. */
 export function breakLink(cluster: SimCluster, from: string, to: string, isMutual: boolean): void {
-  cluster.note(`broken link: ${from} ${isMutual ? '<->' : '->'} ${to}`)
   cluster.sim.cut(from, to)
   if (isMutual) cluster.sim.cut(to, from)
 }
 
-export function setDiskState(disk: SimDisk, state: DiskState, random: SeededRandom): void {
+export function setDiskState(sim: Simulation, host: string, dir: string, state: DiskState, random: SeededRandom): void {
+  const disk = sim.disk(host, dir)
+  noteDiskState(sim, host, state)
   const usedBytes = [...disk.files.values()].reduce((sum, { length }) => sum + length, 0)
   disk.bytesMax = state === 'full' ? usedBytes + random.pick([0, random.below(10_000)]) : Infinity
   disk.delayMs = state === 'slow' ? random.pick([20, 100, 500]) : 0
   disk.failing = state === 'failing' ? random.pick(['write', 'sync'] as const) : undefined
   if (state === 'hung') disk.hang()
   else disk.resume()
+}
+
+export function noteDiskState({ faults }: Simulation, host: string, state: DiskState): void {
+  faults.end(`disk ${host}`)
+  if (state !== 'working') faults.begin(`disk ${host}`, `${state} disk of ${host}`)
 }

@@ -52,7 +52,7 @@ export function* oneHolderOf<Any extends Entry, Granted extends Grant>(
       const stale = other.token < entry.token ? other : entry
       if (!leases.areExclusive(other, entry)) yield 'lease in another lineage'
       else if (wasPaused(leases, stale.process, atMs)) yield 'lease of a paused process'
-      else yield { process, what: `got ${leaseOf(entry)} ${at(entry)}, while ${other.process} held it` }
+      else yield { process, atMs, what: `got ${leaseOf(entry)} ${at(entry)}, while ${other.process} held it` }
     }
     held.push(entry)
   }
@@ -76,6 +76,7 @@ export function* risingTokensOf<Any extends Entry, Granted extends Grant>(
     else
       yield {
         process,
+        atMs,
         what: `got ${leaseOf(grant)} with the token ${token} ${at(grant)}, after ${rival.process} had ${rival.token}`,
       }
   }

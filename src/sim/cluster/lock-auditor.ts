@@ -19,7 +19,11 @@ export const LOCK_CHECKERS: WorkloadCheckers<readonly DrillTenure[]> = {
       const { process, token, isRevoked } = tenure
       if (isRevoked) yield { process, what: `lost the lock that it took ${at(tenure)}` }
       if (i > 0 && token <= tenures[i - 1].token)
-        yield { process, what: `got the token ${token} ${at(tenure)}, after ${tenures[i - 1].token}` }
+        yield {
+          process,
+          atMs: tenure.atMs,
+          what: `got the token ${token} ${at(tenure)}, after ${tenures[i - 1].token}`,
+        }
     }
   },
 }

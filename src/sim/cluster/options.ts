@@ -1,6 +1,7 @@
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from '../../wire/limits.js'
+import type { PacketPeriod } from '../account/packet-log.js'
 import type { CongestionOptions } from '../congestion.js'
 import type { SeededRandom } from '../random.js'
 import type { Release } from '../release.js'
@@ -27,6 +28,8 @@ export interface ClusterOptions extends CongestionOptions {
   readonly release?: Release | undefined
   /** If false, all hosts keep the older build. Default: true. */
   readonly upgrade?: boolean | undefined
+  /** Adds the packets of this period of simulated time to the `lines` of a run. It does not change the run. */
+  readonly packets?: PacketPeriod | undefined
 }
 
 /** The options for the processes that start now. An operator may have changed them. */
@@ -34,7 +37,17 @@ export interface DeployedOptions extends ClusterOptions {
   readonly failureTimeoutMs?: number
 }
 
-const CLUSTER_OPTIONS = ['logs', 'sealed', 'votersMax', 'servers', 'confirm', 'release', 'upgrade', 'congested']
+const CLUSTER_OPTIONS = [
+  'logs',
+  'sealed',
+  'votersMax',
+  'servers',
+  'confirm',
+  'release',
+  'upgrade',
+  'congested',
+  'packets',
+]
 
 /** @param own  the options that the workload has besides those of the cluster */
 export const warnOfWorkloadOptions = (workload: string, options: ClusterOptions, own: readonly string[] = []): void =>
@@ -51,6 +64,7 @@ export function checkClusterOptions(options: ClusterOptions, needs: readonly str
   for (const [name, value] of Object.entries({ logs, sealed, congested, upgrade }))
     if (value !== undefined && typeof value !== 'boolean')
       throw new TypeError(`${name} must be true or false, not ${value}`)
+  if (options.packets !== undefined) checkPeriod(options.packets)
   checkCount('votersMax', votersMax, VOTERS_MAX_MIN, MEMBERS_MAX)
   checkCount('servers', servers, 2, SERVERS_MAX)
   if (servers !== undefined && votersMax !== undefined && servers > votersMax)
@@ -63,6 +77,12 @@ export function checkClusterOptions(options: ClusterOptions, needs: readonly str
   if (missing === 'quorumMin')
     throw new RangeError('the older build has no `quorumMin`, so it cannot share a group with `servers`')
   if (missing) throw new RangeError(`the older build has no \`${missing}\`, which this run needs`)
+}
+
+function checkPeriod(period: PacketPeriod): void {
+  const isPair = Array.isArray(period) && period.length === 2 && period.every(ms => typeof ms === 'number')
+  if (!(isPair && period[0] >= 0 && period[0] <= period[1]))
+    throw new RangeError(`packets must be [fromMs, toMs] with 0 <= fromMs <= toMs, not ${JSON.stringify(period)}`)
 }
 
 function checkCount(name: string, value: number | undefined, min: number, max: number): void {

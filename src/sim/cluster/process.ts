@@ -74,6 +74,7 @@ export class HostProcess {
     this.servers = site.options.servers
     this.#site = site
     this.#onStop = onStop
+    site.sim.faults.end(`process ${host}`)
   }
 
   /** Whether it runs the older build. That may be as able as the current one, so ask `lacks` what it can do. */
@@ -128,8 +129,7 @@ export class HostProcess {
     this.options = options
     this.#hasLife = true
     // Without logs, only the clocks keep tokens rising when all members restart.
-    if (options.log !== undefined && !this.#site.sharesClock)
-      sim.setClock(this.host, (hash32(Buffer.from(`${sim.seed} ${this.id}`)) >>> 0) % CLOCK_OFFSET_MS_MAX)
+    if (options.log !== undefined && !this.#site.sharesClock) this.#skewClock()
     const group = await sim.launch(this.host, name, options, (...args) => {
       this.isLaunched = true
       return opener(...args)
@@ -141,17 +141,34 @@ export class HostProcess {
     return group
   }
 
+  #skewClock(): void {
+    const { sim } = this.#site
+    const aheadMs = (hash32(Buffer.from(`${sim.seed} ${this.id}`)) >>> 0) % CLOCK_OFFSET_MS_MAX
+    sim.setClock(this.host, aheadMs)
+    sim.faults.begin(`process ${this.host}`, `clock of ${this.id} ahead by ${aheadMs} ms`)
+  }
+
   /** Leaves gracefully. The process ends once it has left. */
   leave(): Promise<void> {
+    if (!this.isLeaving) this.#site.sim.faults.begin(`process ${this.host}`, `leave of ${this.id}`)
     this.isLeaving = true
     return this.group!.leave()
   }
 
   /** Kills the process. It has no effect on one that was killed before. */
   kill(options: CrashOptions = {}, how = options.losesPower ? 'power cut' : 'killed'): void {
+    if (this.isRunning)
+      this.#noteCrash(options.isSilent && !options.losesPower ? `${how}, and its host is silent` : how)
     this.#stop(how)
     if (this.#hasLife) this.#site.sim.crash(this.host, options)
     this.#hasLife = false
+  }
+
+  /** A crash ends the other faults of the process, and lasts until the host starts the next one. */
+  #noteCrash(how: string): void {
+    const { faults } = this.#site.sim
+    faults.end(`process ${this.host}`)
+    faults.begin(`process ${this.host}`, `crash of ${this.id} (${how})`)
   }
 
   pause(ms: number, how: 'pause' | 'suspend' = 'pause'): void {

@@ -22,7 +22,7 @@ export const PROGRESS_CHECKERS: WorkloadCheckers<readonly WatchedPeriod[]> = {
       for (const [i, sinceMs] of times.slice(0, -1).entries()) {
         const stallMs = Math.round(times[i + 1] - sinceMs)
         const what = `confirmed nothing for ${stallMs} ms from ${Math.round(sinceMs)} ms on, during: ${cause}`
-        if (stallMs > stallMsMax) yield { process: 'the group', what }
+        if (stallMs > stallMsMax) yield { process: 'the group', atMs: times[i + 1], what }
       }
     }
   },
@@ -47,7 +47,11 @@ export const LAGGARD_CHECKERS: WorkloadCheckers<readonly TimedWrite[]> = {
     for (const write of writes) {
       const { process, stallMs, trouble } = write
       if (stallMs > STALL_MS_MAX)
-        yield { process, what: `waited ${stallMs} ms for its write ${at(write)}, beside a member with ${trouble}` }
+        yield {
+          process,
+          atMs: write.atMs + stallMs,
+          what: `waited ${stallMs} ms for its write ${at(write)}, beside a member with ${trouble}`,
+        }
     }
   },
 }

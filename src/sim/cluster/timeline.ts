@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/errors.js'
+import { interleave, type Remark } from '../account/remark.js'
 import type { Violation } from '../checkers/index.js'
 
 /** The account of a run for people: its lines of text, how often each situation occurred, and unexpected errors. */
@@ -27,16 +28,25 @@ export class Timeline {
   }
 
   onFailed(process: string, error: unknown): void {
-    this.errors.push({ process, what: `failed: ${messageOf(error)}` })
+    this.errors.push({ process, atMs: this.#clock.nowMs, what: `failed: ${messageOf(error)}` })
     this.note(process, String((error as Error).stack ?? error))
   }
 
-  lines(): string[] {
-    return this.#notes.map(
-      ({ atMs, who, text }) =>
-        `${atMs.toFixed(1).padStart(9)}  ${who.padEnd(5)} ${typeof text === 'string' ? text : text()}`,
-    )
+  lines(remarks: readonly Remark[]): string[] {
+    const notes = this.#notes.map(({ atMs, who, text }) => ({
+      atMs,
+      text: lineOf(atMs, who, typeof text === 'string' ? text : text()),
+    }))
+    return interleave(notes, remarks, remark => lineOf(remark.atMs, remark.process, remarkText(remark)))
   }
+}
+
+const lineOf = (atMs: number, who: string, text: string): string =>
+  `${atMs.toFixed(1).padStart(9)}  ${who.padEnd(5)} ${text}`
+
+function remarkText({ event, fields }: Remark): string {
+  if (event === 'packet') return `packet ${fields.packet} -> ${fields.fate}`
+  return 'begins' in fields ? `FAULT begins: ${fields.begins}` : `FAULT ends: ${fields.ends}`
 }
 
 /** Figures that say how often each of `kinds` is among `seen`. */

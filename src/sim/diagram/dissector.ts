@@ -60,6 +60,9 @@ export interface Dissected {
   readonly gist?: string
   /** The `viewKey` of its view. */
   readonly view?: string
+  readonly viewId?: number
+  /** The frame that a control packet holds, or completes. */
+  readonly frame?: Control
   readonly position?: StreamPosition
   /** The packets of whose existence a heartbeat or a tail probe tells. */
   readonly mentions?: readonly StreamPosition[]
@@ -140,12 +143,13 @@ export class GroupDissector implements Dissector {
       if (control == null) return { type: 'status', label: 'fragment' }
       // A decision to merge into another lineage has no next view.
       if (control.decide?.value?.next) this.#noteView(control.decide.value.next)
-      return { ...this.#ofControl(packet, control), ...(view && controlInView(control, rankOf(packet, 0), view)) }
+      const inView = view && { viewId: view.id, ...controlInView(control, rankOf(packet, 0), view) }
+      return { frame: control, ...this.#ofControl(packet, control), ...inView }
     }
     const key = keyOf(packet, rankOf(packet, 0), seqOf(packet, 0))
     const first = this.#sent.get(key)
     if (first !== undefined) return { ...first, type: 'repair', label: `repair ${first.label}` }
-    const dissected = { ...ofStream(packet), ...(view && streamInView(packet, view)) }
+    const dissected = { ...ofStream(packet), ...(view && { viewId: view.id, ...streamInView(packet, view) }) }
     this.#sent.set(key, dissected)
     return dissected
   }

@@ -106,7 +106,10 @@ class BackpressureRun {
 
   async #schedule(): Promise<void> {
     await this.#found()
+    const { sim, plan } = this.#stage
+    const noteEnd = sim.faults.begin('workload', `slow readers at ${plan.readers.map(({ name }) => name).join(' ')}`)
     await this.#holdBack()
+    noteEnd()
     await this.#settle()
   }
 
@@ -226,7 +229,6 @@ class BackpressureRun {
 
   async #settle(): Promise<void> {
     const { sim, plan, operations, history } = this.#stage
-    this.#cluster.note('all readers read')
     for (const reception of history.receptions)
       if (plan.readers.every(({ name, style }) => style !== 'loop' || name === reception.member))
         reception.soleSinceMs = sim.nowMs

@@ -69,6 +69,7 @@ export class AuditedLife implements HonestLife {
         view: line.view,
         data: JSON.stringify(line.data),
         after: this.position,
+        atMs: line.t,
       })
       this.position = line.index
     } else if (line.event === 'sent' || line.event === 'error') this.#open.delete(line.id)

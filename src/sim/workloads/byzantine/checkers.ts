@@ -14,6 +14,7 @@ export interface Delivered {
   readonly data: string
   /** The index of the message before it; undefined after a start, or a skip to a checkpoint. */
   readonly after: number | undefined
+  readonly atMs: number | undefined
 }
 
 /** One process of an honest member. */
@@ -49,7 +50,7 @@ export interface ByzantineHistory {
   readonly mustProgress: boolean
 }
 
-type Finding = readonly [life: HonestLife, what: string]
+type Finding = readonly [life: HonestLife, what: string, atMs?: number | undefined]
 
 /** An index has the same message everywhere, and nobody omits one except by skipping to a checkpoint. */
 function* totalOrder({ lives }: ByzantineHistory): Generator<Finding> {
@@ -58,11 +59,11 @@ function* totalOrder({ lives }: ByzantineHistory): Generator<Finding> {
   const predecessors = new Map(indexes.map((index, i) => [index, indexes[i - 1]]))
   for (const life of lives) {
     let last = 0
-    for (const { index, from, data, after } of life.delivered) {
+    for (const { index, from, data, after, atMs } of life.delivered) {
       const other = sequence.get(index)!
-      if (other.from !== from || other.data !== data) yield [life, `delivered another message at index ${index}`]
+      if (other.from !== from || other.data !== data) yield [life, `delivered another message at index ${index}`, atMs]
       if (index <= last || (after !== undefined && after !== predecessors.get(index)))
-        yield [life, `delivered index ${index} after ${last}`]
+        yield [life, `delivered index ${index} after ${last}`, atMs]
       last = index
     }
   }
@@ -75,9 +76,10 @@ function* membership({ lives }: ByzantineHistory): Generator<Finding> {
   for (const life of lives) {
     for (const { id, members } of life.views)
       if (String(views.get(id)) !== String(members)) yield [life, `has other members in view ${id}`]
-    for (const { index, view, from, incarnation } of life.delivered) {
-      if (viewAt.get(index) !== view) yield [life, `delivered index ${index} in another view`]
-      if (!views.get(view)?.includes(incarnation)) yield [life, `delivered a message of ${from} outside its views`]
+    for (const { index, view, from, incarnation, atMs } of life.delivered) {
+      if (viewAt.get(index) !== view) yield [life, `delivered index ${index} in another view`, atMs]
+      if (!views.get(view)?.includes(incarnation))
+        yield [life, `delivered a message of ${from} outside its views`, atMs]
     }
   }
 }
@@ -98,13 +100,13 @@ function* counted({ lives, faulty }: ByzantineHistory): Generator<[HonestLife, D
 }
 
 function* integrity(history: ByzantineHistory): Generator<Finding> {
-  for (const [life, { index, from }, sent] of counted(history))
-    if (sent === 0) yield [life, `delivered a message at index ${index} that ${from} never sent`]
+  for (const [life, { index, from, atMs }, sent] of counted(history))
+    if (sent === 0) yield [life, `delivered a message at index ${index} that ${from} never sent`, atMs]
 }
 
 function* noDuplication(history: ByzantineHistory): Generator<Finding> {
-  for (const [life, { index, from }, sent, nth] of counted(history))
-    if (sent > 0 && nth > sent) yield [life, `delivered a message of ${from} again at index ${index}`]
+  for (const [life, { index, from, atMs }, sent, nth] of counted(history))
+    if (sent > 0 && nth > sent) yield [life, `delivered a message of ${from} again at index ${index}`, atMs]
 }
 
 /**
@@ -212,5 +214,5 @@ export const BYZANTINE_GUARANTEES: readonly string[] = [...Object.keys(CHECKERS)
 
 export const checkByzantine = (history: ByzantineHistory): Violation[] =>
   Object.entries(CHECKERS).flatMap(([checker, check]) =>
-    Array.from(check(history), ([{ process }, what]) => ({ checker, process, what })),
+    Array.from(check(history), ([{ process }, what, atMs]) => ({ checker, process, atMs, what })),
   )

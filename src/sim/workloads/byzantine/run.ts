@@ -9,7 +9,6 @@ import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from 
 import { SeededRandom } from '../../random.js'
 import { type Release, THIS_RELEASE } from '../../release.js'
 import type { Simulation } from '../../simulation.js'
-import { traceText } from '../../trace.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { COMPACTED_BYTES, LARGE_SNAPSHOT_BYTES } from './chain.js'
 import { drawChange, faultsMaxOf, type List, nameOf } from './change.js'
@@ -137,7 +136,10 @@ class ByzantineRun implements ByzantineStage {
       this.#cluster.start()
       await this.#untilJoined(this.#hosts)
       // A newer twin would sign for a checkpoint format that crashes the other process, and with it the simulation.
-      for (const { host, name } of this.#twins) this.#cluster.start([host], this.#cluster.process(name)!.release)
+      for (const { host, name } of this.#twins) {
+        sim.faults.begin('workload', `twin of ${name} on the host ${host}`)
+        this.#cluster.start([host], this.#cluster.process(name)!.release)
+      }
       await this.#untilJoined(this.#twins)
       for (let phase = 0; phase < PHASES; phase++) await this.#phase()
       // Members that have diverged never settle.
@@ -152,8 +154,8 @@ class ByzantineRun implements ByzantineStage {
     for (const { name, errors } of this.#all.filter(({ name }) => !sim.auditor.faulty.has(name)))
       violations.push(...errors.map(error => ({ checker: 'state', process: name, what: `reported: ${error}` })))
     violations.push(...sim.check())
-    const lines = (): string[] => sim.trace.map(line => traceText(line))
-    return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), lines }
+    const account = this.#cluster.account(violations, 'trace')
+    return { seed: sim.seed, hash: sim.hash, violations, figures: this.#figures(), ...account }
   }
 
   async #untilJoined(hosts: readonly ChainHost[]): Promise<void> {
@@ -290,6 +292,7 @@ class ByzantineRun implements ByzantineStage {
     }
     if (this.#hasOpenings && random.chance(0.4)) {
       this.#outages++
+      this.sim.faults.strike('the next snapshot of each honest member fails')
       for (const host of this.#honest) host.hasOutage = true
     }
     if (this.hasLoops) for (let i = 0; i < ORDERS; i++) random.pick(this.#honest).order()
@@ -334,10 +337,13 @@ class ByzantineRun implements ByzantineStage {
     const side = [...this.#twins, ...this.#honest.filter(() => random.chance(0.35))].map(({ host }) => host)
     if (side.length > 0 && random.chance(0.6)) sim[random.pick(['partition', 'reject'] as const)](side)
     if (random.chance(0.25)) this.#breakPath()
-    for (const { liar } of this.#hosts) {
+    for (const { name, liar } of this.#hosts) {
       if (liar === undefined) continue
       liar.lies = [random.pick(LIES), random.pick(LIES)]
-      liar.victim = Object.keys(this.list).sort().indexOf(random.pick(this.#honest).name)
+      const victim = random.pick(this.#honest).name
+      liar.victim = Object.keys(this.list).sort().indexOf(victim)
+      sim.faults.end(`conduct ${name}`)
+      sim.faults.begin(`conduct ${name}`, `lies of ${name} (${liar.lies.join(', ')}), with the victim ${victim}`)
     }
   }
 

@@ -103,6 +103,8 @@ class CallsRun {
 
   async #schedule(): Promise<void> {
     const sim = this.#sim
+    for (const name of this.#replicas)
+      if (!this.#correct.includes(name)) sim.faults.begin(`conduct ${name}`, `wrong answers of ${name}`)
     // Logs of groups that were founded apart never merge.
     if (this.#random.chance(0.2) && !this.#cluster.options.logs) await this.#foundApart()
     await this.#cluster.mustSettle()

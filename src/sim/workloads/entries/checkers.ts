@@ -31,6 +31,7 @@ interface Run {
 
 const found = ({ process, atMs }: EntriesRecord, what: string): Finding => ({
   process,
+  atMs,
   what: `${what} (at ${atMs.toFixed(1)} ms)`,
 })
 

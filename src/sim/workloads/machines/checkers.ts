@@ -18,11 +18,16 @@ const copiesAfter = (
 function* atMostOnce(run: MachinesHistory): Iterable<Finding> {
   for (const calm of run.history.all('calm')) {
     const twice = calm.ids.find((id, place) => calm.ids.indexOf(id) < place)
-    if (twice !== undefined) yield { process: calm.process, what: `has applied ${twice} twice ${at(calm)}` }
+    if (twice !== undefined)
+      yield { process: calm.process, atMs: calm.atMs, what: `has applied ${twice} twice ${at(calm)}` }
   }
   for (const call of run.history.all('reject')) {
     if (call.code === 'ERR_TUTTI_EXCLUDED' && copiesAfter(run, call).some(({ ids }) => ids.includes(call.id)))
-      yield { process: call.process, what: `was told ${at(call)} that ${call.id} was not applied, but it was` }
+      yield {
+        process: call.process,
+        atMs: call.atMs,
+        what: `was told ${at(call)} that ${call.id} was not applied, but it was`,
+      }
   }
 }
 
@@ -40,7 +45,11 @@ function* sameResult(run: MachinesHistory): Iterable<Finding> {
     const places = call.kind === 'plain' ? [undefined] : copiesAfter(run, call).map(({ ids }) => ids.indexOf(call.id))
     const wrong = places.filter(place => place !== -1 && place !== call.result)
     if (wrong.length > 0)
-      yield { process: call.process, what: `got ${call.result} for ${call.id} ${at(call)}, instead of ${wrong[0]}` }
+      yield {
+        process: call.process,
+        atMs: call.atMs,
+        what: `got ${call.result} for ${call.id} ${at(call)}, instead of ${wrong[0]}`,
+      }
   }
 }
 
@@ -52,7 +61,8 @@ function hasLostCopy(history: MachinesHistory['history'], { process, id, atMs }:
 
 /** A call with an id rejects only if its member leaves, its result may be gone, or an older release runs. */
 function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistory): Iterable<Finding> {
-  for (const error of history.all('error')) yield { process: error.process, what: `${error.message} ${at(error)}` }
+  for (const error of history.all('error'))
+    yield { process: error.process, atMs: error.atMs, what: `${error.message} ${at(error)}` }
   for (const call of history.all('reject')) {
     const { kind, code } = call
     const [stop] = history.all('stop', call.process)
@@ -64,7 +74,7 @@ function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistor
         kind !== 'id' || isLeaving || forgets || lossyEras.has(call.era) || hasLostCopy(history, call),
       ERR_TUTTI_UNSUPPORTED: kind === 'id' && call.atMs <= upgradedAtMs,
     }
-    if (!allowed[code]) yield { process: call.process, what: `got ${code} for ${call.id} ${at(call)}` }
+    if (!allowed[code]) yield { process: call.process, atMs: call.atMs, what: `got ${code} for ${call.id} ${at(call)}` }
   }
 }
 

@@ -122,6 +122,7 @@ export class Actor implements Application {
     this.isRunning = false
     this.group = null
     this.doing = 'leave'
+    this.#sim.faults.begin(`process ${this.name}`, `leave of ${this.#process!.id}`)
     this.#leave(group).then(
       () => this.#return({ backAtMs, isSilent: false }),
       error => {

@@ -1,8 +1,7 @@
 import { checkers } from '../../checkers/index.js'
-import { traceText } from '../../trace.js'
 import { runWorkload, type Verdict, type Workload } from '../../workload.js'
 import { FIGURES, type Figures } from './figures.js'
-import { type Run, runSchedule } from './run.js'
+import { playSchedule, type Run } from './run.js'
 import { checkScheduleOptions, type ScheduleOptions, scheduleOf } from './schedule.js'
 
 /** The results of many seeds. */
@@ -38,10 +37,7 @@ export function messageWorkload(options: ScheduleOptions = {}): Workload<Run & V
   checkScheduleOptions(options)
   return {
     guarantees: checkers.map(checker => checker.name),
-    async run(seed) {
-      const run = await runSchedule(scheduleOf(seed, options))
-      return { ...run, lines: () => run.trace.map(line => traceText(line)) }
-    },
+    run: async seed => playSchedule(scheduleOf(seed, options)),
   }
 }
 

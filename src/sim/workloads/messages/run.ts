@@ -1,9 +1,11 @@
+import type { LastFaults } from '../../account/last-faults.js'
 import type { Violation } from '../../checkers/index.js'
 import { ambush } from '../../cluster/ambush.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { congest } from '../../congestion.js'
 import type { Simulation } from '../../simulation.js'
 import type { TraceLine } from '../../trace.js'
+import type { RunAccount } from '../../workload.js'
 import { Actor } from './actor.js'
 import type { Fault, LARGE_GROUP_FAULT_KINDS } from './faults.js'
 import { type Figures, figuresOf } from './figures.js'
@@ -18,6 +20,8 @@ export interface Run {
   readonly hash: string
   /** The guarantees that the run has broken. */
   readonly violations: readonly Violation[]
+  /** Present if there are violations. */
+  readonly lastFaults?: LastFaults
   readonly trace: readonly TraceLine[]
   readonly figures: Figures
 }
@@ -34,6 +38,12 @@ const SMALL_BYTES = 1_300
 
 /** Plays a schedule and checks its trace. */
 export async function runSchedule(schedule: Schedule): Promise<Run> {
+  const { lines: _, ...run } = await playSchedule(schedule)
+  return run
+}
+
+/** Like `runSchedule`, and also gives the lines of the run. */
+export async function playSchedule(schedule: Schedule): Promise<Run & RunAccount> {
   const cluster: SimCluster<Actor> = new SimCluster(schedule.seed, schedule, {
     group: 'simulated',
     hosts: schedule.members.map(({ name }) => name),
@@ -69,7 +79,14 @@ export async function runSchedule(schedule: Schedule): Promise<Run> {
   const figures = figuresOf(sim, actors)
   figures.reforms = operator.reforms
   figures.sequencerKills = sequencerKills
-  return { seed: schedule.seed, hash: sim.hash, violations, trace: sim.trace, figures }
+  return {
+    seed: schedule.seed,
+    hash: sim.hash,
+    violations,
+    trace: sim.trace,
+    figures,
+    ...cluster.account(violations, 'trace'),
+  }
 }
 
 /** @param onKill  called when a sequencer is killed by an order ambush */
@@ -83,7 +100,8 @@ function strike(sim: Simulation, fault: Fault, actors: readonly Actor[], onKill:
     else if (fault.kind === 'shrink') shrink(sim, fault, actors)
     else if (fault.kind === 'pause' || fault.kind === 'suspend' || fault.kind === 'move') {
       if (actor!.isRunning) disturb(sim, fault)
-    } else if (fault.kind !== 'all-send') sim.at(fault.untilMs, begin(sim, fault))
+    } else if (fault.kind === 'all-send') sim.faults.strike('all members send at once')
+    else sim.at(fault.untilMs, begin(sim, fault))
   })
 }
 

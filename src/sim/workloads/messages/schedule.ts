@@ -137,6 +137,7 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
     confirm: options.confirm,
     release,
     upgrade,
+    packets: options.packets,
     state: stateOf(states),
     replicas: replicasOf(names, durationMs, states),
   }

@@ -1,5 +1,6 @@
 import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
+import { noteDiskState } from '../../cluster/faults.js'
 import { type ClusterOptions, majorityOf, namesOf } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
 import type { Release } from '../../release.js'
@@ -151,6 +152,8 @@ export class Deployment {
       if (this.#dirOf(host) !== undefined) this.#diskOf(host).cut()
     }
     this.sim.power(host.name, isOn)
+    if (isOn) this.sim.faults.end(`power ${host.name}`)
+    else this.sim.faults.begin(`power ${host.name}`, `host ${host.name} is off`)
     this.note({ type: 'power', host: host.name, isOn })
   }
 
@@ -161,13 +164,15 @@ export class Deployment {
     disk.bytesMax = state === 'full' ? [...disk.files.values()].reduce((sum, { length }) => sum + length, 0) : Infinity
     if (state === 'hung') disk.hang()
     else disk.resume()
+    noteDiskState(this.sim, host.name, state)
     this.note({ type: 'disk', disk: `${host.name}/${this.#dirOf(host)}`, state })
   }
 
   /** The host goes down, and gets an empty disk. */
   loseDisk(host: OutageHost): void {
     this.power(host, false)
-    this.note({ type: 'note', text: `disk ${host.name}/${this.#dirOf(host)} is lost` })
+    noteDiskState(this.sim, host.name, 'working')
+    this.sim.faults.strike(`loss of the disk ${host.name}/${this.#dirOf(host)}`)
     host.disks++
     host.diskState = 'working'
     host.isBlank = true

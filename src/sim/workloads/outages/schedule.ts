@@ -255,12 +255,10 @@ export class OutageSchedule {
     const connect = site.disturb().partition(...names.map(name => [name]))
     await this.#work(this.#durationMs)
     connect()
-    site.note({ type: 'note', text: 'the switch is up' })
     if (this.#random.chance(0.6)) return
     const ends = names.flatMap(from => names.map(to => site.sim.cut(from, to, { multicastOnly: true })))
     await this.#work(this.#random.pick([300, 2_500]))
     for (const end of ends) end()
-    site.note({ type: 'note', text: 'the switch passes multicast' })
   }
 
   /** Restarts one host after another, each once the previous one has joined or timed out. */
@@ -315,7 +313,6 @@ export class OutageSchedule {
   #partition(...sides: (readonly OutageHost[])[]): void {
     const names = sides.map(side => side.map(({ name }) => name))
     this.#site.disturb().partition(...names)
-    this.#site.note({ type: 'note', text: `partition: ${names.map(side => side.join(' ')).join(' | ')} | the others` })
   }
 
   get #durationMs(): number {

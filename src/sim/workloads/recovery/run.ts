@@ -6,9 +6,7 @@ import { FaultInjector, setDiskState } from '../../cluster/faults.js'
 import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
 import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
-import type { SimDisk } from '../../sim-disk.js'
 import type { Simulation } from '../../simulation.js'
-import { traceText } from '../../trace.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { Orders, type RecoveryProgram } from './application.js'
 import { checkRecovery, RECOVERY_CHECKERS } from './checkers.js'
@@ -17,6 +15,7 @@ const SIZES = [2, 2, 3, 3, 3, 3, 4, 5]
 const STEPS = [3, 5, 8, 14]
 /** A member without a log, which runs in some seeds. */
 const GUEST = 'guest'
+const LOG_DIR = 'log'
 
 export interface RecoveryOptions extends ClusterOptions {}
 
@@ -51,7 +50,7 @@ class RecoveryRun {
     const isSlow = seed % 2 === 0
     const packetBytes = PACKET_BYTES_MIN + (cluster.sealed ? SEAL_BYTES : 0)
     const checkpointBytes = random.pick([undefined, undefined, 500, 3_000])
-    const log = { dir: 'log', sync: random.pick(['always', 'interval', 'never'] as const), checkpointBytes }
+    const log = { dir: LOG_DIR, sync: random.pick(['always', 'interval', 'never'] as const), checkpointBytes }
     const [hasState, hasMap] = [random.chance(0.5), random.chance(0.3)]
     const options = { packetBytes, log, limits: isSlow ? { heldBytesMax: 0 } : {} }
     const program = { options, hasState, hasMap, errors: [], mapDelayMs: () => random.pick([0, 0, 1_000]) }
@@ -86,9 +85,9 @@ class RecoveryRun {
       { checker: 'no-errors', process: 'sim', what: `had the error ${error.stack}` },
     ])
     const { seed, hash } = this.#sim
-    const trace = [...this.#sim.trace]
+    const account = this.#cluster.account(violations, 'trace')
+    const events = this.#sim.trace.filter(line => 'event' in line)
     this.#cluster.crash(this.#cluster.hosts)
-    const events = trace.filter(line => 'event' in line)
     const figures = {
       'runs with a map': Number(this.#program.hasMap),
       'runs with the option state': Number(this.#program.hasState),
@@ -101,7 +100,7 @@ class RecoveryRun {
       ...this.#cluster.timeline.figures,
       ...this.#cluster.figures,
     }
-    return { seed, hash, violations, figures, lines: () => trace.map(traceText) }
+    return { seed, hash, violations, figures, ...account }
   }
 
   async #schedule(): Promise<Violation[]> {
@@ -151,7 +150,8 @@ class RecoveryRun {
     this.#write(GUEST)
     for (const host of this.#hosts) if (random.chance(0.2)) this.#checkpoint(host)
     if (random.chance(0.1)) this.#cluster.application(this.#anyHost)?.leave()
-    if (random.chance(0.1)) setDiskState(this.#diskOf(this.#anyHost), random.pick(['full', 'failing'] as const), random)
+    if (random.chance(0.1))
+      setDiskState(this.#sim, this.#anyHost, LOG_DIR, random.pick(['full', 'failing'] as const), random)
     else if (random.chance(0.2)) this.#repairDisks()
   }
 
@@ -212,7 +212,7 @@ class RecoveryRun {
   /** The survivor delivers messages that the others lose with their power. They restart without it. */
   async #orphan(survivor: string, work: () => unknown): Promise<void> {
     const others = this.#hosts.filter(host => host !== survivor)
-    for (const host of others) if (this.#cluster.process(host)) this.#diskOf(host).stalling = 'write'
+    for (const host of others) if (this.#cluster.process(host)) this.#stallWrites(host)
     await work()
     await this.#sim.run(30)
     if (this.#random.chance(0.5)) this.#checkpoint(survivor)
@@ -256,12 +256,14 @@ class RecoveryRun {
     for (const host of hosts) this.#cluster.crash([host], { losesPower: this.#random.chance(0.7) })
   }
 
-  #diskOf(host: string): SimDisk {
-    return this.#sim.disk(host, 'log')
+  /** Lasts until the process ends. */
+  #stallWrites(host: string): void {
+    this.#sim.disk(host, LOG_DIR).stalling = 'write'
+    this.#sim.faults.begin(`process ${host}`, `stalled writes to the disk of ${host}`)
   }
 
   #repairDisks(): void {
-    for (const host of this.#hosts) setDiskState(this.#diskOf(host), 'working', this.#random)
+    for (const host of this.#hosts) setDiskState(this.#sim, host, LOG_DIR, 'working', this.#random)
   }
 
   #gather(): Promise<void> {

@@ -25,10 +25,12 @@ export async function runTrials(cluster: SimCluster<RequestsApplication>, random
     const bus: TopicBus = workers.map(worker => worker.serve(kind, TOPIC, places))[workers.indexOf(caller)]
     const calls: Promise<void>[] = []
     await cluster.sim.run(50)
+    const noteEnd = cluster.sim.faults.begin('workload', `${kind}, with the caller ${caller.process.id}`)
     await cluster.work(random, ms, count, () => {
       calls.push(caller.request({ topic: TOPIC, isCalm: false, trial, ...plan() }, bus))
     })
     await cluster.sim.until(Promise.all(calls))
+    noteEnd()
   }
 
   const count = Math.round((OVERLOAD * workers.length * PLACES * OVERLOAD_MS) / WORK_MS)

@@ -29,7 +29,11 @@ function* handover(history: ShardsHistory): Generator<Finding<Exception>> {
       if (!entry.members.includes(old.self) && !hasLeft(old, entry.atMs)) continue
       if (!areExclusive(history, old, entry)) yield 'lease in another lineage'
       else
-        yield { process: entry.process, what: `started ${entry.name} ${at(entry)}, before ${old.process} had stopped` }
+        yield {
+          process: entry.process,
+          atMs: entry.atMs,
+          what: `started ${entry.name} ${at(entry)}, before ${old.process} had stopped`,
+        }
     }
   }
 }
@@ -40,9 +44,10 @@ function* everyShardOwned(history: ShardsHistory): Generator<Finding<Exception>>
     if (entry.type !== 'calm') continue
     const unowned = ownership.unowned(history.scope.shards)
     if (unowned.length > 0)
-      yield { process: entry.process, what: `has no owner for ${unowned.join(', ')} ${at(entry)}` }
+      yield { process: entry.process, atMs: entry.atMs, what: `has no owner for ${unowned.join(', ')} ${at(entry)}` }
     for (const { name, process } of ownership.held.values())
-      if (name !== LOCK && !ownership.workers.has(process)) yield { process, what: `still owns ${name} ${at(entry)}` }
+      if (name !== LOCK && !ownership.workers.has(process))
+        yield { process, atMs: entry.atMs, what: `still owns ${name} ${at(entry)}` }
   }
 }
 
@@ -51,7 +56,7 @@ function* balance(history: ShardsHistory): Generator<Finding<Exception>> {
   for (const [entry, ownership] of Ownership.along(history)) {
     if (entry.type !== 'calm' || ownership.isBalanced) continue
     const counts = [...ownership.counts].map(([process, count]) => `${process} ${count}`)
-    yield { process: entry.process, what: `has the counts ${counts.join(', ')} ${at(entry)}` }
+    yield { process: entry.process, atMs: entry.atMs, what: `has the counts ${counts.join(', ')} ${at(entry)}` }
   }
 }
 
@@ -100,6 +105,7 @@ function* minimalMovement(history: ShardsHistory): Generator<Finding<Exception>>
     if (moves > required)
       yield {
         process: step.process,
+        atMs: step.atMs,
         what: `moved ${moves} shards by its ${step.step} ${at(step)}, where ${required} suffice`,
       }
   }
@@ -125,7 +131,7 @@ function* ifAvailable(history: ShardsHistory): Generator<Finding<Exception>> {
     const isRival = (other: ShardsRecord<'call'>) =>
       other !== call && other.atMs >= sinceMs && other.atMs <= end.atMs && mayHaveBeenFirst(other)
     if (!call.ifAvailable || !calls.some(isRival))
-      yield { process: call.process, what: `got null for a free lock ${at(end)}` }
+      yield { process: call.process, atMs: end.atMs, what: `got null for a free lock ${at(end)}` }
   }
   for (const period of periodsOf(history)) {
     const [holder] = period.history.all('grant').filter(({ name }) => name === LOCK)
@@ -135,7 +141,11 @@ function* ifAvailable(history: ShardsHistory): Generator<Finding<Exception>> {
       const end = outcomes.get(call)
       const isHolder = process === holder.process && end?.outcome === 'held' && atMs <= holder.atMs
       if (ifAvailable && !isHolder && atMs < release.atMs && (end?.atMs ?? Infinity) >= release.atMs)
-        yield { process, what: `waited for ${holder.process} with ifAvailable until ${Math.round(release.atMs)} ms` }
+        yield {
+          process,
+          atMs: release.atMs,
+          what: `waited for ${holder.process} with ifAvailable until ${Math.round(release.atMs)} ms`,
+        }
     }
   }
 }

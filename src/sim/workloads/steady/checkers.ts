@@ -10,7 +10,8 @@ const PERIODIC_KINDS = new Set(['heartbeat', 'hail', 'probe', 'alive', 'renew', 
 export const STEADY_CHECKERS: WorkloadCheckers<SteadyHistory> = {
   /** Every call finishes, and no view change helps it. */
   *'steady-progress'({ steps, viewChanges }) {
-    for (const change of viewChanges) yield { process: change.process, what: `saw the view change ${at(change)}` }
+    for (const change of viewChanges)
+      yield { process: change.process, atMs: change.atMs, what: `saw the view change ${at(change)}` }
     for (const step of steps)
       if (step.finishedAtMs === undefined)
         yield { process: step.calls[0].host, what: `still waits for ${describeCalls(step.calls)}, made ${at(step)}` }
@@ -24,7 +25,11 @@ export const STEADY_CHECKERS: WorkloadCheckers<SteadyHistory> = {
       const deadlineMs = deadlineOf(step, site)
       if (finishedAtMs <= deadlineMs) continue
       const times = `${Math.ceil(finishedAtMs - atMs)} ms, of which the network explains ${Math.floor(deadlineMs - atMs)}`
-      yield { process: calls[0].host, what: `made ${describeCalls(calls)} ${at(step)}, which took ${times}` }
+      yield {
+        process: calls[0].host,
+        atMs: finishedAtMs,
+        what: `made ${describeCalls(calls)} ${at(step)}, which took ${times}`,
+      }
     }
   },
 
@@ -39,7 +44,11 @@ export const STEADY_CHECKERS: WorkloadCheckers<SteadyHistory> = {
       const bytes = sum([...byKind.values()])
       if (bytes <= BYTES_FACTOR * needed) continue
       const cost = `${bytes} B (${[...byKind].map(each => each.join(' ')).join(', ')}) where ${needed} B are needed`
-      yield { process: calls[0].host, what: `made ${describeCalls(calls)} ${at(judged[0])}, which cost ${cost}` }
+      yield {
+        process: calls[0].host,
+        atMs: judged[0].atMs,
+        what: `made ${describeCalls(calls)} ${at(judged[0])}, which cost ${cost}`,
+      }
     }
   },
 }

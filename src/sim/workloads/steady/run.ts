@@ -99,10 +99,8 @@ class SteadyRun {
     this.#losePackets()
     await this.#work(80)
     if (link.isShared) {
-      cluster.note(`FAULT a TCP flow to ${link.host}`)
       const end = sim.compete(link.host)
       await this.#work(25)
-      cluster.note('the TCP flow ends')
       end()
     }
 
@@ -132,10 +130,7 @@ class SteadyRun {
     const random = this.#random
     for (const host of cluster.shuffled(random).slice(0, 1 + random.below(3))) {
       const loss = random.pick([0.01, 0.05, 0.05])
-      for (const way of random.pick([['to'], ['from'], ['to', 'from']])) {
-        cluster.note(`FAULT ${100 * loss} % of the packets ${way} ${host} are lost`)
-        cluster.sim.impair({ loss }, { [way]: host })
-      }
+      for (const way of random.pick([['to'], ['from'], ['to', 'from']])) cluster.sim.impair({ loss }, { [way]: host })
       this.#troubled.push(host)
     }
   }

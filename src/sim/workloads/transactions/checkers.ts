@@ -19,7 +19,7 @@ function* atomicCommit(history: readonly Event[]): Generator<Finding> {
     const other = first.get(id)
     if (other === undefined) first.set(id, { host: event.host, outcome })
     else if (other.outcome !== outcome)
-      yield { process: event.host, what: `has ${id} ${outcome}, and ${other.host} ${other.outcome}` }
+      yield { process: event.host, atMs: event.atMs, what: `has ${id} ${outcome}, and ${other.host} ${other.outcome}` }
   }
 }
 
@@ -36,7 +36,7 @@ function* commitValidity(history: readonly Event[]): Generator<Finding> {
     const { id } = verdict
     for (const name of participants.get(id) ?? ['any participant'])
       if (!steps.has(`held ${id} ${name}`) || !steps.has(`yes ${id} ${name}`))
-        yield { process: event.host, what: `has ${id} committed before ${name} prepared it` }
+        yield { process: event.host, atMs: event.atMs, what: `has ${id} committed before ${name} prepared it` }
   }
 }
 
@@ -73,13 +73,18 @@ function* noNeedlessLoss(history: readonly Event[]): Generator<Finding> {
     else if (event.type === 'lost') {
       const [witness] = witnesses.get(event.id) ?? open
       if (witness !== undefined)
-        yield { process: event.host, what: `reports ${event.id} as lost, although ${witness} has a current copy` }
+        yield {
+          process: event.host,
+          atMs: event.atMs,
+          what: `reports ${event.id} as lost, although ${witness} has a current copy`,
+        }
     }
   }
 }
 
 function* noErrors(history: readonly Event[]): Generator<Finding> {
-  for (const event of history) if (event.type === 'error') yield { process: event.host, what: event.text }
+  for (const event of history)
+    if (event.type === 'error') yield { process: event.host, atMs: event.atMs, what: event.text }
 }
 
 export const TRANSACTION_CHECKERS: WorkloadCheckers<readonly Event[]> = {

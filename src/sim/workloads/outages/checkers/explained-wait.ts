@@ -24,7 +24,8 @@ export function* explainedWait(history: OutageHistory): Generator<OutageFinding>
       const progressMs = Math.min(past.all('apply', process).at(-1)?.atMs ?? 0, pending.atMs)
       const report = past.all('waiting', process).at(-1)
       const fault = report === undefined || report.atMs < progressMs ? 'without a report' : faultOf(past, report)
-      if (fault !== undefined) yield { process, what: `waited for ${past.nameOf(pending.call)} ${at(judged)} ${fault}` }
+      if (fault !== undefined)
+        yield { process, atMs: judged.atMs, what: `waited for ${past.nameOf(pending.call)} ${at(judged)} ${fault}` }
     }
   }
 }

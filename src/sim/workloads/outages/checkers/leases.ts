@@ -42,6 +42,10 @@ export function* currentHolder(history: OutageHistory): Generator<OutageFinding>
       return history.scope.hasLogs || (lineageOf(history, outcome) === lineageOf(history, grant) && arrives(call))
     })
     if (missing !== undefined)
-      yield { process, what: `got the lock ${at(grant)} while its map lacked ${history.nameOf(missing.call)}` }
+      yield {
+        process,
+        atMs: grant.atMs,
+        what: `got the lock ${at(grant)} while its map lacked ${history.nameOf(missing.call)}`,
+      }
   }
 }

@@ -5,11 +5,19 @@ import { at, type OutageFinding } from './checker.js'
 export function* noErrors(history: OutageHistory): Generator<OutageFinding> {
   for (const error of history.all('error'))
     if (!isOfDisk(history, error))
-      yield { process: error.process, what: `had the error ${error.code} ${at(error)}: ${error.message}` }
+      yield {
+        process: error.process,
+        atMs: error.atMs,
+        what: `had the error ${error.code} ${at(error)}: ${error.message}`,
+      }
   for (const reject of history.all('reject')) {
     const { process, call, code, message } = reject
     if (!isOfDisk(history, reject) && !isExplained(history, reject))
-      yield { process, what: `had ${history.nameOf(call)} rejected with ${code} ${at(reject)}: ${message}` }
+      yield {
+        process,
+        atMs: reject.atMs,
+        what: `had ${history.nameOf(call)} rejected with ${code} ${at(reject)}: ${message}`,
+      }
   }
 }
 

@@ -29,6 +29,7 @@ export function* noLostWrite(history: OutageHistory): Generator<OutageFinding> {
         if (excuse !== KEPT) lost.add(call)
         yield excuse ?? {
           process: read.process,
+          atMs: read.atMs,
           what: `lacks ${history.nameOf(call)} ${at(read)}, which ${outcome.process} had confirmed ${at(outcome)}`,
         }
       }
@@ -47,7 +48,11 @@ function* silentLosses(history: OutageHistory): Generator<OutageFinding> {
       .get(process)
       ?.find(write => confirmed.has(write) && ![...entry.writes, ...told].includes(write))
     if (lost !== undefined)
-      yield { process, what: `lost the confirmed ${history.nameOf(lost)} ${at(entry)}, without the event discarded` }
+      yield {
+        process,
+        atMs: entry.atMs,
+        what: `lost the confirmed ${history.nameOf(lost)} ${at(entry)}, without the event discarded`,
+      }
     holdings.set(process, [...entry.writes])
   }
 }

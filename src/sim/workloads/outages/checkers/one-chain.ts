@@ -15,7 +15,11 @@ export function* oneChain(history: OutageHistory): Generator<OutageFinding> {
     const first = firsts.get(place) ?? install
     firsts.set(place, first)
     if (first.view.tag !== tag)
-      yield { process: install.process, what: `installed another ${place} than ${first.process} ${at(install)}` }
+      yield {
+        process: install.process,
+        atMs: install.atMs,
+        what: `installed another ${place} than ${first.process} ${at(install)}`,
+      }
   }
 
   // A joiner stores its view only after the transfer, and a client never does.
@@ -41,6 +45,7 @@ export function* oneChain(history: OutageHistory): Generator<OutageFinding> {
     if (rival !== undefined)
       yield {
         process,
+        atMs: outcome.atMs,
         what: `had ${history.nameOf(call)} confirmed ${at(outcome)} in a view that does not follow that of ${history.nameOf(rival.call)}`,
       }
   }

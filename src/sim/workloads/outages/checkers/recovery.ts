@@ -45,6 +45,7 @@ export function* recovery(history: OutageHistory): Generator<OutageFinding> {
     if (demand === 'continue')
       yield {
         process: 'the group',
+        atMs: aftermath.calm.atMs,
         what: `did not ${omitted.join(', ')} within 10 s after the faults ended ${at(aftermath.calm)}, although ${because}`,
       }
   }
@@ -78,6 +79,7 @@ export function* everyoneReturns(history: OutageHistory): Generator<OutageFindin
       if (omitted.length > 0)
         yield {
           process,
+          atMs: calm.atMs,
           what: `did not ${omitted.join(', ')} in time, although the group continued after the faults ${at(calm)}`,
         }
     }
@@ -99,6 +101,7 @@ export function* seatsFilled(history: OutageHistory): Generator<OutageFinding> {
     if (vacancy !== undefined)
       yield {
         process: 'the group',
+        atMs: calm.atMs,
         what: `had ${vacancy} after the faults ${at(calm)}, although ${servers} servers ran`,
       }
   }
@@ -136,6 +139,10 @@ export function* restraint(history: OutageHistory): Generator<OutageFinding> {
     const maySend = !hasSeats && past.running().filter(votes).length < history.quorumMin
     for (const op of operationsOf(history).filter(each => each !== 'send' || !maySend))
       if (successMs(history, aftermath, op) <= judged.atMs)
-        yield { process: 'the group', what: `could ${op} after the faults ended ${at(calm)}, although ${because}` }
+        yield {
+          process: 'the group',
+          atMs: calm.atMs,
+          what: `could ${op} after the faults ended ${at(calm)}, although ${because}`,
+        }
   }
 }

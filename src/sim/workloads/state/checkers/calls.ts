@@ -61,7 +61,7 @@ export function* noErrors(history: StateHistory): Generator<StateFinding> {
   for (const { process, message } of history.all('error')) yield { process, what: `had the error ${message}` }
   for (const { process, call, code, message, atMs } of history.all('reject'))
     if (!isExplained(history, history.calls.get(call)!, code, atMs))
-      yield { process, what: `had ${history.nameOf(call)} rejected with ${code}: ${message}` }
+      yield { process, atMs, what: `had ${history.nameOf(call)} rejected with ${code}: ${message}` }
 }
 
 function isExplained(

@@ -74,13 +74,17 @@ export function* noStaleOpen(history: StateHistory): Generator<StateFinding> {
         )
         .find(write => isOwed(history.calls.get(write)!))
       if (missing !== undefined)
-        yield { process, what: `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(missing)}` }
+        yield {
+          process,
+          atMs,
+          what: `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(missing)}`,
+        }
       const unreported = [...history.calls.values()]
         .filter(write => write.state === state && history.isConfirmed(write.call) && !writes.includes(write.call))
         .find(write => isOwed(write) && !isLossKnown(history, write, entry))
       if (missing === undefined && unreported !== undefined) {
         const what = `opened the ${state} at ${Math.round(atMs)} ms without ${history.nameOf(unreported.call)}`
-        yield { process, what: `${what}, and nobody warned of the loss` }
+        yield { process, atMs, what: `${what}, and nobody warned of the loss` }
       }
     }
   }

@@ -20,6 +20,7 @@ export function* quorumMin(history: StateHistory): Generator<StateFinding> {
     if (isSmall(history.viewAt(grant)))
       yield {
         process: grant.process,
+        atMs: grant.atMs,
         what: `got the ${grant.name} lease at ${Math.round(grant.atMs)} ms with too few voters`,
       }
   for (const entry of history.all('call')) {

@@ -43,7 +43,7 @@ function* lossesOfHolders(
       if (excuse !== undefined && isTold) excused.set(write, excuse)
       else {
         const why = isTold ? 'although no other group had made changes' : 'without the event discarded'
-        yield { process, what: `lost the confirmed ${history.nameOf(write)} at ${Math.round(atMs)} ms, ${why}` }
+        yield { process, atMs, what: `lost the confirmed ${history.nameOf(write)} at ${Math.round(atMs)} ms, ${why}` }
         break
       }
     }
