@@ -1,18 +1,17 @@
-// Ends the output of .ci/run: where the time went, what failed, and the runner's own counts.
+// Ends the output of .ci/run: where the time of the tests went, what failed, and the runner's own counts.
+// Usage: node summary.mjs FOLDER RUN...
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const SLOWEST_FILES = 20
 
-const read = name => readFileSync(join(process.argv[2], name), 'utf8')
-const ofBothRuns = suffix => ['real', 'simulated'].flatMap(run => JSON.parse(read(`${run}${suffix}.json`)))
+const [folder, ...runs] = process.argv.slice(2)
+const ofAllRuns = suffix => runs.flatMap(run => JSON.parse(readFileSync(join(folder, `${run}${suffix}.json`), 'utf8')))
 const seconds = ms => `${Math.round(ms / 1_000)} s`.padStart(8)
-
-console.log(`\nStages. The simulations run beside the stages from the demo on.\n${read('stages')}`)
 
 // A simulation waits for the CPU for most of its time. A file with real members mostly waits for timers and processes.
 const costMs = ({ project, wallMs, cpuMs }) => (project === 'deterministic' ? cpuMs : wallMs)
-const files = ofBothRuns('-times').sort((a, b) => costMs(b) - costMs(a))
+const files = ofAllRuns('-times').sort((a, b) => costMs(b) - costMs(a))
 console.log('Test files by project: the CPU time of `deterministic`, and the elapsed time of the others.')
 for (const name of new Set(files.map(({ project }) => project))) {
   const totalMs = files.reduce((sum, file) => sum + (file.project === name ? costMs(file) : 0), 0)
@@ -23,7 +22,7 @@ for (const file of files.slice(0, SLOWEST_FILES))
   console.log(`${seconds(costMs(file))}  ${file.file} (${file.project})`)
 console.log()
 
-const reports = ofBothRuns('')
+const reports = ofAllRuns('')
 const sum = name => reports.reduce((total, report) => total + report[name], 0)
 const results = reports.flatMap(report => report.testResults)
 const hasFailed = ({ status }) => status === 'failed'

@@ -9,20 +9,30 @@ permissions:
   contents: read
 
 jobs:
-  static:
+  stage:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [static, simulated, real]
+    name: ${{ matrix.stage }}
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 120
+    # .ci/run installs Debian's packages, and builds network namespaces as root.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
         with:
-          node-version: '20'
-          cache: npm
-      - run: npm ci
-      - run: npm run typecheck
-      # This includes the import rules.
-      - run: npm run lint
-      - run: npm run check:package
+          # The compatibility tests build earlier releases.
+          fetch-depth: 0
+      # The checkout belongs to the runner's user.
+      - run: git config --global --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: .ci/run ${{ matrix.stage }}
 
   test:
     strategy:
