@@ -17,6 +17,8 @@ export const V0_8 = '91be4f1c'
 /** The releases whose members share a group with current ones. */
 export const RELEASES = [V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8] as const
 export type Release = (typeof RELEASES)[number]
+/** The releases that have the option `servers`. */
+export const RELEASES_WITH_SERVERS: readonly Release[] = RELEASES.slice(RELEASES.indexOf(V0_3))
 /** The release from which most users upgrade. A test names another one only if it is about that one's behaviour. */
 export const PREVIOUS_RELEASE: Release = RELEASES.at(-1)!
 

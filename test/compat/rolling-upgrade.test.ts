@@ -5,7 +5,7 @@ import type { JoinOptions } from 'tutti'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { SOAK } from '../tier.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
-import { buildRelease, hasRelease, PREVIOUS_RELEASE, RELEASES, ROOT, V0_1 } from './release.js'
+import { buildRelease, hasRelease, PREVIOUS_RELEASE, RELEASES, RELEASES_WITH_SERVERS, ROOT, V0_1 } from './release.js'
 
 const NAMES = ['a', 'b', 'c']
 const ROUNDS_PER_STAGE = 5
@@ -64,6 +64,11 @@ class Server {
     return this.#until(() => this.#isIdle)
   }
 
+  read(): Promise<unknown> {
+    this.#child.send('read')
+    return this.#until(() => this.end !== undefined)
+  }
+
   leave(): Promise<unknown> {
     this.#child.send('leave')
     return this.#until(() => this.end !== undefined && this.#child.exitCode === 0)
@@ -78,11 +83,14 @@ class Server {
 }
 
 describe.each(SOAK ? RELEASES : [V0_1, PREVIOUS_RELEASE])('a rolling upgrade from %s (git history)', release => {
-  test.runIf(hasRelease(release)).each(['without logs', 'with logs'])('loses nothing %s', async mode => {
-    const logs = mode === 'with logs' ? temporaryDirectory() : undefined
-    const network = loopback()
+  const hasServers = RELEASES_WITH_SERVERS.includes(release)
+  const modes = ['without logs', 'with logs', ...(hasServers ? ['with servers and logs'] : [])]
+
+  test.runIf(hasRelease(release)).each(modes)('loses nothing %s', async mode => {
+    const logs = mode === 'without logs' ? undefined : temporaryDirectory()
+    const options = { ...loopback(), ...(mode.includes('servers') ? { servers: NAMES.length } : { expect: 2 }) }
     const start = (build: string, name: string) =>
-      new Server(build, { ...network, name, log: logs ? { dir: `${logs}/${name}` } : undefined })
+      new Server(build, { ...options, name, log: logs ? { dir: `${logs}/${name}` } : undefined })
 
     const old = NAMES.map(name => start(buildRelease(release), name))
     const running = [...old]
@@ -93,6 +101,8 @@ describe.each(SOAK ? RELEASES : [V0_1, PREVIOUS_RELEASE])('a rolling upgrade fro
       await Promise.all(running.map(server => server.work()))
     }
     await Promise.all(running.map(server => server.rest()))
+    // With `servers`, the last one to leave has no quorum for a read.
+    await Promise.all(running.map(server => server.read()))
     for (const server of running) await server.leave()
 
     const servers = [...old, ...running]

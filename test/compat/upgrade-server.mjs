@@ -1,5 +1,5 @@
 // A server of rolling-upgrade.test.ts. It uses the build of tutti in its working directory, and works in rounds until
-// it is told to 'rest' or to 'leave'.
+// it is told to 'rest', to 'read' the map, or to 'leave'.
 import { once } from 'node:events'
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
@@ -18,7 +18,7 @@ process.on('message', next => {
 process.on('disconnect', () => process.exit())
 
 const options = JSON.parse(process.argv[2])
-const group = await join('rolling-upgrade', { ...options, expect: 2 })
+const group = await join('rolling-upgrade', options)
 group.on('message', message => process.send({ message: [message.index, message.text().trim()] }))
 for (const event of ['error', 'excluded', 'lost']) {
   group.on(event, detail => {
@@ -44,9 +44,12 @@ for (let number = 1; command === 'work'; number++) {
 }
 process.send({ isIdle: true })
 
-while (command !== 'leave') await once(process, 'message')
+while (command === 'rest') await once(process, 'message')
 // Once this change is applied, all earlier ones are.
 await map.delete('nothing')
 const end = { entries: new Map(map), lineage: group.view.lineage }
+await new Promise(resolve => process.send({ end }, resolve))
+
+while (command !== 'leave') await once(process, 'message')
 await group.leave()
-process.send({ end }, () => process.exit())
+process.exit()

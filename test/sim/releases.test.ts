@@ -7,6 +7,7 @@ import {
   entriesWorkload,
   loadRelease,
   outagesWorkload,
+  recoveryWorkload,
   runWorkload,
   shardsWorkload,
   stateWorkload,
@@ -20,6 +21,7 @@ import {
   buildRelease,
   hasRelease,
   RELEASES,
+  RELEASES_WITH_SERVERS,
   V0_1,
   V0_2,
   V0_3,
@@ -86,8 +88,21 @@ describe.runIf(RELEASES.every(commit => hasRelease(commit)))('workloads with an 
     ['writers: finished', streamsWorkload],
     ['leases of shards', shardsWorkload],
     ['event: expired', entriesWorkload],
-  ])('members of 0.3 alone reach "%s"', { tags: 'costly', timeout }, async (figure, workloadOf) => {
+  ])('members of 0.3 alone reach "%s"', { tags: 'soak', timeout }, async (figure, workloadOf) => {
     expect((await figuresOf(workloadOf, { upgrade: false }))[figure]).toBeGreaterThan(0)
+  })
+
+  describe.each(RELEASES_WITH_SERVERS)('an upgrade of three servers with logs from %s', commit => {
+    test.each<[string, WorkloadOf]>([
+      ['state', stateWorkload],
+      ['recovery', recoveryWorkload],
+      ['outages', outagesWorkload],
+    ])('keeps the guarantees of %s', { tags: 'soak' }, async (_, workloadOf) => {
+      const release = await loadRelease(buildRelease(commit))
+      const { failed, figures } = await runWorkload(workloadOf({ release, servers: 3, logs: true }), 1, 10)
+      expect(failed).toEqual([])
+      expect(figures['processes of the older release']).toBeGreaterThan(0)
+    })
   })
 
   test('backpressure holds 0.3 to all its guarantees', { timeout }, async () => {
