@@ -2,17 +2,14 @@
 
 export const SOAK = process.env.SOAK === '1'
 export const FULL = SOAK || process.env.FULL === '1'
-/** CI leaves out the costliest tests and cases. The soak runs them, and so does a mutant that needs the full tier. */
+/** CI leaves out the costliest cases of a table. The soak runs them, and so does a mutant that needs the full tier. */
 export const EVERY_CASE = SOAK || (FULL && process.env.MUTANT === '1')
 
 export const TAGS = [
   { name: 'slow', description: 'Runs with FULL=1' },
-  { name: 'costly', description: 'Runs with SOAK=1, and against mutants' },
   { name: 'soak', description: 'Runs with SOAK=1' },
 ]
-export const TAGS_LEFT_OUT = Object.entries({ slow: FULL, costly: EVERY_CASE, soak: SOAK }).flatMap(([tag, runs]) =>
-  runs ? [] : tag,
-)
+export const TAGS_LEFT_OUT = Object.entries({ slow: FULL, soak: SOAK }).flatMap(([tag, runs]) => (runs ? [] : tag))
 
 /** The size of a campaign in `npm test`, in CI, and in `npm run soak`. */
 export const byTier = <T>(quick: T, full: T, soak: T = full): T => (SOAK ? soak : FULL ? full : quick)

@@ -271,7 +271,7 @@ describe('bench', { tags: 'slow' }, () => {
     }
   })
 
-  it('measures the failover after killing, stopping and adding members', { tags: 'costly' }, async () => {
+  it('measures the failover after killing, stopping and adding members', { tags: 'soak' }, async () => {
     const { code, stdout } = await runTutti(['bench', 'w4', '--repetitions', '1', '--json'])
     const { results, failover } = JSON.parse(stdout)
     expect(results).toEqual([])

@@ -124,7 +124,7 @@ describe.runIf(hasRelease(V0_3))('a drill finds a fault of 0.3, and none now', {
     ['maintenance', 'lasting-lock: lost the lock'],
     ['power cut', 'progress'],
     ['shared hosts', 'progress'],
-  ])('%s: %s', { tags: 'costly' }, async (move, expected) => {
+  ])('%s: %s', { tags: 'soak' }, async (move, expected) => {
     const old = { release: await loadRelease(buildRelease(V0_3)), upgrade: false }
     let seed = 1
     while (!(await play(move, seed, old)).some(each => each.startsWith(expected))) expect(++seed).toBeLessThan(20)

@@ -18,7 +18,7 @@ test('tutti bench transactions compares each protocol with map.set', async () =>
 })
 
 test('tutti bench byzantine runs every case, including a member whose key two processes use', {
-  tags: 'costly',
+  tags: 'soak',
 }, async () => {
   const results = (await bench('byzantine')).byzantine!
   expect(results.map(({ name }) => name)).toEqual(['total order', 'Byzantine', 'one faulty member', 'primary killed'])

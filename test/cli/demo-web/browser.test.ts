@@ -287,7 +287,7 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
 
   /** Ten minutes show 30 simulated seconds. Outside the soak, they are fast-forwarded. */
   test('stays smooth, with bounded memory, for ten minutes with 16 members', {
-    tags: 'costly',
+    tags: 'soak',
     timeout: 1_200_000,
   }, async () => {
     const page = await open('members=16', {

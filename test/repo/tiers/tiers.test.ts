@@ -3,11 +3,10 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { testsOf } from '../../../scripts/affected-tests.mjs'
-import { EVERY_CASE, FULL, SOAK } from '../../tier.js'
+import { FULL, SOAK } from '../../tier.js'
 
 describe('a sample', { tags: 'slow' }, () => {
   test('slow', () => expect(FULL).toBe(true))
-  test('costly', { tags: 'costly' }, () => expect(EVERY_CASE).toBe(true))
   test('soak', { tags: 'soak' }, () => expect(SOAK).toBe(true))
 })
 
