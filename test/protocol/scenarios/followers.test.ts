@@ -266,6 +266,20 @@ describe('reports', { tags: 'slow' }, () => {
     expect(namesAt(world, 'a')).toBe('abcdefgijkl')
   })
 
+  test('a safe message waits no longer if a follower cannot hear a voter from the start of a view', async () => {
+    const world = await largeGroup()
+    listen(world)
+    for (const name of 'lkj') await world.until(world.groups[name].leave())
+    // The sections are now abc, def and ghi.
+    world.cut('c', 'e')
+    await world.until(world.groups.i.leave())
+    await untilView(world, 'abcdefgh')
+    const send = (name: string) => world.groups[name].channel('c').send(name, { safe: true, order: 'total' })
+    // The message of e holds up all later ones.
+    await world.until(Promise.all([send('e'), world.sleep(10).then(() => send('g'))]), 3_200)
+    expect(namesAt(world, 'a')).toBe('abcdfgh')
+  })
+
   test.each(['c', 'f', 'h'])('senders wait for %s during a stall within failureTimeoutMs', async name => {
     const world = await largeGroup({ failureTimeoutMs: 5_000 })
     listen(world)

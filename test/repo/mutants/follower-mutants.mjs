@@ -83,6 +83,13 @@ export const followerMutants = [
     tests,
   },
   {
+    name: 'followers: a stalled sender delays its accusation of a voter',
+    file: 'src/protocol/membership/failure/suspicion-reports.ts',
+    find: 'unanswered.length > 0)',
+    replace: 'false)',
+    tests,
+  },
+  {
     name: 'followers: takes a stream that a promise leaves out as complete',
     file: 'src/protocol/membership/agreement/held-packets.ts',
     find: 'received[rank] !== streams.stableOf(rank)',

@@ -135,11 +135,12 @@ export class SuspicionReports {
 
   /** @param probe  probes a member */
   tick(nowMs: number, probe: (rank: number) => void): void {
-    const unreachable = this.#withDeaf(this.#streams.unreachable(nowMs, this.#detector), nowMs)
+    const unanswered = this.#streams.unreachable(nowMs, this.#detector)
+    const unreachable = this.#withDeaf(unanswered, nowMs)
     const isSame =
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable
-    if (this.#detector.updateSuspects(nowMs, probe) || !isSame) this.#onSuspectsChanged(nowMs)
+    if (this.#detector.updateSuspects(nowMs, probe) || !isSame) this.#onSuspectsChanged(nowMs, unanswered.length > 0)
     const { tooSlow } = this.#streams
     const slow = this.#removed.size === 0 ? tooSlow : [...tooSlow, ...this.#removed]
     if (slow.length > 0) {
@@ -223,12 +224,14 @@ export class SuspicionReports {
     return [...new Set([...this.#detector.suspects, ...this.#unreachable])]
   }
 
-  #onSuspectsChanged(nowMs: number): void {
+  /** @param isStalled  this member's stream waits for one of the accused, and may hold up the whole group */
+  #onSuspectsChanged(nowMs: number, isStalled: boolean): void {
     const accused = this.#accused
     const { topology } = this.#streams
     this.#suspicions.onReport(this.#self, accused, nowMs)
     this.#clearedReports = 0
-    const isWithheld = this.#isFollower && !this.#hasReported && !accused.some(rank => topology.isFollower(rank))
+    const isWithheld =
+      this.#isFollower && !isStalled && !this.#hasReported && !accused.some(rank => topology.isFollower(rank))
     if (!isWithheld) this.#timer.restart(Math.max(nowMs, this.#spacedAtMs))
     else if (accused.length === 0) this.#timer.stop()
     else this.#timer.atMs = Math.min(this.#timer.atMs, nowMs + WITHHOLD_MS)
