@@ -7,6 +7,7 @@ import type { AudienceAct, Mark } from '../../../src/sim/diagram/marks.js'
 import { ACTS_MAX, PLAYGROUND, Playground, RUN_MS_MAX } from '../../../src/sim/diagram/playground.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { SOAK } from '../../tier.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { factsOf, knownAt, observePlayground, packetsOf, statesOf } from './facts.js'
 
 const act = (atMs: number, verb: AudienceAct['verb'], value = ''): AudienceAct => ({ atMs, verb, value })
@@ -138,6 +139,8 @@ test.each(Array.from({ length: SOAK ? 150 : 3 }, (_, i) => i + 1))(
   'no audience can make a member fail, or the marks disagree with the trace: seed %i',
   { tags: 'slow' },
   async seed => {
+    // Without logs and `servers`, killing a majority or restarting a member behind a split can lose messages.
+    allowWarnings('TUTTI_POSSIBLE_LOSS')
     const random = new SeededRandom(seed)
     const names = ['violin', 'viola', 'cello']
     const acts = Array.from({ length: 20 }, (_, i): AudienceAct => {
