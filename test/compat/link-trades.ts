@@ -33,13 +33,6 @@ export const TRADES: readonly Trade[] = [
       'The policer drops most of each frame, and repairs keep to a window that has shrunk as for a congested port. 0.2 ignores loss, and collapses behind a policer at full rate',
   },
   {
-    scenario: 'requests-loss/8M',
-    figure: 'p99',
-    worst: 80,
-    reason:
-      'A lost tail waits 10 ms for its probe, and a burst of loss takes several. Probing after 1 ms overflows slow multicast',
-  },
-  {
     scenario: 'bursts-policer/8M',
     figure: 'p99',
     worst: 150,
