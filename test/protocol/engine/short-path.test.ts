@@ -2,6 +2,7 @@ import type { Group, SendOptions } from 'tutti'
 import { callsWorkload, messageWorkload, Simulation, stateWorkload, topicsWorkload } from 'tutti/sim'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Engine } from '../../../src/protocol/engine/engine.js'
+import { FailureDetector } from '../../../src/protocol/membership/failure/failure-detector.js'
 import { ViewStreams } from '../../../src/protocol/view/view-streams.js'
 import { otherSimulationsEnd } from '../../setup/other-simulations.js'
 import { SOAK } from '../../tier.js'
@@ -10,10 +11,10 @@ import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 allowWarnings(...FAULT_WARNINGS)
 
 const { endShortTurn } = Engine.prototype
-const { endExpectedTurn } = ViewStreams.prototype
+const { endExpectedTurn, endTurn } = ViewStreams.prototype
 afterEach(() => {
   Object.assign(Engine.prototype, { endShortTurn })
-  Object.assign(ViewStreams.prototype, { endExpectedTurn })
+  Object.assign(ViewStreams.prototype, { endExpectedTurn, endTurn })
   vi.restoreAllMocks()
 })
 
@@ -103,26 +104,56 @@ describe('a long turn finds nothing to do after a short one', { tags: 'slow' }, 
   const outputOf = ({ outbox }: Engine) =>
     [outbox.datagrams, outbox.probes, outbox.deliveries, outbox.events].map(({ length }) => length).join()
 
+  /** Ends each turn with `endShort`, and returns what a long turn has added to it. */
+  async function skippedBy(endShort: typeof endShortTurn, run: () => Promise<unknown>): Promise<string[]> {
+    const skipped: string[] = []
+    let checked = 0
+    // On either path, the end of the streams' turn can open the sequencer's window, which its next turn then uses.
+    ViewStreams.prototype.endTurn = function (nowMs) {
+      endTurn.call(this, nowMs)
+      endTurn.call(this, nowMs)
+    }
+    Engine.prototype.endShortTurn = function (nowMs) {
+      const isShort = endShort.call(this, nowMs)
+      // After deliveries, the driver runs another turn.
+      if (!isShort || this.outbox.deliveries.length > 0) return isShort
+      const output = outputOf(this)
+      this.endTurn(nowMs)
+      checked++
+      if (outputOf(this) !== output) skipped.push(`${this.self.name} at ${nowMs}: ${output}, then ${outputOf(this)}`)
+      return true
+    }
+    await run()
+    expect(checked).toBeGreaterThan(0)
+    return skipped
+  }
+
   test.each(Object.keys(workloads).flatMap(name => seeds(SOAK ? 100 : 2).map(seed => [name, seed] as const)))(
     'under the faults of the workload %s: seed %i',
     async (name, seed) => {
-      const skipped: string[] = []
-      let checked = 0
-      Engine.prototype.endShortTurn = function (nowMs) {
-        const isShort = endShortTurn.call(this, nowMs)
-        // After deliveries, the driver runs another turn.
-        if (!isShort || this.outbox.deliveries.length > 0) return isShort
-        const output = outputOf(this)
-        this.endTurn(nowMs)
-        checked++
-        if (outputOf(this) !== output) skipped.push(`${this.self.name} at ${nowMs}: ${output}, then ${outputOf(this)}`)
-        return true
-      }
-      await workloads[name]({ congested: false }).run(seed)
-      expect(skipped).toEqual([])
-      expect(checked).toBeGreaterThan(0)
+      expect(await skippedBy(endShortTurn, () => workloads[name]({ congested: false }).run(seed))).toEqual([])
     },
   )
+
+  test.each([
+    ['the streams', () => vi.spyOn(ViewStreams.prototype, 'endExpectedTurn').mockReturnValue(true)],
+    ['the failure detector', () => vi.spyOn(FailureDetector.prototype, 'isDue').mockReturnValue(false)],
+  ])('unless the short one leaves out %s', async (_, leaveOut) => {
+    const sendAndIdle = async () => {
+      const sim = new Simulation({ seed: 1 })
+      const [a] = await groupsOf(sim, 'abc', { limits: { windowBytesMax: 16_384 } })
+      await sim.until(Promise.all(Array.from({ length: 100 }, () => a.send(new Uint8Array(1_000)))))
+      await sim.run(500)
+    }
+    function endBrokenTurn(this: Engine, nowMs: number): boolean {
+      const mock = leaveOut()
+      const isShort = endShortTurn.call(this, nowMs)
+      mock.mockRestore()
+      return isShort
+    }
+    expect(await skippedBy(endShortTurn, sendAndIdle)).toEqual([])
+    expect(await skippedBy(endBrokenTurn, sendAndIdle)).not.toEqual([])
+  })
 })
 
 test('a steady feed takes the short path at its sender and its receivers, and needs no tail probes', {
