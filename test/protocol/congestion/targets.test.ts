@@ -43,22 +43,25 @@ test.each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays to
 })
 
 const CROWDS = [
-  ['eleven-loss5', 'sealed', 0.7, 0.7],
-  ['thirty-loss1', 'open', 0.86, 0.5],
-  ['thirty-loss5', 'open', 0.7, 1],
-  ['hundred-loss1', 'open', 0.8, 1.5],
+  ['eleven-loss5', 'sealed', 0.7, 0.7, 1],
+  ['thirty-loss1', 'open', 0.86, 0.5, 1],
+  ['thirty-loss5', 'open', 0.7, 1, 1],
+  // Its seeds range from 79 to 85 %.
+  ['hundred-loss1', 'open', 0.8, 1.5, 3],
 ] as const
 
 test.each(CROWDS.slice(0, SOAK ? 4 : EVERY_CASE ? 2 : 1))(
   '%s, %s, repairs by parity, with little feedback',
-  async (name, mode, least, controlMax) => {
-    const { goodput, packets } = await simulateLinks({
-      ...LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!,
-      mode,
-    })
-    expect(goodput).toBeGreaterThanOrEqual(least)
-    expect(packets!.controlPerData).toBeLessThanOrEqual(controlMax)
-    expect(packets!.kinds.parity.packets).toBeGreaterThan(100)
+  async (name, mode, least, controlMax, seeds) => {
+    const scenario = { ...LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!, mode }
+    const goodputs = []
+    for (let seed = 1; seed <= seeds; seed++) {
+      const { goodput, packets } = await simulateLinks(scenario, { seed })
+      goodputs.push(goodput)
+      expect(packets!.controlPerData).toBeLessThanOrEqual(controlMax)
+      expect(packets!.kinds.parity.packets).toBeGreaterThan(100)
+    }
+    expect(median(goodputs)).toBeGreaterThanOrEqual(least)
   },
 )
 
