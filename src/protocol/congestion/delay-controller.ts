@@ -252,7 +252,9 @@ export class DelayController implements Controller {
       const creepBytes = bytes * Math.max(CREEP_MIN, this.#estimate.delayMs / CREEP_MS)
       fastBytes = Math.min(fastBytes, Math.max(creepBytes, Math.abs(bytes - this.#peakBytes) / 4))
     }
-    return Math.max(this.#packetBytes / streams, fastBytes) * this.#share.weight
+    const weightedBytes = Math.max(this.#packetBytes / streams, fastBytes) * this.#share.weight
+    // The weight must not speed up slow start, whose last round already overflows a queue (`four-1G`).
+    return Math.min(weightedBytes, Math.max(bytes, fastBytes))
   }
 
   /**

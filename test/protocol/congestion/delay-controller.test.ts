@@ -98,6 +98,13 @@ describe('the congestion window', () => {
     expect(link.path.isLinkLimited).toBe(true)
   })
 
+  test('only doubles in slow start, even if its stream has less than an equal share', () => {
+    const link = new Link()
+    const { windowBytes } = link
+    link.path.endRound(roundOf(windowBytes, 0.5, { streams: 4, bytesPerMs: 20 * windowBytes }), BYTES_MAX)
+    expect(link.windowBytes).toBe(2 * windowBytes)
+  })
+
   test('seldom overflows a queue that is too short to be measured', () => {
     const { share, dropped } = new Link({ bytesPerMs: 125_000, queueBytes: 32_768 }).settled()
     expect(share).toBeGreaterThan(0.95)

@@ -29,6 +29,13 @@ export const congestionMutants = [
     tests: ['test/protocol/congestion/delay-controller.test.ts'],
   },
   {
+    name: 'congestion: speeds up slow start for a stream with a small share',
+    file: 'src/protocol/congestion/delay-controller.ts',
+    find: 'Math.min(weightedBytes, Math.max(bytes, fastBytes))',
+    replace: 'weightedBytes',
+    tests: ['test/protocol/congestion/delay-controller.test.ts'],
+  },
+  {
     name: 'congestion: forgets the window with each view',
     file: 'src/protocol/view/environment.ts',
     find: 'last?.isMeasured ?',
