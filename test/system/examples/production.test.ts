@@ -63,7 +63,9 @@ describe.runIf(whyNoNamespaces() === undefined)('the commands of "Deploy three s
   const blocks = [...ownServers.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, commands]) => commands)
   const [install, version, createSecret, addProgram, setPeers, ...fromStep5] = blocks
   const [startA, startB, startC, top, backUp, verify, setLocalPeers, ...untested] = fromStep5
-  const env = { ...process.env, NO_COLOR: '1', npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
+  // Newer versions of npm warn about settings of the machine, which would change the output of `npx`.
+  const npm = { npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_loglevel: 'error' }
+  const env = { ...process.env, NO_COLOR: '1', ...npm }
   let home: string
 
   /** A host with the project in `folder`. */
