@@ -174,18 +174,16 @@ export class FaultInjector<Own extends string = never> {
       { faults: ['confirm off and on'], when: !this.#cluster.usesMajority, because: 'the option is off' },
       { faults: DISK_FAULTS, when: !hasLogs, because: 'there are no disks' },
       {
-        faults: [
-          ...MAJORITY_FAULTS,
-          'repeated pauses',
-          'broken link',
-          'deaf host',
-          'flapping',
-          'long delay',
-          'crash at a step',
-          'address change',
-        ],
+        faults: [...MAJORITY_FAULTS, 'repeated pauses', 'broken link', 'deaf host', 'flapping', 'long delay'],
         when: !hasLogs && lacks(options.release, 'recovery') && this.#cluster.runsOlderRelease,
         because: 'without logs, a release before 0.3 needs an operator after it has lost its quorum',
+      },
+      {
+        // A crash at a step follows a move.
+        faults: ['address change', 'crash at a step'],
+        when: !hasLogs && lacks(options.release, 'storage') && this.#cluster.runsOlderRelease,
+        because:
+          'before 0.5, a member that moves leaves a silent voter behind, so one more failure can block the group',
       },
       {
         faults: ['rejecting firewall'],
