@@ -213,3 +213,7 @@ test('topics keep their guarantees through faults', { tags: 'slow' }, async () =
   expect(failed).toEqual([])
   expect(figures['retained values read']).toBeGreaterThan(0)
 })
+
+test("a member stays separated if 'missed' comes after its next exclusion", { tags: 'slow' }, async () => {
+  expect((await runWorkload(topicsWorkload({ votersMax: 3 }), 120_418, 1)).failed).toEqual([])
+})

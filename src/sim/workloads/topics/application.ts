@@ -1,4 +1,5 @@
 import type { TuttiError } from '../../../base/errors.js'
+import type { View } from '../../../base/types.js'
 import type { Group } from '../../../group/group.js'
 import type { PublishOptions, Subscription, TopicBus } from '../../../integrations/bus/index.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
@@ -162,6 +163,7 @@ export class TopicsApplication implements Application {
       bus.subscribe<number>(topic, data => this.#onMessage(data, topic, token, view))
     let gap: MissedEvent = { lineage: group.view.lineage, view: group.view.id, hasRejoined: false }
     // After a pause, the event for one separation can come when the next has begun already.
+    let separatedIn: View | undefined
     group.channel('bus').prependListener('view', ({ lineage, id }, { stayed }) => {
       gap = { lineage, view: id, hasRejoined: stayed.length === 0 }
       this.#isSeparated ||= this.#hasOptions && stayed.length === 0
@@ -169,7 +171,7 @@ export class TopicsApplication implements Application {
     bus.on('missed', () => {
       this.#segment++
       this.record.gaps.push(gap)
-      this.#isSeparated = false
+      this.#isSeparated = separatedIn?.lineage === gap.lineage && separatedIn.id >= gap.view
       scene.timeline.count(id, 'separations')
     })
     const watchLife = (): void => {
@@ -180,6 +182,7 @@ export class TopicsApplication implements Application {
     const separated = (): void => {
       this.record.life++
       this.#isSeparated = true
+      separatedIn = group.view
       queueMicrotask(watchLife)
     }
     watchLife()
