@@ -30,6 +30,7 @@ import {
   V0_6,
   V0_7,
   V0_8,
+  V0_9,
 } from '../compat/release.js'
 
 const timeout = 120_000
@@ -66,6 +67,7 @@ describe.runIf(RELEASES.every(commit => hasRelease(commit)))('workloads with an 
     [V0_6, []],
     [V0_7, []],
     [V0_8, []],
+    [V0_9, []],
   ] as const)('know what %s lacks', { timeout }, async (commit, lacking) => {
     const release = await loadRelease(buildRelease(commit))
     expect(ABILITIES.filter(ability => lacks(release, ability))).toEqual(lacking)
