@@ -1,5 +1,6 @@
 import { Console } from 'node:console'
 import { PassThrough } from 'node:stream'
+import { text as textOf } from 'node:stream/consumers'
 import pino from 'pino'
 import { Simulation } from 'tutti/sim'
 import { expect, test, vi } from 'vitest'
@@ -13,7 +14,7 @@ test("a console logs views and waits, and another member's name stays text", asy
   sim.crash('b\x1b[2J', { isSilent: true })
   group.send('hello', { safe: true }).catch(() => {})
   await sim.run(5_000)
-  const text = String(output.read())
+  const text = await textOf(output.end())
   expect(text).toMatch(/members: 2,[^}]+} view\n/)
   expect(text).toMatch(/} send waits.*b\[2J/)
   expect(text).not.toContain('\x1b')

@@ -8,6 +8,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { NetworkHandler } from '../../src/base/ports.js'
 import { interfaceAddresses } from '../../src/node/addresses/interfaces.js'
 import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from '../../src/node/network/udp-network.js'
+import { NodeClock } from '../../src/node/process/node-clock.js'
 import { loadNative } from '../../src/node/sockets/native-socket.js'
 import { PollPolicy } from '../../src/node/sockets/poll-policy.js'
 import { HEADER_BYTES, lengthOf, writeU16 } from '../../src/wire/header.js'
@@ -278,4 +279,21 @@ describe.runIf(libc)('no descriptor outlives a member in a worker thread', { tag
     await exited
     expect(sockets().filter(socket => !before.includes(socket))).toEqual([])
   })
+})
+
+test.runIf(libc)('a call that a timer defers comes after the datagrams that wait', async () => {
+  const steps: string[] = []
+  const [sender, receiver] = [await open({}), await open({}, () => void steps.push('read'))]
+  const clock = new NodeClock()
+  const onTimer = (done: () => void) => {
+    sender.unicast(receiver.endpoint, new Uint8Array(8), 0, 8)
+    // The event loop stalls while the datagram arrives.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
+    clock.defer(() => {
+      steps.push('deferred')
+      done()
+    })
+  }
+  await new Promise<void>(resolve => clock.arm(clock.now() + 5, () => onTimer(resolve)))
+  expect(steps).toEqual(['read', 'deferred'])
 })

@@ -1,4 +1,5 @@
 import type { ClockPort } from '../../base/ports.js'
+import { deferCall } from './end-of-turn.js'
 
 /** Shorter waits, such as those of pacing and tail probes, need the timer's full precision. */
 const LONG_WAIT_MS = 20
@@ -20,7 +21,7 @@ export class NodeClock implements ClockPort {
   }
 
   defer(turn: () => void): void {
-    setImmediate(turn)
+    deferCall(turn)
   }
 
   arm(atMs: number, fire: () => void): void {

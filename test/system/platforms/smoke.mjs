@@ -7,6 +7,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { join } from 'tutti'
 import { lock } from 'tutti/lock'
@@ -17,6 +18,8 @@ const MAIN = path.join(import.meta.dirname, '../../../dist/src/cli/main.js')
 const ECHO = path.join(import.meta.dirname, 'echo-member.mjs')
 const RUNTIME = ['bun', 'deno', 'node'].find(name => process.versions[name])
 const STEP_MS_MAX = 120_000
+/** For two members in two seconds. They need 100 to 200. A timer that polls needs thousands, and a busy loop far more. */
+const IDLE_WAKE_UPS_MAX = 800
 const port = randomInt(20_000, 32_000)
 const flags = ['--interface', '127.0.0.1', '--port', `${port}`]
 const options = { interface: '127.0.0.1', port, failureTimeoutMs: 10_000 }
@@ -29,7 +32,37 @@ async function tutti(args, input = '') {
   return (await running).stdout
 }
 
+const openPort = () => openUdpNetwork({ interface: '127.0.0.1', port: 0, peers: [] })
+
+/** Turns of the event loop. Bun and Deno do not count them, so there it is how often a thread has gone to sleep. */
+const wakeUps = () =>
+  performance.nodeTiming?.uvMetricsInfo?.loopCount ?? process.resourceUsage().voluntaryContextSwitches
+
 const STEPS = {
+  async 'an idle member sleeps between its packets'() {
+    const groups = await Promise.all([0, 1].map(() => join('idle', { ...options, expect: 2, receive: false })))
+    await sleep(500)
+    const before = wakeUps()
+    await sleep(2_000)
+    const count = wakeUps() - before
+    assert.ok(count < IDLE_WAKE_UPS_MAX, `two idle members woke up ${count} times`)
+    for (const group of groups) await group.leave()
+  },
+
+  async 'a datagram is read without the help of a timer'() {
+    const ports = await Promise.all([openPort(), openPort()])
+    let [hops, ticks] = [0, 0]
+    const timer = setInterval(() => ticks++, 50)
+    await new Promise((resolve, failed) => {
+      const pass = from => ports[from].unicast(ports[1 - from].endpoint, Buffer.alloc(8), 0, 8)
+      for (const at of [0, 1]) ports[at].start({ failed, datagram: () => (++hops === 100 ? resolve() : pass(at)) })
+      pass(0)
+    })
+    clearInterval(timer)
+    assert.ok(ticks < hops / 2, `${hops} datagrams took ${ticks} ticks of the only timer`)
+    await Promise.all(ports.map(port => port.close()))
+  },
+
   async 'a logged map survives a checkpoint and a restart'() {
     const log = name => ({ dir: path.join(folder, 'a long path'.repeat(8), name) })
     const start = () =>
@@ -127,8 +160,7 @@ const STEPS = {
   },
 
   async 'a datagram to a closed port does not cost the next datagram'() {
-    const open = () => openUdpNetwork({ interface: '127.0.0.1', port: 0, peers: [] })
-    const [sender, receiver, closed] = await Promise.all([open(), open(), open()])
+    const [sender, receiver, closed] = await Promise.all([openPort(), openPort(), openPort()])
     await closed.close()
     await new Promise((resolve, reject) => {
       let count = 0
