@@ -614,11 +614,12 @@ export class Membership {
   #onExcluded(cut: readonly number[] | null, closing: Closing | null, nowMs: number, hasRestarted = false): void {
     this.#enter({ is: 'gone', installed: this.installed })
     const { installed } = this
+    const timeoutMs = installed?.view.failureTimeoutMs
     const exclusion = {
       isDeaf: installed?.detector.isDeaf(nowMs) ?? false,
       unreached: installed?.unreached(nowMs) ?? [],
       from: closing?.closed ?? null,
-      stallCostMs: installed && this.#stallCostMs(installed.view, nowMs),
+      stallCostMs: timeoutMs !== undefined && this.pauses.areToBlame(timeoutMs, nowMs) ? timeoutMs : null,
     }
     this.#options.exclusions.add(exclusion, nowMs)
     this.#options.exclusions.holdsState = installed?.holdsState ?? false
@@ -629,12 +630,6 @@ export class Membership {
       installed === null || mayBeStale(installed, decision, nowMs),
       isOutage || hasRestarted,
     )
-  }
-
-  /** See `Exclusion`. Where a majority confirms, no write waits for a client, but any server may be the sequencer. */
-  #stallCostMs({ failureTimeoutMs, confirm }: AgreedView, nowMs: number): number | null {
-    if (!this.pauses.areToBlame(failureTimeoutMs, nowMs)) return null
-    return confirm === 'majority' && this.#options.profile.role === 'non-voter' ? 0 : failureTimeoutMs
   }
 
   #close(code?: string, reason?: string): void {

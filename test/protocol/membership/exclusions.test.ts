@@ -20,7 +20,6 @@ test.each([
   ['a stall within 10 s', 9_000, 600, GROWING],
   ['a stall after 10 s', 11_000, 600, NONE],
   ['a stall for which the group has waited most of that time', 11_000, 10_000, GROWING],
-  ['a stall for which no write waits', 1_000, 0, NONE],
 ])('the delays before rejoining, for %s', (_, stayMs, stallCostMs, expected) => {
   expect(delays(stayMs, stallCostMs)).toEqual(expected)
 })

@@ -1,5 +1,6 @@
 import type { JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
+import { SeededRandom } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
@@ -78,13 +79,37 @@ describe('the delay before an excluded member rejoins', () => {
   })
 
   test.each([
-    ['is waived for a stalled client if a majority confirms', MAJORITY, 'client', [0, 0, 0]],
-    ['applies to a stalled client if all members confirm', LOGS, 'client', [0, 1, 2]],
-    ['applies to a stalled server if a majority confirms', MAJORITY, 'c', [0, 1, 2]],
-  ])('%s', { tags: 'slow' }, async (_, options, name, seconds) => {
+    ['a stalled client if a majority confirms', MAJORITY, 'client'],
+    ['a stalled client if all members confirm', LOGS, 'client'],
+    ['a stalled server if a majority confirms', MAJORITY, 'c'],
+  ])('applies to %s', { tags: 'slow' }, async (_, options, name) => {
     const shop = await Shop.open(options)
     await shop.add('client', CLIENT)
-    expect(await shop.absences(name, [500, 500, 500])).toEqual(seconds)
+    expect(await shop.absences(name, [500, 500, 500])).toEqual([0, 1, 2])
+  })
+
+  test("keeps clients that stall often from holding up another one's writes", { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_EXCLUDED')
+    const shop = await Shop.open(MAJORITY)
+    const busy = ['w', 'x', 'y', 'z']
+    for (const name of ['healthy', ...busy]) await shop.add(name, CLIENT)
+    const [map] = await Promise.all(['healthy', ...'abc'].map(name => shop.map(name)))
+    const random = new SeededRandom(1)
+    const keepStalling = async (name: string) => {
+      for (;;) {
+        await shop.sleep(random.between(2_000, 4_000))
+        shop.pause(name, 1_000)
+      }
+    }
+    for (const name of busy) void keepStalling(name)
+    await shop.run(30_000)
+    let blockedMs = 0
+    for (const endMs = shop.nowMs + 40_000; shop.nowMs < endMs; await shop.run(100)) {
+      const fromMs = shop.nowMs
+      await shop.until(map.set('tea', fromMs))
+      if (shop.nowMs - fromMs > 100) blockedMs += shop.nowMs - fromMs
+    }
+    expect(blockedMs).toBeLessThan(0.04 * 40_000)
   })
 })
 

@@ -9,9 +9,7 @@ const mutant = (name, file, find, replace) => ({ name: `rejoining: ${name}`, fil
 export const rejoinMutants = [
   mutant('remembers a stall for a minute', EXCLUSIONS, '> STEADY_BEFORE_STALL_MS', '> STEADY_MS'),
   mutant('ignores how long the group has waited', EXCLUSIONS, 'stayMs - stallCostMs', 'stayMs'),
-  mutant('blames every exclusion on a stall', MEMBERSHIP, '!this.pauses.areToBlame(failureTimeoutMs, nowMs)', 'false'),
-  mutant('spares a client for which writes wait', MEMBERSHIP, "confirm === 'majority' && ", ''),
-  mutant('spares a stalled server', MEMBERSHIP, " && this.#options.profile.role === 'non-voter' ? 0", ' ? 0'),
+  mutant('blames every exclusion on a stall', MEMBERSHIP, 'this.pauses.areToBlame(timeoutMs, nowMs)', 'true'),
   mutant('stays out of a group without a quorum', DISCOVERY, 'canDecide && !this.#isVoteNeeded', '!this.#isVoteNeeded'),
   mutant('stays out of a minority', DISCOVERY, ' || (substance?.voters ?? quorumMin) < quorumMin', ''),
   mutant('stays out of a provisional group', DISCOVERY, 'return forks === PROVISIONAL_FORKS || ', 'return '),
