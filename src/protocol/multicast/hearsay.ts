@@ -3,6 +3,10 @@ import { STATUS_MS } from '../../wire/timing.js'
 
 /** A query is repeated after this many round trips, or this many times the wait so far. */
 const BACKOFF = 3
+/** The origin has this many round trips to answer, but at most a heartbeat interval. */
+const PATIENCE_TRIPS = 8
+/** On a LAN, a busy origin needs far longer than its round trip. */
+const PATIENCE_MS_MIN = 30
 
 export interface HearsayTiming {
   /** Whether the view is so large that members wait before they send feedback. */
@@ -36,7 +40,7 @@ interface Doubt {
  * copy. NACKs for that copy would put repairs into the queue in which it still waits, and each round would add more.
  *
  * The member therefore asks the origin for its last packet number. The answer follows the copy, and so reveals only
- * real gaps. If nothing comes for a heartbeat interval, the link from the origin may be broken. The member then
+ * real gaps. If nothing comes in time, the origin may have stalled or died, or its link may be broken. The member then
  * believes the others, until it hears the origin again.
  */
 export class Hearsay {
@@ -93,7 +97,7 @@ export class Hearsay {
       doubt.dueAtMs = nowMs + (waits ? tripMs : 0)
     }
     if (nowMs < doubt.dueAtMs) return true
-    const endMs = doubt.sinceMs + STATUS_MS
+    const endMs = doubt.sinceMs + Math.min(Math.max(PATIENCE_TRIPS * tripMs, PATIENCE_MS_MIN), STATUS_MS)
     if (nowMs >= endMs) {
       this.#silentOrigins.add(origin)
       this.#effects.onBelieved(origin, doubt.last)

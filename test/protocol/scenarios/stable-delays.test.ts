@@ -130,6 +130,19 @@ describe('with peers', () => {
     expect(groups[1].stats().repairsSent).toBe(1)
   })
 
+  test.each([
+    ['stalls', (sim, name) => sim.pause(name, 400)],
+    ['loses its host', (sim, name) => sim.crash(name, { isSilent: true })],
+  ])('a third member soon repairs a lost copy whose sender %s', async (_, fail) => {
+    const { sim, groups, timed } = await lan(3, PEERS)
+    const [third, sender, lossy] = groups
+    sim.cut(sender.self.name, lossy.self.name)
+    void sender.send('lone', { safe: true })
+    await sim.run(0.1)
+    fail(sim, sender.self.name)
+    expect(await timed(sim.runUntil(() => third.stats().repairsForOthers > 0))).toBeLessThan(60)
+  })
+
   test("a third member's repair does not make the waiting copies seem lost", async () => {
     const { sim, groups } = await lan(4, PEERS)
     const [, sender, lossy, far] = groups
@@ -161,7 +174,7 @@ describe('with peers', () => {
   test('a member that is cut off from a sender gets its packets from the others', async () => {
     const { sim, groups, timed } = await lan(3, { ...PEERS, failureTimeoutMs: 5_000 })
     sim.cut(groups[1].self.name, groups[2].self.name)
-    expect(await timed(groups[1].send('first', { safe: true }))).toBeLessThan(300)
+    expect(await timed(groups[1].send('first', { safe: true }))).toBeLessThan(60)
     expect(await timed(groups[1].send('second', { safe: true }))).toBeLessThan(30)
   })
 })

@@ -1,5 +1,6 @@
-const tests = ['test/protocol/scenarios/stable-delays.test.ts']
+const tests = ['test/protocol/scenarios/stable-delays.test.ts', 'test/protocol/multicast/hearsay.test.ts']
 const STREAMS = 'view/view-streams.ts'
+const HEARSAY = 'multicast/hearsay.ts'
 const SECTIONS = 'view/sections/section-reports.ts'
 
 const mutant = (name, file, find, replace) => ({
@@ -27,7 +28,10 @@ export const delayMutants = [
   mutant('believes every report', STREAMS, 'environment.hasPeers && hasQueries', 'false'),
   mutant('believes every repair', STREAMS, '!this.contacts.isFrom(rank, from)', 'false'),
   mutant('answers no query', STREAMS, 'this.#answerQueries()', ''),
-  mutant('keeps asking a silent origin', 'multicast/hearsay.ts', 'this.#silentOrigins.add(origin)', ''),
+  mutant('keeps asking a silent origin', HEARSAY, 'this.#silentOrigins.add(origin)', ''),
+  mutant('never asks an origin that was silent', HEARSAY, 'this.#silentOrigins.delete(origin)', ''),
+  mutant('repeats a query without a back-off', HEARSAY, 'Math.max(tripMs, nowMs - doubt.sinceMs)', 'tripMs'),
+  mutant('waits a heartbeat for a stalled origin', HEARSAY, 'PATIENCE_MS_MIN = 30', 'PATIENCE_MS_MIN = 250'),
   mutant('repeats a repair for all peers', 'multicast/repair.ts', 'this.#sendsCopies &&', 'false &&'),
   mutant('ignores the copies of the first window', 'congestion/path.ts', ' / copies', ''),
   mutant('ignores the round trip for the first window', 'congestion/path.ts', '!this.isMeasured &&', 'false &&'),
