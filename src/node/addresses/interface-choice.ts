@@ -7,6 +7,7 @@ import type { UdpNetworkOptions } from '../network/udp-options.js'
 import {
   canonical,
   chooseInterface,
+  currentStates,
   defaultRouteInterface,
   deviceOf,
   familyOf,
@@ -114,11 +115,12 @@ async function towards(peers: readonly Endpoint[]): Promise<InterfaceAddress> {
   const chosen = usable.find(at => deviceOf(at) === routed) ?? usable[0]
   // Linux sends from a link-local address while it cannot use the proper one, and no router forwards such packets.
   const isMakeshift = chosen === undefined || (isLinkLocal(chosen) && !hosts.some(host => isOnNetwork(host, chosen)))
+  const stateNow = currentStates()
   const isAwaited = (at: InterfaceAddress): boolean =>
     (at.name === (chosen?.name ?? routed) || hosts.some(host => isOnNetwork(host, at))) &&
     at.family === familyOf(hosts[0]) &&
     !isLinkLocal(at) &&
-    stateOf(at) !== 'usable'
+    stateNow(at) !== 'usable'
   const best = (isMakeshift ? interfaceAddresses().find(isAwaited) : undefined) ?? chosen
   if (best !== undefined) return best
   throw new NoLink(

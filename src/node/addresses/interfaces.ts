@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { BlockList, isIP, isIPv6 } from 'node:net'
 import { constants, networkInterfaces } from 'node:os'
 import { attempt, TuttiError } from '../../base/errors.js'
-import { type AddressState, readIPv6Table } from './ipv6-table.js'
+import { type AddressState, type IPv6Entry, readIPv6Table } from './ipv6-table.js'
 
 export type Family = 4 | 6
 
@@ -27,6 +27,12 @@ const GUEST_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lx[cd]br|incusb
 
 /** The addresses of this host, in the system's order. libuv omits the interfaces that have no carrier. */
 export function interfaceAddresses(): InterfaceAddress[] {
+  let indices: Map<string, number> | undefined
+  // Node reports the index of an interface only with a link-local address.
+  const indexOf = (name: string): number => {
+    indices ??= new Map(readIPv6Table().map(entry => [entry.name, entry.index]))
+    return indices.get(name) ?? 0
+  }
   return Object.entries(listInterfaces()).flatMap(([name, addresses = []]) =>
     addresses.map(each => ({
       name,
@@ -85,18 +91,29 @@ export async function isDown(wanted: string, family: Family): Promise<boolean> {
 const isOwn = async (address: string): Promise<boolean> =>
   readIPv6Table().some(entry => canonical(entry.address) === address) || (await sourceFor(address)) === address
 
-/** Node also lists the IPv6 addresses that Linux is still checking, and those that another host has. */
-export function stateOf({ family, name, address }: InterfaceAddress): AddressState {
-  const entries = family === 6 ? readIPv6Table() : []
-  return entries.find(entry => entry.name === name && canonical(entry.address) === address)?.state ?? 'usable'
+/**
+ * Returns a function like `stateOf` for many addresses, which reads the system's table only once. That table has a line
+ * for each container of the host.
+ */
+export function currentStates(): (at: InterfaceAddress) => AddressState {
+  let unusable: IPv6Entry[] | undefined
+  return ({ family, name, address }) => {
+    if (family === 4) return 'usable'
+    unusable ??= readIPv6Table().filter(entry => entry.state !== 'usable')
+    return unusable.find(entry => entry.name === name && canonical(entry.address) === address)?.state ?? 'usable'
+  }
 }
+
+/** Node also lists the IPv6 addresses that Linux is still checking, and those that another host has. */
+export const stateOf = (at: InterfaceAddress): AddressState => currentStates()(at)
 
 /** Omits a duplicate address if its interface has a substitute. Otherwise it stays, so that the member reports it. */
 export function withoutDuplicates(addresses: readonly InterfaceAddress[]): InterfaceAddress[] {
-  const unique = addresses.filter(at => stateOf(at) !== 'duplicate')
-  return addresses.filter(
-    at => unique.includes(at) || !unique.some(each => each.name === at.name && !isLinkLocal(each)),
-  )
+  const stateNow = currentStates()
+  const isUnique = (at: InterfaceAddress): boolean => stateNow(at) !== 'duplicate'
+  const hasSubstitute = ({ name }: InterfaceAddress): boolean =>
+    addresses.some(each => each.name === name && !isLinkLocal(each) && isUnique(each))
+  return addresses.filter(at => isUnique(at) || !hasSubstitute(at))
 }
 
 /** The name of the device. Linux lists an address with a label, such as eth0:1, as an interface of its own. */
@@ -236,9 +253,4 @@ function defaultOf(table: string, column: number, isDefault: (row: string[]) => 
 
 function listing(all: InterfaceAddress[]): string {
   return `Available: ${all.map(each => `${each.name} (${each.address})`).join(', ') || 'none'}.`
-}
-
-/** The interface's index. Node reports it only for link-local addresses. */
-function indexOf(name: string): number {
-  return readIPv6Table().find(entry => entry.name === name)?.index ?? 0
 }
