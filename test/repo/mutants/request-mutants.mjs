@@ -3,6 +3,13 @@ const tests = ['test/integrations/requests.test.ts']
 /** Edits that break requests; see mutants.mjs. */
 export const requestMutants = [
   {
+    name: 'requests: routes that share a responder take no turns',
+    file: 'src/services/requests/backlog.ts',
+    find: 'this.#queues.size > 1 && this.#queues.delete(route)',
+    replace: 'false',
+    tests: ['test/services/requests/turns.test.ts'],
+  },
+  {
     name: 'requests: a caller sends the requests again that a closing responder has taken',
     file: 'src/services/responders/directory.ts',
     find: 'distance(number, lastRequest) > 0',
