@@ -4,12 +4,19 @@ import { NOTHING } from './async.js'
 export interface Reader {
   /** What it reads, such as "the subscription 'orders.>'". */
   readonly subject: string
-  /** Whether it has yet to finish a message that this member has received. */
+  /**
+   * tutti sees the end of a callback. A loop shows that it has finished a message only by asking for the next one. So a
+   * generator that nobody reads any more looks like a loop that is still at work.
+   */
+  readonly isCallback: boolean
+  /** Whether it may have yet to finish a message that this member has received. */
   readonly isBehind: boolean
   /** The number of messages that it has not taken. */
   readonly unread: number
   /** Changes whenever it gets further. */
   readonly progress: number
+  /** When it last took a message and left none unread. */
+  readonly tookLastAtMs: number
 }
 
 const RESOLVED = Promise.resolve()

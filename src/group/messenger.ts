@@ -68,10 +68,11 @@ export abstract class Messenger<
   constructor(name: string, tag: number) {
     super({ captureRejections: true })
     const consume = (delivery: Delivery) => this.#messaging.context.unread.consume(delivery)
+    const now = () => this.#messaging.context.clock.now()
     const after = (ms: number, fire: () => void) => this.#messaging.context.driver.after(ms, fire)
     this.#tag = tag
     this.#channelClass = tag === 0 ? 0 : classOfChannel(tag)
-    this.outlet = new Listeners(name, this.#emitter, consume, after, error => this.raise(error))
+    this.outlet = new Listeners(name, this.#emitter, consume, { now, after }, error => this.raise(error))
     this.events = new EventQueue(this.outlet)
     this.#watchListeners()
   }

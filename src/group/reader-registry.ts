@@ -3,11 +3,16 @@ import type { MemberContext } from '../runtime/context.js'
 
 /** A reader that takes no message for this long may itself be waiting for `leave`. */
 const STALL_MS = 1_000
+/** A loop that has taken all its messages, and has not asked for another one for this long, is probably not running. */
+const ABANDONED_MS = 10_000
 const POLL_MS = 5
 
 const REMEDY =
   '`leave` waits up to 5 s for a reader, and 1 s for each message. Handle the messages faster, or wait for them ' +
   'before you call `leave`. Do not await `leave` inside the loop or callback'
+
+/** The messages that a reader which is behind has certainly not handled. A loop may have finished its current one. */
+const unhandledBy = ({ unread, isCallback }: Reader): number => unread + (isCallback ? 1 : 0)
 
 /**
  * The readers of a member, which catch up while it leaves. They keep receiving meanwhile: a message whose `publish` has
@@ -44,8 +49,9 @@ export class ReaderRegistry {
     if (!this.areAwaited) return undefined
     const atMs = this.#context.clock.now()
     for (const reader of this.#all) {
-      if (reader.isBehind && reader !== this.#caller && !this.#behind.has(reader))
-        this.#behind.set(reader, { progress: reader.progress, atMs })
+      if (!reader.isBehind || reader === this.#caller || this.#behind.has(reader)) continue
+      const isAbandoned = unhandledBy(reader) === 0 && atMs - reader.tookLastAtMs > ABANDONED_MS
+      if (!isAbandoned) this.#behind.set(reader, { progress: reader.progress, atMs })
     }
     if (this.#behind.size === 0) return undefined
     return new Promise(resolve => void this.#context.nextTurn().then(() => this.#poll(resolve)))
@@ -58,12 +64,12 @@ export class ReaderRegistry {
     this.areAwaited = false
   }
 
-  /** Warns that the reader's current message and its unread ones come too late. Each reader gets one warning. */
+  /** Warns that the reader's unhandled messages come too late, if it has any. Each reader gets one warning. */
   report(reader: Reader): void {
-    if (this.#reported.has(reader)) return
+    const count = this.#reported.has(reader) ? 0 : unhandledBy(reader)
+    if (count === 0) return
     this.#reported.add(reader)
-    const { unread, subject } = reader
-    const problem = `this member is leaving with ${unread + 1} unhandled message${unread > 0 ? 's' : ''} of ${subject}`
+    const problem = `this member is leaving with ${count} unhandled message${count > 1 ? 's' : ''} of ${reader.subject}`
     this.#context.reporter.warn('TUTTI_MESSAGES_DROPPED', `${problem}. ${REMEDY}`)
   }
 

@@ -48,6 +48,7 @@ export interface EventQueueOutlet {
   emitMessage(message: Message<'message'> | Message<'told'>): void
   /** Messages are dropped, because there is no listener for them. */
   onDrop(): void
+  now(): number
   after(ms: number, fire: () => void): void
   /** Whether there are 'batch' listeners, and 'message' listeners. */
   readonly takesBatches: boolean
@@ -81,6 +82,8 @@ export class EventQueue {
   #taken = 0
   /** A loop has taken a message, and has not asked for the next event. */
   #isHandlingMessage = false
+  /** When a loop last took the last message of a delivery. */
+  #tookLastAtMs = 0
   /** The loop that iterates over the events, if any. */
   loop: Reader | undefined
   /** Index of the last message in total order that the application has received. */
@@ -330,6 +333,7 @@ export class EventQueue {
     const queue = this
     return {
       subject: this.#outlet.subject,
+      isCallback: false,
       get isBehind() {
         // A replay can take any time, and its messages stay in the log.
         if (queue.loop !== this || queue.#held.some(event => event?.type === 'source')) return false
@@ -340,6 +344,9 @@ export class EventQueue {
       },
       get progress() {
         return queue.taken
+      },
+      get tookLastAtMs() {
+        return queue.#tookLastAtMs
       },
     }
   }
@@ -374,6 +381,7 @@ export class EventQueue {
       if (event === null) continue
       this.#taken++
       this.#isHandlingMessage = this.#partReader !== null
+      if (this.#partReader?.left === 0) this.#tookLastAtMs = this.#outlet.now()
       return event
     }
     this.#isHandlingMessage = false

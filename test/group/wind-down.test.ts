@@ -108,7 +108,9 @@ describe.each(Object.entries(READERS))('a reader of %s', (subject, read) => {
   test('finishes its only message', async () => {
     const site = await shop()
     let handled = 0
-    await site.feed(1, await read(site, () => site.sim.sleep(500).then(() => handled++)))
+    const send = await read(site, () => site.sim.sleep(500).then(() => handled++))
+    await site.sim.run(11_000)
+    await site.feed(1, send)
     expect(await site.sim.until(site.leave())).toBeLessThan(500 + AT_ONCE_MS)
     expect(handled).toBe(1)
   })
@@ -117,7 +119,7 @@ describe.each(Object.entries(READERS))('a reader of %s', (subject, read) => {
     const site = await shop()
     await site.feed(7, await read(site, never))
     expect(await site.sim.until(site.leave())).toBeCloseTo(1_040, -2)
-    expect(await unhandled()).toEqual([`7 unhandled messages of ${subject}`])
+    expect(await unhandled()).toEqual([`${subject.includes('callback') ? 7 : 6} unhandled messages of ${subject}`])
   })
 
   test.each([1, 3])('can await `leave` at the last of %i messages without a delay', async count => {
@@ -155,7 +157,55 @@ describe.each(Object.entries(READERS))('a reader of %s', (subject, read) => {
   })
 })
 
+describe.each(Object.entries(READERS).slice(1))('a generator around %s that is read no further', (subject, read) => {
+  // To tutti, a generator that stays at its `yield` is a loop whose body never ends.
+  async function afterOneMessage(idleMs: number) {
+    const site = await shop()
+    const send = await read(site, never)
+    await site.feed(1, send)
+    await site.sim.run(idleMs)
+    return { ...site, send }
+  }
+
+  test.each([
+    [0, 1_000],
+    [11_000, 0],
+  ])('causes no warning, and after %i ms delays `leave` by %i ms', async (idleMs, delayMs) => {
+    const { sim, leave } = await afterOneMessage(idleMs)
+    expect(await sim.until(leave())).toBeCloseTo(delayMs + 30, -2)
+    expect(await unhandled()).toEqual([])
+  })
+
+  test('is reported for a message that it has not taken', async () => {
+    const { sim, leave, send } = await afterOneMessage(11_000)
+    await sim.until(send(1))
+    await sim.run(10)
+    await sim.until(leave())
+    expect(await unhandled()).toEqual([`1 unhandled message of ${subject}`])
+  })
+})
+
 describe('a subscriber', () => {
+  test('that has taken its only message through a generator causes no warning', async () => {
+    const { sim, busB, feed, leave } = await shop()
+    async function* dataOf(subscription) {
+      for await (const { data } of subscription) yield data
+    }
+    const first = dataOf(busB.subscribe('order')).next()
+    await feed(1)
+    await sim.until(leave())
+    expect([await first, await unhandled()]).toEqual([{ done: false, value: 0 }, []])
+  })
+
+  test('whose callback has been running for long is awaited and reported', async () => {
+    const { sim, subscribe, feed, leave } = await shop()
+    subscribe(60_000)
+    await feed(1)
+    await sim.run(11_000)
+    expect(await sim.until(leave())).toBeCloseTo(1_040, -2)
+    expect(await unhandled()).toEqual(["1 unhandled message of the subscription 'order'"])
+  })
+
   test('gets the message that its member has published just before leaving', async () => {
     const { sim, busB, subscribe, leave } = await shop()
     const handled = subscribe(200)

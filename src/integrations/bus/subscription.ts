@@ -45,9 +45,11 @@ export interface Feed {
  */
 export class TopicSubscription implements Subscription, Reader {
   readonly pattern: string
+  readonly isCallback: boolean
   dropped = 0
   /** The moment at which the reader last got a message, or 0. */
   tookAt = 0
+  tookLastAtMs = 0
   readonly #overflow: Overflow
   readonly #highWaterMark: number
   readonly #bytesMax: number | undefined
@@ -86,6 +88,7 @@ export class TopicSubscription implements Subscription, Reader {
   constructor(pattern: string, options: SubscribeOptions, feed: Feed) {
     const { overflow = 'wait', highWaterMark = HIGH_WATER_MARK, missed, signal } = options
     this.pattern = pattern
+    this.isCallback = 'callback' in options && options.callback !== undefined
     this.#overflow = overflow
     this.#highWaterMark = highWaterMark
     this.#bytesMax = options.highWaterMark === undefined ? UNREAD_BYTES_MAX : undefined
@@ -329,6 +332,7 @@ export class TopicSubscription implements Subscription, Reader {
       const next = earlier ?? retained ?? (this.#retained && this.#shift(this.#backlog))
       if (next === undefined) return this.#isEnded ? DONE : undefined
       this.tookAt = nextMoment()
+      if (!this.#hasUnread()) this.tookLastAtMs = this.#feed.internals().clock.now()
       try {
         const data = dataOf(next, next.isExclusive)
         return { done: false, value: { topic: next.topic, data, from: next.from, retained: next === retained } }

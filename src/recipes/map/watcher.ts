@@ -1,4 +1,6 @@
+import type { Group } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
+import type { ClockPort } from '../../base/ports.js'
 import { type Reader, traceBody } from '../../base/reader.js'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import type { MapEntry } from '../../services/machines/map.js'
@@ -54,8 +56,11 @@ const DONE = { done: true, value: undefined } as const
  */
 export class Watcher<V> implements MapWatcher<V>, Reader {
   readonly subject = "a map's watcher"
+  readonly isCallback = false
   /** The number of calls of `next`. */
   progress = 0
+  tookLastAtMs = 0
+  readonly #clock: Pick<ClockPort, 'now'>
   readonly #budget: TurnBudget
   readonly #cache: ValueCache
   readonly #detach: () => void
@@ -73,9 +78,10 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   #error: Error | undefined
 
   /** @param ended  called when it takes no further changes */
-  constructor(budget: TurnBudget, cache: ValueCache, signal: AbortSignal | undefined, ended: () => void) {
+  constructor({ clock, budget, memory }: Group['internals'], signal: AbortSignal | undefined, ended: () => void) {
+    this.#clock = clock
     this.#budget = budget
-    this.#cache = cache
+    this.#cache = memory.cache
     const forget = onAbort(signal, () => this.#stop(aborted(signal!)))
     this.#detach = () => {
       forget()
@@ -95,7 +101,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   push(change: KeyChange, mayPause: boolean): void {
     if (this.#isEnded) return
     const reader = this.#readers.shift()
-    if (reader !== undefined) return reader.resolve({ done: false, value: eventOf(change, this.#cache) })
+    if (reader !== undefined) return reader.resolve(this.#handOut(change))
     const unread = this.#count < UNMERGED_MAX ? undefined : this.#latest.get(change.key)
     if (unread === undefined) return this.#append(change, mayPause)
     unread.change = { ...change, previous: unread.change.previous, cause: 'sync' }
@@ -122,11 +128,16 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
     return this.#count === 0 ? traceBody(this, next) : next
   }
 
+  #handOut(change: KeyChange): IteratorYieldResult<WatchEvent<V>> {
+    if (this.#count === 0) this.tookLastAtMs = this.#clock.now()
+    return { done: false, value: eventOf(change, this.#cache) }
+  }
+
   #take(): Promise<IteratorResult<WatchEvent<V>, undefined>> {
     const unread = this.#first
     if (unread !== undefined) {
       this.#remove(unread)
-      return Promise.resolve({ done: false, value: eventOf(unread.change, this.#cache) })
+      return Promise.resolve(this.#handOut(unread.change))
     }
     if (this.#isEnded) {
       const error = this.#error

@@ -51,7 +51,7 @@ export class MapWatchers {
     checkFlag('initial', initial)
     checkSignal(signal)
     throwIfAborted(signal)
-    const watcher = new Watcher<V>(this.#group.internals.budget, this.#group.internals.memory.cache, signal, () => {
+    const watcher = new Watcher<V>(this.#group.internals, signal, () => {
       this.#all.delete(watcher)
       this.#index.delete(prefix, watcher)
       if (this.#all.size === 0) watchedMapsOf(this.#group).delete(this)
