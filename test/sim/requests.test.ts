@@ -56,13 +56,17 @@ test.each([
 
 test.each([
   ['overload', 'every fifth', i => i % 5 === 0, []],
-  ['overload', 'a late quarter', i => i >= 60 && i < 85, []],
-  ['overload', 'the last 36 %', i => i >= 64, ['request-overload']],
+  ['overload', 'two in five', i => i % 5 < 2, ['request-overload']],
+  ['overload', 'the calls of one and a half timeouts', i => i >= 40 && i < 59, []],
+  ['overload', 'the calls of two timeouts', i => i >= 40 && i < 65, ['request-overload']],
+  ['overload', 'the last 35 %', i => i >= 65, ['request-overload']],
+  ['overload', 'the last quarter', i => i >= 75, ['request-overload']],
   ['broken worker', 'every fourth', i => i % 4 === 0, []],
   ['broken worker', 'every third', i => i % 3 === 0, ['request-balance']],
 ])('a trial of four workers (%s) in which %s of the requests fails', (kind, _, fails, checkers) => {
   const history = Array.from({ length: 100 }, (_, i) => ({
     ...REQUEST,
+    calledAtMs: 8 * i,
     trial: { kind, responders: 4 },
     ...(fails(i) ? failed('TIMEOUT', { afterMs: 100 }) : { outcome: { ...TIMES, reply: 'b 1' } }),
   }))

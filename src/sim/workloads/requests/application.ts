@@ -206,6 +206,7 @@ export class RequestsApplication implements Application {
       name: `request ${number}`,
       process: process.id,
       host: process.host,
+      calledAtMs: sim.nowMs,
       isAborted: false,
       isLeaving: false,
       runs: [],

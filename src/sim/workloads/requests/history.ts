@@ -36,6 +36,8 @@ export interface RequestRecord {
   readonly process: string
   readonly host: string
   readonly topic: string
+  /** The simulator's time. */
+  readonly calledAtMs: number
   readonly timeoutMs: number
   /** All faults have ended, and a responder for it will be there in time. */
   readonly isCalm: boolean
