@@ -64,6 +64,17 @@ export class Recorder {
     return this.#group?.self.incarnation
   }
 
+  /**
+   * The lines that end the trace for a check. An application that uses only maps or channels reads no events of the
+   * group, so its trace shows neither its member's view nor its incarnation.
+   */
+  get closingLines(): TraceLine[] {
+    const group = this.#group
+    if (!(group instanceof Group) || this.#isDead || this.#hasLeft || group.events.hasReader) return []
+    const { lineage, id } = group.view
+    return [{ process: this.#process, event: 'unread-view', lineage, id, incarnation: group.self.incarnation }]
+  }
+
   /** Ends the record. The Group object of a crashed process may still emit events, which are ignored. */
   onCrashed(): void {
     if (this.#hasLeft) return

@@ -578,7 +578,8 @@ export class Simulation {
 
   /** @internal The trace without the members of Byzantine groups, which the `auditor` judges. */
   get crashTolerantTrace(): TraceLine[] {
-    return this.trace.filter(({ process }) => !this.auditor.lives.has(process))
+    const lines = this.trace.concat(this.#lives.flatMap(({ recorder }) => recorder.closingLines))
+    return lines.filter(({ process }) => !this.auditor.lives.has(process))
   }
 
   #livesOf(name: string): Life[] {

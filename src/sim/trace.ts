@@ -7,8 +7,8 @@ import type { Order } from '../base/types.js'
  * incarnation. The lines of one process are in order, but those of different processes need not be, so their traces can
  * simply be concatenated.
  *
- * Three kinds of events do not come from `tutti pipe`: `crashed` comes from the program that killed the process,
- * `state` from the application, and the events of view agreement from the simulator.
+ * Some events do not come from `tutti pipe`: `crashed` comes from the program that killed the process, and `state` from
+ * the application. The simulator adds `unread-view` and the events of view agreement.
  */
 export type TraceLine = TraceCommand | TraceEvent
 
@@ -77,6 +77,8 @@ type MemberEvent =
       /** Whether this member's earlier state may differ from the group's. */
       readonly reset?: boolean
     }
+  /** The last line of a member whose application has no listener or loop: its view and its incarnation. */
+  | { readonly event: 'unread-view'; readonly lineage: string; readonly id: number; readonly incarnation: string }
   | {
       readonly event: 'message'
       readonly from: string
@@ -228,6 +230,7 @@ const COMMANDS: Record<string, Record<string, Check>> = {
 const EVENTS: Record<string, Record<string, Check>> = {
   ready: { name: string, incarnation: string, servers: optional(count) },
   view: { lineage: string, id: count, members, transfer: names, change: optional(change) },
+  'unread-view': { lineage: string, id: count, incarnation: string },
   message: {
     from: string,
     incarnation: string,

@@ -173,6 +173,9 @@ class TraceReader {
       case 'view':
         this.#view(reading, line)
         break
+      case 'unread-view':
+        process.unreadView = { ...line, view: `${line.lineage} ${line.id}` }
+        break
       case 'message':
         life.hasReplayed ||= line.replay === true
         if (!line.replay) this.#deliver(reading, line)

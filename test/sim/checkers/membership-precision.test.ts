@@ -97,6 +97,29 @@ it('counts a member whose application does not read views', () => {
   ).toEqual([])
 })
 
+it.each([
+  ['has rejoined', 'a b c*', '4 as c*', []],
+  [
+    'stays behind',
+    'a b c',
+    '2 as c',
+    ['c ended in view 2 (lineage x), while others are in view 4 of a b c (lineage x)'],
+  ],
+  [
+    'is listed with its former incarnation',
+    'a b c',
+    '4 as c*',
+    expect.arrayContaining([expect.stringMatching(/without c/)]),
+  ],
+])('judges a member without a reader that %s', (_, members, end, findings) => {
+  expect(
+    whatIsWrong(`${trio}
+      a sees 4: ${members}
+      b sees 4: ${members}
+      c ends in ${end}, without a reader`),
+  ).toEqual(findings)
+})
+
 it('distinguishes the groups in a trace', () => {
   expect(
     whatIsWrong(`
