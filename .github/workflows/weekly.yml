@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 360
     # The tests use Debian's packages, and build network namespaces as root.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
