@@ -1,6 +1,5 @@
 import type { Group } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
-import type { ClockPort } from '../../base/ports.js'
 import { type Reader, traceBody } from '../../base/reader.js'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import type { MapEntry } from '../../services/machines/map.js'
@@ -60,7 +59,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   /** The number of calls of `next`. */
   progress = 0
   tookLastAtMs = 0
-  readonly #clock: Pick<ClockPort, 'now'>
+  readonly #clock: { now(): number }
   readonly #budget: TurnBudget
   readonly #cache: ValueCache
   readonly #detach: () => void
